@@ -128,6 +128,7 @@ impl Ingest {
         let loads = [producer];
         let noting = service.note_loads(&closed.table, &loads, note);
         noting.await.map_err(status)?;
+        service.record_loaded_refusals(&closed.table).await;
         let kept = reports.of_load(&closed.table, producer).await;
         let waiting = service.visible(closed.waiting.clone()).await;
         Ok(CloseLoadResponse {
@@ -199,7 +200,8 @@ impl Ingest {
         request: UndoLoadRequest,
     ) -> Result<UndoLoadResponse, Status> {
         let producer = ProducerId(request.producer);
-        let undone = service.undo_load(producer).await.map_err(status)?;
+        let undone = service.undo_keeping_refusals(producer).await;
+        let (undone, refusals_kept) = undone.map_err(status)?;
         let people = undone.undone.people;
         Ok(UndoLoadResponse {
             load: Some(load(undone.load)),
@@ -210,6 +212,7 @@ impl Ingest {
             people_parted: people.parted,
             identifiers: people.identifiers,
             people_kept: people.kept,
+            refusals_kept,
         })
     }
 }

@@ -3,8 +3,16 @@
 use std::future::{Ready, ready};
 
 use tagma_channels::{AddressType, FieldInfo, FieldType, KindInfo, Mode, Secret, SecretValues};
-use tagma_core::{Message, OneId, access::Permission, catalog::Origin};
-use tagma_delivery::{ChannelView, Consent, channel::with_stored_settings};
+use tagma_core::{
+    Message, OneId,
+    access::Permission,
+    catalog::{Origin, ProducerId},
+};
+use tagma_delivery::{
+    ChannelView, Consent,
+    channel::{ConsentChange, with_stored_settings},
+    consent::{Source, StatementView},
+};
 use tagma_proto::{message_detail, pb::delivery::v1 as pb};
 
 use super::leader::person;
@@ -12,7 +20,7 @@ use crate::{
     error::Result,
     service::{
         Context,
-        delivery::{LeaderEngine, person_consent},
+        delivery::{LeaderEngine, Lifted, lift_refusals, person_consent, person_history},
     },
 };
 
@@ -100,28 +108,79 @@ pub(super) async fn set_consent(
     request: pb::SetConsentRequest,
 ) -> Result<pb::SetConsentResponse> {
     let engine = LeaderEngine::get(context).await?;
-    let consent: Option<Consent> = if request.status == "lift_suppression" {
-        context.caller.require(Permission::ManageChannels)?;
-        None
-    } else {
-        Some(request.status.parse()?)
-    };
     if !request.addresses.is_empty() {
         context.authorize_addresses()?;
     }
     let people = request.oneids.iter().copied().map(person);
     let people: Vec<OneId> = people.collect::<Result<_>>()?;
-    let (author, channel) = (context.author(), &request.channel);
+    let author = context.author();
+    let channel = &request.channel;
     let addresses = &request.addresses;
-    let counts = match consent {
-        Some(consent) => engine.set_consent(&author, channel, consent, addresses, &people),
-        None => engine.lift_suppression(&author, channel, addresses, &people),
+    let counts = match request.status.as_str() {
+        "lift_suppression" => {
+            context.caller.require(Permission::ManageChannels)?;
+            engine
+                .lift_suppression(&author, channel, addresses, &people)
+                .await?
+        }
+        "lift_refusal" => {
+            lift_refusals(context, lifted(&request, &people)?, &request.reason).await?
+        }
+        status => {
+            let consent: Consent = status.parse()?;
+            let count = addresses.len() + people.len();
+            let change = ConsentChange {
+                consent,
+                source: Source::of_request(&request.source, consent, count)?,
+                overrides_refusals: request.override_refusals,
+            };
+            engine
+                .change_consent(&author, channel, change, addresses, &people)
+                .await?
+        }
     };
-    let counts = counts.await?;
     Ok(pb::SetConsentResponse {
         recorded: counts.recorded,
         unusable: counts.unusable,
+        skipped: counts.skipped,
     })
+}
+
+fn lifted<'a>(request: &'a pb::SetConsentRequest, people: &'a [OneId]) -> Result<Lifted<'a>> {
+    let addresses = &request.addresses;
+    match (
+        request.channel.as_str(),
+        request.load,
+        addresses.len(),
+        people.len(),
+    ) {
+        ("", 0, 0, 1..) => Ok(Lifted::People(people)),
+        ("", load @ 1.., 0, 0) => Ok(Lifted::Load(ProducerId(load))),
+        (channel, 0, ..) if !channel.is_empty() => Ok(Lifted::Channel(channel, addresses, people)),
+        _ => {
+            let message = "lift the refusals of a load, of people, or of addresses on a channel";
+            Err(tagma_delivery::Error::invalid(message).into())
+        }
+    }
+}
+
+fn statement(view: StatementView) -> pb::ConsentStatement {
+    pb::ConsentStatement {
+        choice: view.choice.name().to_owned(),
+        refuses: view.refuses,
+        source: view.source.name().to_owned(),
+        recorded_unix_us: view.recorded,
+        stated_unix_us: view.stated,
+        medium: view.medium.name().to_owned(),
+        purpose: view.purpose().to_owned(),
+        account: format!("{:016x}", view.account),
+        channel: view.channel,
+        column: view.column,
+        author: view.author,
+        reason: view.reason,
+        undone: view.is_undone,
+        unordered: view.is_unordered,
+    }
 }
 
 pub(super) async fn get_consent(
@@ -130,24 +189,27 @@ pub(super) async fn get_consent(
 ) -> Result<pb::GetConsentResponse> {
     let engine = LeaderEngine::get(context).await?;
     let (channel, address) = (&request.channel, &request.address);
-    let (consent, suppression) = if address.is_empty() {
+    let (consent, suppression, history) = if address.is_empty() {
         let (author, person) = (context.author(), person(request.oneid)?);
         context.spend_people(&[person]).await?;
         (
             engine.person_consent(&author, channel, person).await?,
             engine.person_suppression(&author, channel, person).await?,
+            engine.channel_history(&author, channel, person).await?,
         )
     } else {
         context.authorize_addresses()?;
         (
             engine.address_consent(channel, address).await?,
             engine.address_suppression(channel, address).await?,
+            engine.address_history(channel, address).await?,
         )
     };
     Ok(pb::GetConsentResponse {
         status: consent.map_or("none", Consent::name).to_owned(),
         suppression: suppression.map_or("", |one| one.cause.name()).to_owned(),
         suppressed_unix_us: suppression.map(|one| one.time),
+        history: history.into_iter().map(statement).collect(),
     })
 }
 
@@ -176,7 +238,9 @@ pub(super) async fn list_person_consent(
         title: view.document.title,
         status: status.to_owned(),
     });
+    let history = person_history(context, oneid).await?;
     Ok(pb::ListPersonConsentResponse {
+        history: history.into_iter().map(statement).collect(),
         marketing: marketing.collect(),
         channels: channels.collect(),
     })

@@ -169,8 +169,8 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::RevealTaskPhoneResponse => oneid;
         delivery::SaveCampaignRequest => dry_run;
         delivery::SendTestRequest => oneid;
-        delivery::SetConsentRequest => channel status;
-        delivery::SetConsentResponse => recorded;
+        delivery::SetConsentRequest => channel status source override_refusals reason load;
+        delivery::SetConsentResponse => recorded skipped;
         delivery::SetCouponExpiryRequest => pool expires;
         delivery::SetCouponValueRequest => pool;
         delivery::SetReportGoalRequest => delivery campaign;

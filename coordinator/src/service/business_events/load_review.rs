@@ -23,7 +23,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        delivery::unbound_warnings,
+        delivery::column_warnings,
         host::NodeSnapshot,
         ingest::table_check::{check_loads, list_problems},
         read::{
@@ -95,7 +95,7 @@ pub(crate) async fn review_load(
     }
     add_problems(context, name, loads, &mut warnings).await;
     let is_own = |table: &Name, _: Medium| table == name;
-    warnings.extend(unbound_warnings(context, &is_own).await);
+    warnings.extend(column_warnings(context, &is_own).await);
     warnings.dedup();
     let role = table_role(&SavedDefinitions::of(&catalog).scope(), table);
     let role = role.filter(|_| context.caller.allows(Permission::Count));

@@ -1,8 +1,7 @@
-//! Columns that record marketing consent: proposing, binding and reading them.
+//! Columns that record marketing consent: proposing and binding them, and their warnings.
 
-use futures::future::try_join;
 use tagma_core::{
-    ErrorKind, Message, OneId, Value,
+    ErrorKind, Message,
     access::Permission,
     catalog::Catalog,
     message,
@@ -10,13 +9,13 @@ use tagma_core::{
     sql_text::{count_in, quoted},
 };
 use tagma_delivery::{
-    consent::{ColumnValues, ConsentColumn, Medium, Proposal, unbound_columns},
+    consent::{ConsentColumn, Medium, Proposal, unbound_columns},
     spec::DeliverySpec,
 };
 
 use super::{
     LeaderEngine,
-    addresses::{include_replaced_rows, newest_values},
+    consent_refusals::{record_new_refusals, unordered_warnings},
     people::PeopleReader,
 };
 use crate::{
@@ -37,7 +36,7 @@ pub(crate) struct ListedColumn {
     pub(crate) values: Vec<(String, u64)>,
 }
 
-fn has_column(catalog: &Catalog, table: &Name, column: &Name) -> bool {
+pub(super) fn has_column(catalog: &Catalog, table: &Name, column: &Name) -> bool {
     let table = catalog.table_at(table.as_str(), catalog.applied);
     table.is_some_and(|one| one.kind.is_of_people() && one.column(column.as_str()).is_some())
 }
@@ -161,8 +160,21 @@ pub(crate) async fn set_consent_column(
         Some(_) => context.caller.require(Permission::ManagePolicy)?,
         None => {}
     }
-    let warnings = check_values(context, &column).await?;
+    let mut warnings = check_values(context, &column).await?;
     engine.set_consent_column(&column, known.is_some()).await?;
+    record_new_refusals(context, &column.table).await;
+    let table = view
+        .whole()
+        .table_at(column.table.as_str(), view.whole().applied);
+    let is_undated = table.is_some_and(|one| one.version.is_none() && one.time.is_none());
+    if is_undated && !column.latest_row && !column.is_ignored {
+        warnings.push(message!(
+            "consent_undated",
+            "table `{table}` has no time or version, so a refusal holds even if a later file \
+             agrees: bind with `--latest-row` if no old file is ever loaded",
+            table = column.table
+        ));
+    }
     Ok(warnings)
 }
 
@@ -224,8 +236,9 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
     Ok(warnings.collect())
 }
 
-/// The warnings about unbound columns that `is_concerned` selects by table and medium.
-pub(in crate::service) async fn unbound_warnings(
+/// The warnings about unbound columns, and about agreements that end no refusal, in the columns
+/// that `is_concerned` selects by table and medium.
+pub(in crate::service) async fn column_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
 ) -> Vec<Message> {
@@ -248,7 +261,11 @@ pub(in crate::service) async fn unbound_warnings(
             column
         )
     });
-    warnings.collect()
+    let mut warnings = Vec::from_iter(warnings);
+    // Only the leader has the record.
+    let unordered = unordered_warnings(context, is_concerned).await;
+    warnings.extend(unordered.unwrap_or_default());
+    warnings
 }
 
 /// The warnings about consent for messages that are about to be sent.
@@ -269,7 +286,7 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
     }
     let applies = |own: Medium| media.iter().any(|medium| own.covers(*medium));
     let is_concerned = |_: &Name, medium: Medium| applies(medium);
-    let mut warnings = unbound_warnings(context, &is_concerned).await;
+    let mut warnings = column_warnings(context, &is_concerned).await;
     let catalog = context.catalog();
     for bound in ConsentColumn::all(&catalog).unwrap_or_default() {
         if !bound.is_ignored
@@ -280,48 +297,4 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
         }
     }
     warnings
-}
-
-/// See `tagma_delivery::Host::column_values`.
-pub(super) async fn column_values(
-    context: &Context,
-    table: &str,
-    column: &str,
-    people: &[OneId],
-) -> Result<Vec<ColumnValues>> {
-    let reader = PeopleReader::latest(context.unrestricted()).await?;
-    let schema = reader.people_table(table)?;
-    let column = &schema
-        .column(column)
-        .ok_or_else(|| unknown_column(table, column))?
-        .name;
-    let (resolved, distinct) = reader.resolve(people).await?;
-    let mut columns = vec![column.clone()];
-    columns.extend(schema.version.clone().or(schema.time.clone()));
-    let mut all_rows = schema.clone();
-    include_replaced_rows(&mut all_rows);
-    let mut histories: Vec<Vec<(Value, Value)>> = vec![Vec::new(); distinct.len()];
-    let visit = |position: usize, row: &mut [Value]| {
-        let entry = (row.get(1).cloned().unwrap_or(Value::Null), row[0].clone());
-        // Nightly files repeat most rows.
-        if histories[position].last() != Some(&entry) {
-            histories[position].push(entry);
-        }
-    };
-    let (current, ()) = try_join(
-        newest_values(&reader, &schema, column, &distinct),
-        reader.visit_rows(&all_rows, &columns, &distinct, visit),
-    )
-    .await?;
-    for history in &mut histories {
-        history.sort_by(|left, right| left.0.cmp(&right.0));
-    }
-    let values = resolved.iter().map(|person| {
-        let position = distinct.partition_point(|other| other < person);
-        ColumnValues {
-            current: current[position].clone(),
-            history: histories[position].clone(),
-        }
-    });
-    Ok(values.collect())
 }

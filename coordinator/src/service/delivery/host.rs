@@ -15,13 +15,13 @@ use tagma_core::{
 use tagma_delivery::{
     AddressRules, ErasedPeople, EventQuery, EventRow, Field, FormerMember, GoalRow, Host,
     InputChange, LoadShare, OutcomeRow, Pages, Person, Result, RowState, TagChange, TiedRow,
-    consent::ColumnValues, spec::Goal,
+    consent::ConsentHost, spec::Goal,
 };
 use tagma_host::Node;
 
 use super::{
     address_rules::IdentifierRules,
-    consent_columns::column_values,
+    consent_host::ClusterConsent,
     entries::EntryPolls,
     erased::erased_people,
     events::{new_events, old_events},
@@ -62,6 +62,7 @@ pub(crate) struct ClusterHost {
     polls: EntryPolls,
     silences: Silences,
     outcomes: OutcomeWriter,
+    consent: ClusterConsent,
 }
 
 impl ClusterHost {
@@ -70,6 +71,7 @@ impl ClusterHost {
         let mut node = NodeHost::new(context.clone());
         node.term = term;
         Self {
+            consent: ClusterConsent::new(&context, term),
             key: context.directory.key().derive(KEY_CONTEXT),
             context,
             settings,
@@ -200,13 +202,8 @@ impl Host for ClusterHost {
         Ok(found.iter().collect())
     }
 
-    async fn column_values(
-        &self,
-        table: &str,
-        column: &str,
-        people: &[OneId],
-    ) -> Result<Vec<ColumnValues>> {
-        Ok(column_values(&self.context, table, column, people).await?)
+    fn consent(&self) -> &dyn ConsentHost {
+        &self.consent
     }
 
     fn address_rules(&self) -> Option<Box<dyn AddressRules>> {

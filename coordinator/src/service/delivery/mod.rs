@@ -7,6 +7,8 @@ mod address_rules;
 mod addresses;
 mod changes;
 mod consent_columns;
+mod consent_host;
+mod consent_refusals;
 mod entries;
 mod erased;
 pub(crate) mod erasure;
@@ -29,14 +31,16 @@ mod task_contacts;
 mod undone;
 pub(super) mod values;
 
-pub(in crate::service) use self::consent_columns::unbound_warnings;
+pub(in crate::service) use self::consent_columns::column_warnings;
 pub(crate) use self::consent_columns::{
     consent_warnings, list_consent_columns, set_consent_column,
 };
+pub(in crate::service) use self::consent_refusals::record_refusals;
+pub(crate) use self::consent_refusals::{Lifted, lift_refusals};
 pub(crate) use self::event_goals::{goal_has_revenue, goal_notices};
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;
 pub(crate) use self::links::resolve_link;
-pub(crate) use self::person_consent::person_consent;
+pub(crate) use self::person_consent::{person_consent, person_history};
 pub(crate) use self::sample_event::sample_event;
 pub(crate) use self::task_contacts::{reveal_task_phone, task_contacts};

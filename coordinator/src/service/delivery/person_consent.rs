@@ -1,7 +1,7 @@
 //! The opt-ins and opt-outs of one person, for any caller who may see the person's profile.
 
 use tagma_core::OneId;
-use tagma_delivery::ChannelView;
+use tagma_delivery::{ChannelView, consent::StatementView};
 
 use super::LeaderEngine;
 use crate::{
@@ -40,4 +40,28 @@ pub(crate) async fn person_consent(
         found.push((view, status));
     }
     Ok(found)
+}
+
+/// What the record of consent has about a person whom [`person_consent`] has accepted. The names of
+/// columns that the caller may not see are removed.
+///
+/// # Errors
+/// Those of the leader.
+pub(crate) async fn person_history(context: &Context, oneid: OneId) -> Result<Vec<StatementView>> {
+    let mut history = LeaderEngine::get(context)
+        .await?
+        .consent_history(oneid)
+        .await?;
+    let view = context.view().await;
+    let visible = view.visible();
+    for statement in &mut history {
+        let named = statement.column.split_once('.');
+        let column = named
+            .and_then(|(table, column)| visible.table_at(table, visible.applied)?.column(column));
+        if column.is_none() {
+            statement.column.clear();
+            statement.stated = None;
+        }
+    }
+    Ok(history)
 }

@@ -62,7 +62,9 @@ impl ExpiryCheck {
         let tables = catalog.tables.values().filter_map(|table| table.current());
         // A message that a person was sent is not an activity of theirs.
         let tables = tables.filter(|table| {
-            table.kind.is_of_people() && catalog.outcomes_table.as_ref() != Some(&table.name)
+            table.kind.is_of_people()
+                && !table.is_consent()
+                && catalog.outcomes_table.as_ref() != Some(&table.name)
         });
         let scans = tables.map(|table| KeyScan {
             table: table.clone(),

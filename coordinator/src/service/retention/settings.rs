@@ -137,6 +137,7 @@ pub(crate) async fn move_cutoffs(context: &Context) -> Result<()> {
     if context.catalog().due_cutoffs(&[], now_micros()).is_empty() {
         return Ok(());
     }
+    crate::service::delivery::record_refusals(context, None).await?;
     let request = RequestId(format!("expire-{}", tagma_store::Nonce::random()));
     let moved = context.sequencer.define(ApplyDocuments::default(), request);
     moved.await.map(drop)

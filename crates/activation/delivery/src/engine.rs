@@ -22,6 +22,7 @@ use crate::{
     channel::{
         AccountOptOuts, ChannelState, OpenChannel, Reachability, SharedCaps, keep_tokens_alive,
     },
+    consent,
     coupon::Coupons,
     delivery::progress_key,
     erasure::{self, PurgeState},
@@ -53,6 +54,7 @@ pub struct Engine {
     pub(crate) grants: Arc<Grants>,
     pub(crate) account_opt_outs: OnceCell<Arc<AccountOptOuts>>,
     pub(crate) reachability: Reachability,
+    pub(crate) consent_records: consent::Records,
     pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
     /// Locked before the members of a set.
     pub(crate) withdrawals: tokio::sync::Mutex<BTreeMap<SetName, SetWithdrawal>>,
@@ -93,6 +95,7 @@ impl Engine {
             grants: Arc::default(),
             account_opt_outs: OnceCell::new(),
             reachability: Reachability::default(),
+            consent_records: consent::Records::default(),
             sets: Mutex::default(),
             withdrawals: tokio::sync::Mutex::default(),
             purge_state: tokio::sync::Mutex::default(),
@@ -112,6 +115,7 @@ impl Engine {
         let mut tasks = JoinSet::new();
         let (mut writer, mut campaigns, mut tokens, mut privacy) = (None, None, None, None);
         let mut conversions = None;
+        let mut recorder = None;
         let mut deliveries: HashMap<String, Supervised> = HashMap::new();
         loop {
             let mut failure = None;
@@ -125,6 +129,7 @@ impl Engine {
             ensure(&mut campaigns, || tasks.spawn(campaign::run(self.clone())));
             ensure(&mut tokens, || tasks.spawn(keep_tokens_alive(self.clone())));
             ensure(&mut privacy, || tasks.spawn(erasure::watch(self.clone())));
+            ensure(&mut recorder, || tasks.spawn(consent::run(self.clone())));
             ensure(&mut conversions, || {
                 tasks.spawn(refresh_conversions(self.clone()))
             });

@@ -22,9 +22,7 @@ use tagma_core::{
 };
 use tagma_host::Node;
 
-use crate::{
-    ErasedPeople, Result, RowOrigin, RowState, TiedRow, consent::ColumnValues, spec::Goal,
-};
+use crate::{ErasedPeople, Result, RowOrigin, RowState, TiedRow, consent::ConsentHost, spec::Goal};
 
 /// The name of the user with whose permissions a read runs.
 pub type Author = String;
@@ -369,14 +367,8 @@ pub trait Host: Send + Sync + 'static {
     /// Those of up to [`READ_PEOPLE_MAX`] `people` who refuse a purpose now.
     async fn refusing(&self, purpose: Purpose, people: &[OneId]) -> Result<HashSet<OneId>>;
 
-    /// What each of up to [`READ_PEOPLE_MAX`] `people` has in a column now, in their order. It is
-    /// read without any author's limits. Fails with `NotFound` if the column does not exist.
-    async fn column_values(
-        &self,
-        table: &str,
-        column: &str,
-        people: &[OneId],
-    ) -> Result<Vec<ColumnValues>>;
+    /// The rows of bound columns, and the table of consent.
+    fn consent(&self) -> &dyn ConsentHost;
 
     /// The rules of the current identifier types, if the host has any.
     fn address_rules(&self) -> Option<Box<dyn AddressRules>> {

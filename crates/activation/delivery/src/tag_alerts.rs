@@ -102,7 +102,7 @@ impl Engine {
             address.ok_or_else(|| Error::invalid("`tag_alerts` has an invalid address"))?;
         let hash = channel.hash(&address);
         let consent = self.consent(channel.name()).await?;
-        if consent.forbids_address(&channel, &address) {
+        if consent.forbids_address(&channel, &address, true) {
             return Ok(());
         }
         let mut unsubscribe_url = None;

@@ -93,6 +93,8 @@ pub struct ConsentCounts {
     pub recorded: u64,
     /// Addresses that the channel cannot use, unknown people, and opt-ins without an address.
     pub unusable: u64,
+    /// Addresses and people whose earlier refusal still holds.
+    pub skipped: u64,
 }
 
 /// A message in a sandbox channel, rendered with the person's current tags.

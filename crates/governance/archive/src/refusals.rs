@@ -24,9 +24,10 @@ use crate::{
 };
 
 /// The starts of the keys of the records that hold this state.
-const RECORDS: [&str; 8] = [
+const RECORDS: [&str; 9] = [
     "account-opt-outs/",
     "consent-column/",
+    "consent-record/",
     "consent/",
     "privacy/erasure/",
     "privacy/purpose/",

@@ -54,6 +54,7 @@ fn progress(context: &Context, table: &Name) -> Option<Progress> {
 fn is_checked(catalog: &Catalog, table: &TableSchema) -> bool {
     catalog.level >= NEXT_FILE_LEVEL
         && !table.is_manual()
+        && !table.is_consent()
         && table.parent_array().is_none()
         && catalog.outcomes_table.as_ref() != Some(&table.name)
 }

@@ -13,7 +13,8 @@ use tagma_core::{ErrorKind, OneId, catalog::BUSINESS_EVENTS_LEVEL};
 
 use super::OpenChannel;
 use crate::{
-    Consent, Engine, Host, Result, SuppressionCause,
+    Engine, Host, Result, SuppressionCause,
+    consent::{Choice, Medium, Source, Statement},
     spec::ChannelDocument,
     storage::{AddressHash, KeyLog},
 };
@@ -47,6 +48,15 @@ impl Notice {
     fn opts_out(self) -> bool {
         matches!(self, Self::OptOut | Self::Complaint)
     }
+
+    /// Where its opt-out comes from. A provider of e-mail reports the use of its own link.
+    fn source(self, channel: &OpenChannel) -> Source {
+        match self {
+            Self::Complaint => Source::Complaint,
+            _ if channel.document.medium() == Medium::Email => Source::Link,
+            _ => Source::Reply,
+        }
+    }
 }
 
 /// The recipient that a notice is about.
@@ -59,6 +69,15 @@ pub(crate) enum NoticeSubject {
         address: AddressHash,
         oneid: OneId,
     },
+}
+
+impl NoticeSubject {
+    fn holder(&self, channel: &OpenChannel) -> Option<OneId> {
+        match self {
+            Self::Address(address) => channel.holder(address),
+            Self::Entry { oneid, .. } => Some(*oneid),
+        }
+    }
 }
 
 /// The time of each opt-out that a service has reported, by a hash of the account and the address.
@@ -209,7 +228,9 @@ impl Engine {
                     continue;
                 };
                 if notice.opts_out() {
-                    book.set(address, Consent::OptedOut, person);
+                    let said = Statement::new(Choice::Refused, notice.source(channel), now, "");
+                    book.set(address, &said, person);
+                    book.assign(address, &said, || subject.holder(channel));
                 }
                 match notice {
                     Notice::Bounce => book.suppress(address, SuppressionCause::Bounce, now),

@@ -6,21 +6,20 @@ use std::collections::BTreeSet;
 use tagma_channels::AddressType;
 use tagma_core::OneId;
 
-use crate::{
-    Consent, Engine, Result,
-    consent::{Medium, refusing},
-    spec::ChannelDocument,
-};
+use crate::{Engine, Result, consent::Medium, spec::ChannelDocument};
 
 impl Engine {
     /// Those of `people`, each given with all of their numbers, who must not be called.
     pub(crate) async fn phone_opt_outs(
         &self,
         people: &[(OneId, &[String])],
+        is_marketing: bool,
     ) -> Result<BTreeSet<OneId>> {
         let oneids = Vec::from_iter(people.iter().map(|person| person.0));
-        let mut opted_out =
-            BTreeSet::from_iter(refusing(&*self.host, Medium::Call, &oneids).await?);
+        let mut opted_out = BTreeSet::new();
+        if is_marketing {
+            opted_out.extend(self.refusing(Medium::Call, &oneids).await?);
+        }
         let mut channels = self.list_channels()?;
         channels.retain(|view| view.document.address.is_some());
         if people.is_empty() || channels.is_empty() {
@@ -33,15 +32,17 @@ impl Engine {
             // A channel that cannot be opened still has its opt-outs.
             let channel = self.open_channel(document.name.as_str()).ok();
             let is_number_out = |phone: &String| {
-                let of_channel = channel.as_ref().and_then(|channel| {
-                    book.of_address(channel, &channel.client.normalize(phone)?)
+                let is_out = channel.as_ref().and_then(|channel| {
+                    let address = channel.client.normalize(phone)?;
+                    book.of_address(channel, &address)?;
+                    Some(book.is_spelling_out(channel, &address, is_marketing))
                 });
-                let consent = of_channel.or_else(|| book.get(self.address_hash(document, phone)));
-                consent == Some(Consent::OptedOut)
+                let hash = self.address_hash(document, phone);
+                is_out.unwrap_or_else(|| book.is_address_out(hash, is_marketing))
             };
             for (&(oneid, phones), aliases) in people.iter().zip(&aliases) {
                 let all_oneids = aliases.iter().copied().chain([oneid]);
-                let is_person_out = book.is_person_opted_out(all_oneids);
+                let is_person_out = book.is_person_opted_out(all_oneids, is_marketing);
                 if phones.iter().any(is_number_out)
                     || is_person_out && self.reaches_by_phone(document, oneid, phones).await?
                 {

@@ -2,6 +2,9 @@
 //!
 //! Identity operations cannot change an address's hash, so an opt-out survives them. A person is
 //! opted out if any of their addresses is, so an opt-out also wins in a merge.
+//!
+//! These are only the current states, in the form that earlier versions read. The channel's
+//! [`Record`] has their sources and history.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -11,8 +14,10 @@ use tagma_core::{OneId, Value, message};
 
 use super::{AccountOptOuts, OpenChannel, Recipient};
 use crate::{
-    Consent, ConsentCounts, Engine, ErasedPeople, Error, Host, Person, READ_PEOPLE_MAX, Result,
-    Suppression, SuppressionCause, reason,
+    Consent, Engine, ErasedPeople, Error, Host, Person, READ_PEOPLE_MAX, Result, Suppression,
+    SuppressionCause,
+    consent::{Choice, History, Record, Source, Statement},
+    reason,
     storage::{AddressHash, KeyLog},
 };
 
@@ -37,11 +42,12 @@ impl Identity {
 
 /// The consent, and who opted out if that is known.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-struct Choice(Consent, Option<OneId>);
+struct State(Consent, Option<OneId>);
 
 /// The consent and the suppressed addresses of one channel.
 pub(crate) struct ConsentBook {
-    choices: KeyLog<Choice>,
+    choices: KeyLog<State>,
+    pub(super) record: Arc<Record>,
     /// The addresses that a person has ever opted out. The person's data may no longer have them.
     by_person: RwLock<BTreeSet<(OneId, AddressHash)>>,
     pub(super) suppressions: KeyLog<Suppression>,
@@ -58,7 +64,7 @@ impl ConsentBook {
         let account_opt_outs = account_opt_outs.await?.clone();
         let suppressions = KeyLog::load(host, format!("suppression/{channel}")).await?;
         let failures = KeyLog::load(host, format!("mailbox-failures/{channel}")).await?;
-        let choices: KeyLog<Choice> =
+        let choices: KeyLog<State> =
             KeyLog::load(host, format!("{CONSENT_PREFIX}{channel}")).await?;
         let by_person = {
             let values = choices.values();
@@ -67,8 +73,21 @@ impl ConsentBook {
                 .filter_map(|(hash, choice)| Some((choice.1?, *hash)))
                 .collect()
         };
+        let record = engine.consent_record(channel).await?;
+        let now = host.now();
+        let mut unexplained = Vec::from_iter(choices.values().clone());
+        unexplained.retain(|(address, state)| {
+            let has_source = record.read(*address, |one| one.sources().next().is_some());
+            state.0 == Consent::OptedOut && has_source != Some(true)
+        });
+        // Earlier versions stored no source, and an erasure removes it.
+        let unknown = Statement::new(Choice::Refused, Source::Unknown, 0, "");
+        for (address, state) in unexplained {
+            record.change(address, state.1, now, |one| one.push(&unknown));
+        }
         Ok(Arc::new(Self {
             choices,
+            record,
             by_person: RwLock::new(by_person),
             suppressions,
             failures,
@@ -85,8 +104,12 @@ impl ConsentBook {
     pub(crate) fn of_address(&self, channel: &OpenChannel, address: &str) -> Option<Consent> {
         let hash = channel.hash(address);
         if self.get(hash).is_none() && self.account_opt_outs.contains(channel, address) {
-            let opt_out = Choice(Consent::OptedOut, None);
+            let opt_out = State(Consent::OptedOut, None);
             self.choices.update(hash, |old| old.or(Some(opt_out)));
+            let reply = Statement::new(Choice::Refused, Source::Reply, 0, "");
+            let person = channel.holder(address);
+            self.record
+                .change(hash, person, 0, |history| history.push(&reply));
         }
         let international = channel
             .international_hash(address)
@@ -96,11 +119,26 @@ impl ConsentBook {
             .or(self.get(hash))
     }
 
-    /// Records the consent of a normalized address in all of its spellings.
-    fn set_address(&self, channel: &OpenChannel, address: &str, consent: Consent) {
-        self.set(channel.hash(address), consent, channel.owner(address));
+    /// Records a statement of a normalized address in all of its spellings.
+    pub(super) fn set_address(&self, channel: &OpenChannel, address: &str, said: &Statement) {
+        let hash = channel.hash(address);
+        self.set(hash, said, channel.owner(address));
+        self.assign(hash, said, || channel.holder(address));
         if let Some(international) = channel.international_hash(address) {
-            self.set(international, consent, None);
+            self.set(international, said, None);
+        }
+    }
+
+    /// Notes whose address it is, for the table of consent, if the address has a history.
+    pub(super) fn assign(
+        &self,
+        address: AddressHash,
+        said: &Statement,
+        holder: impl FnOnce() -> Option<OneId>,
+    ) {
+        if self.record.read(address, |_| ()).is_some() {
+            self.record
+                .change(address, holder(), said.recorded(), |_| ());
         }
     }
 
@@ -127,27 +165,64 @@ impl ConsentBook {
         complaint.or(self.suppression(person.address))
     }
 
-    pub(crate) fn is_opted_out(&self, person: &Identity) -> bool {
-        let is_out = |address: &AddressHash| self.get(*address) == Some(Consent::OptedOut);
+    /// Whether an address has an opt-out that covers marketing, or else service messages.
+    pub(super) fn is_address_out(&self, address: AddressHash, is_marketing: bool) -> bool {
+        let spares_service = |history: &History| {
+            history.sources().next().is_some() && !history.sources().any(Source::blocks_service)
+        };
+        self.get(address) == Some(Consent::OptedOut)
+            && (is_marketing || self.record.read(address, spares_service) != Some(true))
+    }
+
+    /// As [`Self::is_address_out`], for a normalized address in any of its spellings.
+    pub(crate) fn is_spelling_out(
+        &self,
+        channel: &OpenChannel,
+        address: &str,
+        is_marketing: bool,
+    ) -> bool {
+        let spellings = [
+            Some(channel.hash(address)),
+            channel.international_hash(address),
+        ];
+        let mut spellings = spellings.into_iter().flatten();
+        self.of_address(channel, address) == Some(Consent::OptedOut)
+            && spellings.any(|hash| self.is_address_out(hash, is_marketing))
+    }
+
+    pub(crate) fn is_opted_out(&self, person: &Identity, is_marketing: bool) -> bool {
+        let is_out = |address: &AddressHash| self.is_address_out(*address, is_marketing);
         is_out(&person.address)
             || person.other_addresses.iter().any(is_out)
-            || self.is_person_opted_out(person.oneids())
+            || self.is_person_opted_out(person.oneids(), is_marketing)
     }
 
     /// Whether an opt-out that named one of a person's OneIDs is still in effect.
-    pub(super) fn is_person_opted_out(&self, mut oneids: impl Iterator<Item = OneId>) -> bool {
-        let is_out = |address: &AddressHash| self.get(*address) == Some(Consent::OptedOut);
-        let by_person = self.by_person.read();
-        oneids.any(|oneid| {
-            let range = (oneid, AddressHash::from(0))..=(oneid, AddressHash::from(u64::MAX));
-            by_person.range(range).any(|(_, address)| is_out(address))
-        })
+    pub(super) fn is_person_opted_out(
+        &self,
+        oneids: impl Iterator<Item = OneId>,
+        is_marketing: bool,
+    ) -> bool {
+        let mut addresses = oneids.flat_map(|oneid| self.addresses_of(oneid));
+        addresses.any(|address| self.is_address_out(address, is_marketing))
+    }
+
+    /// The addresses that opted out under a OneID.
+    pub(super) fn addresses_of(&self, oneid: OneId) -> Vec<AddressHash> {
+        let range = (oneid, AddressHash::from(0))..=(oneid, AddressHash::from(u64::MAX));
+        Vec::from_iter(self.by_person.read().range(range).map(|one| one.1))
     }
 
     /// The reason for which consent forbids contacting a person on `channel`, if it does.
-    pub(crate) fn forbids(&self, channel: &OpenChannel, person: &Identity) -> Option<&'static str> {
+    pub(crate) fn forbids(
+        &self,
+        channel: &OpenChannel,
+        person: &Identity,
+        is_marketing: bool,
+    ) -> Option<&'static str> {
         let suppression = self.person_suppression(person).map(|one| one.cause);
-        if self.is_opted_out(person) || suppression == Some(SuppressionCause::Complaint) {
+        let has_complained = suppression == Some(SuppressionCause::Complaint);
+        if has_complained || self.is_opted_out(person, is_marketing) {
             return Some(reason::OPTED_OUT);
         } else if suppression.is_some() {
             return Some(reason::BOUNCED);
@@ -156,11 +231,27 @@ impl ConsentBook {
         lacks_opt_in.then_some(reason::NO_OPT_IN)
     }
 
-    /// Takes effect at once, and is durable after [`Self::save`].
-    pub(crate) fn set(&self, address: AddressHash, consent: Consent, person: Option<OneId>) {
+    /// Records a refusal or an agreement. It takes effect at once, and is durable after
+    /// [`Self::save`].
+    pub(crate) fn set(&self, address: AddressHash, said: &Statement, person: Option<OneId>) {
+        let consent = match said.choice() {
+            Choice::Refused => Consent::OptedOut,
+            _ => Consent::OptedIn,
+        };
+        let before = self.get(address);
+        if consent == Consent::OptedOut || before == Some(Consent::OptedOut) {
+            self.record
+                .change(address, person, said.recorded(), |history| {
+                    // A lift returns to the opt-in that came before the refusal.
+                    if before == Some(Consent::OptedIn) && !history.has_agreed(None) {
+                        history.push(&Statement::new(Choice::Agreed, Source::Unknown, 0, ""));
+                    }
+                    history.push(said);
+                });
+        }
         self.choices.update(address, |old| {
             let person = person.or(old.and_then(|old| old.1));
-            Some(Choice(
+            Some(State(
                 consent,
                 person.filter(|_| consent == Consent::OptedOut),
             ))
@@ -170,10 +261,28 @@ impl ConsentBook {
         }
     }
 
+    /// Lifts the refusals of an address that can be a user's mistake. Returns whether it had any.
+    pub(super) fn lift(&self, address: AddressHash, lift: &Statement) -> bool {
+        let edit = |history: &mut History| history.lift(lift, None, |_| true);
+        let is_lifted = self.record.change(address, None, lift.recorded(), edit);
+        let is_free = |history: &History| history.sources().next().is_none();
+        if is_lifted && self.record.read(address, is_free) == Some(true) {
+            let has_agreed = self.record.read(address, |one| one.has_agreed(None));
+            let state = (has_agreed == Some(true)).then_some(State(Consent::OptedIn, None));
+            self.choices.update(address, |_| state);
+        }
+        is_lifted
+    }
+
     /// Returns whether there was anything to record: an opt-in needs an address.
-    fn set_person(&self, channel: &OpenChannel, person: &Identity, consent: Consent) -> bool {
+    pub(super) fn set_person(
+        &self,
+        channel: &OpenChannel,
+        person: &Identity,
+        said: &Statement,
+    ) -> bool {
         let mut addresses = Vec::new();
-        if consent == Consent::OptedOut {
+        if said.choice() == Choice::Refused {
             addresses.extend(person.other_addresses.iter().chain([&person.address]));
         } else {
             let placeholders = person.oneids().map(|oneid| channel.placeholder(oneid));
@@ -183,7 +292,7 @@ impl ConsentBook {
             );
         }
         for &address in &addresses {
-            self.set(address, consent, Some(person.oneid));
+            self.set(address, said, Some(person.oneid));
         }
         !addresses.is_empty()
     }
@@ -195,9 +304,10 @@ impl ConsentBook {
         channel: &OpenChannel,
         person: &Person,
         aliases: &[OneId],
+        is_marketing: bool,
     ) -> Result<(Identity, Recipient), &'static str> {
         let (identity, recipient) = self.identify(channel, person, aliases);
-        match (self.forbids(channel, &identity), recipient) {
+        match (self.forbids(channel, &identity, is_marketing), recipient) {
             (Some(reason::OPTED_OUT), _) => Err(reason::OPTED_OUT),
             (_, None) => Err(reason::NO_ADDRESS),
             (Some(reason), _) => Err(reason),
@@ -206,6 +316,8 @@ impl ConsentBook {
     }
 
     pub(crate) async fn save(&self, host: &dyn Host) -> Result<()> {
+        // In this order, a crash cannot leave a STOP reply with the source of an earlier opt-out.
+        self.record.save(host).await?;
         self.choices.save(host).await
     }
 
@@ -215,7 +327,7 @@ impl ConsentBook {
         host: &dyn Host,
         erased: &dyn ErasedPeople,
     ) -> Result<bool> {
-        let is_erased = |choice: &Choice| choice.1.is_some_and(|oneid| erased.contains(oneid));
+        let is_erased = |choice: &State| choice.1.is_some_and(|oneid| erased.contains(oneid));
         let addresses = {
             let values = self.choices.values();
             Vec::from_iter(
@@ -225,7 +337,7 @@ impl ConsentBook {
                     .map(|one| *one.0),
             )
         };
-        let anonymous = |old: Choice| Choice(old.0, old.1.filter(|one| !erased.contains(*one)));
+        let anonymous = |old: State| State(old.0, old.1.filter(|one| !erased.contains(*one)));
         for address in addresses {
             self.choices.update(address, |old| old.map(anonymous));
         }
@@ -250,7 +362,7 @@ impl OpenChannel {
     }
 }
 
-pub(super) fn check_request_size(addresses: &[String], people: &[OneId]) -> Result<()> {
+pub(crate) fn check_request_size(addresses: &[String], people: &[OneId]) -> Result<()> {
     if addresses.len() > ADDRESSES_MAX || people.len() > READ_PEOPLE_MAX {
         return Err(Error::invalid(message!(
             "too_many_addresses",
@@ -297,47 +409,6 @@ impl Engine {
         Ok(())
     }
 
-    /// Records the consent of addresses and of people. For a person, an opt-in covers the current
-    /// address, and an opt-out all of them.
-    #[tagma_macros::boxed]
-    pub async fn set_consent(
-        &self,
-        author: &str,
-        channel: &str,
-        consent: Consent,
-        addresses: &[String],
-        people: &[OneId],
-    ) -> Result<ConsentCounts> {
-        check_request_size(addresses, people)?;
-        let channel = self.open_channel(channel)?;
-        let book = self.consent(channel.name()).await?;
-        let identities = self.identities(author, &channel, people).await?;
-        let mut recorded = 0;
-        for address in addresses
-            .iter()
-            .filter_map(|address| channel.client.normalize(address))
-        {
-            book.set_address(&channel, &address, consent);
-            recorded += 1;
-        }
-        for person in &identities {
-            recorded += u64::from(book.set_person(&channel, person, consent));
-        }
-        if consent == Consent::OptedIn && !people.is_empty() {
-            // The opt-out of a person also covered the other spelling of the current address.
-            let read = self.host.read(author, people, &channel.fields()).await?;
-            let values = read.iter().flatten().filter_map(|one| one.values.first());
-            let current = values.filter_map(|value| channel.normalize(value));
-            for hash in current.filter_map(|address| channel.international_hash(&address)) {
-                book.set(hash, consent, None);
-            }
-        }
-        book.save(&*self.host).await?;
-        self.host.archive_consent().await?;
-        let unusable = (addresses.len() + people.len()) as u64 - recorded;
-        Ok(ConsentCounts { recorded, unusable })
-    }
-
     /// The consent of an address.
     #[tagma_macros::boxed]
     pub async fn address_consent(&self, channel: &str, address: &str) -> Result<Option<Consent>> {
@@ -365,7 +436,7 @@ impl Engine {
         let book = self.consent(channel.name()).await?;
         Ok(
             match self.identities(author, &channel, &[oneid]).await?.pop() {
-                Some(person) if book.is_opted_out(&person) => Some(Consent::OptedOut),
+                Some(person) if book.is_opted_out(&person, true) => Some(Consent::OptedOut),
                 Some(person) => book.get(person.address),
                 None => None,
             },
@@ -377,10 +448,13 @@ impl Engine {
         &self,
         channel: &OpenChannel,
         people: &[OneId],
+        is_marketing: bool,
     ) -> Result<Vec<OneId>> {
         let book = self.consent(channel.name()).await?;
         let identities = self.identities("", channel, people).await?;
-        let opted_out = identities.iter().filter(|one| book.is_opted_out(one));
+        let opted_out = identities
+            .iter()
+            .filter(|one| book.is_opted_out(one, is_marketing));
         Ok(opted_out.flat_map(Identity::oneids).collect())
     }
 

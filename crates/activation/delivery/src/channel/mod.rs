@@ -5,6 +5,7 @@ mod budget;
 mod calls;
 mod caps;
 mod consent;
+mod consent_changes;
 mod documents;
 mod keep_alive;
 mod last_test;
@@ -19,7 +20,8 @@ mod unsubscribe;
 
 pub(crate) use self::account::{AccountOptOuts, Notice, NoticeSubject};
 pub(crate) use self::budget::Usage;
-pub(crate) use self::consent::{CONSENT_PREFIX, ConsentBook, Identity};
+pub(crate) use self::consent::{CONSENT_PREFIX, ConsentBook, Identity, check_request_size};
+pub use self::consent_changes::ConsentChange;
 pub(crate) use self::documents::destination;
 pub use self::documents::{
     list, stage_delete, stage_document, stage_secrets, with_stored_settings,

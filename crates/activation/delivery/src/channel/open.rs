@@ -184,6 +184,14 @@ impl OpenChannel {
             .address
             .as_ref()
             .filter(|source| !source.contains('.'))?;
+        self.holder(address)
+    }
+
+    /// The person whom a normalized address identifies.
+    pub(super) fn holder(&self, address: &str) -> Option<OneId> {
+        if self.document.address.is_none() {
+            return OneId::from_i64(address.parse().ok()?);
+        }
         self.address_rules.as_ref()?.owner(address)
     }
 

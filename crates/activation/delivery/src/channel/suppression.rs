@@ -5,9 +5,7 @@
 use tagma_core::{OneId, time::MICROS_PER_DAY};
 
 use super::{ConsentBook, OpenChannel, consent::check_request_size};
-use crate::{
-    Consent, ConsentCounts, Engine, Result, Suppression, SuppressionCause, storage::AddressHash,
-};
+use crate::{ConsentCounts, Engine, Result, Suppression, SuppressionCause, storage::AddressHash};
 
 /// So many failures of a mailbox count as a hard bounce.
 const FAILURES_MAX: u8 = 3;
@@ -31,9 +29,14 @@ impl ConsentBook {
     }
 
     /// Whether a normalized address has opted out or complained, for a message to no known person.
-    pub(crate) fn forbids_address(&self, channel: &OpenChannel, address: &str) -> bool {
+    pub(crate) fn forbids_address(
+        &self,
+        channel: &OpenChannel,
+        address: &str,
+        is_marketing: bool,
+    ) -> bool {
         let cause = self.suppression(channel.hash(address)).map(|one| one.cause);
-        self.of_address(channel, address) == Some(Consent::OptedOut)
+        self.is_spelling_out(channel, address, is_marketing)
             || cause == Some(SuppressionCause::Complaint)
     }
 
@@ -104,7 +107,11 @@ impl Engine {
             book.suppressions.save(&*self.host).await?;
         }
         let recorded = was_suppressed.into_iter().map(u64::from).sum();
-        Ok(ConsentCounts { recorded, unusable })
+        Ok(ConsentCounts {
+            recorded,
+            unusable,
+            skipped: 0,
+        })
     }
 
     /// The normalized addresses of a request, and the number of its items that have none.

@@ -13,7 +13,12 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use futures::future::{join, join_all};
 use tagma_core::{OneId, message};
 
-use crate::{Consent, Engine, Error, Host, Result, storage::AddressHash};
+use super::ConsentChange;
+use crate::{
+    Consent, Engine, Error, Host, Result,
+    consent::{Choice, Source, Statement},
+    storage::AddressHash,
+};
 
 /// Creates the links of one channel.
 pub(crate) struct UnsubscribeLinks {
@@ -79,12 +84,16 @@ impl Engine {
         let book = self.consent(&channel).await?;
         let erased = self.host.erased().await?;
         let oneid = oneid.filter(|oneid| !erased.contains(*oneid));
-        book.set(address, Consent::OptedOut, oneid);
+        book.set(address, &self.unsubscription(), oneid);
         // Concurrently, so that all channels apply it even while the store is down.
         let others = self.opt_out_elsewhere(&channel, oneid, everywhere);
         let (own, others) = join(book.save(&*self.host), others).await;
         own.and(others)?;
         self.host.archive_consent().await
+    }
+
+    fn unsubscription(&self) -> Statement {
+        Statement::new(Choice::Refused, Source::Link, self.host.now(), "")
     }
 
     async fn opt_out_elsewhere(
@@ -114,9 +123,12 @@ impl Engine {
 
     async fn opt_out_person(&self, channel: &str, oneid: OneId) -> Result<()> {
         let people = [oneid];
-        let recorded = self
-            .set_consent("", channel, Consent::OptedOut, &[], &people)
-            .await;
+        let change = ConsentChange {
+            consent: Consent::OptedOut,
+            source: Source::Link,
+            overrides_refusals: false,
+        };
+        let recorded = self.change_consent("", channel, change, &[], &people).await;
         if recorded.is_ok_and(|counts| counts.recorded > 0) {
             return Ok(());
         }
@@ -124,7 +136,7 @@ impl Engine {
         let book = self.consent(channel).await?;
         book.set(
             self.placeholder(channel, oneid),
-            Consent::OptedOut,
+            &self.unsubscription(),
             Some(oneid),
         );
         book.save(&*self.host).await

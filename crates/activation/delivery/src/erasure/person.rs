@@ -102,8 +102,23 @@ impl Engine {
         });
         let tasks = Vec::from_iter(tasks);
         let consent = self.consent_data(person).await?;
+        let statements = self.consent_history(person).await?.into_iter().map(|one| {
+            json!({
+                "recorded": one.recorded.map(print_timestamp),
+                "choice": one.choice.name(),
+                "refuses": one.refuses,
+                "source": one.source.name(),
+                "medium": one.medium.name(),
+                "purpose": one.purpose(),
+                "channel": one.channel,
+                "column": one.column,
+                "reason": one.reason,
+            })
+        });
+        let statements = Vec::from_iter(statements);
         Ok(json!({
             "consent": consent,
+            "consent_history": statements,
             "messages": messages,
             "tasks": tasks,
             "campaign_events": self.event_data(person).await?,

@@ -21,6 +21,7 @@ use crate::{
     },
     channel::CONSENT_PREFIX,
     codec,
+    consent::RECORD_PREFIX,
     delivery::progress_key,
     storage::outbox,
     sync::{SetName, SetSlot},
@@ -203,6 +204,14 @@ impl Purge<'_> {
                 book.remove_erased(&*engine.host, erased).await
             };
             self.record(key.clone(), rewrite).await?;
+        }
+        for scope in engine.consent_scopes() {
+            let rewrite = async {
+                let record = engine.consent_record(&scope).await?;
+                record.remove_erased(&*engine.host, erased).await
+            };
+            self.record(format!("{RECORD_PREFIX}{scope}"), rewrite)
+                .await?;
         }
         Ok(())
     }

@@ -14,9 +14,8 @@ use tagma_core::{
 
 use super::values::{PerMessage, Values};
 use crate::{
-    Error, Field, Host, Person, Result, bucket,
+    Engine, Error, Field, Host, Person, Result, bucket,
     channel::{OpenChannel, UnsubscribeLinks},
-    consent,
     coupon::{MessageCodes, sample_code},
     link::TrackedLinks,
     reason,
@@ -158,9 +157,10 @@ impl Composer {
     /// them. Returns those whom the channel must not get, each with the reason.
     pub(super) async fn apply_purposes(
         &self,
-        host: &dyn Host,
+        engine: &Engine,
         people: Vec<&mut Person>,
     ) -> Result<HashMap<OneId, &'static str>> {
+        let host = &*engine.host;
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let is_personal = self.fields.len() > self.address_fields || !self.inputs.event.is_empty();
         if is_personal && !self.is_alert {
@@ -180,7 +180,9 @@ impl Composer {
                 .map(|one| (one, reason::SHARING_REFUSED)),
         );
         if !self.is_alert && !self.is_service {
-            let refusing = consent::refusing(host, self.channel.document.medium(), &oneids).await?;
+            let refusing = engine
+                .refusing(self.channel.document.medium(), &oneids)
+                .await?;
             vetoes.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
         }
         Ok(vetoes)
@@ -190,13 +192,13 @@ impl Composer {
     /// by [`Self::apply_purposes`].
     pub(super) async fn read(
         &self,
-        host: &dyn Host,
+        engine: &Engine,
         author: &str,
         people: &[OneId],
     ) -> Result<(Vec<Option<Person>>, HashMap<OneId, &'static str>)> {
-        let mut people = host.read(author, people, &self.fields).await?;
+        let mut people = engine.host.read(author, people, &self.fields).await?;
         let existing = Vec::from_iter(people.iter_mut().flatten());
-        let unshared = self.apply_purposes(host, existing).await?;
+        let unshared = self.apply_purposes(engine, existing).await?;
         Ok((people, unshared))
     }
 

@@ -130,7 +130,7 @@ impl Gate<'_> {
         if !self.is_alert && earlier.has_person(person.oneid, aliases) {
             return Err(reason::MERGED);
         }
-        let (identity, recipient) = self.consent.admit(channel, person, aliases)?;
+        let (identity, recipient) = self.consent.admit(channel, person, aliases, true)?;
         let staff = recipient.staff.as_deref();
         if self
             .reachability
@@ -172,7 +172,7 @@ impl Gate<'_> {
 
     /// The reason for which consent forbids the message, if it does.
     pub(super) fn forbids(&self, person: &Identity) -> Option<&'static str> {
-        self.consent.forbids(&self.composer.channel, person)
+        self.consent.forbids(&self.composer.channel, person, true)
     }
 }
 

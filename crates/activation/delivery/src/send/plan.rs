@@ -137,7 +137,7 @@ impl Engine {
             .await?;
         while let Some(mut people) = pages.try_next().await? {
             let page = Vec::from_iter(&mut people);
-            let refusals = composer.apply_purposes(&*self.host, page).await?;
+            let refusals = composer.apply_purposes(self, page).await?;
             let aliases = self.aliases_of(&people).await?;
             for (person, aliases) in people.iter().zip(&aliases) {
                 let decision =

@@ -149,7 +149,7 @@ impl Engine {
             Some(oneid) => oneid,
             None => self.first_member(author, &spec.audience, &composer).await?,
         };
-        let (mut people, refusals) = composer.read(&*self.host, author, &[oneid]).await?;
+        let (mut people, refusals) = composer.read(self, author, &[oneid]).await?;
         let person = people.pop().flatten().ok_or_else(|| {
             Error::not_found(tagma_core::Message::new(
                 format!("no person has OneID {oneid}"),
@@ -200,7 +200,7 @@ impl Engine {
         let mut pages = self.host.scan(author, audience, &composer.fields).await?;
         while let Some(mut people) = pages.try_next().await? {
             let page = Vec::from_iter(&mut people);
-            let refusals = composer.apply_purposes(&*self.host, page).await?;
+            let refusals = composer.apply_purposes(self, page).await?;
             let mut shared = people
                 .iter()
                 .filter(|one| !refusals.contains_key(&one.oneid));
@@ -323,7 +323,7 @@ impl Engine {
         }
         let hash = channel.hash(&address);
         let consent = self.consent(channel.name()).await?;
-        let forbidden = consent.forbids_address(channel, &address);
+        let forbidden = consent.forbids_address(channel, &address, true);
         if forbidden && !test.conceals_result {
             return skipped(reason::OPTED_OUT);
         }
@@ -465,7 +465,7 @@ impl Engine {
         let codes = self.sent_codes(id, &positions).await?;
         let clicks = self.click_states(id, &positions).await?;
         let oneids = Vec::from_iter(entries.iter().map(|entry| entry.oneid));
-        let (people, _) = composer.read(&*self.host, viewer, &oneids).await?;
+        let (people, _) = composer.read(self, viewer, &oneids).await?;
         let messages = people
             .into_iter()
             .enumerate()

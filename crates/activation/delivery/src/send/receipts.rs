@@ -251,7 +251,7 @@ async fn rebuild_messages(
     let mut composer = Composer::new(&*engine.host, id, &header.spec, channel)?;
     composer.is_alert |= header.is_alert();
     let oneids = Vec::from_iter(entries.iter().map(|(_, entry)| entry.oneid));
-    let people = composer.read(&*engine.host, &header.author, &oneids);
+    let people = composer.read(engine, &header.author, &oneids);
     let (tag, mut messages) = (ids::delivery_tag(id), Vec::new());
     let positions = Vec::from_iter(entries.iter().map(|(position, _)| *position));
     let codes = engine.sent_codes(id, &positions).await?;

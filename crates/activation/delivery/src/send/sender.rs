@@ -364,7 +364,7 @@ impl Sender {
             (positions, listed)
         };
         let aliases = engine.host.aliases(&listed).await?;
-        let (people, refusals) = gate.composer.read(&*engine.host, author, &listed).await?;
+        let (people, refusals) = gate.composer.read(engine, author, &listed).await?;
         let events = self.step_events.read(engine, gate.id, &positions, &aliases);
         let mut events = events.await?;
         let (rules, channel) = (&mut self.step_rules, &gate.composer.channel);

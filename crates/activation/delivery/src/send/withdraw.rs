@@ -12,7 +12,6 @@ use tagma_core::{ErrorKind, Message, message};
 use super::receipts::{TASK_PERIOD, rebuild_batch};
 use crate::{
     Engine, Error, Outcome, READ_PEOPLE_MAX, Result,
-    consent::refusing,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
     job::{Next, backoff, micros},
@@ -120,9 +119,9 @@ async fn reissue(engine: &Engine, delivery: &Delivery) -> Result<()> {
         }
         let mut oneids = Vec::from_iter(chunk.iter().map(|one| one.oneid));
         oneids.retain(|oneid| !is_placeholder(*oneid) && !erased.contains(*oneid));
-        let mut refused = engine.opted_out(&channel, &oneids).await?;
+        let mut refused = engine.opted_out(&channel, &oneids, true).await?;
         if !delivery.header.spec.service {
-            refused.extend(refusing(host, channel.document.medium(), &oneids).await?);
+            refused.extend(engine.refusing(channel.document.medium(), &oneids).await?);
         }
         let allowed = &BTreeSet::from_iter(oneids) - &BTreeSet::from_iter(refused);
         times.extend(

@@ -22,12 +22,15 @@ const CALLS_PER_COMMIT: usize = 10;
 /// Whether a change adds a member who has opted out since the comparison.
 fn is_forbidden(step: &Step<'_>, consent: &ConsentBook, change: &Change) -> bool {
     change.is_addition
-        && consent.is_opted_out(&Identity {
-            address: step.channel.hash(&change.member.address),
-            other_addresses: Vec::new(),
-            oneid: change.member.oneid,
-            aliases: Vec::new(),
-        })
+        && consent.is_opted_out(
+            &Identity {
+                address: step.channel.hash(&change.member.address),
+                other_addresses: Vec::new(),
+                oneid: change.member.oneid,
+                aliases: Vec::new(),
+            },
+            true,
+        )
 }
 
 impl State {

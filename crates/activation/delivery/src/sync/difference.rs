@@ -83,7 +83,7 @@ pub(crate) async fn scan_people(
             } else if refusing.contains(&person.oneid) {
                 Err(reason::NO_CONSENT)
             } else {
-                consent.admit(channel, person, aliases)
+                consent.admit(channel, person, aliases, true)
             };
             visit(verdict.map_err(|reason| (reason, person.oneid)), tags);
         }

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     Consent, DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
     channel::{CONSENT_PREFIX, OpenChannel, Usage, has_restored_tokens},
-    consent::{Medium, data_version, refusing},
+    consent::{Medium, data_version},
     delivery::Delivery,
     job::{backoff, micros, rate_limited},
     storage::AddressHash,
@@ -174,8 +174,8 @@ impl Engine {
         let mut found = Vec::new();
         for chunk in people.chunks(READ_PEOPLE_MAX) {
             let oneids = Vec::from_iter(chunk.iter().map(|one| one.1));
-            let mut refusing = refusing(host, Medium::All, &oneids).await?;
-            refusing.extend(self.opted_out(&channel, &oneids).await?);
+            let mut refusing = self.refusing(Medium::All, &oneids).await?;
+            refusing.extend(self.opted_out(&channel, &oneids, true).await?);
             let is_out = |member: Member| {
                 book.of_address(&channel, &member.address) == Some(Consent::OptedOut)
             };

@@ -48,7 +48,7 @@ impl Engine {
                 callable.push((task.oneid, phones));
             }
         }
-        let opted_out = self.phone_opt_outs(&callable).await?;
+        let opted_out = self.phone_opt_outs(&callable, true).await?;
         let states = tasks.iter().zip(phones).map(|(task, phones)| {
             if task.completed.is_some() {
                 PhoneState::Completed

@@ -26,6 +26,9 @@ pub const FEATURE_LEVEL: u32 = 8;
 /// Workers must support it too.
 pub const RELATED_TABLES_LEVEL: u32 = 8;
 
+/// The level from which the record of consent is stored.
+pub const CONSENT_LEVEL: u32 = 8;
+
 /// The level from which a table may declare its next file, and its problems are stored.
 pub const NEXT_FILE_LEVEL: u32 = 8;
 

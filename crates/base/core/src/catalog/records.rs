@@ -22,6 +22,9 @@ pub const RECORDS_LEVEL: u32 = 3;
 /// The start of the key of the tag policy. At most one record has it.
 pub const POLICY_PREFIX: &str = "policy/";
 
+/// The key of the record that creates the table of consent.
+pub const CONSENT_TABLE_KEY: &str = "consent-table/all";
+
 /// The value of a channel's or connector's setting whose secret is stored in a record.
 pub const STORED_SECRET: &str = "stored";
 
@@ -227,6 +230,8 @@ impl RecordChange {
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
             // Older versions send to the people who refuse in these columns.
             Some(("consent-column", _)) => super::BUSINESS_EVENTS_LEVEL,
+            // Older versions neither apply these refusals nor remove erased people from them.
+            Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
             // Older versions would keep these after their table is deleted.
             Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
             // Older versions send to these addresses.

@@ -1,20 +1,23 @@
-//! `tagma consent`: opt-ins, opt-outs and suppressions of a channel's addresses.
+//! `tagma consent`: records, lifts and shows refusals, opt-ins and suppressions.
 
 use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde::Serialize;
+use serde_json::{Value, json};
 use tagma_client::{Connection, Failure, Progress, thousands};
 use tagma_core::schema::Name;
 use tagma_load::{IdColumn, IdentifierFile, parse_column};
-use tagma_proto::pb::delivery::v1::{GetConsentRequest, SetConsentRequest};
+use tagma_proto::pb::delivery::v1::{
+    ConsentStatement, GetConsentRequest, ListPersonConsentRequest, SetConsentRequest,
+};
 
 use super::consent_columns::{self, BindArgs, UnbindArgs};
 use crate::{
     args::{parse_person, resolve_person},
     commands::load::files::{FileFormat, TextArgs},
     console::Console,
-    output::{Instant, quantity},
+    output::{Grid, Instant, quantity},
 };
 
 /// The most addresses that `SetConsent` accepts.
@@ -53,6 +56,8 @@ pub(crate) struct SetArgs {
 /// Record an opt-in or an opt-out for every address in a column of a file
 ///
 ///     tagma consent load sms opted_out unsubscribed.csv --column mobile
+///
+/// A list of opt-ins skips the addresses that have opted out, and counts them.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct LoadArgs {
@@ -63,6 +68,9 @@ pub(crate) struct LoadArgs {
     /// Column that holds the addresses
     #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
     column: Name,
+    /// Also opt in the addresses that have opted out
+    #[arg(long)]
+    override_refusals: bool,
     /// File format [default: detected from name and content]
     #[arg(long)]
     format: Option<FileFormat>,
@@ -73,26 +81,42 @@ pub(crate) struct LoadArgs {
     text: TextArgs,
 }
 
-/// Lift the suppression of addresses that bounced or complained, on all channels of the account
+/// Lift a suppression or, with --reason, a refusal that was recorded by mistake
 ///
-/// A complaint also opts its address out. Record an opt-in to reach it again.
+///     tagma consent lift mail ann@example.com
+///     tagma consent lift --load 7 --reason "the export swapped yes and no"
+///     tagma consent lift --person member_no:10042 --reason "agreed again in the store"
+///     tagma consent lift sms 13800138000 --reason "the wrong list was loaded"
+///
+/// Without --reason, it lifts the suppression after a bounce or a complaint on all channels of the
+/// account. A complaint also opts its address out. A refusal by link, reply or complaint ends only
+/// with an opt-in.
 #[derive(Debug, clap::Args)]
+#[command(verbatim_doc_comment)]
 pub(crate) struct LiftArgs {
-    /// Channel name
-    channel: String,
+    /// Channel name [default: the bound columns]
+    #[arg(required_unless_present = "reason")]
+    channel: Option<String>,
     /// Addresses, such as e-mail addresses
-    #[arg(value_name = "ADDRESS", required_unless_present = "people")]
+    #[arg(value_name = "ADDRESS", required_unless_present_any = ["people", "load"])]
     addresses: Vec<String>,
-    /// Person whose addresses are meant: TYPE:VALUE or oneid:N; can be repeated
+    /// Person whose addresses or accounts are meant: TYPE:VALUE or oneid:N; can be repeated
     #[arg(long = "person", value_name = "P", value_parser = parse_person)]
     people: Vec<String>,
+    /// Load whose refusals in bound columns are lifted
+    #[arg(long, value_name = "ID", requires = "reason", conflicts_with_all = ["channel", "people"])]
+    load: Option<u64>,
+    /// Why the refusal is a mistake, for its history and the audit log
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
 }
 
-/// Print the consent of an address or a person (opted_in, opted_out or none), and any suppression
+/// Print the consent of an address or a person (opted_in, opted_out or none), and its history
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowArgs {
-    /// Channel name
-    channel: String,
+    /// Channel name [default: all channels and bound columns]
+    #[arg(required_unless_present = "person")]
+    channel: Option<String>,
     /// Address, such as a phone number
     #[arg(required_unless_present = "person", conflicts_with = "person")]
     address: Option<String>,
@@ -116,6 +140,7 @@ struct RecordedAnswer<'a> {
     status: &'a str,
     recorded: u64,
     unusable: u64,
+    skipped: u64,
 }
 
 /// Records or reads consent.
@@ -129,12 +154,21 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     match verb {
         ConsentVerb::Set(args) => {
-            let oneids = resolve_people(&args.people, connection).await?;
-            record(&args.consent, &args.addresses, oneids, connection, console).await
+            let request = SetConsentRequest {
+                oneids: resolve_people(&args.people, connection).await?,
+                source: "staff".to_owned(),
+                ..SetConsentRequest::default()
+            };
+            record(&args.consent, &args.addresses, request, connection, console).await
         }
         ConsentVerb::Load(args) => {
             let addresses = read(args, console).await?;
-            record(&args.consent, &addresses, Vec::new(), connection, console).await
+            let request = SetConsentRequest {
+                source: "import".to_owned(),
+                override_refusals: args.override_refusals,
+                ..SetConsentRequest::default()
+            };
+            record(&args.consent, &addresses, request, connection, console).await
         }
         ConsentVerb::Columns => consent_columns::list(connection, console).await,
         ConsentVerb::Bind(args) => consent_columns::bind(args, connection, console).await,
@@ -157,27 +191,55 @@ async fn lift(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let status = if args.reason.is_some() {
+        "lift_refusal"
+    } else {
+        "lift_suppression"
+    };
     let request = SetConsentRequest {
-        channel: args.channel.clone(),
-        status: "lift_suppression".to_owned(),
+        channel: args.channel.clone().unwrap_or_default(),
+        status: status.to_owned(),
         addresses: args.addresses.clone(),
         oneids: resolve_people(&args.people, connection).await?,
+        reason: args.reason.clone().unwrap_or_default(),
+        load: args.load.unwrap_or_default(),
+        ..SetConsentRequest::default()
     };
     let response = connection.set_consent(request).await?;
-    let (lifted, unusable) = (response.recorded, response.unusable);
-    console.note(&format!(
-        "lifted the suppression of {}; {} unusable",
-        quantity(lifted, "address", "addresses"),
-        thousands(unusable)
-    ));
-    let json = serde_json::json!({"channel": args.channel, "lifted": lifted, "unusable": unusable});
+    let lifted = response.recorded;
+    let unusable = response.unusable;
+    let what = if args.reason.is_some() {
+        "refusal"
+    } else {
+        "suppression"
+    };
+    console.note(&match args.channel {
+        Some(_) => format!(
+            "lifted the {what} of {}; {} unusable",
+            quantity(lifted, "address", "addresses"),
+            thousands(unusable)
+        ),
+        None => format!(
+            "lifted the {what} of {}",
+            quantity(lifted, "account", "accounts")
+        ),
+    });
+    let mut json = json!({"channel": args.channel, "lifted": lifted, "unusable": unusable});
+    if response.skipped > 0 {
+        console.note(&format!(
+            "{} opted out by a link, a reply or a complaint, which only an opt-in ends",
+            quantity(response.skipped, "address has", "addresses have")
+        ));
+        json["skipped"] = response.skipped.into();
+    }
     console.json(&json).map(drop)
 }
 
+/// `request` has the people and the source.
 async fn record(
     consent: &ConsentArgs,
     addresses: &[String],
-    mut oneids: Vec<i64>,
+    mut request: SetConsentRequest,
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
@@ -186,6 +248,7 @@ async fn record(
         status: &consent.status,
         recorded: 0,
         unusable: 0,
+        skipped: 0,
     };
     let mut chunks = addresses.chunks(ADDRESSES_PER_CALL);
     // The people go with the first call, which is made even if there are no addresses.
@@ -195,14 +258,16 @@ async fn record(
             channel: consent.channel.clone(),
             status: consent.status.clone(),
             addresses: chunk.to_vec(),
-            oneids: std::mem::take(&mut oneids),
+            oneids: std::mem::take(&mut request.oneids),
+            ..request.clone()
         };
         let response = connection.set_consent(request).await?;
         answer.recorded += response.recorded;
         answer.unusable += response.unusable;
+        answer.skipped += response.skipped;
     }
     // A script must not take a lost opt-out for a recorded one.
-    if answer.recorded == 0 && answer.unusable > 0 {
+    if answer.recorded + answer.skipped == 0 && answer.unusable > 0 {
         return Err(Failure::invalid(format!(
             "nothing was recorded: channel `{}` cannot use any of the given addresses",
             answer.channel
@@ -215,6 +280,12 @@ async fn record(
         answer.channel,
         thousands(answer.unusable)
     ));
+    if answer.skipped > 0 {
+        console.note(&format!(
+            "skipped {} opted out; --override-refusals opts them in too",
+            quantity(answer.skipped, "address that has", "addresses that have")
+        ));
+    }
     console.json(&answer).map(drop)
 }
 
@@ -261,13 +332,16 @@ async fn show(
         Some(person) => resolve_person(person, connection).await?,
         None => 0,
     };
+    let Some(channel) = &args.channel else {
+        return show_person(oneid, connection, console).await;
+    };
     let request = GetConsentRequest {
-        channel: args.channel.clone(),
+        channel: channel.clone(),
         address: args.address.clone().unwrap_or_default(),
         oneid,
     };
     let response = connection.get_consent(request).await?;
-    let mut json = serde_json::json!({"channel": args.channel, "status": response.status});
+    let mut json = json!({"channel": args.channel, "status": response.status});
     if let Some(Instant(time)) = response.suppressed_unix_us.map(Instant::new) {
         console.note(&format!(
             "suppressed after a {} at {time}: `tagma consent lift` ends that",
@@ -276,8 +350,96 @@ async fn show(
         json["suppression"] = response.suppression.into();
         json["suppressed_at"] = time.into();
     }
+    if !response.history.is_empty() {
+        json["history"] = response.history.iter().map(statement_json).collect();
+    }
     if console.json(&json)? {
         return Ok(());
     }
+    // Scripts read the one word on standard output.
+    for statement in &response.history {
+        let cells = statement_cells(statement);
+        console.note(cells.join("  ").trim_end());
+    }
     console.line(&response.status)
+}
+
+async fn show_person(
+    oneid: i64,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ListPersonConsentRequest { oneid };
+    let found = connection.list_person_consent(request).await?;
+    let marketing = found.marketing.iter();
+    let marketing = marketing.map(|one| json!({"medium": one.medium, "status": one.status}));
+    let channels = found.channels.iter();
+    let channels = channels.map(|one| json!({"channel": one.channel, "status": one.status}));
+    let json = json!({
+        "marketing": Vec::from_iter(marketing),
+        "channels": Vec::from_iter(channels),
+        "history": Vec::from_iter(found.history.iter().map(statement_json)),
+    });
+    if console.json(&json)? {
+        return Ok(());
+    }
+    for one in &found.marketing {
+        console.line(&format!("marketing ({}): {}", one.medium, one.status))?;
+    }
+    for one in &found.channels {
+        console.line(&format!("channel {}: {}", one.channel, one.status))?;
+    }
+    if found.history.is_empty() {
+        console.note("no refusal has ever been recorded");
+        return Ok(());
+    }
+    let mut grid = Grid::new(&[
+        "recorded", "choice", "source", "in", "covers", "account", "note",
+    ]);
+    for statement in &found.history {
+        grid.row(statement_cells(statement));
+    }
+    console.grid(&grid)
+}
+
+fn statement_cells(one: &ConsentStatement) -> [String; 7] {
+    let by = format!("by {}", one.author);
+    let notes = [
+        (one.refuses, "in effect"),
+        (one.undone, "its load was undone"),
+        (one.unordered, "not known to be later than the refusal"),
+        (!one.author.is_empty(), by.as_str()),
+        (!one.reason.is_empty(), one.reason.as_str()),
+    ];
+    let notes = notes.into_iter().filter(|note| note.0).map(|note| note.1);
+    let recorded = one.recorded_unix_us.map(|time| Instant::new(time).0);
+    [
+        recorded.unwrap_or_else(|| "unknown".to_owned()),
+        one.choice.clone(),
+        one.source.clone(),
+        format!("{}{}", one.channel, one.column),
+        format!("{} ({})", one.purpose, one.medium),
+        one.account.chars().take(8).collect(),
+        Vec::from_iter(notes).join("; "),
+    ]
+}
+
+fn statement_json(one: &ConsentStatement) -> Value {
+    let time = |micros: Option<i64>| micros.map(|micros| Instant::new(micros).0);
+    json!({
+        "recorded_at": time(one.recorded_unix_us),
+        "stated_at": time(one.stated_unix_us),
+        "choice": one.choice,
+        "refuses": one.refuses,
+        "source": one.source,
+        "medium": one.medium,
+        "purpose": one.purpose,
+        "channel": one.channel,
+        "column": one.column,
+        "account": one.account,
+        "author": one.author,
+        "reason": one.reason,
+        "undone": one.undone,
+        "unordered": one.unordered,
+    })
 }

@@ -27,8 +27,8 @@ pub(crate) struct BindArgs {
     #[arg(long = "for", default_value = "all",
         value_parser = ["all", "email", "sms", "call", "wechat", "push"])]
     medium: String,
-    /// Always use the current value [default: only a row with a later time or version ends a
-    /// withdrawal]
+    /// Let each account's newest row count [default: only a row with a later time or version ends
+    /// a refusal]
     #[arg(long)]
     latest_row: bool,
 }

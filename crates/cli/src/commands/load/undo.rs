@@ -47,6 +47,8 @@ struct Answer {
     people_parted: u64,
     identifiers: u64,
     people_kept: u64,
+    /// Accounts whose refusal of marketing came with the load, and still holds.
+    refusals_kept: u64,
     /// What the load had replaced or deleted, as a sentence. Omitted: it could only add rows.
     #[serde(skip_serializing_if = "Option::is_none")]
     restored: Option<String>,
@@ -82,6 +84,7 @@ pub(crate) async fn run(
         people_parted: settled.people_parted,
         identifiers: settled.identifiers,
         people_kept: settled.people_kept,
+        refusals_kept: settled.refusals_kept,
     };
     if console.json(&answer)? {
         return Ok(());
@@ -167,6 +170,17 @@ fn lines(answer: &Answer) -> Vec<String> {
         lines.push(format!(
             "{} unchanged: too many rows to be split",
             quantity(answer.people_kept, "person remains", "people remain")
+        ));
+    }
+    if answer.refusals_kept > 0 {
+        lines.push(format!(
+            "{} of marketing from this load: if that is a mistake, run `tagma consent lift --load \
+             {id} --reason TEXT`",
+            quantity(
+                answer.refusals_kept,
+                "account keeps its refusal",
+                "accounts keep their refusals"
+            )
         ));
     }
     lines

@@ -11,13 +11,18 @@ const STYLE: &str = "body{font:15px/1.5 system-ui,sans-serif;margin:2rem;color:#
     white-space:pre-wrap}";
 
 /// The key and the English and Chinese titles of each section, in order.
-const SECTIONS: [(&str, &str, &str); 14] = [
+const SECTIONS: [(&str, &str, &str); 15] = [
     ("identifiers", "How we identify you", "身份标识"),
     ("tags", "Tags that describe you", "标签"),
     ("segments", "Audiences that include you", "所属人群"),
     ("lists", "Lists that include you", "所属名单"),
     ("purposes", "Uses of your data", "数据用途"),
     ("consent", "Consent to messages", "触达授权"),
+    (
+        "consent_history",
+        "Your refusals and agreements",
+        "退订与授权记录",
+    ),
     ("messages", "Messages", "消息记录"),
     ("coupons", "Coupon codes sent to you", "已发放的优惠券"),
     (

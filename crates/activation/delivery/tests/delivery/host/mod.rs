@@ -1,6 +1,7 @@
 //! An in-memory cluster with injected faults, and a scripted outside service.
 
 mod cluster;
+mod consent;
 mod events;
 mod people;
 mod real_client;

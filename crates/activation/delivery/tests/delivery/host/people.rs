@@ -78,6 +78,8 @@ pub(crate) struct People {
     /// The erased OneIDs, and the index of the last erasure.
     pub(super) erased: Erased,
     pub(super) last_erasure: Option<LogIndex>,
+    /// The table of the bound column, and the table of consent.
+    pub(crate) consent: super::consent::ConsentTables,
     /// Who refuses what.
     pub(crate) refusals: BTreeSet<(Purpose, OneId)>,
     /// Row scopes by user, as expressions.

@@ -15,7 +15,7 @@ use tagma_core::{
 };
 use tagma_delivery::{
     ErasedPeople, Error, EventQuery, EventRow, Field, GoalRow, Host, InputChange, LoadShare,
-    OutcomeRow, Pages, Person, READ_PEOPLE_MAX, Result, TagChange, consent::ColumnValues,
+    OutcomeRow, Pages, Person, READ_PEOPLE_MAX, Result, TagChange, consent::ConsentHost,
     spec::Goal,
 };
 use tagma_host::Node;
@@ -253,23 +253,8 @@ impl Host for Term {
         Ok(oneids.iter().copied().filter(refuses).collect())
     }
 
-    /// A tag of the column's name stands for it.
-    async fn column_values(
-        &self,
-        _: &str,
-        column: &str,
-        people: &[OneId],
-    ) -> Result<Vec<ColumnValues>> {
-        let people = self
-            .read("", people, &[Field::Tag(column.to_owned())])
-            .await?;
-        let values = people.into_iter().map(|person| ColumnValues {
-            current: person
-                .and_then(|mut one| one.values.pop())
-                .unwrap_or(Value::Null),
-            history: Vec::new(),
-        });
-        Ok(values.collect())
+    fn consent(&self) -> &dyn ConsentHost {
+        self
     }
 
     fn sharing_revision(&self) -> Option<LogIndex> {

@@ -3,6 +3,7 @@
 mod added_shards;
 mod backups;
 mod batch;
+mod consent_table;
 mod coordinators;
 mod dead_letters;
 mod definitions;

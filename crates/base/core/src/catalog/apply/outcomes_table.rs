@@ -97,13 +97,22 @@ impl Catalog {
     /// Checks that users may declare a table or load into it.
     ///
     /// # Errors
-    /// Invalid for the outcomes table and for that of a manual tag.
+    /// Invalid for the tables of outcomes, of consent and of a manual tag.
     pub fn check_user_table(&self, table: &Name) -> Result<(), Refusal> {
         if self.is_manual_table(table) {
             let message = message!(
                 "read_only_table",
                 "`{table}` holds the changes of a manual tag, and is read-only: use `tagma tag \
                  set`",
+                table
+            );
+            return Err(Refusal::new(ErrorKind::Invalid, message));
+        }
+        let schema = self.table_at(table.as_str(), self.applied);
+        if schema.is_some_and(TableSchema::is_consent) {
+            let message = message!(
+                "read_only_table",
+                "`{table}` shows the record of consent, and is read-only: use `tagma consent`",
                 table
             );
             return Err(Refusal::new(ErrorKind::Invalid, message));

@@ -2,7 +2,7 @@
 
 use super::super::{
     outcome::{Change, ChangeKind, Outcome, Refusal},
-    records::{POLICY_PREFIX, RecordAction, RecordChange, apply_record_changes},
+    records::{CONSENT_TABLE_KEY, POLICY_PREFIX, RecordAction, RecordChange, apply_record_changes},
     state::Catalog,
 };
 use crate::{error::ErrorKind, id::LogIndex, message};
@@ -87,6 +87,9 @@ impl Catalog {
         }
         if changes.iter().any(RecordChange::is_delivery_document) {
             self.create_outcomes_table(index);
+        }
+        if changes.iter().any(|one| one.key == CONSENT_TABLE_KEY) {
+            self.create_consent_table(index);
         }
         Ok(())
     }

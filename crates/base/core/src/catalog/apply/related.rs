@@ -66,7 +66,7 @@ impl Catalog {
             return Err(invalid(Message::unknown("table", &link.table), name));
         };
         // Access to these tables depends on more than the labels of their columns.
-        if self.outcomes_table.as_ref() == Some(&parent.name) || parent.is_manual() {
+        if self.check_user_table(&parent.name).is_err() {
             let message = message!(
                 "parent_is_built_in",
                 "the built-in table `{parent}` cannot be a parent",

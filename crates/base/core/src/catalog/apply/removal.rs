@@ -72,7 +72,7 @@ impl Catalog {
     }
 
     /// The current definitions, by kind and name. The built-in
-    /// tables of outcomes and of manual tags have no document, and are omitted.
+    /// tables of outcomes, of consent and of manual tags have no document, and are omitted.
     pub fn definitions(&self) -> Vec<DefinitionRef> {
         use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template, View};
         let tables = self.tables.values().filter_map(History::current);
@@ -83,7 +83,7 @@ impl Catalog {
         let metrics = self.metrics.values().filter_map(History::current);
         tables
             .filter(|table| self.outcomes_table.as_ref() != Some(&table.name))
-            .filter(|table| !table.is_manual())
+            .filter(|table| !table.is_manual() && !table.is_consent())
             .map(|table| (Table, &table.name))
             .chain(tags.map(|tag| (Tag, &tag.name)))
             .chain(segments.map(|segment| (Segment, &segment.name)))

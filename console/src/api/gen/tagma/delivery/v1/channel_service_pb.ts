@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/channel_service.proto.
  */
 export const file_tagma_delivery_v1_channel_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kIvUBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkSEgoKc3luY3NfdGFncxgIIAEoCBIOCgZtZWRpdW0YCSABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiVwoRU2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZzdGF0dXMYAiABKAkSEQoJYWRkcmVzc2VzGAMgAygJEg4KBm9uZWlkcxgEIAMoAyI4ChJTZXRDb25zZW50UmVzcG9uc2USEAoIcmVjb3JkZWQYASABKAQSEAoIdW51c2FibGUYAiABKAQiKQoYTGlzdFBlcnNvbkNvbnNlbnRSZXF1ZXN0Eg0KBW9uZWlkGAEgASgDIogBChlMaXN0UGVyc29uQ29uc2VudFJlc3BvbnNlEjMKCGNoYW5uZWxzGAEgAygLMiEudGFnbWEuZGVsaXZlcnkudjEuQ2hhbm5lbENvbnNlbnQSNgoJbWFya2V0aW5nGAIgAygLMiMudGFnbWEuZGVsaXZlcnkudjEuTWFya2V0aW5nQ29uc2VudCIyChBNYXJrZXRpbmdDb25zZW50Eg4KBm1lZGl1bRgBIAEoCRIOCgZzdGF0dXMYAiABKAkiQAoOQ2hhbm5lbENvbnNlbnQSDwoHY2hhbm5lbBgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDInEKEkdldENvbnNlbnRSZXNwb25zZRIOCgZzdGF0dXMYASABKAkSEwoLc3VwcHJlc3Npb24YAiABKAkSHwoSc3VwcHJlc3NlZF91bml4X3VzGAMgASgDSACIAQFCFQoTX3N1cHByZXNzZWRfdW5peF91cyIyChBMaXN0SW5ib3hSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDQoFbGltaXQYAiABKA0iRgoRTGlzdEluYm94UmVzcG9uc2USMQoIbWVzc2FnZXMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UijwIKDEluYm94TWVzc2FnZRIQCghkZWxpdmVyeRgBIAEoCRINCgVvbmVpZBgCIAEoAxIPCgd2YXJpYW50GAMgASgJEj0KB2NvbnRlbnQYBCADKAsyLC50YWdtYS5kZWxpdmVyeS52MS5JbmJveE1lc3NhZ2UuQ29udGVudEVudHJ5EhQKDHNlbnRfdW5peF91cxgFIAEoAxIjCgNzbXMYBiABKAsyFi50YWdtYS5kZWxpdmVyeS52MS5TbXMSEgoKbGlua190b2tlbhgHIAEoCRIPCgdjbGlja2VkGAggASgIGi4KDENvbnRlbnRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjYKE0xpc3RDb250YWN0c1JlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZjdXJzb3IYAiABKAkiWQoUTGlzdENvbnRhY3RzUmVzcG9uc2USLAoIY29udGFjdHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5Db250YWN0EhMKC25leHRfY3Vyc29yGAIgASgJInAKB0NvbnRhY3QSDQoFc3RhZmYYASABKAkSFwoPZXh0ZXJuYWxfdXNlcmlkGAIgASgJEg8KB3VuaW9uaWQYAyABKAkSGgoNYWRkZWRfdW5peF91cxgEIAEoA0gAiAEBQhAKDl9hZGRlZF91bml4X3VzMt0HCg5DaGFubmVsU2VydmljZRJrChBMaXN0Q2hhbm5lbEtpbmRzEioudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1JlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbEtpbmRzUmVzcG9uc2USXwoMTGlzdENoYW5uZWxzEiYudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxzUmVxdWVzdBonLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1Jlc3BvbnNlElwKC1NhdmVDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuU2F2ZUNoYW5uZWxSZXNwb25zZRJiCg1EZWxldGVDaGFubmVsEicudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlcXVlc3QaKC50YWdtYS5kZWxpdmVyeS52MS5EZWxldGVDaGFubmVsUmVzcG9uc2USXAoLVGVzdENoYW5uZWwSJS50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5UZXN0Q2hhbm5lbFJlc3BvbnNlElkKClNldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRSZXNwb25zZRJuChFMaXN0UGVyc29uQ29uc2VudBIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RQZXJzb25Db25zZW50UmVzcG9uc2USWQoKR2V0Q29uc2VudBIkLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXF1ZXN0GiUudGFnbWEuZGVsaXZlcnkudjEuR2V0Q29uc2VudFJlc3BvbnNlElYKCUxpc3RJbmJveBIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RJbmJveFJlcXVlc3QaJC50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXNwb25zZRJfCgxMaXN0Q29udGFjdHMSJi50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29udGFjdHNSZXF1ZXN0GicudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnRhY3RzUmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
+  fileDesc("Cid0YWdtYS9kZWxpdmVyeS92MS9jaGFubmVsX3NlcnZpY2UucHJvdG8SEXRhZ21hLmRlbGl2ZXJ5LnYxIhkKF0xpc3RDaGFubmVsS2luZHNSZXF1ZXN0IkkKGExpc3RDaGFubmVsS2luZHNSZXNwb25zZRItCgVraW5kcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxLaW5kIvUBCgtDaGFubmVsS2luZBIMCgRuYW1lGAEgASgJEgwKBG1vZGUYAiABKAkSMQoIc2V0dGluZ3MYAyADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsRmllbGQSMAoHY29udGVudBgEIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxGaWVsZBIYChByZXF1aXJlc19hZGRyZXNzGAUgASgIEhEKCXNpbXVsYXRlZBgGIAEoCBIUCgxhZGRyZXNzX3R5cGUYByABKAkSEgoKc3luY3NfdGFncxgIIAEoCBIOCgZtZWRpdW0YCSABKAkihQEKDENoYW5uZWxGaWVsZBIMCgRuYW1lGAEgASgJEhAKCHJlcXVpcmVkGAIgASgIEg4KBnNlY3JldBgDIAEoCBIRCgltYXhfYnl0ZXMYBCABKA0SEwoLZGVzY3JpcHRpb24YBSABKAkSDAoEdHlwZRgGIAEoCRIPCgdjaG9pY2VzGAcgAygJIhUKE0xpc3RDaGFubmVsc1JlcXVlc3QiRAoUTGlzdENoYW5uZWxzUmVzcG9uc2USLAoIY2hhbm5lbHMYASADKAsyGi50YWdtYS5kZWxpdmVyeS52MS5DaGFubmVsIrkBCgdDaGFubmVsEgwKBG5hbWUYASABKAkSDQoFdGl0bGUYAiABKAkSDAoEa2luZBgDIAEoCRIMCgRtb2RlGAQgASgJEgwKBGpzb24YBSABKAkSEAoIcmV2aXNpb24YBiABKAQSDgoGb3JpZ2luGAcgASgJEhEKCXNpbXVsYXRlZBgIIAEoCBIyCgtmYWlsZWRfdGVzdBgJIAEoCzIdLnRhZ21hLmRlbGl2ZXJ5LnYxLkZhaWxlZFRlc3QiagoKRmFpbGVkVGVzdBIWCg50ZXN0ZWRfdW5peF91cxgBIAEoAxIPCgdwcm9ibGVtGAIgASgJEjMKDnByb2JsZW1fZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiqQEKElNhdmVDaGFubmVsUmVxdWVzdBIMCgRqc29uGAEgASgJEhAKCHJldmlzaW9uGAIgASgEEkMKB3NlY3JldHMYAyADKAsyMi50YWdtYS5kZWxpdmVyeS52MS5TYXZlQ2hhbm5lbFJlcXVlc3QuU2VjcmV0c0VudHJ5Gi4KDFNlY3JldHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKE1NhdmVDaGFubmVsUmVzcG9uc2USKwoHY2hhbm5lbBgBIAEoCzIaLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWwiJAoURGVsZXRlQ2hhbm5lbFJlcXVlc3QSDAoEbmFtZRgBIAEoCSIXChVEZWxldGVDaGFubmVsUmVzcG9uc2UiIgoSVGVzdENoYW5uZWxSZXF1ZXN0EgwKBG5hbWUYASABKAkiWwoTVGVzdENoYW5uZWxSZXNwb25zZRIPCgdwcm9ibGVtGAEgASgJEjMKDnByb2JsZW1fZGV0YWlsGAIgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMioAEKEVNldENvbnNlbnRSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGc3RhdHVzGAIgASgJEhEKCWFkZHJlc3NlcxgDIAMoCRIOCgZvbmVpZHMYBCADKAMSDgoGc291cmNlGAUgASgJEhkKEW92ZXJyaWRlX3JlZnVzYWxzGAYgASgIEg4KBnJlYXNvbhgHIAEoCRIMCgRsb2FkGAggASgEIkkKElNldENvbnNlbnRSZXNwb25zZRIQCghyZWNvcmRlZBgBIAEoBBIQCgh1bnVzYWJsZRgCIAEoBBIPCgdza2lwcGVkGAMgASgEIikKGExpc3RQZXJzb25Db25zZW50UmVxdWVzdBINCgVvbmVpZBgBIAEoAyK+AQoZTGlzdFBlcnNvbkNvbnNlbnRSZXNwb25zZRIzCghjaGFubmVscxgBIAMoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoYW5uZWxDb25zZW50EjYKCW1hcmtldGluZxgCIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLk1hcmtldGluZ0NvbnNlbnQSNAoHaGlzdG9yeRgDIAMoCzIjLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRTdGF0ZW1lbnQivQIKEENvbnNlbnRTdGF0ZW1lbnQSDgoGY2hvaWNlGAEgASgJEg8KB3JlZnVzZXMYAiABKAgSDgoGc291cmNlGAMgASgJEh0KEHJlY29yZGVkX3VuaXhfdXMYBCABKANIAIgBARIbCg5zdGF0ZWRfdW5peF91cxgFIAEoA0gBiAEBEg4KBm1lZGl1bRgGIAEoCRIPCgdwdXJwb3NlGAcgASgJEg8KB2NoYW5uZWwYCCABKAkSDgoGY29sdW1uGAkgASgJEg8KB2FjY291bnQYCiABKAkSDgoGYXV0aG9yGAsgASgJEg4KBnJlYXNvbhgMIAEoCRIOCgZ1bmRvbmUYDSABKAgSEQoJdW5vcmRlcmVkGA4gASgIQhMKEV9yZWNvcmRlZF91bml4X3VzQhEKD19zdGF0ZWRfdW5peF91cyIyChBNYXJrZXRpbmdDb25zZW50Eg4KBm1lZGl1bRgBIAEoCRIOCgZzdGF0dXMYAiABKAkiQAoOQ2hhbm5lbENvbnNlbnQSDwoHY2hhbm5lbBgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzdGF0dXMYAyABKAkiRAoRR2V0Q29uc2VudFJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEg0KBW9uZWlkGAMgASgDIqcBChJHZXRDb25zZW50UmVzcG9uc2USDgoGc3RhdHVzGAEgASgJEhMKC3N1cHByZXNzaW9uGAIgASgJEh8KEnN1cHByZXNzZWRfdW5peF91cxgDIAEoA0gAiAEBEjQKB2hpc3RvcnkYBCADKAsyIy50YWdtYS5kZWxpdmVyeS52MS5Db25zZW50U3RhdGVtZW50QhUKE19zdXBwcmVzc2VkX3VuaXhfdXMiMgoQTGlzdEluYm94UmVxdWVzdBIPCgdjaGFubmVsGAEgASgJEg0KBWxpbWl0GAIgASgNIkYKEUxpc3RJbmJveFJlc3BvbnNlEjEKCG1lc3NhZ2VzGAEgAygLMh8udGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlIo8CCgxJbmJveE1lc3NhZ2USEAoIZGVsaXZlcnkYASABKAkSDQoFb25laWQYAiABKAMSDwoHdmFyaWFudBgDIAEoCRI9Cgdjb250ZW50GAQgAygLMiwudGFnbWEuZGVsaXZlcnkudjEuSW5ib3hNZXNzYWdlLkNvbnRlbnRFbnRyeRIUCgxzZW50X3VuaXhfdXMYBSABKAMSIwoDc21zGAYgASgLMhYudGFnbWEuZGVsaXZlcnkudjEuU21zEhIKCmxpbmtfdG9rZW4YByABKAkSDwoHY2xpY2tlZBgIIAEoCBouCgxDb250ZW50RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI2ChNMaXN0Q29udGFjdHNSZXF1ZXN0Eg8KB2NoYW5uZWwYASABKAkSDgoGY3Vyc29yGAIgASgJIlkKFExpc3RDb250YWN0c1Jlc3BvbnNlEiwKCGNvbnRhY3RzGAEgAygLMhoudGFnbWEuZGVsaXZlcnkudjEuQ29udGFjdBITCgtuZXh0X2N1cnNvchgCIAEoCSJwCgdDb250YWN0Eg0KBXN0YWZmGAEgASgJEhcKD2V4dGVybmFsX3VzZXJpZBgCIAEoCRIPCgd1bmlvbmlkGAMgASgJEhoKDWFkZGVkX3VuaXhfdXMYBCABKANIAIgBAUIQCg5fYWRkZWRfdW5peF91czLdBwoOQ2hhbm5lbFNlcnZpY2USawoQTGlzdENoYW5uZWxLaW5kcxIqLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsS2luZHNSZXF1ZXN0GisudGFnbWEuZGVsaXZlcnkudjEuTGlzdENoYW5uZWxLaW5kc1Jlc3BvbnNlEl8KDExpc3RDaGFubmVscxImLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDaGFubmVsc1JlcXVlc3QaJy50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q2hhbm5lbHNSZXNwb25zZRJcCgtTYXZlQ2hhbm5lbBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLlNhdmVDaGFubmVsUmVzcG9uc2USYgoNRGVsZXRlQ2hhbm5lbBInLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGV0ZUNoYW5uZWxSZXF1ZXN0GigudGFnbWEuZGVsaXZlcnkudjEuRGVsZXRlQ2hhbm5lbFJlc3BvbnNlElwKC1Rlc3RDaGFubmVsEiUudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuVGVzdENoYW5uZWxSZXNwb25zZRJZCgpTZXRDb25zZW50EiQudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29uc2VudFJlcXVlc3QaJS50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50UmVzcG9uc2USbgoRTGlzdFBlcnNvbkNvbnNlbnQSKy50YWdtYS5kZWxpdmVyeS52MS5MaXN0UGVyc29uQ29uc2VudFJlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5MaXN0UGVyc29uQ29uc2VudFJlc3BvbnNlElkKCkdldENvbnNlbnQSJC50YWdtYS5kZWxpdmVyeS52MS5HZXRDb25zZW50UmVxdWVzdBolLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldENvbnNlbnRSZXNwb25zZRJWCglMaXN0SW5ib3gSIy50YWdtYS5kZWxpdmVyeS52MS5MaXN0SW5ib3hSZXF1ZXN0GiQudGFnbWEuZGVsaXZlcnkudjEuTGlzdEluYm94UmVzcG9uc2USXwoMTGlzdENvbnRhY3RzEiYudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnRhY3RzUmVxdWVzdBonLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb250YWN0c1Jlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_delivery_v1_sms]);
 
 /**
  * @generated from message tagma.delivery.v1.ListChannelKindsRequest
@@ -476,7 +476,7 @@ export const TestChannelResponseSchema: GenMessage<TestChannelResponse> = /*@__P
  */
 export type SetConsentRequest = Message<"tagma.delivery.v1.SetConsentRequest"> & {
   /**
-   * Name of the channel. Required.
+   * Name of the channel. Required, except for `lift_refusal`, where empty means the bound columns.
    *
    * @generated from field: string channel = 1;
    */
@@ -485,6 +485,8 @@ export type SetConsentRequest = Message<"tagma.delivery.v1.SetConsentRequest"> &
   /**
    * `opted_in` or `opted_out`. Required. `lift_suppression` leaves consent unchanged, and lifts
    * suppressions on all channels of the account; it needs the permission `manage_channels`.
+   * `lift_refusal` ends refusals that were recorded by mistake, but none from a link, a reply or a
+   * complaint; it needs `reason` and the permission `manage_policy`.
    *
    * @generated from field: string status = 2;
    */
@@ -503,6 +505,35 @@ export type SetConsentRequest = Message<"tagma.delivery.v1.SetConsentRequest"> &
    * @generated from field: repeated int64 oneids = 4;
    */
   oneids: bigint[];
+
+  /**
+   * Where the choice comes from: `staff`, `api`, `import`, `link` or `reply`. Empty: `api`, or
+   * `import` for the opt-ins of several addresses or people. An `import` skips earlier refusals.
+   *
+   * @generated from field: string source = 5;
+   */
+  source: string;
+
+  /**
+   * True if the opt-ins of an `import` also end earlier refusals.
+   *
+   * @generated from field: bool override_refusals = 6;
+   */
+  overrideRefusals: boolean;
+
+  /**
+   * Why refusals are lifted, in at most 500 bytes. Required for `lift_refusal`, otherwise ignored.
+   *
+   * @generated from field: string reason = 7;
+   */
+  reason: string;
+
+  /**
+   * For `lift_refusal` in bound columns: the load whose refusals are lifted. 0: use `oneids`.
+   *
+   * @generated from field: uint64 load = 8;
+   */
+  load: bigint;
 };
 
 /**
@@ -529,6 +560,13 @@ export type SetConsentResponse = Message<"tagma.delivery.v1.SetConsentResponse">
    * @generated from field: uint64 unusable = 2;
    */
   unusable: bigint;
+
+  /**
+   * Number of addresses and people whose earlier refusal still holds, so that nothing was recorded.
+   *
+   * @generated from field: uint64 skipped = 3;
+   */
+  skipped: bigint;
 };
 
 /**
@@ -574,6 +612,13 @@ export type ListPersonConsentResponse = Message<"tagma.delivery.v1.ListPersonCon
    * @generated from field: repeated tagma.delivery.v1.MarketingConsent marketing = 2;
    */
   marketing: MarketingConsent[];
+
+  /**
+   * What the person's accounts and addresses that have ever refused have said, oldest first.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ConsentStatement history = 3;
+   */
+  history: ConsentStatement[];
 };
 
 /**
@@ -582,6 +627,118 @@ export type ListPersonConsentResponse = Message<"tagma.delivery.v1.ListPersonCon
  */
 export const ListPersonConsentResponseSchema: GenMessage<ListPersonConsentResponse> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_channel_service, 17);
+
+/**
+ * One refusal or agreement in the record of consent.
+ *
+ * @generated from message tagma.delivery.v1.ConsentStatement
+ */
+export type ConsentStatement = Message<"tagma.delivery.v1.ConsentStatement"> & {
+  /**
+   * `refused`, `agreed` or `lifted`.
+   *
+   * @generated from field: string choice = 1;
+   */
+  choice: string;
+
+  /**
+   * True for a refusal that is in effect.
+   *
+   * @generated from field: bool refuses = 2;
+   */
+  refuses: boolean;
+
+  /**
+   * `column`, `link`, `reply`, `complaint`, `staff`, `api`, `import` or `unknown`.
+   *
+   * @generated from field: string source = 3;
+   */
+  source: string;
+
+  /**
+   * When it arrived, in microseconds since the Unix epoch (UTC). Absent: unknown.
+   *
+   * @generated from field: optional int64 recorded_unix_us = 4;
+   */
+  recordedUnixUs?: bigint | undefined;
+
+  /**
+   * The time that its row states, in microseconds since the Unix epoch (UTC). Absent: none.
+   *
+   * @generated from field: optional int64 stated_unix_us = 5;
+   */
+  statedUnixUs?: bigint | undefined;
+
+  /**
+   * As `ConsentColumn.medium`.
+   *
+   * @generated from field: string medium = 6;
+   */
+  medium: string;
+
+  /**
+   * What a refusal covers: `marketing`, or `all` if it also blocks service messages.
+   *
+   * @generated from field: string purpose = 7;
+   */
+  purpose: string;
+
+  /**
+   * Name of the channel. Empty: it comes from a column.
+   *
+   * @generated from field: string channel = 8;
+   */
+  channel: string;
+
+  /**
+   * `TABLE.COLUMN`. Empty: it comes from a channel, or the caller may not see the column.
+   *
+   * @generated from field: string column = 9;
+   */
+  column: string;
+
+  /**
+   * An opaque ID that is equal for the statements of one account or address.
+   *
+   * @generated from field: string account = 10;
+   */
+  account: string;
+
+  /**
+   * The user who recorded or lifted it. Empty: none, or authentication is off.
+   *
+   * @generated from field: string author = 11;
+   */
+  author: string;
+
+  /**
+   * Why it was lifted. Empty for other choices.
+   *
+   * @generated from field: string reason = 12;
+   */
+  reason: string;
+
+  /**
+   * True if its load was undone. A refusal holds even then, and an agreement does not.
+   *
+   * @generated from field: bool undone = 13;
+   */
+  undone: boolean;
+
+  /**
+   * True for an agreement that ends no refusal, because it is not known to be the later one.
+   *
+   * @generated from field: bool unordered = 14;
+   */
+  unordered: boolean;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.ConsentStatement.
+ * Use `create(ConsentStatementSchema)` to create a new message.
+ */
+export const ConsentStatementSchema: GenMessage<ConsentStatement> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_channel_service, 18);
 
 /**
  * What a consent column says about a person.
@@ -609,7 +766,7 @@ export type MarketingConsent = Message<"tagma.delivery.v1.MarketingConsent"> & {
  * Use `create(MarketingConsentSchema)` to create a new message.
  */
 export const MarketingConsentSchema: GenMessage<MarketingConsent> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 18);
+  messageDesc(file_tagma_delivery_v1_channel_service, 19);
 
 /**
  * A person's consent on one channel.
@@ -644,7 +801,7 @@ export type ChannelConsent = Message<"tagma.delivery.v1.ChannelConsent"> & {
  * Use `create(ChannelConsentSchema)` to create a new message.
  */
 export const ChannelConsentSchema: GenMessage<ChannelConsent> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 19);
+  messageDesc(file_tagma_delivery_v1_channel_service, 20);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentRequest
@@ -677,7 +834,7 @@ export type GetConsentRequest = Message<"tagma.delivery.v1.GetConsentRequest"> &
  * Use `create(GetConsentRequestSchema)` to create a new message.
  */
 export const GetConsentRequestSchema: GenMessage<GetConsentRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 20);
+  messageDesc(file_tagma_delivery_v1_channel_service, 21);
 
 /**
  * @generated from message tagma.delivery.v1.GetConsentResponse
@@ -705,6 +862,13 @@ export type GetConsentResponse = Message<"tagma.delivery.v1.GetConsentResponse">
    * @generated from field: optional int64 suppressed_unix_us = 3;
    */
   suppressedUnixUs?: bigint | undefined;
+
+  /**
+   * What was recorded on this channel, oldest first. Empty: there has never been a refusal.
+   *
+   * @generated from field: repeated tagma.delivery.v1.ConsentStatement history = 4;
+   */
+  history: ConsentStatement[];
 };
 
 /**
@@ -712,7 +876,7 @@ export type GetConsentResponse = Message<"tagma.delivery.v1.GetConsentResponse">
  * Use `create(GetConsentResponseSchema)` to create a new message.
  */
 export const GetConsentResponseSchema: GenMessage<GetConsentResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 21);
+  messageDesc(file_tagma_delivery_v1_channel_service, 22);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxRequest
@@ -738,7 +902,7 @@ export type ListInboxRequest = Message<"tagma.delivery.v1.ListInboxRequest"> & {
  * Use `create(ListInboxRequestSchema)` to create a new message.
  */
 export const ListInboxRequestSchema: GenMessage<ListInboxRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 22);
+  messageDesc(file_tagma_delivery_v1_channel_service, 23);
 
 /**
  * @generated from message tagma.delivery.v1.ListInboxResponse
@@ -757,7 +921,7 @@ export type ListInboxResponse = Message<"tagma.delivery.v1.ListInboxResponse"> &
  * Use `create(ListInboxResponseSchema)` to create a new message.
  */
 export const ListInboxResponseSchema: GenMessage<ListInboxResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 23);
+  messageDesc(file_tagma_delivery_v1_channel_service, 24);
 
 /**
  * A message in a `sandbox` channel, rendered with the person's current tags.
@@ -828,7 +992,7 @@ export type InboxMessage = Message<"tagma.delivery.v1.InboxMessage"> & {
  * Use `create(InboxMessageSchema)` to create a new message.
  */
 export const InboxMessageSchema: GenMessage<InboxMessage> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 24);
+  messageDesc(file_tagma_delivery_v1_channel_service, 25);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsRequest
@@ -854,7 +1018,7 @@ export type ListContactsRequest = Message<"tagma.delivery.v1.ListContactsRequest
  * Use `create(ListContactsRequestSchema)` to create a new message.
  */
 export const ListContactsRequestSchema: GenMessage<ListContactsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 25);
+  messageDesc(file_tagma_delivery_v1_channel_service, 26);
 
 /**
  * @generated from message tagma.delivery.v1.ListContactsResponse
@@ -880,7 +1044,7 @@ export type ListContactsResponse = Message<"tagma.delivery.v1.ListContactsRespon
  * Use `create(ListContactsResponseSchema)` to create a new message.
  */
 export const ListContactsResponseSchema: GenMessage<ListContactsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 26);
+  messageDesc(file_tagma_delivery_v1_channel_service, 27);
 
 /**
  * A customer who is a contact of a staff member on WeCom.
@@ -922,7 +1086,7 @@ export type Contact = Message<"tagma.delivery.v1.Contact"> & {
  * Use `create(ContactSchema)` to create a new message.
  */
 export const ContactSchema: GenMessage<Contact> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_channel_service, 27);
+  messageDesc(file_tagma_delivery_v1_channel_service, 28);
 
 /**
  * Manages channels and consent.
@@ -982,7 +1146,7 @@ export const ChannelService: GenService<{
     output: typeof TestChannelResponseSchema;
   },
   /**
-   * Records opt-ins or opt-outs.
+   * Records opt-ins or opt-outs, or lifts refusals that were recorded by mistake.
    *
    * @generated from rpc tagma.delivery.v1.ChannelService.SetConsent
    */
@@ -992,7 +1156,7 @@ export const ChannelService: GenService<{
     output: typeof SetConsentResponseSchema;
   },
   /**
-   * Returns the channels on which a person has opted in or out.
+   * Returns a person's consent on each channel and in each bound column, with its history.
    *
    * @generated from rpc tagma.delivery.v1.ChannelService.ListPersonConsent
    */

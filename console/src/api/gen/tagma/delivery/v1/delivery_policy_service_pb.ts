@@ -180,8 +180,8 @@ export type ConsentColumn = Message<"tagma.delivery.v1.ConsentColumn"> & {
   blankAgrees: boolean;
 
   /**
-   * True: the current value always counts. False: a withdrawal holds until a row with a later time
-   * or version agrees, so that an old file cannot undo it.
+   * True: each account's newest row counts. False: a refusal holds until a row with a later time or
+   * version agrees, so that an old file cannot undo it.
    *
    * @generated from field: bool latest_row = 7;
    */
@@ -314,7 +314,7 @@ export const SetConsentColumnRequestSchema: GenMessage<SetConsentColumnRequest> 
  */
 export type SetConsentColumnResponse = Message<"tagma.delivery.v1.SetConsentColumnResponse"> & {
   /**
-   * The agreeing values that no row has. Empty: none.
+   * The agreeing values that no row has, and why refusals may not end. Empty: none.
    *
    * @generated from field: repeated string warnings = 1;
    */

@@ -1,0 +1,172 @@
+//! Keeps the refusals of bound columns when rows go, and lifts those that were loaded by mistake.
+
+use std::time::Duration;
+
+use tagma_core::{
+    Message, OneId,
+    access::Permission,
+    catalog::{Catalog, ProducerId},
+    message,
+    schema::Name,
+};
+use tagma_delivery::{
+    ConsentCounts,
+    consent::{ConsentColumn, Lift, Medium},
+};
+use tokio::time::timeout;
+
+use super::{LeaderEngine, consent_columns::has_column, consent_host::load_rows};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        ingest::{loads::IngestService, undo::UndoneLoad},
+    },
+};
+
+/// How long a load or a binding waits for its refusals to be recorded.
+const RECORDING_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Whether a column of the table, or of any table, is bound.
+fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
+    let bound = ConsentColumn::bound(catalog)?;
+    Ok(bound
+        .iter()
+        .any(|one| table.is_none_or(|table| one.table == *table)))
+}
+
+/// Makes the refusals in bound columns durable before rows of a table, or of any, are removed.
+///
+/// # Errors
+/// Those of reading and storing. The rows must then stay.
+pub(in crate::service) async fn record_refusals(
+    context: &Context,
+    table: Option<&Name>,
+) -> Result<()> {
+    if has_binding(&context.catalog(), table)? {
+        LeaderEngine::get(context)
+            .await?
+            .record_column_refusals()
+            .await?;
+    }
+    Ok(())
+}
+
+/// As [`record_refusals`], but waits only briefly. The leader's own sweep retries a failure.
+pub(super) async fn record_new_refusals(context: &Context, table: &Name) {
+    let context = context.clone();
+    let table = table.clone();
+    let recording = tokio::spawn(async move { record_refusals(&context, Some(&table)).await });
+    let _unfinished = timeout(RECORDING_TIMEOUT, recording).await;
+}
+
+impl IngestService {
+    /// Records the refusals that a load has brought to a table.
+    pub(crate) async fn record_loaded_refusals(&self, table: &Name) {
+        record_new_refusals(self.context(), table).await;
+    }
+
+    /// As [`Self::undo_load`], and also returns how many accounts keep a refusal of the load.
+    ///
+    /// # Errors
+    /// As [`Self::undo_load`] and [`record_refusals`].
+    pub(crate) async fn undo_keeping_refusals(&self, id: ProducerId) -> Result<(UndoneLoad, u64)> {
+        let context = self.context();
+        let catalog = context.catalog();
+        let load = catalog.producers.get(&id).and_then(|one| one.load.as_ref());
+        let mut kept = 0;
+        if let Some(load) = load
+            && has_binding(&catalog, Some(&load.table))?
+        {
+            let engine = LeaderEngine::get(context).await?;
+            if load.undone.is_none() {
+                engine.record_column_refusals().await?;
+            }
+            let rows = load_rows(&catalog, load);
+            kept = engine.refusals_of_load(&load.table, &rows).await?;
+        }
+        Ok((self.undo_load(id).await?, kept))
+    }
+}
+
+/// What [`lift_refusals`] applies to.
+pub(crate) enum Lifted<'a> {
+    /// Addresses and people on a channel.
+    Channel(&'a str, &'a [String], &'a [OneId]),
+    /// People in all bound columns.
+    People(&'a [OneId]),
+    /// What a load has brought to the bound columns of its table.
+    Load(ProducerId),
+}
+
+/// Lifts refusals that were recorded by mistake.
+///
+/// # Errors
+/// PermissionDenied without `manage_policy`; Invalid without a reason; NotFound.
+pub(crate) async fn lift_refusals(
+    context: &Context,
+    lifted: Lifted<'_>,
+    reason: &str,
+) -> Result<ConsentCounts> {
+    context.caller.require(Permission::ManagePolicy)?;
+    let engine = LeaderEngine::get(context).await?;
+    let author = context.author();
+    let lift = Lift {
+        author: &author,
+        reason,
+    };
+    let recorded = match lifted {
+        Lifted::Channel(channel, addresses, people) => {
+            return Ok(engine
+                .lift_opt_outs(lift, channel, addresses, people)
+                .await?);
+        }
+        Lifted::People(people) => engine.lift_column_refusals(lift, people).await?,
+        Lifted::Load(id) => {
+            context.authorize_addresses()?;
+            let view = context.view().await;
+            let load = view
+                .visible()
+                .producers
+                .get(&id)
+                .and_then(|one| one.load.as_ref());
+            let load = load.ok_or_else(|| Error::unknown("load", &id.0.to_string(), None))?;
+            let rows = load_rows(view.whole(), load);
+            engine.lift_load_refusals(lift, &load.table, &rows).await?
+        }
+    };
+    Ok(ConsentCounts {
+        recorded,
+        ..ConsentCounts::default()
+    })
+}
+
+/// The warnings about agreements that end no refusal, in the columns that `is_concerned` selects by
+/// table and medium.
+pub(super) async fn unordered_warnings(
+    context: &Context,
+    is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
+) -> Result<Vec<Message>> {
+    if !has_binding(&context.catalog(), None)? || !context.caller.sees_statistics() {
+        return Ok(Vec::new());
+    }
+    let view = context.view().await;
+    let mut found = LeaderEngine::get(context)
+        .await?
+        .unordered_agreements()
+        .await?;
+    found.retain(|(one, _)| {
+        is_concerned(&one.table, one.medium) && has_column(view.visible(), &one.table, &one.column)
+    });
+    let warnings = found.into_iter().map(|(one, accounts)| {
+        message!(
+            "consent_order_unknown",
+            "refusals in `{column}` still hold although an agreement has arrived since, because \
+             its row has no later time (accounts: {accounts}): load the time of each change, bind \
+             with `--latest-row`, or use `tagma consent lift`",
+            column = one.scope(),
+            accounts
+        )
+    });
+    Ok(warnings.collect())
+}

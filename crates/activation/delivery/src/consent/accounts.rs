@@ -1,0 +1,256 @@
+//! Who refuses in a bound column, and lifting the refusals that were loaded by mistake.
+
+use std::{collections::HashSet, sync::Arc};
+
+use tagma_core::{ErrorKind, OneId, RowSeq, catalog::CONSENT_LEVEL, message, schema::Name};
+
+use super::{
+    Choice, ConsentColumn, History, LoadRows, Medium, Record, Scope, Source, Statement,
+    StatementView, sweep::Recorder,
+};
+use crate::{Engine, Error, READ_PEOPLE_MAX, Result, storage::AddressHash};
+
+const REASON_BYTES_MAX: usize = 500;
+
+/// A user's declaration that refusals were recorded by mistake.
+#[derive(Debug, Clone, Copy)]
+pub struct Lift<'a> {
+    /// The user.
+    pub author: &'a str,
+    /// Why, for the history.
+    pub reason: &'a str,
+}
+
+/// A person's consent in one column.
+pub(super) struct Standing {
+    agrees: bool,
+    /// The person's keys in the column's record.
+    keys: Vec<AddressHash>,
+}
+
+impl ConsentColumn {
+    /// Whether a person with this newest value and these histories may get marketing.
+    fn allows(&self, current: Option<&str>, histories: &[History]) -> bool {
+        // A list of opt-outs whose newest version counts no longer has the person.
+        if current.is_none() && self.latest_row && self.blank_agrees {
+            return true;
+        }
+        let any = |holds: &dyn Fn(&History) -> bool| histories.iter().any(holds);
+        if any(&|one| one.refusals(Some(self)).next().is_some()) {
+            return false;
+        }
+        match current.map(|value| self.choice(value)) {
+            None => self.blank_agrees,
+            Some(Choice::Agreed) => true,
+            // After a lift, what was true before the mistake counts.
+            Some(_) => {
+                any(&History::is_lifted)
+                    && (self.blank_agrees || any(&|one| one.has_agreed(Some(self))))
+            }
+        }
+    }
+}
+
+impl Engine {
+    /// Those of `people` who must get no marketing on a channel of this medium, by the bound
+    /// columns. It fails if one of them cannot be read.
+    #[tagma_macros::boxed]
+    pub async fn refusing(&self, medium: Medium, people: &[OneId]) -> Result<HashSet<OneId>> {
+        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        columns.retain(|column| column.medium.covers(medium));
+        let mut found = HashSet::new();
+        for column in &columns {
+            for chunk in people.chunks(READ_PEOPLE_MAX) {
+                let (_, standings) = self.standings(column, chunk).await?;
+                let refusing = chunk.iter().zip(standings).filter(|one| !one.1.agrees);
+                found.extend(refusing.map(|(person, _)| *person));
+            }
+        }
+        Ok(found)
+    }
+
+    pub(super) async fn standings(
+        &self,
+        column: &ConsentColumn,
+        people: &[OneId],
+    ) -> Result<(Arc<Record>, Vec<Standing>)> {
+        let host = &*self.host;
+        let record = self.consent_record(&column.scope()).await?;
+        // The values are read first, so that the record is at least as new as they are.
+        let current = host.consent().current_values(column, people).await;
+        let current = current.map_err(|error| match error.kind() {
+            ErrorKind::NotFound => Error::invalid(column.missing()),
+            _ => error,
+        })?;
+        let aliases = host.aliases(people).await?;
+        let recorder = Recorder {
+            host,
+            column,
+            record: &record,
+        };
+        let oneids = Vec::from_iter(people.iter().chain(aliases.iter().flatten()).copied());
+        recorder.update(oneids).await?;
+        let keys = self.keys_in(&record, people, &aliases).await?;
+        let standings = keys.into_iter().zip(&current).map(|(keys, current)| {
+            let histories = keys
+                .iter()
+                .filter_map(|key| record.read(*key, History::clone));
+            let current = ConsentColumn::normalize(current);
+            Standing {
+                agrees: column.allows(current.as_deref(), &Vec::from_iter(histories)),
+                keys,
+            }
+        });
+        let standings = Vec::from_iter(standings);
+        Ok((record, standings))
+    }
+
+    /// Each person's keys: their identifiers, and the accounts that they had before an undo.
+    async fn keys_in(
+        &self,
+        record: &Record,
+        people: &[OneId],
+        aliases: &[Vec<OneId>],
+    ) -> Result<Vec<Vec<AddressHash>>> {
+        if record.log.values().is_empty() {
+            return Ok(vec![Vec::new(); people.len()]);
+        }
+        let accounts = self.host.consent().accounts(people).await?;
+        let mut all = Vec::new();
+        for ((person, aliases), accounts) in people.iter().zip(aliases).zip(accounts) {
+            let oneids = aliases.iter().chain([person]);
+            let mut keys = Vec::from_iter(oneids.flat_map(|oneid| record.keys_of(*oneid)));
+            for key in accounts.into_iter().map(AddressHash::from) {
+                if !keys.contains(&key) && record.read(key, |_| ()).is_some() {
+                    // The account has returned under another OneID.
+                    record.change(key, Some(*person), self.host.now(), |_| ());
+                    keys.push(key);
+                }
+            }
+            all.push(keys);
+        }
+        Ok(all)
+    }
+
+    /// For each bound column, whether the person agrees; `None` if it cannot be read.
+    #[tagma_macros::boxed]
+    pub async fn marketing_consent(&self, person: OneId) -> Result<Vec<(Medium, Option<bool>)>> {
+        let mut found = Vec::new();
+        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+            let standing = self.standings(&column, &[person]).await.ok();
+            let agrees = standing.map(|(_, standings)| standings.iter().all(|one| one.agrees));
+            found.push((column.medium, agrees));
+        }
+        Ok(found)
+    }
+
+    pub(super) async fn column_history(
+        &self,
+        scope: &Scope,
+        person: OneId,
+    ) -> Result<Vec<StatementView>> {
+        let record = self.consent_record(&scope.name).await?;
+        let aliases = self.host.aliases(&[person]).await?;
+        let keys = self.keys_in(&record, &[person], &aliases).await?;
+        Ok(scope.history(&record, keys.concat()))
+    }
+
+    /// For each bound column with any, the number of accounts whose refusal holds although an
+    /// agreement has arrived after it, because their order is unknown.
+    #[tagma_macros::boxed]
+    pub async fn unordered_agreements(&self) -> Result<Vec<(ConsentColumn, usize)>> {
+        let mut found = Vec::new();
+        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+            let record = self.consent_record(&column.scope()).await?;
+            let is_unordered = |history: &History| {
+                let last = history.statements.len().saturating_sub(1);
+                history.is_unordered(last, Some(&column))
+            };
+            let count = record.keys(is_unordered).len();
+            found.extend((count > 0).then_some((column, count)));
+        }
+        Ok(found)
+    }
+
+    /// The number of accounts that have a refusal in effect which came with a load into `table`.
+    #[tagma_macros::boxed]
+    pub async fn refusals_of_load(&self, table: &Name, load: &LoadRows) -> Result<u64> {
+        let mut accounts = HashSet::new();
+        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+            if column.table == *table {
+                let record = self.consent_record(&column.scope()).await?;
+                let has_any =
+                    |one: &History| one.refusals(Some(&column)).any(|it| load.contains(it));
+                accounts.extend(record.keys(has_any));
+            }
+        }
+        Ok(accounts.len() as u64)
+    }
+
+    /// The statement that records a lift.
+    pub(crate) fn lift_statement(&self, lift: Lift<'_>) -> Result<Statement> {
+        Error::require_level("lift_refusal", CONSENT_LEVEL, self.host.feature_level())?;
+        let reason = lift.reason.trim();
+        if reason.is_empty() || reason.len() > REASON_BYTES_MAX {
+            return Err(Error::invalid(message!(
+                "lift_needs_reason",
+                "say why the refusal is a mistake, in at most 500 bytes"
+            )));
+        }
+        Ok(Statement {
+            seq: RowSeq::end_of(self.host.node().catalog().applied).0 - 1,
+            reason: reason.into(),
+            ..Statement::new(Choice::Lifted, Source::Staff, self.host.now(), lift.author)
+        })
+    }
+
+    /// Lifts the refusals that people have in bound columns. Returns the number of accounts.
+    #[tagma_macros::boxed]
+    pub async fn lift_column_refusals(&self, lift: Lift<'_>, people: &[OneId]) -> Result<u64> {
+        let statement = self.lift_statement(lift)?;
+        crate::channel::check_request_size(&[], people)?;
+        let visible = self.host.read(lift.author, people, &[]).await?;
+        let people = Vec::from_iter(visible.into_iter().flatten().map(|one| one.oneid));
+        let mut lifted = HashSet::new();
+        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+            let (record, standings) = self.standings(&column, &people).await?;
+            for key in standings.into_iter().flat_map(|one| one.keys) {
+                let edit =
+                    |history: &mut History| history.lift(&statement, Some(&column), |_| true);
+                let is_lifted = record.change(key, None, statement.recorded, edit);
+                lifted.extend(is_lifted.then_some(key));
+            }
+            record.save(&*self.host).await?;
+        }
+        self.host.archive_consent().await?;
+        Ok(lifted.len() as u64)
+    }
+
+    /// Lifts the refusals that came with a load into `table`. Returns the number of accounts.
+    #[tagma_macros::boxed]
+    pub async fn lift_load_refusals(
+        &self,
+        lift: Lift<'_>,
+        table: &Name,
+        load: &LoadRows,
+    ) -> Result<u64> {
+        let statement = self.lift_statement(lift)?;
+        self.record_column_refusals().await?;
+        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        columns.retain(|column| column.table == *table);
+        let is_loaded = |one: &Statement| load.contains(one);
+        let mut lifted = HashSet::new();
+        for column in &columns {
+            let record = self.consent_record(&column.scope()).await?;
+            for key in record.keys(|history| history.statements.iter().any(is_loaded)) {
+                let edit =
+                    |history: &mut History| history.lift(&statement, Some(column), is_loaded);
+                let is_lifted = record.change(key, None, statement.recorded, edit);
+                lifted.extend(is_lifted.then_some(key));
+            }
+            record.save(&*self.host).await?;
+        }
+        self.host.archive_consent().await?;
+        Ok(lifted.len() as u64)
+    }
+}

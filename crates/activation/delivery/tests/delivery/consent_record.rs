@@ -1,0 +1,239 @@
+//! The record of consent: refusals in columns through merges, undo and restores; imports and lifts.
+
+use std::time::Duration;
+
+use serde_json::json;
+use tagma_channels::{Callback, CallbackEvent};
+use tagma_core::{ErrorKind, catalog::CONSENT_LEVEL, schema::Name};
+use tagma_delivery::{
+    Consent,
+    channel::ConsentChange,
+    consent::{ConsentColumn, Lift, LoadRows, Medium, Source},
+};
+
+use crate::{
+    consent::reached,
+    host::{Cluster, address, oneid},
+    sends::slow_cluster,
+};
+
+const LIFT: Lift<'_> = Lift {
+    author: "amy",
+    reason: "the wrong file",
+};
+
+fn members() -> Name {
+    Name::new("members").unwrap()
+}
+
+/// Binds the column so that only the record keeps a person without rows from being reached.
+async fn bind(cluster: &Cluster, agrees: &[&str]) {
+    let column = ConsentColumn {
+        table: members(),
+        column: Name::new("marketing").unwrap(),
+        is_ignored: false,
+        medium: Medium::All,
+        agrees: agrees.iter().map(|value| (*value).to_owned()).collect(),
+        blank_agrees: true,
+        latest_row: false,
+    };
+    cluster
+        .engine()
+        .set_consent_column(&column, true)
+        .await
+        .unwrap();
+}
+
+async fn bound_cluster(people: u32) -> Cluster {
+    let cluster = slow_cluster(people).await;
+    bind(&cluster, &["yes"]).await;
+    cluster
+}
+
+fn load(cluster: &Cluster, rows: &[(u32, u64, &str, i128)]) -> LoadRows {
+    let now = cluster.now();
+    cluster.people().consent.load(now, rows)
+}
+
+async fn undo(cluster: &Cluster, load: &LoadRows) {
+    cluster.engine().record_column_refusals().await.unwrap();
+    cluster.people().consent.undo(load);
+}
+
+/// The people who have a refusal in effect in the table of consent.
+async fn published(cluster: &Cluster) -> Vec<u32> {
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let rows = cluster.people().consent.published.clone().into_values();
+    let mut people = Vec::from_iter(rows.filter(|row| row.1.refuses).map(|row| row.0.ordinal()));
+    people.sort_unstable();
+    people
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_same_account_ends_a_refusal() {
+    let cluster = bound_cluster(3).await;
+    load(
+        &cluster,
+        &[
+            (0, 10, "no", 1),
+            (0, 11, "yes", 5),
+            (1, 12, "no", 1),
+            (2, 13, "yes", 9),
+        ],
+    );
+    cluster.people().merge(1, 2);
+    assert!(reached(&cluster).await.is_empty());
+    assert_eq!(published(&cluster).await, [0, 1]);
+
+    cluster.people().unmerge(1);
+    load(&cluster, &[(0, 10, "yes", 2), (1, 12, "yes", 1)]);
+    assert_eq!(reached(&cluster).await, [0, 2].map(address));
+    assert_eq!(published(&cluster).await, [1]);
+    assert_eq!(
+        cluster.engine().unordered_agreements().await.unwrap()[0].1,
+        1
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_undo_keeps_a_refusal_but_no_agreement_and_a_user_can_lift_it() {
+    let cluster = bound_cluster(3).await;
+    load(&cluster, &[(0, 10, "no", 1), (2, 12, "no", 1)]);
+    let wrong = load(
+        &cluster,
+        &[(0, 10, "yes", 2), (1, 11, "no", 2), (2, 12, "no", 2)],
+    );
+    undo(&cluster, &wrong).await;
+    cluster.restart();
+    // The account returns under another OneID, in an old export.
+    cluster.people().delete(1);
+    cluster.people().add([7]);
+    load(&cluster, &[(7, 11, "yes", 1)]);
+    assert!(reached(&cluster).await.is_empty());
+
+    let engine = cluster.engine();
+    let unexplained = Lift {
+        reason: " ",
+        ..LIFT
+    };
+    let rejected = engine.lift_column_refusals(unexplained, &[oneid(7)]).await;
+    assert_eq!(rejected.unwrap_err().kind(), ErrorKind::Invalid);
+    engine
+        .lift_load_refusals(LIFT, &members(), &wrong)
+        .await
+        .unwrap();
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [address(7)]);
+    let history = cluster.engine().consent_history(oneid(7)).await.unwrap();
+    let last = history.last().unwrap();
+    assert_eq!([&last.author, &last.reason], ["amy", "the wrong file"]);
+
+    load(&cluster, &[(7, 11, "no", 2)]);
+    assert!(reached(&cluster).await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn choices_outlive_their_rows_and_a_restore() {
+    let cluster = bound_cluster(3).await;
+    let backup = cluster.people().consent.clone();
+    load(
+        &cluster,
+        &[(0, 10, "no", 1), (1, 11, "no", 1), (1, 11, "yes", 2)],
+    );
+    assert_eq!(published(&cluster).await, [0]);
+
+    // The tables and the progress of the sweep return to the backup, and arrival numbers repeat.
+    cluster.people().consent = backup;
+    cluster
+        .state()
+        .node
+        .catalog
+        .records
+        .remove("consent-table/members.marketing");
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [1, 2].map(address));
+    load(&cluster, &[(1, 11, "no", 3)]);
+    assert_eq!(published(&cluster).await, [0, 1]);
+    cluster.people().consent.rows.clear();
+    assert_eq!(reached(&cluster).await, [address(2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_respelled_yes_counts_once_it_is_bound() {
+    let cluster = bound_cluster(2).await;
+    load(
+        &cluster,
+        &[
+            (0, 10, "yes", 1),
+            (1, 11, "no", 1),
+            (0, 10, "Y", 1),
+            (1, 11, "Y", 1),
+        ],
+    );
+    assert_eq!(published(&cluster).await, [0, 1, 1]);
+    bind(&cluster, &["yes", "y"]).await;
+    assert_eq!(reached(&cluster).await, [address(0)]);
+    assert_eq!(published(&cluster).await, [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn during_an_upgrade_refusals_apply_and_nothing_new_is_stored() {
+    let cluster = bound_cluster(3).await;
+    cluster.people().feature_level = Some(CONSENT_LEVEL - 1);
+    load(&cluster, &[(0, 10, "no", 1), (0, 11, "yes", 2)]);
+    let engine = cluster.engine();
+    engine
+        .set_consent("", "main", Consent::OptedOut, &[], &[oneid(1)])
+        .await
+        .unwrap();
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [address(2)]);
+    assert!(published(&cluster).await.is_empty());
+    let is_new = |key: &String| key.starts_with("consent-") && !key.starts_with("consent-column/");
+    assert!(!cluster.records().keys().any(is_new));
+
+    cluster.people().feature_level = None;
+    assert_eq!(published(&cluster).await, [0, 1]);
+    let history = cluster.engine().consent_history(oneid(1)).await.unwrap();
+    assert_eq!(history[0].source, Source::Unknown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_import_skips_refusals_and_a_lift_spares_replies() {
+    let cluster = slow_cluster(3).await;
+    cluster
+        .channel("main", json!({"require_opt_in": true}))
+        .await;
+    let engine = cluster.engine();
+    let all = [0, 1, 2].map(address);
+    let import = async |consent: Consent, overrides_refusals: bool, addresses: &[String]| {
+        let change = ConsentChange {
+            consent,
+            source: Source::Import,
+            overrides_refusals,
+        };
+        let counts = engine
+            .change_consent("", "main", change, addresses, &[])
+            .await
+            .unwrap();
+        [counts.recorded, counts.skipped]
+    };
+    let reply = CallbackEvent::OptOut {
+        address: address(0),
+    };
+    cluster.service().events.push(reply);
+    engine
+        .receive_callback("main", &Callback::default())
+        .await
+        .unwrap();
+    assert_eq!(import(Consent::OptedIn, false, &all[..2]).await, [1, 1]);
+    assert_eq!(reached(&cluster).await, [address(1)]);
+
+    // The lift gives back the opt-in of the second address, and none to the third.
+    import(Consent::OptedOut, false, &all).await;
+    let lifted = engine.lift_opt_outs(LIFT, "main", &all, &[]).await.unwrap();
+    assert_eq!([lifted.recorded, lifted.skipped], [2, 1]);
+    assert_eq!(reached(&cluster).await, [address(1)]);
+    assert_eq!(import(Consent::OptedIn, true, &all).await, [3, 0]);
+    assert_eq!(reached(&cluster).await, all);
+}

@@ -1,0 +1,129 @@
+//! One table with a consent column, whose account numbers are identifiers, and the table of consent.
+
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name, time::Zone};
+use tagma_delivery::{
+    Result,
+    consent::{ConsentColumn, ConsentHost, ConsentRow, LoadRows, StatementView, TableVersion},
+};
+
+use super::{oneid, term::Term};
+
+#[derive(Clone, Default)]
+pub(crate) struct ConsentTables {
+    pub(crate) rows: Vec<ConsentRow>,
+    version: TableVersion,
+    undone: Vec<LoadRows>,
+    /// The table of consent, by account and position.
+    pub(crate) published: BTreeMap<(u64, usize), (OneId, StatementView)>,
+    position: String,
+}
+
+impl ConsentTables {
+    /// Each row is a person, an account, a value and a version.
+    pub(crate) fn load(&mut self, now: i64, rows: &[(u32, u64, &str, i128)]) -> LoadRows {
+        let start = self.version.rows.cast_signed();
+        for (seq, &(person, account, value, version)) in (start..).zip(rows) {
+            self.rows.push(ConsentRow {
+                holder: oneid(person),
+                origin: oneid(person),
+                accounts: vec![account],
+                key: 0,
+                value: Value::Text(value.to_owned()),
+                rank: Value::Int(version),
+                seq,
+                arrived: now,
+            });
+        }
+        self.version.rows += rows.len() as u64;
+        LoadRows {
+            ranges: vec![(start, self.version.rows.cast_signed())],
+            since: now,
+        }
+    }
+
+    pub(crate) fn undo(&mut self, load: &LoadRows) {
+        let (start, end) = load.ranges[0];
+        self.rows.retain(|row| !(start..end).contains(&row.seq));
+        self.undone.push(load.clone());
+        self.version.reset = self.version.reset.next();
+    }
+}
+
+impl Term {
+    fn consent_tables<T>(&self, access: impl FnOnce(&mut ConsentTables) -> T) -> T {
+        access(&mut self.world.state.lock().people.consent)
+    }
+
+    fn consent_rows(&self, person: OneId) -> Vec<ConsentRow> {
+        let people = &self.world.state.lock().people;
+        let group = people.group(person);
+        let rows = people.consent.rows.iter();
+        Vec::from_iter(rows.filter(|row| group.contains(&row.holder)).cloned())
+    }
+}
+
+#[async_trait]
+impl ConsentHost for Term {
+    /// The number of rows stands for the log index.
+    fn version(&self, _: &ConsentColumn) -> Option<(TableVersion, LogIndex)> {
+        self.consent_tables(|tables| Some((tables.version, LogIndex(tables.version.rows))))
+    }
+
+    fn table_zone(&self, _: &Name) -> Zone {
+        Zone::UTC
+    }
+
+    fn shard_sizes(&self) -> Vec<(ShardId, u32)> {
+        vec![(oneid(0).shard(), 100)]
+    }
+
+    fn undone_loads(&self, _: &Name) -> Vec<LoadRows> {
+        self.consent_tables(|tables| tables.undone.clone())
+    }
+
+    async fn current_values(&self, _: &ConsentColumn, people: &[OneId]) -> Result<Vec<Value>> {
+        let newest = |person: &OneId| {
+            let rows = self.consent_rows(*person).into_iter();
+            let newest = rows.max_by_key(|row| row.rank.clone());
+            newest.map_or(Value::Null, |row| row.value)
+        };
+        Ok(people.iter().map(newest).collect())
+    }
+
+    async fn stored_rows(
+        &self,
+        _: &ConsentColumn,
+        holders: &[OneId],
+        known: Option<LogIndex>,
+    ) -> Result<Vec<ConsentRow>> {
+        let mut rows = self.consent_tables(|tables| tables.rows.clone());
+        let start = known.unwrap_or_default().0.cast_signed();
+        rows.retain(|row| holders.contains(&row.holder) && row.seq >= start);
+        Ok(rows)
+    }
+
+    async fn accounts(&self, people: &[OneId]) -> Result<Vec<Vec<u64>>> {
+        let accounts = |person: &OneId| {
+            Vec::from_iter(self.consent_rows(*person).iter().map(|row| row.accounts[0]))
+        };
+        Ok(people.iter().map(accounts).collect())
+    }
+
+    async fn open_table(&self) -> Result<String> {
+        Ok(self.consent_tables(|tables| tables.position.clone()))
+    }
+
+    async fn write_table(&self, rows: &[(OneId, StatementView)], position: &str) -> Result<()> {
+        self.consent_tables(|tables| {
+            let keyed = rows
+                .iter()
+                .map(|row| ((row.1.account, row.1.position), row.clone()));
+            tables.published.extend(keyed);
+            position.clone_into(&mut tables.position);
+        });
+        Ok(())
+    }
+}
