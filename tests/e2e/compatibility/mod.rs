@@ -9,6 +9,7 @@ mod fixture;
 mod http;
 mod month_partitions;
 mod record;
+mod refusals;
 mod script;
 mod services;
 mod stored_names;

@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
+use tagma_tests::harness::wait_until;
 
 use super::shop::{Shop, people, phone};
 
@@ -45,6 +46,25 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     load("M1,yes\nM0,Yes\nM2,no\n")?;
     assert_eq!(reached(&[])?, [phone(0)]);
     assert_eq!(reached(&["--service"])?, [0, 1, 2, 3].map(phone));
+
+    let shown = shop.run("consent show --person member_no:M1", &[])?;
+    assert_eq!(shown["history"][2]["unordered"], true, "{shown}");
+    let planned = shop.run(
+        "deliver TRUE --dry-run --channel hook --content text=Hi",
+        &[],
+    )?;
+    assert!(planned.to_string().contains("(accounts: 1)"), "{planned}");
+
+    let wrong = load("M0,no\n")?["loads"][0]["id"].to_string();
+    assert_eq!(shop.run("load undo", &[&wrong])?["refusals_kept"], 1);
+    assert!(reached(&[])?.is_empty());
+    shop.run("consent lift --reason mistake --load", &[&wrong])?;
+    assert_eq!(reached(&[])?, [phone(0)]);
+    wait_until("audiences show the two refusals", || {
+        let refusing = "EXISTS (SELECT 1 FROM consent_history WHERE refuses)";
+        let count = shop.client.count(refusing).unwrap_or_default();
+        Ok((count == 2).then_some(()).ok_or(count.to_string()))
+    })?;
 
     shop.run(bind, &["agrees", "--latest-row"])?;
     assert_eq!(reached(&[])?, [0, 1, 3].map(phone));

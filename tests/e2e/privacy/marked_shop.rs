@@ -185,6 +185,12 @@ impl MarkedShop {
         };
         shop.run("apply -f", &[&shop.file("shop.yaml", DOCUMENTS)?])?;
         shop.plant_rows()?;
+        // The record of consent keeps the values of a column, even after it is unbound.
+        shop.run(
+            "consent bind orders.item --agrees item1 --blank agrees",
+            &[],
+        )?;
+        shop.run("consent unbind orders.item", &[])?;
         shop.plant_receipts()?;
         shop.plant_the_rest()?;
         Ok(shop)

@@ -143,6 +143,7 @@ fn check_planted(folder: &Path) -> Result<()> {
             && is_in("alias", "exports/lake/")
             && is_in("city", "/delivery/")
             && is_in("property", "/delivery/")
+            && is_in("replaced", "/delivery/")
             && is_in("tasknote", "/delivery/");
         Ok(is_complete.then_some(()).ok_or(format!("{found:#?}")))
     })

@@ -433,17 +433,28 @@ class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, L
             time.sleep(POLL_INTERVAL)
 
     def set_consent(
-        self, channel: str, status: str, addresses: Iterable[str]
+        self, channel: str, status: str, addresses: Iterable[str], override_refusals: bool = False
     ) -> channels.SetConsentResponse:
-        """Records `opted_in` or `opted_out` for addresses; counts `recorded` and `unusable`."""
+        """Records `opted_in` or `opted_out` for addresses; counts `recorded` and `unusable`.
+
+        Several opt-ins are a list, which skips the addresses that have opted out, and counts them
+        as `skipped`, unless `override_refusals`.
+        """
         pending = [addresses] if isinstance(addresses, str) else list(addresses)
         total = channels.SetConsentResponse()
         for start in range(0, len(pending), ADDRESSES_PER_CALL):
             part = pending[start : start + ADDRESSES_PER_CALL]
-            request = channels.SetConsentRequest(channel=channel, status=status, addresses=part)
+            request = channels.SetConsentRequest(
+                channel=channel,
+                status=status,
+                addresses=part,
+                source="import" if len(pending) > 1 else "api",
+                override_refusals=override_refusals,
+            )
             counts = self.call(ChannelServiceStub, "SetConsent", request)
             total.recorded += counts.recorded
             total.unusable += counts.unusable
+            total.skipped += counts.skipped
         return total
 
     def consent(self, channel: str, address: str) -> str:

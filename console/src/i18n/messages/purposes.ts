@@ -3,6 +3,13 @@ export default {
   consent_column_missing:
     "数据表“{table}”的营销授权字段已不存在，营销信息暂停发送。请恢复该字段，或在发送规则中停用它",
   consent_values: "请选择表示同意的取值：1 到 100 个，每个不超过 200 字节",
+  consent_undated:
+    "数据表“{table}”没有时间或版本字段，客户一旦拒绝，之后的文件即使写着同意也不生效。如果从不导入旧文件，可改为以最新一行为准",
+  consent_order_unknown:
+    "“{column}”中有 {accounts:number} 个账号在拒绝后又出现同意，但其时间并不更晚，因此仍视为拒绝。请导入每次变更的时间、改为以最新一行为准，或解除这些拒绝",
+  lift_needs_reason: "请填写解除拒绝的原因，不超过 500 字节",
+  address_is_computed:
+    "渠道“{channel}”的地址来自计算得到的标签，且不是身份标识，合并客户时可能丢失退订记录。请改用数据表字段作为地址",
   consent_unbound: "“{table}”的“{column}”像是营销授权，但尚未生效，未同意的客户仍会收到消息",
   consent_unbound_hidden: "有一个你无权查看的字段像是营销授权，但尚未生效。请联系管理员设置",
   service_sync: "人群同步不能设为服务通知，请改为指定用途",

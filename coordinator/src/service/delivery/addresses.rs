@@ -137,7 +137,7 @@ fn column_origin(reader: &PeopleReader, table: &str, column: &str) -> Result<Ori
 }
 
 /// `table.column`, if the tag's value is a value of that column.
-fn copied_column(tag: &TagDefinition) -> Option<String> {
+pub(super) fn copied_column(tag: &TagDefinition) -> Option<String> {
     if let Some(source) = &tag.source {
         return Some(format!("{}.{}", source.table, source.column));
     }

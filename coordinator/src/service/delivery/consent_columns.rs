@@ -5,7 +5,7 @@ use tagma_core::{
     access::Permission,
     catalog::Catalog,
     message,
-    schema::Name,
+    schema::{Name, Normalizer},
     sql_text::{count_in, quoted},
 };
 use tagma_delivery::{
@@ -15,6 +15,7 @@ use tagma_delivery::{
 
 use super::{
     LeaderEngine,
+    addresses::copied_column,
     consent_refusals::{record_new_refusals, unordered_warnings},
     people::PeopleReader,
 };
@@ -296,5 +297,27 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
             warnings.push(bound.missing());
         }
     }
+    for channel in &channels {
+        let document = &channel.document;
+        let is_used = specs
+            .iter()
+            .any(|spec| spec.channel == document.name.as_str());
+        if is_used && loses_opt_outs(&catalog, document.address.as_deref()) {
+            warnings.push(message!(
+                "address_is_computed",
+                "the address of channel `{channel}` is a computed tag and no identifier, so a \
+                 merge can lose a STOP reply: set `address` to a column",
+                channel = document.name
+            ));
+        }
+    }
     warnings
+}
+
+/// Whether only the current value of a channel's address is known, and not whose it is.
+fn loses_opt_outs(catalog: &Catalog, address: Option<&str>) -> bool {
+    let tag = address.and_then(|name| catalog.tag_called(&name.to_lowercase(), catalog.applied));
+    let mut types = catalog.identifiers.values();
+    tag.is_some_and(|tag| copied_column(tag).is_none())
+        && !types.any(|one| matches!(one.normalize, Normalizer::Phone | Normalizer::Email))
 }

@@ -197,10 +197,13 @@ impl Engine {
                 "say why the refusal is a mistake, in at most 500 bytes"
             )));
         }
+        // It follows every stored row, even if this node's clock is behind the log's.
+        let catalog = self.host.node().catalog();
+        let now = self.host.now().max(catalog.stamp);
         Ok(Statement {
-            seq: RowSeq::end_of(self.host.node().catalog().applied).0 - 1,
+            seq: RowSeq::end_of(catalog.applied).0 - 1,
             reason: reason.into(),
-            ..Statement::new(Choice::Lifted, Source::Staff, self.host.now(), lift.author)
+            ..Statement::new(Choice::Lifted, Source::Staff, now, lift.author)
         })
     }
 

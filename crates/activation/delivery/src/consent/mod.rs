@@ -1,4 +1,4 @@
-//! The record of consent: what each account and address that has ever refused has said (ADR 150).
+//! The record of consent: what each account and address that has ever refused has said (ADR 137).
 //!
 //! Bound columns and channels write the same statements, and one rule decides which refusals are in
 //! effect. `channel::ConsentBook` applies those of addresses.
