@@ -1,6 +1,6 @@
 //! ScheduledExportService. The leader serves every call, because it runs the exports.
 
-use tagma_core::{document::ToDocument, segment::Warning};
+use tagma_core::{Message, document::ToDocument};
 use tagma_exports::{Export, Failure, Snapshot};
 use tagma_proto::pb::export::v1::{
     self as pb,
@@ -8,10 +8,7 @@ use tagma_proto::pb::export::v1::{
 };
 use tonic::service::Routes;
 
-use super::{
-    convert::{warning_details, warning_texts},
-    leader_calls::{LeaderCalls, served_by_leader},
-};
+use super::leader_calls::{LeaderCalls, served_by_leader};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -64,7 +61,7 @@ fn message(
     context: &Context,
     visible: &VisibleExports,
     export: &Export,
-    warnings: &[Warning],
+    warnings: &[Message],
 ) -> pb::ScheduledExport {
     let (state, definition) = (&export.state, export.definition());
     let document = definition.map(ToDocument::to_document);
@@ -86,12 +83,13 @@ fn message(
             as_of_unix_us: one.as_of.0,
             expires_unix_us: one.as_of.0 + max_age,
             people: one.people,
-            omitted_people: 0,
+            omitted_people: one.omitted_people,
             size_bytes: one.bytes,
             skipped_segments: skipped.map(ToString::to_string).collect(),
         }
     };
     let author = export.document.as_ref().map(|one| one.author.name.clone());
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(warnings);
     pb::ScheduledExport {
         name: export.name.to_string(),
         state: export.state_name().to_owned(),
@@ -109,7 +107,7 @@ fn message(
         last_error: state.failure.as_ref().map(error),
         expiry_error: state.expiry_failure.as_ref().map(error),
         finished_request: state.finished_request,
-        warnings: warning_texts(warnings),
-        warning_details: warning_details(warnings),
+        warnings,
+        warning_details,
     }
 }

@@ -31,7 +31,8 @@ use crate::{
     error::Error,
     service::{
         self, COUNTED_SEGMENTS_MAX, MembersQuery, Moment, Moved, SegmentAt,
-        launch::enforce_audience_check, person::Membership,
+        launch::{ExportUse, enforce_audience_check},
+        person::Membership,
     },
 };
 
@@ -132,7 +133,11 @@ impl SegmentService for Segments {
             0 => None,
             raw => Some(OneId::try_from(raw).map_err(invalid)?),
         };
+        let context = &service.context;
+        let usage = ExportUse::requested(context, &request.purpose, request.third_party);
+        let usage = usage.map_err(status)?;
         let query = MembersQuery {
+            omitted: usage.omitted(context).await.map_err(status)?,
             expr: written(request.expression)?,
             read: read_request(request.at),
             with: request.with,
@@ -145,9 +150,9 @@ impl SegmentService for Segments {
         let mut warnings = Vec::new();
         // A page is not an export, and one that resumes has been checked.
         if query.limit.is_none() && query.after.is_none() {
-            warnings = enforce_audience_check(&service.context, &query.expr, request.with_warnings)
-                .await
-                .map_err(status)?;
+            let wanted = request.with_warnings;
+            let checked = enforce_audience_check(context, &query.expr, Some(usage), wanted).await;
+            warnings = checked.map_err(status)?;
         }
         let found = service.members(query).await.map_err(status)?;
         let head = MembersResponse {
@@ -155,6 +160,7 @@ impl SegmentService for Segments {
             as_of_unix_us: found.as_of.0,
             count: found.count,
             remaining: found.remaining,
+            omitted: found.omitted,
             ..MembersResponse::default()
         };
         let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);

@@ -12,7 +12,7 @@ use crate::{
     service::{
         Context,
         delivery::LeaderEngine,
-        launch::{Launch, check_launch},
+        launch::{ExportUse, Launch, check_launch},
     },
 };
 
@@ -28,7 +28,8 @@ async fn check(
     let checklist = match request.subject {
         Some(Subject::Audience(expr)) => check_launch(context, Launch::Audience(&expr)).await?,
         Some(Subject::Export(export)) => {
-            check_launch(context, Launch::Audience(&export.audience)).await?
+            let usage = ExportUse::requested(context, &export.purpose, export.third_party)?;
+            check_launch(context, Launch::Export(&export.audience, usage)).await?
         }
         Some(Subject::DeliveryJson(json)) => {
             context.caller.require(Permission::Deliver)?;

@@ -276,7 +276,7 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
         .and_then(|engine| engine.list_channels().ok())
         .unwrap_or_default();
     let mut media = Vec::new();
-    for spec in specs.iter().filter(|spec| !spec.service) {
+    for spec in specs.iter().filter(|spec| spec.purpose().is_marketing()) {
         let channel = channels
             .iter()
             .find(|one| one.document.name.as_str() == spec.channel);

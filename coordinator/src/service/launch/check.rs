@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind, Message, ToMessage,
     access::Permission,
+    catalog::Purpose,
     message,
     schema::Name,
     segment::{Expr, ExpressionInput, Warning, parse, print},
@@ -19,20 +20,26 @@ use tagma_delivery::{
 use super::audience::{counted, late_sources, placeholder_date, recurring_dates};
 use crate::{
     error::{Error, Result},
+    lists::ListPeople,
     service::{
         Context,
         delivery::{
             LeaderEngine, consent_warnings, input_changes::Dependencies, program::purchase_goal,
         },
-        read::point::{ReadPoint, ReadRequest},
+        read::{
+            omissions::{ExportUse, count_among, refusing_marketing},
+            point::{ReadPoint, ReadRequest},
+            refusals::refusing_set,
+        },
     },
 };
 
 /// What is about to use an audience.
 #[derive(Clone, Copy)]
 pub(crate) enum Launch<'a> {
-    /// An export or a freeze of this expression.
+    /// A freeze of this expression, or an export by an older client.
     Audience(&'a str),
+    Export(&'a str, ExportUse),
     Delivery(&'a DeliverySpec),
     Campaign(&'a CampaignSpec),
 }
@@ -66,7 +73,7 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
     let mut checker = Checker {
         context,
         point: ReadPoint::resolve(context, &read).await?,
-        waits_for_tags: !matches!(launch, Launch::Audience(_)),
+        waits_for_tags: !matches!(launch, Launch::Audience(_) | Launch::Export(..)),
         topics: vec![("audience", Vec::new()), ("tags", Vec::new())],
     };
     match launch {
@@ -75,6 +82,14 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
                 .inputs(DeliveryInputs(vec![expr.to_owned()]), BTreeSet::new())
                 .await?;
             checker.control_group(expr).await?;
+        }
+        Launch::Export(expr, usage) => {
+            let inputs = DeliveryInputs(vec![expr.to_owned()]);
+            checker.inputs(inputs, BTreeSet::new()).await?;
+            if usage.purpose.is_none() {
+                checker.control_group(expr).await?;
+                checker.refusals(expr, usage).await?;
+            }
         }
         Launch::Delivery(spec) => {
             let people = checker
@@ -141,13 +156,26 @@ pub(crate) async fn enforce_launch_check(
 pub(crate) async fn enforce_audience_check(
     context: &Context,
     audience: &ExpressionInput,
+    export: Option<ExportUse>,
     wants_warnings: bool,
 ) -> Result<Vec<Message>> {
     if !wants_warnings && !is_strict(context)? {
         return Ok(Vec::new());
     }
     let text = print(&audience.clone().read()?);
-    enforce_launch_check(context, Launch::Audience(&text)).await
+    let launch = export.map_or(Launch::Audience(&text), |one| Launch::Export(&text, one));
+    enforce_launch_check(context, launch).await
+}
+
+/// The warning of an export without a purpose, if it has people who refuse marketing.
+pub(in crate::service) fn refusers_warning(people: u64) -> Option<Message> {
+    let warning = message!(
+        "export_includes_refusers",
+        "{people} of these people refuse marketing: omit them with the purpose marketing \
+         (`--purpose`, or the key `purpose`), or state another one",
+        people
+    );
+    (people > 0).then_some(warning)
 }
 
 fn is_strict(context: &Context) -> Result<bool> {
@@ -188,6 +216,18 @@ impl Checker<'_> {
         }
         self.goal(spec.goal.as_ref(), spec.holdout).await?;
         let engine = LeaderEngine::get(self.context).await?;
+        for step in &spec.steps {
+            let is_unstated = step.task.as_ref().is_some_and(|one| one.purpose.is_none());
+            if is_unstated && let Some(group) = engine.control_group_for_step(spec, step)? {
+                let warning = message!(
+                    "task_without_purpose",
+                    "a task has no purpose, so the global control group ({percent}% of people) \
+                     gets none: give it the `purpose` marketing, or service to include them",
+                    percent = group.percent
+                );
+                self.add("consent", Some(warning));
+            }
+        }
         for message in Vec::from_iter(spec.steps.iter().flat_map(Step::messages)) {
             let mut delivery = spec.delivery(message);
             delivery.audience = spec.audience.clone().unwrap_or_else(|| "TRUE".to_owned());
@@ -255,6 +295,35 @@ impl Checker<'_> {
             condition
         );
         self.add("audience", (people > 0).then_some(warning));
+        Ok(())
+    }
+
+    /// Counts the people in an export who refuse what it may be for.
+    async fn refusals(&mut self, audience: &str, usage: ExportUse) -> Result<()> {
+        let context = self.context;
+        // The numbers can come from data above the caller's clearance.
+        if !context.caller.allows(Permission::ListMembers) {
+            return Ok(());
+        }
+        let point = &self.point;
+        let expr = ExpressionInput::Text(audience.to_owned()).read()?;
+        let set = point.bind_saved(&[&expr])?;
+        let refusers = ListPeople::of(refusing_marketing(context).await?);
+        let people = count_among(context, point, &set, &[], &refusers).await?;
+        let mut found = Vec::from_iter(refusers_warning(people));
+        if !usage.third_party
+            && let Some(unshared) = refusing_set(context, Purpose::Sharing).await?
+        {
+            let people = count_among(context, point, &set, &[], &unshared).await?;
+            let warning = message!(
+                "export_includes_unshared",
+                "{people} of these people refuse sharing: for a partner, omit them with \
+                 `--third-party`, or else state the export's purpose",
+                people
+            );
+            found.extend((people > 0).then_some(warning));
+        }
+        self.add("consent", found);
         Ok(())
     }
 

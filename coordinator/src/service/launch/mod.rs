@@ -5,5 +5,7 @@ mod audience;
 mod check;
 mod running;
 
+pub(in crate::service) use self::check::refusers_warning;
 pub(crate) use self::check::{Launch, check_launch, enforce_audience_check, enforce_launch_check};
 pub(crate) use self::running::{campaign_warnings, delivery_warnings};
+pub(crate) use super::read::omissions::ExportUse;

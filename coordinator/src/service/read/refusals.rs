@@ -9,7 +9,6 @@ use tagma_core::{
     id::PeopleList,
     job::{ShardPlan, SqlRowScope},
     message,
-    schema::Name,
     segment::{Expr, Predicate, RowPlan},
 };
 use tagma_identity::forest::Forest;
@@ -78,7 +77,8 @@ pub(in crate::service) async fn refusing_by_reason(
     );
     let mut members = Vec::new();
     if let Some(segment) = &stored.segment {
-        let found = segment_members(context, &point, segment, candidates).await;
+        let expr = Expr::Segment(segment.clone());
+        let found = matching(context, &point, &expr, candidates).await;
         members = found.map_err(|error| segment_error(purpose, error))?;
     }
     let among = among.cloned();
@@ -169,13 +169,14 @@ async fn recorded(
     Ok(found)
 }
 
-async fn segment_members(
+/// The people who match `expr`, among the `candidates` if there are any.
+pub(super) async fn matching(
     context: &Context,
     point: &ReadPoint,
-    segment: &Name,
+    expr: &Expr,
     candidates: Option<PeopleList>,
 ) -> Result<Vec<OneId>> {
-    let mut bound = point.bind_saved(&[&Expr::Segment(segment.clone())])?;
+    let mut bound = point.bind_saved(&[expr])?;
     // Resolved here, because a partner audience would otherwise depend on this very result.
     let mut held = Vec::new();
     while let Some(name) = bound.predicates.iter().find_map(Predicate::list).cloned() {

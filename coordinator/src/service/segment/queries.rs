@@ -5,6 +5,7 @@ use std::ops::Range;
 use tagma_core::{
     AsOf, Diagnostic, ErrorKind, LogIndex, OneId,
     access::Permission,
+    id::PeopleList,
     message,
     schema::Name,
     segment::{
@@ -16,13 +17,15 @@ use super::changes::SegmentAt;
 use crate::{
     concurrency_limits::holding,
     error::{Error, Result},
-    lists::HeldPeople,
+    lists::{HeldPeople, ListPeople},
     query::{MemberParts, first_members},
     service::{
         Context,
         identity::lookup::{IdentityService, PersonName},
         read::{
+            omissions::count_among,
             point::{ReadPoint, ReadRequest},
+            refusals::excluding,
             selections,
         },
     },
@@ -69,6 +72,8 @@ pub(crate) struct MembersQuery {
     pub(crate) packed: bool,
     /// Only those who were in another segment, or with `true` those who were not.
     pub(crate) earlier: Option<(SegmentAt, bool)>,
+    /// People who are no members, whatever the expression says.
+    pub(crate) omitted: Option<PeopleList>,
 }
 
 /// Members, and what every part repeats.
@@ -79,6 +84,8 @@ pub(crate) struct MembersStream {
     pub(crate) count: u64,
     /// Members after the person that was named: those who come.
     pub(crate) remaining: u64,
+    /// How many of the query's `omitted` people would otherwise be members.
+    pub(crate) omitted: Option<u64>,
 }
 
 /// Why a person is in or not.
@@ -191,6 +198,13 @@ impl SegmentService {
             bound.predicates = vec![Predicate::And(all.chain([wanted]).collect())];
             held = people.held;
         }
+        let mut omitted = None;
+        if let Some(people) = query.omitted.map(ListPeople::of) {
+            omitted = Some(count_among(&self.context, &point, &bound, &held, &people).await?);
+            let all = Predicate::And(std::mem::take(&mut bound.predicates));
+            bound.predicates = vec![excluding(all, people.predicate())];
+            held.extend(people.held);
+        }
         let with_slots = point.add_tags(&mut bound, &query.with)?;
         let tags = bound.tags.iter().map(|tag| &tag.name);
         self.context.caller.note_tags(tags);
@@ -245,6 +259,7 @@ impl SegmentService {
             as_of: point.as_of,
             count,
             remaining,
+            omitted,
         })
     }
 

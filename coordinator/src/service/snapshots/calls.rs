@@ -3,20 +3,23 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    ErrorKind, LogIndex, Message,
+    ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
     catalog::DataObject,
     document::ExportedNames,
     message,
     schema::Name,
-    segment::{Expr, Warning, nearest},
+    segment::{Expr, nearest},
 };
 use tagma_exports::{Action, Export, Failure};
 
 use super::source::{author, authorize_contents};
 use crate::{
     error::{Error, Result},
-    service::{Context, authz::View, host::NodeHost, read::freshness::stale_inputs},
+    service::{
+        Context, authz::View, host::NodeHost, launch::refusers_warning,
+        read::freshness::stale_inputs,
+    },
 };
 
 /// The exports as one caller may see them.
@@ -31,8 +34,9 @@ impl VisibleExports {
         !self.view.hides(&DataObject::Segment(name.clone()))
     }
 
-    /// A warning for each stale tag that a snapshot of `export` would read now.
-    pub(crate) async fn warnings(&self, context: &Context, export: &Export) -> Vec<Warning> {
+    /// A warning for each stale tag that a snapshot of `export` would read now, and for the
+    /// refusals in its newest one.
+    pub(crate) async fn warnings(&self, context: &Context, export: &Export) -> Vec<Message> {
         let Some(definition) = export.definition() else {
             return Vec::new();
         };
@@ -43,7 +47,15 @@ impl VisibleExports {
             catalog.segment_names_at(catalog.applied),
         );
         let segments = Vec::from_iter(segments.into_iter().map(Expr::Segment));
-        stale_inputs(context, &segments, &tags).await
+        let stale = stale_inputs(context, &segments, &tags).await;
+        let newest = export.state.complete().next();
+        let newest = newest.filter(|_| definition.purpose.is_none());
+        let refusers = newest.and_then(|one| refusers_warning(one.refusing_people));
+        stale
+            .iter()
+            .map(ToMessage::to_message)
+            .chain(refusers)
+            .collect()
     }
 
     /// The message of a failure, unless it names something that the caller may not see.

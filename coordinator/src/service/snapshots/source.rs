@@ -8,7 +8,6 @@ use tagma_audit::Category;
 use tagma_core::{
     ErrorKind, OneId,
     access::{Grant, Permission},
-    catalog::Purpose,
     document::{ExportDefinition, ExportedNames},
     id::PeopleList,
     message,
@@ -23,12 +22,13 @@ use tagma_tag_health::TagHealthState;
 
 use crate::{
     error::{Error, Result},
+    lists::ListPeople,
     service::{
         Context,
         authn::{AuditTrail, Caller, Identity},
         read::{
+            omissions::{ExportUse, count_among, refusing_marketing},
             point::{ReadPoint, ReadRequest},
-            refusals::refusing,
         },
         segment::queries::{MembersQuery, SegmentService},
         tag::purge::has_values_of_former_holders,
@@ -57,7 +57,7 @@ pub(super) fn authorize_contents(context: &Context, definition: &ExportDefinitio
     if definition.aliases {
         context.caller.require(Permission::Lookup)?;
     }
-    Ok(())
+    context.authorize_purposes(definition.purpose)
 }
 
 /// The caller as the author of an export.
@@ -171,6 +171,7 @@ impl ExportSource {
         caller.note("name", &definition.name);
         caller.note("location", &definition.destination.location);
         caller.note("log_index", index);
+        context.authorize_purposes(definition.purpose)?;
         for (key, names) in [
             ("tags", &tags),
             ("segments", &segments),
@@ -211,6 +212,7 @@ impl ExportSource {
             limit: None,
             packed: false,
             earlier: None,
+            omitted: None,
         };
         let service = SegmentService::new(self.context.clone());
         let batches =
@@ -260,8 +262,20 @@ impl Source for ExportSource {
         sorted.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
     }
 
-    async fn refusing(&self) -> Result<PeopleList> {
-        refusing(&self.context, Purpose::Sharing, None).await
+    async fn omitted(&self) -> Result<PeopleList> {
+        let definition = &self.document.definition;
+        let usage = ExportUse {
+            purpose: definition.purpose,
+            third_party: definition.third_party,
+        };
+        Ok(usage.omitted(&self.context).await?.unwrap_or_default())
+    }
+
+    async fn count_refusing(&self) -> Result<u64> {
+        let people = ListPeople::of(refusing_marketing(&self.context).await?);
+        let point = ReadPoint::resolve(&self.context, &ReadRequest::default()).await?;
+        let all = point.bind_saved(&[&Expr::All])?;
+        count_among(&self.context, &point, &all, &[], &people).await
     }
 
     fn check_access(&self) -> Result<()> {

@@ -247,6 +247,8 @@ impl Job {
             request: export.state.requested,
             manifest: None,
             people: 0,
+            omitted_people: 0,
+            refusing_people: 0,
             bytes: 0,
             skipped_segments: Vec::new(),
         };
@@ -262,8 +264,8 @@ impl Job {
         };
         host.commit(pin).await?;
         let mut omitted = PeopleList::default();
-        if definition.third_party {
-            omitted = source.refusing().await?;
+        if definition.third_party || definition.purpose.is_some() {
+            omitted = source.omitted().await?;
         }
         let writer = SnapshotWriter {
             definition,
@@ -366,6 +368,8 @@ fn complete(snapshot: &mut Snapshot) {
     if let Some(manifest) = snapshot.manifest.take() {
         snapshot.phase = Phase::Complete;
         snapshot.people = manifest.people();
+        snapshot.omitted_people = manifest.omitted_people;
+        snapshot.refusing_people = manifest.refusing_people;
         snapshot.bytes = manifest.parts().map(|part| part.bytes).sum();
         snapshot.skipped_segments = manifest.skipped_segments.into_keys().collect();
     }

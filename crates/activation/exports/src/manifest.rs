@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     AsOf, LogIndex,
+    outbound::DeliveryPurpose,
     schema::Name,
     time::{MICROS_PER_SECOND, print_timestamp},
 };
@@ -63,6 +64,13 @@ pub(crate) struct Manifest {
     pub(crate) identifiers_masked: bool,
     pub(crate) row_scope: bool,
     pub(crate) third_party: bool,
+    #[serde(default)]
+    pub(crate) purpose: Option<DeliveryPurpose>,
+    #[serde(default)]
+    pub(crate) omitted_people: u64,
+    /// Counted only without a purpose.
+    #[serde(default)]
+    pub(crate) refusing_people: u64,
     pub(crate) tags: Vec<ExportedTag>,
     /// The number of members of each segment.
     pub(crate) segments: BTreeMap<Name, u64>,

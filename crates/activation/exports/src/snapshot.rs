@@ -1,13 +1,19 @@
 //! Writes the Parquet files of one snapshot, one dataset after the other.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
 
 use arrow::{
     array::{ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, StringArray},
     compute::filter_record_batch,
     datatypes::{DataType, Field, Int64Type, Schema},
 };
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 use tagma_core::{
     ErrorKind, OneId, ToMessage,
     document::{ExportDefinition, ExportedNames},
@@ -47,11 +53,22 @@ impl SnapshotWriter<'_> {
             identifiers_masked: contents.masks_identifiers && !definition.identifiers.is_empty(),
             row_scope: contents.has_row_scope,
             third_party: definition.third_party,
+            purpose: definition.purpose,
+            omitted_people: 0,
+            refusing_people: 0,
             tags: contents.tags.clone(),
             segments: BTreeMap::new(),
             skipped_segments: BTreeMap::new(),
             datasets: BTreeMap::new(),
         };
+        if definition.purpose.is_none() {
+            // The count only gives a warning, so its failure must not stop the export.
+            let refusing = self.source.count_refusing().await;
+            manifest.refusing_people = refusing.unwrap_or_else(|error| {
+                tracing::warn!(%error, "cannot count the people who refuse marketing");
+                0
+            });
+        }
         self.write_people(&mut manifest).await?;
         if definition.segments != ExportedNames::Listed(Vec::new()) {
             self.write_segments(&mut manifest).await?;
@@ -71,7 +88,12 @@ impl SnapshotWriter<'_> {
         }
         let columns = [("alias", DataType::Int64), ("oneid", DataType::Int64)];
         let mut mapping = self.dataset(ALIASES, &columns);
-        let mut batches = self.source.people().await?;
+        let read = Arc::new(AtomicU64::new(0));
+        let counter = Arc::clone(&read);
+        let count = move |batch: &RecordBatch| {
+            counter.fetch_add(batch.num_rows() as u64, Relaxed);
+        };
+        let mut batches = self.source.people().await?.inspect_ok(count).boxed();
         let mut next = self.next(&mut batches).await?;
         let first = next.as_ref().ok_or_else(|| malformed("no batch"))?;
         let mut people = Dataset::new(PEOPLE, self.files, self.directory, first.schema());
@@ -82,6 +104,7 @@ impl SnapshotWriter<'_> {
             next = self.next(&mut batches).await?;
         }
         manifest.datasets.extend([people.finish().await?]);
+        manifest.omitted_people = read.load(Relaxed) - manifest.people();
         if self.definition.aliases {
             manifest.datasets.extend([mapping.finish().await?]);
         }

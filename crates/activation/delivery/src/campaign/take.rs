@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use tagma_core::{OneId, Value};
+use tagma_core::{
+    OneId, Value,
+    outbound::{DeliveryPurpose, Medium},
+};
 
 use super::{
     CampaignSpec, SetTag, Step, WaitFor, WaitUntil,
@@ -211,24 +214,32 @@ impl<'a> Walk<'a> {
         let mut fields = Vec::from_iter(conditions.cloned().map(Field::Condition));
         fields.extend(step.date_tag().cloned().map(Field::Tag));
         fields.extend(template.iter().flat_map(TaskTemplate::tags).map(Field::Tag));
-        let control = self
-            .engine
-            .control_group_for_step(&self.before.spec, step)?;
+        let arrived = self.read(members, &fields).await?;
+        let omitted = self.omitted(step, &arrived).await?;
         let mut subjects = Vec::new();
-        for (member, mut person) in self.read(members, &fields).await? {
+        for (member, mut person) in arrived {
             let mut values = std::mem::take(&mut person.values).into_iter();
             let [exits, applies, passes] =
                 is_present.map(|present| present.then(|| values.next() == Some(Value::Bool(true))));
             person.values = values.collect();
-            let is_control = control
-                .as_ref()
-                .is_some_and(|group| group.contains(person.oneid));
             if exits == Some(true) {
                 self.changes.exit(member, reason::EXIT);
             } else if matches!(member.1.phase, Phase::Sending(_)) {
                 self.queue(rank, true, member.0, person.oneid);
                 self.follow_next(rank, member);
-            } else if applies == Some(false) || is_control || self.is_withheld(rank, &member) {
+            } else if applies == Some(false) || self.is_withheld(rank, &member) {
+                self.follow_next(rank, member);
+            } else if let Some(&reason) = omitted.get(&person.oneid) {
+                let name = if step.task.is_some() {
+                    "task_skipped"
+                } else {
+                    "tag_skipped"
+                };
+                let event = Event {
+                    reason,
+                    ..Event::of(&member.1, name)
+                };
+                self.changes.add_row(person.oneid, event);
                 self.follow_next(rank, member);
             } else if passes == Some(false) {
                 self.changes.exit(member, "condition");
@@ -247,6 +258,25 @@ impl<'a> Walk<'a> {
             self.take(rank, subject);
         }
         Ok(())
+    }
+
+    /// The people for whom a step assigns no task and sets no tag, each with the reason.
+    async fn omitted(&self, step: &Step, all: &[Subject]) -> Result<HashMap<OneId, &'static str>> {
+        let people = || all.iter().map(|(_, person)| person.oneid);
+        let mut omitted = HashMap::new();
+        if let Some(group) = self
+            .engine
+            .control_group_for_step(&self.before.spec, step)?
+        {
+            let members = people().filter(|one| group.contains(*one));
+            omitted.extend(members.map(|one| (one, reason::CONTROL_GROUP)));
+        }
+        if step.task.as_ref().and_then(|task| task.purpose) == Some(DeliveryPurpose::Marketing) {
+            let oneids = Vec::from_iter(people());
+            let refusing = self.engine.refusing(Medium::Call, &oneids).await?;
+            omitted.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
+        }
+        Ok(omitted)
     }
 
     /// Whether the step has no effect on a member: an edit has removed it, the member is held out,

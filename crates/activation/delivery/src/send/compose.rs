@@ -35,7 +35,7 @@ pub(crate) struct Composer {
     /// Whether messages go to staff, so that a refusal of personalization does not apply.
     pub(super) is_alert: bool,
     /// Whether consent columns do not apply.
-    pub(super) is_service: bool,
+    pub(super) is_marketing: bool,
     /// What the templates read apart from tags.
     pub(crate) inputs: TemplateInputs,
     /// The pools from which messages take codes. A sandbox has none by default.
@@ -139,7 +139,7 @@ impl Composer {
                 && tagma_channels::Sms::is_sent_by(channel.kind, &channel.document.settings),
             sample_codes: inputs.coupons.iter().map(sample).collect(),
             inputs,
-            is_service: spec.service,
+            is_marketing: spec.purpose().is_marketing(),
             is_alert: channel.kind.addresses_staff(),
             channel,
             fields,
@@ -179,7 +179,7 @@ impl Composer {
                 .into_iter()
                 .map(|one| (one, reason::SHARING_REFUSED)),
         );
-        if !self.is_alert && !self.is_service {
+        if !self.is_alert && self.is_marketing {
             let refusing = engine
                 .refusing(self.channel.document.medium(), &oneids)
                 .await?;

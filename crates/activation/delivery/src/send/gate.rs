@@ -130,7 +130,8 @@ impl Gate<'_> {
         if !self.is_alert && earlier.has_person(person.oneid, aliases) {
             return Err(reason::MERGED);
         }
-        let (identity, recipient) = self.consent.admit(channel, person, aliases, true)?;
+        let is_marketing = self.composer.is_marketing;
+        let (identity, recipient) = self.consent.admit(channel, person, aliases, is_marketing)?;
         let staff = recipient.staff.as_deref();
         if self
             .reachability
@@ -172,7 +173,9 @@ impl Gate<'_> {
 
     /// The reason for which consent forbids the message, if it does.
     pub(super) fn forbids(&self, person: &Identity) -> Option<&'static str> {
-        self.consent.forbids(&self.composer.channel, person, true)
+        let composer = self.composer;
+        self.consent
+            .forbids(&composer.channel, person, composer.is_marketing)
     }
 }
 

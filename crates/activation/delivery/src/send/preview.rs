@@ -323,7 +323,7 @@ impl Engine {
         }
         let hash = channel.hash(&address);
         let consent = self.consent(channel.name()).await?;
-        let forbidden = consent.forbids_address(channel, &address, true);
+        let forbidden = consent.forbids_address(channel, &address, sample.composer.is_marketing);
         if forbidden && !test.conceals_result {
             return skipped(reason::OPTED_OUT);
         }

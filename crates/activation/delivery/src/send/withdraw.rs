@@ -119,8 +119,9 @@ async fn reissue(engine: &Engine, delivery: &Delivery) -> Result<()> {
         }
         let mut oneids = Vec::from_iter(chunk.iter().map(|one| one.oneid));
         oneids.retain(|oneid| !is_placeholder(*oneid) && !erased.contains(*oneid));
-        let mut refused = engine.opted_out(&channel, &oneids, true).await?;
-        if !delivery.header.spec.service {
+        let is_marketing = delivery.header.spec.purpose().is_marketing();
+        let mut refused = engine.opted_out(&channel, &oneids, is_marketing).await?;
+        if is_marketing {
             refused.extend(engine.refusing(channel.document.medium(), &oneids).await?);
         }
         let allowed = &BTreeSet::from_iter(oneids) - &BTreeSet::from_iter(refused);

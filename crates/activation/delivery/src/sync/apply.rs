@@ -7,6 +7,7 @@ use super::{
     calls::Call,
     difference::{Change, Difference},
     members::{Presence, StoredMember},
+    rules::SyncRules,
     syncer::{State, Step},
     tag_values::has_values,
 };
@@ -21,7 +22,9 @@ const CALLS_PER_COMMIT: usize = 10;
 
 /// Whether a change adds a member who has opted out since the comparison.
 fn is_forbidden(step: &Step<'_>, consent: &ConsentBook, change: &Change) -> bool {
+    let rules = SyncRules(step.delivery.header.spec.purpose);
     change.is_addition
+        && rules.is_contact()
         && consent.is_opted_out(
             &Identity {
                 address: step.channel.hash(&change.member.address),
@@ -29,7 +32,7 @@ fn is_forbidden(step: &Step<'_>, consent: &ConsentBook, change: &Change) -> bool
                 oneid: change.member.oneid,
                 aliases: Vec::new(),
             },
-            true,
+            rules.is_marketing(),
         )
 }
 

@@ -1,6 +1,6 @@
 //! The changes that make an outside set equal to its audience, and the hold on mass removals.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
 use futures::TryStreamExt;
 use tagma_channels::Member;
@@ -8,12 +8,12 @@ use tagma_core::{OneId, time::MICROS_PER_DAY};
 
 use super::{
     members::{Members, Presence, member_key},
+    rules::SyncRules,
     tag_values::{fields, take_tags},
 };
 use crate::{
-    Consent, Engine, Result,
+    Engine, Result,
     channel::{Identity, OpenChannel, Recipient},
-    consent::{Medium, refusing},
     delivery::Delivery,
     reason,
     spec::DeliverySpec,
@@ -26,6 +26,14 @@ const HELD_PERCENT: u64 = 30;
 const HELD_REMOVALS_MIN: u64 = 10;
 /// How long a scheduled run leaves a rejected change alone.
 const REJECTION_PERIOD: i64 = MICROS_PER_DAY;
+
+/// The reasons for which a member is removed even while a run is held.
+const EXCLUSIONS: [&str; 4] = [
+    reason::OPTED_OUT,
+    reason::NO_CONSENT,
+    reason::CONTROL_GROUP,
+    reason::SHARING_REFUSED,
+];
 
 /// Where a person is reached; or why not, and the person's OneID.
 pub(crate) type Verdict = Result<(Identity, Recipient), (&'static str, OneId)>;
@@ -50,6 +58,8 @@ pub(super) struct Difference {
     pub(super) held_removals: u64,
     /// Changes that are left out because the service recently rejected them.
     pub(super) rejected: u64,
+    /// The number of people of the audience who are not members, by reason.
+    pub(super) omitted: BTreeMap<&'static str, u64>,
 }
 
 /// Applies the address and consent rules to each member of an audience, and reads their tags.
@@ -60,7 +70,18 @@ pub(crate) async fn scan_people(
     channel: &OpenChannel,
     mut visit: impl FnMut(Verdict, Option<Box<str>>) + Send,
 ) -> Result<()> {
-    let control = engine.control_group()?;
+    let rules = SyncRules(spec.purpose);
+    let control = engine.control_group_for(spec, false)?;
+    engine.reachability.load(&*engine.host, channel).await?;
+    // The pairs of a table are judged one by one, in `scan_members`.
+    let has_pairs = pair_columns(channel).is_some();
+    let reachable = |(identity, to): (Identity, Recipient)| {
+        let staff = to.staff.as_deref();
+        if !has_pairs && engine.reachability.excludes(channel, &to.address, staff) {
+            return Err(reason::UNREACHABLE);
+        }
+        Ok((identity, to))
+    };
     let consent = engine.consent(channel.name()).await?;
     let mut pages = engine
         .host
@@ -71,7 +92,7 @@ pub(crate) async fn scan_people(
         let aliases = engine.aliases_of(&people).await?;
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let unshared = channel.document.unshared(&*engine.host, &oneids).await?;
-        let refusing = refusing(&*engine.host, Medium::All, &oneids).await?;
+        let refusing = rules.refusing(engine, channel, &oneids).await?;
         for ((person, aliases), tags) in people.iter().zip(&aliases).zip(tags) {
             let verdict = if unshared.contains(&person.oneid) {
                 Err(reason::SHARING_REFUSED)
@@ -83,7 +104,8 @@ pub(crate) async fn scan_people(
             } else if refusing.contains(&person.oneid) {
                 Err(reason::NO_CONSENT)
             } else {
-                consent.admit(channel, person, aliases, true)
+                let admitted = rules.admit(&consent, channel, person, aliases);
+                admitted.and_then(reachable)
             };
             visit(verdict.map_err(|reason| (reason, person.oneid)), tags);
         }
@@ -98,12 +120,13 @@ fn pair_columns(channel: &OpenChannel) -> Option<(&str, [String; 2])> {
     (table == staff_table).then(|| (table, [address.to_owned(), staff.to_owned()]))
 }
 
-/// Visits every member that the set should have. Returns the people of the audience who have
-/// opted out or refuse sharing.
+/// Visits every member that the set should have, and counts the other people in `omitted`. Returns
+/// those whom a refusal or the control group keeps out.
 async fn scan_members(
     engine: &Engine,
     delivery: &Delivery,
     channel: &OpenChannel,
+    omitted: &mut BTreeMap<&'static str, u64>,
     mut visit: impl FnMut(Member) + Send,
 ) -> Result<HashSet<OneId>> {
     let (author, audience) = (&delivery.header.author, &delivery.header.spec.audience);
@@ -118,20 +141,21 @@ async fn scan_members(
                 tags,
             });
         }
-        Err((
-            reason::OPTED_OUT
-            | reason::NO_CONSENT
-            | reason::CONTROL_GROUP
-            | reason::SHARING_REFUSED,
-            oneid,
-        )) => drop(opted_out.insert(oneid)),
-        _ => {}
+        Ok(_) => {}
+        Err((why, oneid)) => {
+            *omitted.entry(why).or_default() += 1;
+            if EXCLUSIONS.contains(&why) {
+                opted_out.insert(oneid);
+            }
+        }
     };
     scan_people(engine, author, &delivery.header.spec, channel, visit_person).await?;
     let Some((table, columns)) = pairs else {
         return Ok(opted_out);
     };
     let consent = engine.consent(channel.name()).await?;
+    let rules = SyncRules(delivery.header.spec.purpose);
+    let needs_opt_in = channel.document.require_opt_in && rules.is_contact();
     let mut pages = engine.host.rows(author, audience, table, &columns).await?;
     while let Some(rows) = pages.try_next().await? {
         let members = rows
@@ -145,10 +169,10 @@ async fn scan_members(
                         .filter(|staff| !staff.is_null())?
                         .to_text(),
                 );
-                let is_allowed = match consent.of_address(channel, &address) {
-                    Some(consent) => consent == Consent::OptedIn,
-                    None => !channel.document.require_opt_in,
-                };
+                let reachability = &engine.reachability;
+                let is_allowed = !rules.is_out(&consent, channel, &address)
+                    && (!needs_opt_in || consent.of_address(channel, &address).is_some())
+                    && !reachability.excludes(channel, &address, staff.as_deref());
                 is_allowed.then_some(Member {
                     oneid: row.oneid,
                     address,
@@ -199,7 +223,9 @@ pub(super) async fn compute(
             }),
         }
     };
-    let opted_out = scan_members(engine, delivery, channel, visit).await?;
+    let mut omitted = BTreeMap::new();
+    let opted_out = scan_members(engine, delivery, channel, &mut omitted, visit).await?;
+    let rules = SyncRules(delivery.header.spec.purpose);
     let consent = engine.consent(channel.name()).await?;
     let erased = engine.host.erased().await?;
     let stored = members.log.values();
@@ -214,8 +240,8 @@ pub(super) async fn compute(
             // A withdrawal removes them, also if this run is held.
             continue;
         }
-        let has_opted_out = opted_out.contains(&member.oneid)
-            || consent.get(channel.hash(&member.address)) == Some(Consent::OptedOut);
+        let has_opted_out =
+            opted_out.contains(&member.oneid) || rules.is_out(&consent, channel, &member.address);
         let may_be_absent = matches!(stored.0, Presence::AddRejected(_));
         let change = Change {
             key,
@@ -241,6 +267,7 @@ pub(super) async fn compute(
         suspects: Vec::new(),
         held_removals: if is_held { count } else { 0 },
         rejected,
+        omitted,
     })
 }
 

@@ -11,7 +11,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
 use tagma_channels::Member;
-use tagma_core::{LogIndex, catalog::Record};
+use tagma_core::{LogIndex, catalog::Record, outbound::DeliveryPurpose};
 
 use crate::{
     Engine, Error, Host, Result,
@@ -65,6 +65,9 @@ pub(super) struct Target {
     /// The delivery, and the revision of the channel, for which the ID was looked up.
     pub(super) delivery: String,
     pub(super) channel_revision: LogIndex,
+    /// The purpose of that delivery, which decides who is removed after it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) purpose: Option<DeliveryPurpose>,
 }
 
 /// A set's members, loaded on demand. A sync that replaces a cancelled one continues from them.

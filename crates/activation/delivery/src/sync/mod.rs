@@ -4,6 +4,7 @@ mod apply;
 mod calls;
 mod difference;
 mod members;
+mod rules;
 mod sets;
 mod syncer;
 mod tag_values;

@@ -304,6 +304,10 @@ impl State {
             synced_at,
         };
         self.progress.rejected = rejected;
+        let omitted = run.difference.omitted.iter();
+        self.progress.omitted = omitted
+            .map(|(why, people)| ((*why).to_owned(), *people))
+            .collect();
         (self.progress.requests, self.progress.advanced_at) = (run.requests, now);
     }
 
@@ -322,6 +326,7 @@ impl State {
                     self.calls.clear();
                     (self.run, self.has_unsaved_calls) = (None, true);
                 }
+                let purpose = delivery.header.spec.purpose;
                 let (delivery, channel_revision) = (delivery.id.clone(), channel.revision);
                 members
                     .retarget(
@@ -330,6 +335,7 @@ impl State {
                             id,
                             delivery,
                             channel_revision,
+                            purpose,
                         },
                     )
                     .await?;

@@ -15,11 +15,12 @@ use tagma_core::{LogIndex, Message, OneId, ToMessage, message, time::MICROS_PER_
 use super::{
     SetName, SetSlot,
     members::{Members, Presence, StoredMember, member_key},
+    rules::SyncRules,
 };
 use crate::{
-    Consent, DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
+    DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
     channel::{CONSENT_PREFIX, OpenChannel, Usage, has_restored_tokens},
-    consent::{Medium, data_version},
+    consent::data_version,
     delivery::Delivery,
     job::{backoff, micros, rate_limited},
     storage::AddressHash,
@@ -170,15 +171,20 @@ impl Engine {
         let book = self.consent(channel.name()).await?;
         let mut withdrawals = self.withdrawals.lock().await;
         let members = self.lock_members(set).await?;
+        let rules = SyncRules(members.target.purpose);
+        if !rules.is_contact() {
+            return Ok(());
+        }
         let people = members.people().await?;
         let mut found = Vec::new();
         for chunk in people.chunks(READ_PEOPLE_MAX) {
             let oneids = Vec::from_iter(chunk.iter().map(|one| one.1));
-            let mut refusing = self.refusing(Medium::All, &oneids).await?;
-            refusing.extend(self.opted_out(&channel, &oneids, true).await?);
-            let is_out = |member: Member| {
-                book.of_address(&channel, &member.address) == Some(Consent::OptedOut)
-            };
+            let mut refusing = rules.refusing(self, &channel, &oneids).await?;
+            refusing.extend(
+                self.opted_out(&channel, &oneids, rules.is_marketing())
+                    .await?,
+            );
+            let is_out = |member: Member| rules.is_out(&book, &channel, &member.address);
             for one in chunk {
                 if refusing.contains(&one.1) || members.get(one.0)?.is_some_and(is_out) {
                     found.push((one.0, one.1));

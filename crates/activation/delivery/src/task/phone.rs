@@ -1,6 +1,8 @@
 //! Whether the phone number of a task's person may be revealed.
 
-use tagma_core::OneId;
+use std::collections::BTreeSet;
+
+use tagma_core::{OneId, outbound::DeliveryPurpose};
 
 use super::{Task, TaskViewer};
 use crate::{Engine, Result};
@@ -42,19 +44,25 @@ impl Engine {
         tasks: &[Task],
         phones: &[Vec<String>],
     ) -> Result<Vec<PhoneState>> {
-        let mut callable: Vec<(OneId, &[String])> = Vec::new();
-        for (task, phones) in tasks.iter().zip(phones) {
-            if task.completed.is_none() && !phones.is_empty() {
-                callable.push((task.oneid, phones));
+        let is_marketing = |task: &Task| task.purpose.is_none_or(DeliveryPurpose::is_marketing);
+        let mut opted_out = BTreeSet::new();
+        for marketing in [false, true] {
+            let mut callable: Vec<(OneId, &[String])> = Vec::new();
+            for (task, phones) in tasks.iter().zip(phones) {
+                let is_callable = task.completed.is_none() && !phones.is_empty();
+                if is_callable && is_marketing(task) == marketing {
+                    callable.push((task.oneid, phones));
+                }
             }
+            let found = self.phone_opt_outs(&callable, marketing).await?;
+            opted_out.extend(found.into_iter().map(|oneid| (oneid, marketing)));
         }
-        let opted_out = self.phone_opt_outs(&callable, true).await?;
         let states = tasks.iter().zip(phones).map(|(task, phones)| {
             if task.completed.is_some() {
                 PhoneState::Completed
             } else if phones.is_empty() {
                 PhoneState::NotStored
-            } else if opted_out.contains(&task.oneid) {
+            } else if opted_out.contains(&(task.oneid, is_marketing(task))) {
                 PhoneState::OptedOut
             } else if viewer.may_call(task) {
                 PhoneState::Available

@@ -64,6 +64,20 @@ async fn a_third_party_gets_nothing_about_people_who_refuse_sharing() {
 }
 
 #[tokio::test]
+async fn a_purpose_omits_people_and_without_one_those_who_refuse_are_counted() {
+    for (key, expected) in [("", (0, 3)), ("purpose: marketing", (2, 0))] {
+        let host = FakeHost::new(&format!("{EVERYTHING}\n{key}"));
+        host.run(&mut host.job()).await;
+        let snapshot = host.export().state.snapshots.remove(0);
+        assert_eq!(
+            (snapshot.omitted_people, snapshot.refusing_people),
+            expected
+        );
+        assert_eq!(snapshot.people, PEOPLE as u64 - expected.0);
+    }
+}
+
+#[tokio::test]
 async fn an_empty_dataset_has_a_file_and_an_unselected_one_has_none() {
     let host = FakeHost::new("segments: [nobody]");
     host.run(&mut host.job()).await;

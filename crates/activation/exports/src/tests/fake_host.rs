@@ -356,7 +356,11 @@ impl Source for FakeSource {
         Ok((0..=PEOPLE).step_by(1_000).flat_map(merged).collect())
     }
 
-    async fn refusing(&self) -> Result<PeopleList> {
+    async fn count_refusing(&self) -> Result<u64> {
+        Ok(3)
+    }
+
+    async fn omitted(&self) -> Result<PeopleList> {
         Ok(PeopleList::new((0..PEOPLE).step_by(2_000).map(oneid)))
     }
 
