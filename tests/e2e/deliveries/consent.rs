@@ -40,6 +40,7 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     shop.run(bind, &["refuses"])?;
     assert_eq!(people(&shop.run(SEND, &[])?["outcomes"], "no_consent"), 2);
     assert_eq!(shop.take_addresses(), [0, 1].map(phone));
+    check_exports(&shop)?;
 
     load("M1,no\n")?;
     assert_eq!(reached(&[])?, [phone(0)]);
@@ -75,6 +76,20 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
         &[],
         "preferences.other",
     )
+}
+
+/// Of four people, one has said no and one nothing.
+fn check_exports(shop: &Shop) -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    let file = directory.path().join("people.csv").display().to_string();
+    let export = "members TRUE --strict --overwrite --out";
+    shop.fails(export, &[&file], "2 of these people refuse marketing")?;
+    for (purpose, omitted) in [("marketing", 2), ("service", 0), ("operations", 0)] {
+        let written = shop.run(export, &[&file, "--purpose", purpose])?;
+        assert_eq!(written["omitted"], omitted, "{purpose}");
+        assert_eq!(written["count"], 4 - omitted, "{purpose}");
+    }
+    Ok(())
 }
 
 #[test]

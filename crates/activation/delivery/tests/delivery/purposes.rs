@@ -1,14 +1,17 @@
-//! People who refuse personalization or sharing.
+//! What applies to which purpose: refusals of contact, personalization and sharing.
 
 use serde_json::json;
-use tagma_core::catalog::Purpose;
-use tagma_delivery::{Action, spec::ChannelDocument};
+use tagma_channels::{Callback, CallbackEvent};
+use tagma_core::{catalog::Purpose, outbound::Medium, schema::Name};
+use tagma_delivery::{
+    Action, Consent, consent::ConsentColumn, spec::ChannelDocument, task::PhoneState,
+};
 use tokio::time::sleep;
 
 use crate::{
-    campaigns::{SETTLE, cluster_of, recipients, start},
+    campaigns::{SETTLE, cluster_of, recipients, rows, start},
     checks::summary,
-    erasure::tasks,
+    erasure::{admin, tasks},
     host::{Cluster, address, oneid},
     syncs::{outside, run, spec, sync_cluster},
 };
@@ -105,4 +108,92 @@ async fn people_who_refuse_sharing_leave_a_partners_set_without_a_run() {
     cluster.people().refusals.clear();
     run(&cluster, &id, Action::RunSync).await;
     assert_eq!(outside(&cluster), (0..40).map(address).collect());
+}
+
+/// Person 0 says no to `medium` in a column, 1 opts out through the API, and 2 replies STOP.
+async fn refuse_contact(cluster: &Cluster, medium: Medium) {
+    let column = ConsentColumn {
+        table: Name::new("members").unwrap(),
+        column: Name::new("marketing").unwrap(),
+        is_ignored: false,
+        medium,
+        agrees: ["yes".to_owned()].into(),
+        blank_agrees: true,
+        latest_row: false,
+    };
+    let engine = cluster.engine();
+    engine.set_consent_column(&column, true).await.unwrap();
+    let now = cluster.now();
+    cluster.people().consent.load(now, &[(0, 10, "no", 1)]);
+    let addresses = [address(1)];
+    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
+    opt_out.await.unwrap();
+    let stop = CallbackEvent::OptOut {
+        address: address(2),
+    };
+    cluster.service().events.push(stop);
+    let request = Callback::default();
+    engine.receive_callback("main", &request).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_stop_blocks_a_service_message_and_a_refusal_covers_only_its_medium() {
+    let cluster = cluster_of(0, 4).await;
+    refuse_contact(&cluster, Medium::Email).await;
+    for (purpose, medium, expected) in [
+        ("marketing", "email", &[3][..]),
+        ("marketing", "sms", &[0, 3]),
+        ("service", "email", &[0, 1, 3]),
+        ("operations", "email", &[0, 1, 3]),
+    ] {
+        cluster.channel("main", json!({"medium": medium})).await;
+        let text = format!("{purpose} by {medium}");
+        let keys = json!({"purpose": purpose, "content": {"text": text}});
+        cluster.finished(&cluster.deliver(keys).await).await;
+        assert_eq!(recipients(&cluster, &text), expected, "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_set_keeps_those_whom_its_purpose_allows_also_after_the_sync() {
+    for (purpose, first) in [(None, 3), (Some("marketing"), 3), (Some("operations"), 0)] {
+        let cluster = sync_cluster(0, 5).await;
+        let mut keys = spec(None);
+        keys["purpose"] = json!(purpose);
+        let id = cluster.deliver(keys).await;
+        cluster.finished(&id).await;
+        cluster.restart();
+        refuse_contact(&cluster, Medium::All).await;
+        sleep(10 * SETTLE).await;
+        assert_eq!(outside(&cluster), (first..5).map(address).collect());
+        run(&cluster, &id, Action::RunSync).await;
+        assert_eq!(outside(&cluster), (first..5).map(address).collect());
+        let omitted = cluster.view(&id).omitted;
+        let people: u64 = omitted.iter().map(|one| one.1).sum();
+        assert_eq!(people, u64::from(first), "{omitted:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_control_group_and_a_refusal_of_calls_drop_only_marketing_tasks() {
+    for purpose in ["marketing", "service"] {
+        let cluster = cluster_of(0, 40).await;
+        refuse_contact(&cluster, Medium::Call).await;
+        let engine = cluster.engine();
+        engine.set_control_group(50.0).await.unwrap();
+        let task = json!({"assignee": "owner", "reason": "Call", "purpose": purpose});
+        start(&cluster, json!({"steps": [{"task": task}]})).await;
+        let tasks = tasks(&cluster, false).await;
+        let control = rows(&cluster, "task_skipped", "control_group");
+        if purpose == "marketing" {
+            assert_eq!(rows(&cluster, "task_skipped", "no_consent"), [0]);
+            assert!(!control.is_empty() && tasks.len() + control.len() == 39);
+            continue;
+        }
+        assert_eq!((tasks.len(), control.len()), (40, 0));
+        let viewer = admin();
+        let phones = vec![vec!["13800138000".to_owned()]; 40];
+        let states = engine.phone_states(&viewer, &tasks, &phones).await;
+        assert!(!states.unwrap().contains(&PhoneState::OptedOut));
+    }
 }

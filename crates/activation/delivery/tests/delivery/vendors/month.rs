@@ -317,7 +317,11 @@ async fn wecom() {
             },
             reached: &|()| reached_on_wecom(&server.state()),
             opt_out: &|id| {
-                let event = [("ChangeType", "del_follow_user"), ("ExternalUserID", &id)];
+                let event = [
+                    ("ChangeType", "del_follow_user"),
+                    ("UserID", "amy"),
+                    ("ExternalUserID", &id),
+                ];
                 (!is_for_staff).then(|| sealed(wecom::CORP_ID, &event))
             },
             callback_channel: Some(document("wecom_message", &server)),

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use serde_json::json;
 use tagma_delivery::{Action, Consent, DeliveryState};
-use tagma_fake_channels::{Fault, Server, wecom::Wecom};
+use tagma_fake_channels::{
+    Fault, Server,
+    wecom::{CORP_ID, Wecom},
+};
 
-use super::doubles::{document, real_cluster};
+use super::doubles::{call_back, document, real_cluster, sealed};
 use crate::{
     campaigns,
     checks::summary,
@@ -159,4 +162,31 @@ async fn a_task_that_staff_confirm_during_its_recall_is_not_issued_again() {
         .iter()
         .map(|task| task.request["sender"].clone());
     assert_eq!(Vec::from_iter(senders), ["bob"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_staff_member_gets_no_task_until_the_customer_returns() {
+    let (cluster, _server) = corporation().await;
+    let absent = "awaiting_staff 3, skipped/unreachable 1";
+    for (change, staff, time, expected) in [
+        ("del_follow_user", "bob", "10", "awaiting_staff 4"),
+        ("del_follow_user", "Amy", "20", absent),
+        ("add_external_contact", "bob", "30", absent),
+        ("add_external_contact", "amy", "40", "awaiting_staff 4"),
+        // WeCom repeats an earlier callback.
+        ("del_follow_user", "amy", "20", "awaiting_staff 4"),
+    ] {
+        let event = [
+            ("ChangeType", change),
+            ("UserID", staff),
+            ("CreateTime", time),
+            ("ExternalUserID", "wm0"),
+        ];
+        call_back(&cluster, "main", &sealed(CORP_ID, &event)).await;
+        cluster.restart();
+        let view = cluster.finished(&cluster.deliver(json!({})).await).await;
+        assert_eq!(summary(&view), expected, "{change} of {staff} at {time}");
+    }
+    let consent = cluster.engine().address_consent("main", "wm0").await;
+    assert_eq!(consent, Ok(None));
 }
