@@ -1,4 +1,5 @@
 // Chooses a tag.
+import { inOneLanguage } from "@/i18n/title";
 import type { FieldKind } from "../model/operators";
 import { tagEntries } from "../picker/entries";
 import { tagName, useVocabulary } from "../vocabulary";
@@ -20,7 +21,7 @@ export function TagSelect(props: Props) {
       label={v.t("field.tag")}
       tone="subject"
       text={tagName(v, value) || v.t("choose.tag")}
-      title={v.tags.get(value)?.description || undefined}
+      title={inOneLanguage(v.tags.get(value)?.description) || undefined}
       unfilled={!value}
     >
       {(close) => <TagList {...props} onDone={close} />}

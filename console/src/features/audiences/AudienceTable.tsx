@@ -75,7 +75,7 @@ export function AudienceTable({ rows, all }: { rows: AudienceRow[]; all: Audienc
         )}
       </Group>
       {row.description && (
-        <Text size="xs" c="dimmed" truncate title={row.description}>
+        <Text size="xs" c="dimmed" truncate title={inOneLanguage(row.description)}>
           {inOneLanguage(row.description)}
         </Text>
       )}

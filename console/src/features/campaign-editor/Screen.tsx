@@ -1,4 +1,5 @@
 // The editor of a campaign: the canvas of its journey, and a panel for what is selected.
+
 import { ActionIcon, Button, List, Stack, Text } from "@mantine/core";
 import { useHotkeys } from "@mantine/hooks";
 import { Redo2, Target, Undo2 } from "lucide-react";
@@ -27,6 +28,7 @@ import { nameFromTitle } from "@/features/tag-builder/names";
 import { useCommon } from "@/i18n";
 import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
@@ -179,7 +181,7 @@ function Editor({ saved }: { saved?: Campaign }) {
     <Page
       fill
       readPoint={false}
-      title={saved ? saved.title || saved.name : words("new")}
+      title={saved ? inOneLanguage(saved.title) || saved.name : words("new")}
       parent={{ label: words("title"), to: paths.campaigns() }}
       badges={saved && <StateBadge campaign={saved} />}
       description={hasStarted ? t("running") : undefined}

@@ -1,4 +1,5 @@
 // The form of a new or existing channel. It stays open until the channel passes its test.
+
 import { Code, Divider, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
@@ -18,6 +19,7 @@ import { FormPanel } from "@/features/settings/FormPanel";
 import { isName, nameFromTitle } from "@/features/tag-builder/names";
 import { AlertFields } from "@/features/tag-health/AlertFields";
 import { useCommon } from "@/i18n";
+import { inOneLanguage } from "@/i18n/title";
 import { AddressFields } from "./AddressFields";
 import { ConnectionProblem } from "./ConnectionProblem";
 import { defaultAddress, freeNumber } from "./defaults";
@@ -104,7 +106,7 @@ export function ChannelPanel({ channel, kinds, onTested, onClose }: Props) {
   };
   return (
     <FormPanel
-      title={channel ? channel.title || channel.name : t("new")}
+      title={channel ? inOneLanguage(channel.title) || channel.name : t("new")}
       submitLabel={t("saveAndTest")}
       closeLabel={save.data && common("close")}
       pending={save.isPending}

@@ -1,9 +1,11 @@
 // Why a delivery, a campaign or one of its steps is paused or waits, as a sentence.
+
 import { useRpc } from "@/api";
 import type { Diagnostic } from "@/api/gen/tagma/common/v1/error_pb";
 import { CouponService } from "@/api/gen/tagma/delivery/v1/coupon_service_pb";
 import { useT as useCouponsT } from "@/features/coupons/texts";
 import { useMessageText } from "@/i18n/errors";
+import { inOneLanguage } from "@/i18n/title";
 import { Problem } from "./Badges";
 
 interface Reported {
@@ -24,7 +26,10 @@ export function useProblemText(all: readonly Reported[]) {
   return (reported: Reported): string => {
     const { problem, problemDetail } = reported;
     const [id, name] = [couponPause(reported), problemDetail?.arguments.name];
-    if (id) return t(id, { title: pools?.find((pool) => pool.name === name)?.title || name });
+    if (id)
+      return t(id, {
+        title: inOneLanguage(pools?.find((pool) => pool.name === name)?.title) || name,
+      });
     return messageText(problem, problemDetail).replace(/^[a-z]/, (first) => first.toUpperCase());
   };
 }

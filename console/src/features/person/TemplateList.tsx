@@ -75,7 +75,10 @@ function Card(props: CardProps) {
             label: t("editor.when"),
             value: condition ? <ExpressionWords text={condition} /> : common("everybody"),
           },
-          { label: t("editor.sections"), value: f.list(sections.map(({ heading }) => heading)) },
+          {
+            label: t("editor.sections"),
+            value: f.list(sections.map(({ heading }) => inOneLanguage(heading))),
+          },
           { label: t("editor.priority"), value: priority },
           owner !== "" && { label: common("owner"), value: owner },
         ]}

@@ -1,7 +1,9 @@
 // The campaigns that an uplift can be learned from.
+
 import { useRpc } from "@/api";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { useSession } from "@/api/session";
+import { inOneLanguage } from "@/i18n/title";
 import type { CampaignSpec } from "../campaigns/spec";
 
 /** `offered` has the started campaigns with a hold-out. Unless `wanted`, nothing is read. */
@@ -15,6 +17,7 @@ export function useExperiments(wanted = true) {
   return {
     offered,
     isEmpty: offered.length === 0 && !query.isFetching,
-    titleOf: (name: string) => campaigns.find((each) => each.name === name)?.title || name,
+    titleOf: (name: string) =>
+      inOneLanguage(campaigns.find((each) => each.name === name)?.title) || name,
   };
 }
