@@ -1,12 +1,13 @@
 // Business events and metrics. An event is read like a table, so pickers get it in that shape.
 import { create } from "@bufbuild/protobuf";
 import type { UseQueryResult } from "@tanstack/react-query";
-import { eventColumnNames } from "@/i18n/eventColumns";
+import { CASH_METRIC_NAMES, eventColumnNames } from "@/i18n/eventColumns";
 import { useTables } from "./catalog";
 import {
   type BusinessEvent,
   BusinessEventService,
   type BusinessMetric,
+  type ListBusinessEventsResponse,
 } from "./gen/tagma/catalog/v1/business_event_service_pb";
 import { type Table, TableSchema } from "./gen/tagma/catalog/v1/catalog_service_pb";
 import { useRpc } from "./queries";
@@ -20,17 +21,31 @@ const KIND = "business_event";
 const NO_METRICS: BusinessMetric[] = [];
 
 export const { listBusinessEvents } = BusinessEventService.method;
-export const useBusinessEvents = () => useRpc(listBusinessEvents, {});
+
+/** Beside service given, "sales" would be ambiguous, so a purchase's are called cash sales. */
+export function withCashNames(response: ListBusinessEventsResponse): ListBusinessEventsResponse {
+  if (!eventOfKind(response.events, "consumption")) return response;
+  const metrics = response.metrics.map((metric) => {
+    const display = metric.builtIn && CASH_METRIC_NAMES[metric.name.split(".")[1] ?? ""];
+    return display ? { ...metric, display } : metric;
+  });
+  return { ...response, metrics };
+}
+
+export const useBusinessEvents = () => useRpc(listBusinessEvents, {}, { select: withCashNames });
 export const useMetrics = () => useBusinessEvents().data?.metrics ?? NO_METRICS;
 export const useBusinessEvent = (name: string | undefined) =>
   useBusinessEvents().data?.events.find((event) => event.name === name);
 
-/** The purchase that screens open on: a confirmed one, and of those the one named `purchase`. */
-export function purchaseOf(events: readonly BusinessEvent[] = []): BusinessEvent | undefined {
+/** The event that screens open on: a confirmed one, and of those the one named after its kind. */
+export function eventOfKind(events: readonly BusinessEvent[], kind: string) {
   const rank = ({ confirmed, name }: BusinessEvent) =>
-    2 * Number(confirmed) + Number(name === "purchase");
-  return events.filter(({ kind }) => kind === "purchase").sort((a, b) => rank(b) - rank(a))[0];
+    2 * Number(confirmed) + Number(name === kind);
+  return events.filter((event) => event.kind === kind).sort((a, b) => rank(b) - rank(a))[0];
 }
+
+export const purchaseOf = (events: readonly BusinessEvent[] = []) =>
+  eventOfKind(events, "purchase");
 
 export function usePurchase() {
   const { data, isPending } = useBusinessEvents();

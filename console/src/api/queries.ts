@@ -49,7 +49,7 @@ export const queryClient = new QueryClient({
 
 export type QueryOptions<T> = Pick<
   UseQueryOptions<T>,
-  "enabled" | "refetchInterval" | "placeholderData" | "staleTime" | "gcTime" | "retry"
+  "enabled" | "refetchInterval" | "placeholderData" | "staleTime" | "gcTime" | "retry" | "select"
 >;
 
 function useCurrent<T>(

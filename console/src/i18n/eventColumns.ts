@@ -1,4 +1,4 @@
-// The display names of the columns that every business event has.
+// The display names of the columns that every business event has, and of cash sales.
 type Names = Record<string, { en: string; zh: string }>;
 
 const OF_ANY: Names = {
@@ -24,6 +24,13 @@ const OF_PURCHASE: Names = {
 /** Where a source has `lines`, an amount must not be mistaken for the order's. */
 const OF_LINES: Names = {
   amount: { en: "Line amount", zh: "单行明细金额" },
+};
+
+export const CASH_METRIC_NAMES: Names = {
+  sales: { en: "Cash sales", zh: "现金业绩" },
+  net_sales: { en: "Net cash sales", zh: "净现金业绩" },
+  new_buyer_sales: { en: "From new buyers", zh: "新客业绩" },
+  returning_buyer_sales: { en: "From returning buyers", zh: "老客业绩" },
 };
 
 export function eventColumnNames(

@@ -17,6 +17,7 @@ import { Section } from "@/ui/Section";
 import {
   type EventKeys,
   isSourceComplete,
+  KINDS,
   type SourceKeys,
   type StatusChoice,
   withChoice,
@@ -25,7 +26,7 @@ import {
 import classes from "./Events.module.css";
 import { NameFields } from "./NameFields";
 import { Preview } from "./Preview";
-import { SourceFields, YieldField } from "./SourceFields";
+import { NoShowField, SourceFields, YieldField } from "./SourceFields";
 import { useT } from "./texts";
 
 /** A preview scans the tables, so typing does not start one per key. */
@@ -114,7 +115,7 @@ export function EventEditor({ saved }: { saved?: BusinessEvent }) {
               <div className={classes.fields}>
                 <Select<string>
                   label={t("event.kind")}
-                  data={(["purchase", "other"] as const).map((value) => ({
+                  data={KINDS.map((value) => ({
                     value,
                     label: t(`kind.${value}`),
                   }))}
@@ -149,6 +150,12 @@ export function EventEditor({ saved }: { saved?: BusinessEvent }) {
                 source={source}
                 onChange={(next) => set({ sources: sources.with(place, next) })}
               />
+              {keys.kind === "booking" && (
+                <NoShowField
+                  source={source}
+                  onChange={(next) => set({ sources: sources.with(place, next) })}
+                />
+              )}
               <YieldField
                 source={source}
                 others={sources}

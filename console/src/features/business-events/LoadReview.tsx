@@ -31,7 +31,8 @@ export function LoadReview({ report: { table, load, logIndex } }: { report: Uplo
   });
   const [rejected, setRejected] = useFragment("rejected");
   const isUnconfirmed = purchase && !purchase.confirmed && readsTable(purchase, table);
-  const proposed = isUnconfirmed ? "orders" : review.data?.proposedRole;
+  const concepts = review.data?.proposedConcepts.length ? "concepts" : "";
+  const proposed = isUnconfirmed ? "orders" : review.data?.proposedRole || concepts;
   // The server proposes nothing once the table is in use, but the outcome stays on the page.
   const [role, setRole] = useState("");
   if (proposed && !role) setRole(proposed);
@@ -46,7 +47,12 @@ export function LoadReview({ report: { table, load, logIndex } }: { report: Uplo
     <>
       <ErrorNotice error={review.error} onRetry={review.refetch} />
       <Warnings of={without(review.data, isShownElsewhere)} />
-      {proposes && <Proposal loaded={{ table, role, onReject: () => setRejected("true") }} />}
+      {proposes && (
+        <Proposal
+          loaded={{ table, role, onReject: () => setRejected("true") }}
+          hints={role === "concepts" ? { tables: [], conceptTables: [table] } : undefined}
+        />
+      )}
     </>
   );
 }

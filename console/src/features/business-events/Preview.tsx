@@ -1,6 +1,7 @@
 // A definition with its figures: the sentence, the totals, and each status beside its rows.
 import { Badge, Group, SegmentedControl, Stack, Text } from "@mantine/core";
 import type { ReactNode } from "react";
+import { eventOfKind, useBusinessEvents } from "@/api/businessEvents";
 import type {
   BusinessEventPreview,
   StatusTotal,
@@ -10,7 +11,7 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { Warnings } from "@/ui/Warnings";
 import { Sentence } from "./Definition";
-import { CLASSES, isSameStatus, type StatusChoice } from "./document";
+import { CLASSES, isSameStatus, KINDS, NO_SHOW, type StatusChoice } from "./document";
 import classes from "./Events.module.css";
 import { money } from "./metrics";
 import { useT } from "./texts";
@@ -19,21 +20,38 @@ interface Props {
   preview: BusinessEventPreview;
   /** Shown at once, while `preview` is being computed again. */
   choices?: readonly StatusChoice[];
+  /** A consumption is proposed with it, so a purchase's amount is called cash sales. */
+  withConsumption?: boolean;
   /** Absent: the statuses are read-only. */
   onChoose?(choice: StatusChoice): void;
 }
 
-export function Totals({ preview }: Props) {
+/** What the occurrences, the people and the amount of a kind of event are called. */
+const TOTALS = {
+  purchase: ["total.orders", "total.buyers", "total.sales"],
+  cash: ["total.orders", "total.buyers", "total.cash"],
+  consumption: ["total.visits", "total.visitors", "total.consumed"],
+  visit: ["total.visits", "total.visitors", "amount"],
+  booking: ["total.bookings", "total.people", "amount"],
+  other: ["total.count", "total.people", "amount"],
+} as const;
+
+export function Totals({ preview, withConsumption }: Props) {
   const t = useT();
   const f = useFormat();
-  const isPurchase = preview.event?.kind === "purchase";
+  const consumption = eventOfKind(useBusinessEvents().data?.events ?? [], "consumption");
+  const kind = KINDS.find((one) => one === preview.event?.kind) ?? "other";
+  const isCash = kind === "purchase" && Boolean(withConsumption || consumption);
+  const [occurrences, people, amount] = TOTALS[isCash ? "cash" : kind];
   const figures = [
-    [t(isPurchase ? "total.orders" : "total.count"), f.number(preview.occurrences)],
-    [t(isPurchase ? "total.buyers" : "total.people"), f.number(preview.people)],
+    [t(occurrences), f.number(preview.occurrences)],
+    [t(people), f.number(preview.people)],
   ];
-  if (preview.amount)
-    figures.push([t(isPurchase ? "total.sales" : "amount"), money(f, preview.amount)]);
-  if (Number(preview.refunds)) figures.push([t("total.net"), money(f, preview.netAmount)]);
+  if (preview.amount) figures.push([t(amount), money(f, preview.amount)]);
+  if (Number(preview.refunds)) {
+    const isSales = kind === "purchase" && !isCash;
+    figures.push([t(isSales ? "total.net" : "total.afterRefunds"), money(f, preview.netAmount)]);
+  }
   return (
     <div className={classes.summary}>
       <Text size="xs" fw={600}>
@@ -51,11 +69,12 @@ export function Totals({ preview }: Props) {
   );
 }
 
-function Statuses({ preview: { statuses }, choices = [], onChoose }: Props) {
+function Statuses({ preview: { event, statuses }, choices = [], onChoose }: Props) {
   const t = useT();
   const f = useFormat();
   const tableName = useTableName();
   const label = ({ value }: StatusTotal) => value || t("status.empty");
+  const hasAmounts = statuses.some(({ amount }) => amount);
   function classOf(row: StatusTotal) {
     const { statusClass } = choices.find((choice) => isSameStatus(choice, row)) ?? row;
     return CLASSES.find((each) => each === statusClass);
@@ -68,13 +87,14 @@ function Statuses({ preview: { statuses }, choices = [], onChoose }: Props) {
           <Badge color={chosen === "counted" ? "green" : "gray"}>{t(`class.${chosen}`)}</Badge>
         )
       );
+    const offered = CLASSES.filter((one) => one !== "refunded" || one === chosen || hasAmounts);
     return (
       <SegmentedControl<StatusChoice["statusClass"] | "">
         size="xs"
         aria-label={label(row)}
         className={classes.classes}
         data-counted={chosen === "counted" || undefined}
-        data={CLASSES.map((value) => ({ value, label: t(`class.${value}`) }))}
+        data={offered.map((value) => ({ value, label: t(`class.${value}`) }))}
         value={chosen ?? ""}
         onChange={(statusClass) =>
           statusClass && onChoose({ source: row.source, value: row.value, statusClass })
@@ -99,7 +119,7 @@ function Statuses({ preview: { statuses }, choices = [], onChoose }: Props) {
       ),
     },
     { key: "rows", header: t("rows"), align: "right", cell: ({ rows }) => f.number(rows) },
-    statuses.some(({ amount }) => amount) && {
+    hasAmounts && {
       key: "amount",
       header: t("amount"),
       align: "right",
@@ -118,7 +138,7 @@ function Statuses({ preview: { statuses }, choices = [], onChoose }: Props) {
         columns={columns.filter((column) => column !== false)}
       />
       <Text size="xs" c="dimmed" mt="xs">
-        {t("statuses.help")}
+        {t(event?.properties.includes(NO_SHOW) ? "statuses.noShow" : "statuses.help")}
       </Text>
     </div>
   );
@@ -134,7 +154,7 @@ export function Preview({ children, ...props }: Props & { children?: ReactNode }
             <Sentence of={preview.event} />
           </Text>
         )}
-        <Totals preview={preview} />
+        <Totals {...props} />
         <Warnings of={preview} />
         {children}
       </Stack>

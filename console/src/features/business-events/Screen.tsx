@@ -135,8 +135,14 @@ function List() {
   const mayDefine = useSession().can("define");
   const [edited, setEdited] = useState<string>();
   const hasEvents = Boolean(query.data?.events.length);
+  const [isSearching, setSearching] = useState(false);
   const actions = mayDefine && (
     <>
+      {purchaseOf(query.data?.events) && !isSearching && (
+        <Button variant="default" onClick={() => setSearching(true)}>
+          {t("propose.find")}
+        </Button>
+      )}
       <Button
         variant="default"
         component={Link}
@@ -164,7 +170,7 @@ function List() {
       <Loaded query={query}>
         {({ events, metrics }) => (
           <Stack>
-            {mayDefine && !purchaseOf(events) ? <Proposal empty={empty} /> : empty}
+            {mayDefine && (isSearching || !purchaseOf(events)) ? <Proposal empty={empty} /> : empty}
             {metricGroups(events, metrics).map((group) => (
               <MetricGroup
                 key={group.event?.name ?? ""}

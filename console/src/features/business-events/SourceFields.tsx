@@ -13,6 +13,7 @@ import {
   type LineKeys,
   type Lookup,
   layoutOf,
+  NO_SHOW,
   type PropertyKeys,
   quoted,
   REFUND_FORMS,
@@ -22,6 +23,7 @@ import {
   unquoted,
   withLayout,
   withLookups,
+  withNoShow,
   withProperties,
 } from "./document";
 import classes from "./Events.module.css";
@@ -185,7 +187,10 @@ function PropertyFields<Keys extends PropertyKeys>({
     ),
   ];
   const labels = new Map(
-    Object.entries(properties).map(([name, value]) => [unquoted(value), name]),
+    Object.entries(properties).map(([name, value]) => [
+      unquoted(value),
+      name === NO_SHOW ? t("noShow") : name,
+    ]),
   );
   const chosen = [...labels.keys()];
   for (const { value, label } of columnsBefore(linked.length)) labels.set(value, label);
@@ -288,6 +293,24 @@ function LineFields({ source, onChange }: Props) {
         onChange={({ where }) => set({ where })}
       />
       <PropertyFields keys={lines} table={table} other={source} onChange={set} />
+    </Stack>
+  );
+}
+
+export function NoShowField({ source, onChange }: Props) {
+  const t = useT();
+  if (!source.table) return null;
+  return (
+    <Stack gap={0} mt="sm">
+      <RowsInput
+        label={t("noShow.where")}
+        anyRow={t("noShow.none")}
+        value={{ table: source.table, where: source.properties?.[NO_SHOW] }}
+        onChange={({ where }) => onChange(withNoShow(source, where))}
+      />
+      <Text size="xs" c="dimmed">
+        {t("noShow.help")}
+      </Text>
     </Stack>
   );
 }

@@ -12,6 +12,7 @@ import {
   withKnownYields,
   withLayout,
   withLookups,
+  withNoShow,
   withProperties,
 } from "./document";
 import { money } from "./metrics";
@@ -111,4 +112,11 @@ test("money has two decimals, and large amounts stay exact", () => {
     money(formats("en", "UTC"), value),
   );
   expect(shown).toEqual(["5,000.00", "-0.50", "291.48", "90,071,992,547,409,931.10", "—"]);
+});
+
+test("marking no-shows keeps the other properties", () => {
+  const source = { table: "bookings", properties: { store: "shop" } };
+  const marked = withNoShow(source, "state = '爽约'");
+  expect(marked.properties).toEqual({ store: "shop", no_show: "state = '爽约'" });
+  expect(withNoShow(marked, undefined)).toEqual(source);
 });

@@ -1,6 +1,10 @@
 // The documents of business events and metrics, and the edits that their forms make.
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 
+export const KINDS = ["purchase", "consumption", "visit", "booking", "other"] as const;
+/** The property of a booking that marks a no-show. */
+export const NO_SHOW = "no_show";
+
 export const CLASSES = ["counted", "pending", "cancelled", "refunded"] as const;
 export type StatusClass = (typeof CLASSES)[number];
 
@@ -103,6 +107,13 @@ export function isSourceComplete(source: SourceKeys): boolean {
     source.total !== "" &&
     [...(source.lookups ?? []), ...(source.lines?.lookups ?? [])].every(isLinked)
   );
+}
+
+/** Marks the rows that meet `condition` as no-shows, or none without one. */
+export function withNoShow(source: SourceKeys, condition: string | undefined): SourceKeys {
+  const kept = Object.entries(source.properties ?? {}).filter(([name]) => name !== NO_SHOW);
+  if (condition) kept.push([NO_SHOW, condition]);
+  return { ...source, properties: kept.length > 0 ? Object.fromEntries(kept) : undefined };
 }
 
 export const sourceName = ({ name, table }: SourceKeys) => name ?? table;

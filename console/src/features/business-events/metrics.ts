@@ -33,13 +33,20 @@ export function useMetricWords() {
   };
 }
 
-/** The metrics of each event, and last those over several. A purchase's count is its orders. */
+/** The general metrics that a kind of event also has under its own names. */
+const REPEATED: Record<string, string[]> = {
+  purchase: ["count", "people"],
+  consumption: ["count", "people"],
+  visit: ["count", "people"],
+  booking: ["count"],
+};
+
+/** The metrics of each event, and last those over several. */
 export function metricGroups(events: readonly BusinessEvent[], metrics: readonly Metric[]) {
   const purchase = purchaseOf(events);
   const sorted = events.toSorted((a, b) => Number(b === purchase) - Number(a === purchase));
   const groups = sorted.map((event) => {
-    const repeated =
-      event.kind === "purchase" ? [`${event.name}.count`, `${event.name}.people`] : [];
+    const repeated = (REPEATED[event.kind] ?? []).map((name) => `${event.name}.${name}`);
     return {
       event,
       metrics: metrics.filter((one) => readsOnly(one, event.name) && !repeated.includes(one.name)),

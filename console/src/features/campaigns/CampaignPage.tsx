@@ -2,16 +2,14 @@
 import { ActionIcon, Button, Menu, Stack } from "@mantine/core";
 import { ChartColumn, Ellipsis, SearchX } from "lucide-react";
 import { useMemo, useState } from "react";
-import { useRead, useRpc, useWrite, write } from "@/api";
+import { useRpc, useWrite, write } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
-import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
 import { useSession } from "@/api/session";
 import { go, Link, useFragment } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { PinButton } from "@/features/dashboards/PinButton";
 import { CampaignApproval } from "@/features/deliveries/Approval";
 import { Simulated } from "@/features/deliveries/Badges";
-import { LaunchChecklist, useLaunchCheck } from "@/features/deliveries/LaunchChecklist";
 import { POLL_MS } from "@/features/deliveries/queries";
 import { Report } from "@/features/deliveries/Report";
 import { ReportedProblem } from "@/features/deliveries/ReportedProblem";
@@ -19,7 +17,6 @@ import { useCommon } from "@/i18n";
 import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Empty } from "@/ui/Empty";
-import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { notifyError } from "@/ui/notify";
 import { Page } from "@/ui/Page";
@@ -28,37 +25,20 @@ import { Warnings } from "@/ui/Warnings";
 import { linked } from "./graph";
 import { HeldEntries } from "./HeldEntries";
 import { JourneyView } from "./JourneyView";
-import { type CampaignSpec, isTriggered } from "./spec";
+import { StartButton } from "./StartButton";
+import type { CampaignSpec } from "./spec";
 import { useStepNames } from "./stepNames";
 import { useT } from "./texts";
 import { Why } from "./Why";
-import { StartWords, StateBadge } from "./Words";
+import { StateBadge } from "./Words";
 
 const isEditable = ({ state, origin }: Campaign) => state !== "ended" && origin !== "repository";
-
-function StartFacts({ spec: { start, audience } }: { spec: CampaignSpec }) {
-  const [t, common] = [useT(), useCommon()];
-  const size = useRead(
-    SegmentService.method.count,
-    audience && !isTriggered(start) ? { expression: { case: "expr", value: audience } } : undefined,
-  ).data;
-  return (
-    <Facts
-      items={[
-        { label: t("start"), value: <StartWords start={start} /> },
-        size && { label: t("audienceNow"), value: common("people", { count: size.count }) },
-      ]}
-    />
-  );
-}
 
 function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }) {
   const [t, common] = [useT(), useCommon()];
   const { name, state, origin } = campaign;
   const control = useWrite(CampaignService.method.controlCampaign);
-  const [asked, setAsked] = useState<"start" | "end" | "delete">();
-  const subject = { case: "campaign", value: name } as const;
-  const check = useLaunchCheck(asked === "start" ? subject : undefined);
+  const [asked, setAsked] = useState<"end" | "delete">();
   const live = state === "running" || state === "paused";
   const toggle = state === "running" ? "pause" : "resume";
   const copy = {
@@ -101,7 +81,7 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
           {common("edit")}
         </Button>
       )}
-      {state === "draft" && <Button onClick={() => setAsked("start")}>{t("action.start")}</Button>}
+      {state === "draft" && <StartButton campaign={campaign} />}
       {live && (
         <Button
           variant={toggle === "pause" ? "default" : undefined}
@@ -114,18 +94,13 @@ function Controls({ campaign, spec }: { campaign: Campaign; spec: CampaignSpec }
       {asked && (
         <ConfirmDialog
           opened
-          danger={asked !== "start"}
-          disabled={check.isFetching}
+          danger
           title={`${t(`action.${asked}`)} · ${inOneLanguage(spec.title) || name}`}
           confirmLabel={t(`action.${asked}`)}
           onClose={() => setAsked(undefined)}
           onConfirm={() => confirm(asked)}
         >
-          <Stack gap="sm">
-            {asked === "start" && <StartFacts spec={spec} />}
-            {asked === "start" && <LaunchChecklist subject={subject} />}
-            {t(`ask.${asked}`)}
-          </Stack>
+          {t(`ask.${asked}`)}
         </ConfirmDialog>
       )}
     </>

@@ -3,7 +3,7 @@ import { Box, Button, Group, Text } from "@mantine/core";
 import { useElementSize } from "@mantine/hooks";
 import { useState } from "react";
 import { Definition } from "@/features/business-events/Definition";
-import { metricValue } from "@/features/business-events/metrics";
+import { metricValue, useMetricWords } from "@/features/business-events/metrics";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Warnings } from "@/ui/Warnings";
@@ -38,6 +38,7 @@ export function EventChart({ keys, audience, height = 280 }: Props) {
 /** A tile has room for one chart, so the other metrics show their totals and can be chosen. */
 function ChosenMetric({ events, height }: { events: Events; height: number }) {
   const f = useFormat();
+  const words = useMetricWords();
   const [chosen, setChosen] = useState(0);
   const choices = useElementSize();
   const drawn = byMetric(events)[chosen] ?? events;
@@ -47,7 +48,7 @@ function ChosenMetric({ events, height }: { events: Events; height: number }) {
       <Group ref={choices.ref} gap={4}>
         {events.metrics.length === 1 && metric ? (
           <Text size="xs" c="dimmed">
-            {f.name(metric)}
+            {words.name(metric.name)}
           </Text>
         ) : (
           events.metrics.map((own, index) => (
@@ -65,7 +66,7 @@ function ChosenMetric({ events, height }: { events: Events; height: number }) {
                 )
               }
             >
-              {f.name(own)}
+              {words.name(own.name)}
             </Button>
           ))
         )}

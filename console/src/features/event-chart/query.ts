@@ -60,7 +60,11 @@ export const needsColumn = (measure?: Measure) => measure === "sum" || measure =
 
 /** Whether a result is known to be a count or a sum. A custom metric can be a ratio. */
 export const isAdditive = ({ measure }: Settings, metric?: { name: string }) =>
-  metric ? /\.(count|orders|sales|net_sales|refunds)$/.test(metric.name) : measure !== "average";
+  metric
+    ? /\.(count|orders|sales|net_sales|refunds|consumed|visits|bookings|no_shows)$/.test(
+        metric.name,
+      )
+    : measure !== "average";
 
 export function analyzedOf({ rows, ...settings }: EventKeys, audience?: string): Analyzed {
   const table = /\bFROM\s+"?([\p{L}\p{N}_]+)/iu.exec(rows ?? "")?.[1]?.toLowerCase() ?? "";

@@ -99,7 +99,8 @@ const SERIES = {
 export function useNames(events: Events) {
   const { settings, groups } = events;
   const [metric] = events.metrics;
-  const table = useMetrics().find(({ name }) => name === metric?.name)?.events[0] ?? events.table;
+  const defined = useMetrics().find(({ name }) => name === metric?.name);
+  const table = defined?.events[0] ?? events.table;
   const [t, v, values] = [useT(), useVocabulary(), useTagValues()];
   const { measure = "count", split_column: column, split_tag: tag } = settings;
   /** A column can be written as `table.name`. */
@@ -127,7 +128,9 @@ export function useNames(events: Events) {
   }
   return {
     table,
-    measure: metric ? v.f.name(metric) : t(`name.${measure}`, { column: nameOf(settings.column) }),
+    measure: metric
+      ? v.f.name(defined ?? metric)
+      : t(`name.${measure}`, { column: nameOf(settings.column) }),
     split: settings.split_buyers ? t("split.buyers") : tag ? tagName(v, tag) : nameOf(column),
     /** The groups, in the order that a tag declares for its values. */
     groups: tag ? [...values.sorted(tag, named, ({ value }) => value), ...rest] : groups,

@@ -19,7 +19,7 @@ import { useSent } from "./sent";
 import { useT } from "./texts";
 
 export default function FirstSteps({ tables, tags }: { tables: Table[]; tags: Tag[] }) {
-  const [t, f, session, { purchase }, { sent }] = [
+  const [t, f, session, { purchase }, { sent, hasDrafts }] = [
     useT(),
     useFormat(),
     useSession(),
@@ -36,14 +36,19 @@ export default function FirstSteps({ tables, tags }: { tables: Table[]; tags: Ta
 
   const hasRows = tables.some(({ rows }) => rows > 0n);
   const [only] = segments.length === 1 ? segments : [];
-  const rfm = purchase ? { template: "rfm" } : {};
+  const builder = withFragment(paths.tagBuilder(), purchase ? { template: "rfm" } : {});
+  // An upload makes tags of its columns and of the concepts in them, which group nobody yet.
+  const isGrouping = ({ source, concept, category }: Tag) =>
+    concept ? concept === "layer" : !source && !tables.some(({ name }) => name === category);
+  const message = only
+    ? paths.deliver({ tree: inSegment(only.name) }, f.name(only))
+    : paths.deliver();
   const steps = [
     { id: "load", to: paths.upload(), done: hasRows, permitted: session.can("load") },
     {
       id: "tag",
-      to: withFragment(paths.tagBuilder(), rfm),
-      // An upload makes tags of its columns, which group nobody yet.
-      done: hasRows && tags.some(({ source }) => !source),
+      to: purchase && session.can("define") ? paths.templates() : builder,
+      done: hasRows && tags.some(isGrouping),
       permitted: mayCreateTags(session),
     },
     {
@@ -54,7 +59,7 @@ export default function FirstSteps({ tables, tags }: { tables: Table[]; tags: Ta
     },
     {
       id: "send",
-      to: only ? paths.deliver({ tree: inSegment(only.name) }, f.name(only)) : paths.deliver(),
+      to: hasDrafts ? paths.campaigns() : message,
       done: sent.length > 0,
       permitted: session.can("deliver"),
     },

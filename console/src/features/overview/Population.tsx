@@ -25,13 +25,21 @@ import { useT } from "./texts";
 // On demand, because the chart library would exceed the start page's size budget.
 const Trend = lazy(async () => ({ default: (await import("@/features/trend/Trend")).Trend }));
 
-/** One for each series colour. */
-const LAYERS_MAX = 8;
+const SERIES_COLORS = 8;
+/** Each series colour is used twice, the second time lighter. */
+const LAYERS_MAX = 2 * SERIES_COLORS;
+
+function colorOf(index: number): string {
+  const color = `var(--series-${(index % SERIES_COLORS) + 1})`;
+  return index < SERIES_COLORS ? color : `color-mix(in srgb, ${color} 50%, var(--surface))`;
+}
 
 function Layers({ tag, response }: { tag: Tag; response: DistributionResponse }) {
   const [t, common, f, labels] = [useT(), useCommon(), useFormat(), useTagValues()];
   const { groups = [], withValue: [withValue = 0n] = [] } = response.tags[0] ?? {};
-  const largest = groups.slice(0, LAYERS_MAX).map(({ group, counts: [count = 0n] }) => ({
+  // A tag with more values than can be told apart shows its largest.
+  const shown = groups.length > LAYERS_MAX ? groups.slice(0, SERIES_COLORS) : groups;
+  const largest = shown.map(({ group, counts: [count = 0n] }) => ({
     value: group?.values.case === "value" ? group.values.value : "",
     count,
   }));
@@ -41,7 +49,7 @@ function Layers({ tag, response }: { tag: Tag; response: DistributionResponse })
       label: labels.label(tag.name, value),
       count,
       tree: tagIs(tag, value),
-      color: `var(--series-${index + 1})`,
+      color: colorOf(index),
     }));
   const rest = [
     {
@@ -51,7 +59,7 @@ function Layers({ tag, response }: { tag: Tag; response: DistributionResponse })
       color: "var(--muted)",
     },
     {
-      label: common("noValue"),
+      label: tag.concept === "layer" ? t("layers.without") : common("noValue"),
       count: response.count - withValue,
       tree: not(hasValue(tag.name)),
       color: "var(--border-strong)",
@@ -65,7 +73,7 @@ function Layers({ tag, response }: { tag: Tag; response: DistributionResponse })
           <div key={color} title={label} style={{ flex: Number(count), background: color }} />
         ))}
       </div>
-      <ul className={classes.layers}>
+      <ul className={classes.layers} aria-label={f.name(tag)}>
         {layers.map(({ label, count, tree, color }) => (
           <li key={color}>
             <Group gap={6} wrap="nowrap">

@@ -1,8 +1,7 @@
-// The purchase's metrics for the last 30 days, or for an old export's last 30 days.
+// Money in, visits and bookings of the last 30 days, or of an old export's last 30 days.
 import { Button, Group, Text } from "@mantine/core";
 import { ChartColumn } from "lucide-react";
-import { usePurchase } from "@/api/businessEvents";
-import type { BusinessEvent } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
+import { eventOfKind, type Metric, useBusinessEvents } from "@/api/businessEvents";
 import { useSession } from "@/api/session";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
@@ -23,9 +22,22 @@ import { useT } from "./texts";
 const HEIGHT = 220;
 const DAYS = 30;
 const DAY_MS = 86_400_000;
-/** The first metric is drawn. */
-const WITH_AMOUNT = ["sales", "net_sales", "orders", "buyers", "average_order", "repeat_rate"];
-const WITHOUT_AMOUNT = ["orders", "buyers", "repeat_rate"];
+/** The built-in metrics to show for each kind of event, as far as the event has them. */
+const METRICS = {
+  purchase: [
+    "sales",
+    "net_sales",
+    "orders",
+    "buyers",
+    "average_order",
+    "repeat_rate",
+    "new_buyer_sales",
+    "returning_buyer_sales",
+  ],
+  consumption: ["consumed"],
+  visit: ["visits", "visitors"],
+  booking: ["bookings", "no_shows", "no_show_rate"],
+};
 
 function Figures({ events }: { events: Events }) {
   const words = useMetricWords();
@@ -62,13 +74,12 @@ function Figures({ events }: { events: Events }) {
   );
 }
 
-function Purchases({ purchase }: { purchase: BusinessEvent }) {
-  const [t, f, words] = [useT(), useFormat(), useMetricWords()];
-  const hasAmount = purchase.columns.some(({ name }) => name === "amount");
-  const metrics = (hasAmount ? WITH_AMOUNT : WITHOUT_AMOUNT).map(
-    (one) => `${purchase.name}.${one}`,
-  );
-  const keys: EventKeys = { metrics, period: "day", days: DAYS, compare: true };
+/** The first metric is drawn. */
+function Recent({ metrics }: { metrics: Metric[] }) {
+  const t = useT();
+  const f = useFormat();
+  const names = metrics.map(({ name }) => name);
+  const keys: EventKeys = { metrics: names, period: "day", days: DAYS, compare: true };
   const recent = useEvents(analyzedOf(keys));
   const { coverage, range } = recent.data ?? {};
   const to = coverage && range?.whole && coverage.to < range.whole.from ? coverage.to : undefined;
@@ -79,15 +90,15 @@ function Purchases({ purchase }: { purchase: BusinessEvent }) {
     t(to ? "revenue.latest" : "revenue.description"),
     time && t("revenue.end", { time }),
   ];
-  const [drawn = ""] = metrics;
+  const [drawn] = metrics;
   return (
     <Section
-      title={words.name(drawn)}
+      title={drawn && f.name(drawn)}
       description={
         <Group gap={4}>
           {notes.filter(Boolean).join(" · ")}
-          <Definition metric={drawn} />
-          <Unconfirmed event={purchase.name} />
+          <Definition of={drawn} />
+          <Unconfirmed event={drawn?.events[0]} />
         </Group>
       }
       actions={<Link to={paths.events()}>{t("revenue.analyze")}</Link>}
@@ -100,10 +111,9 @@ function Purchases({ purchase }: { purchase: BusinessEvent }) {
   );
 }
 
-export default function Revenue() {
-  const [t, { can }, { purchase, isPending }] = [useT(), useSession(), usePurchase()];
-  if (purchase) return <Purchases purchase={purchase} />;
-  if (isPending) return <Loading height={HEIGHT} />;
+function NoPurchase() {
+  const t = useT();
+  const { can } = useSession();
   const actions = (
     <Group gap="xs" justify="center">
       {can("load") && (
@@ -127,5 +137,28 @@ export default function Revenue() {
         action={actions}
       />
     </Section>
+  );
+}
+
+export default function Revenue() {
+  const { data, isPending } = useBusinessEvents();
+  if (isPending) return <Loading height={HEIGHT} />;
+  function metricsOf(kind: string, names: string[]) {
+    const event = eventOfKind(data?.events ?? [], kind);
+    const find = (name: string) => data?.metrics.find((one) => one.name === name) ?? [];
+    return event ? names.flatMap((name) => find(`${event.name}.${name}`)) : [];
+  }
+  const sales = metricsOf("purchase", METRICS.purchase);
+  const visits = metricsOf("visit", METRICS.visit);
+  const service = [
+    ...metricsOf("consumption", METRICS.consumption),
+    ...(visits.length > 0 ? visits : metricsOf("consumption", METRICS.visit)),
+    ...metricsOf("booking", METRICS.booking),
+  ];
+  return (
+    <>
+      {sales.length > 0 ? <Recent metrics={sales} /> : <NoPurchase />}
+      {service.length > 0 && <Recent metrics={service} />}
+    </>
   );
 }

@@ -7,6 +7,7 @@ export const en = {
   layers: "Tag to break people down by",
   "layers.none": "Publish a category tag to see people by layer.",
   "layers.others": "Other values",
+  "layers.without": "In no layer",
   "layers.is": "{{tag}} = {{value}}",
   audiences: "Audiences",
   "audiences.description": "Yours first, then the most recently changed",
@@ -61,13 +62,13 @@ export const en = {
   "start.waiting": "Ask an admin to do this",
   "start.load": "Load customer data",
   "start.load.description":
-    "Upload your members and your orders as Excel or CSV files, with a phone number, email or member number in each row.",
+    "Drop all of your Excel or CSV exports at once: members, receipts, treatments, bookings.",
   "start.tag": "Group your customers",
   "start.tag.description":
-    "A tag turns rows into a fact about each person. With orders, RFM finds your best and your lapsing customers.",
+    "A template sorts them into five layers, from new to dormant, and prepares a campaign for each.",
   "start.count": "Build an audience",
   "start.count.description": "Combine tags and events, and see the exact count on every change.",
   "start.send": "Send a first message",
   "start.send.description":
-    "Choose a channel, write the message, and then follow its results here.",
+    "Start a campaign or write a message, and then follow its results here.",
 };

@@ -52,5 +52,9 @@ export function useSent() {
   }
   sent.sort((a, b) => Number(b.startedUnixUs - a.startedUnixUs));
   const isLoaded = !mayDeliver || (campaigns.data && deliveries.data);
-  return { sent: isLoaded ? sent : undefined, query: campaigns.data ? deliveries : campaigns };
+  return {
+    sent: isLoaded ? sent : undefined,
+    hasDrafts: campaigns.data?.campaigns.some(({ state }) => state === "draft"),
+    query: campaigns.data ? deliveries : campaigns,
+  };
 }

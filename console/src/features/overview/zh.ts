@@ -10,6 +10,7 @@ export const zh: Translation<typeof en> = {
   layers: "用于分层的标签",
   "layers.none": "发布一个分类标签后，这里会显示各层人数。",
   "layers.others": "其他取值",
+  "layers.without": "未分层",
   "layers.is": "{{tag}} = {{value}}",
   audiences: "人群",
   "audiences.description": "我的人群在前，其余按修改时间排序",
@@ -58,12 +59,11 @@ export const zh: Translation<typeof en> = {
   "start.done": "已完成",
   "start.waiting": "请联系管理员完成",
   "start.load": "导入客户数据",
-  "start.load.description":
-    "上传会员名单和订单明细（Excel 或 CSV），每行带有手机号、邮箱或会员卡号即可。",
+  "start.load.description": "把会员名单、收银明细、划扣和预约记录（Excel 或 CSV）一次全部拖入。",
   "start.tag": "给客户分层",
-  "start.tag.description": "用标签概括每位客户。有订单时，RFM 可以直接找出高价值和将流失的客户。",
+  "start.tag.description": "行业模板把客户分为从新客到沉睡的五层，并为每层备好一个活动。",
   "start.count": "圈选人群",
   "start.count.description": "组合标签和行为，每次修改都能看到精确人数。",
   "start.send": "发出第一条消息",
-  "start.send.description": "选择渠道、写好内容，发送后回到这里查看效果。",
+  "start.send.description": "启动一个活动，或写一条消息，再回到这里查看效果。",
 };

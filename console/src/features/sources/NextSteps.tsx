@@ -10,7 +10,15 @@ import { mayCreateTags } from "../tags/access";
 import { isLoadable } from "./mapping";
 import { useT } from "./texts";
 
-export function NextSteps({ table, onFile }: { table: string; onFile(file: File): void }) {
+const STEPS = ["orders", "template", "rfm", "customers", "audience"] as const;
+
+interface Props {
+  table: string;
+  /** Absent: no further upload is offered. */
+  onFile?(file: File): void;
+}
+
+export function NextSteps({ table, onFile }: Props) {
   const [t, session] = [useT(), useSession()];
   const [tables, tags] = [useTables(), useTags()];
   const { purchase } = usePurchase();
@@ -21,15 +29,20 @@ export function NextSteps({ table, onFile }: { table: string; onFile(file: File)
     (one) => isLoadable(one) && one.time && one.kind !== "attributes",
   );
   const hasCustomers = tables.data.tables.some(({ kind }) => kind === "attributes");
+  const needsLayers =
+    purchase &&
+    !tags.data.tags.some(({ concept, method }) => concept === "layer" || method === "rfm");
   const wanted = {
-    orders: !orders && session.can("define"),
-    rfm: purchase && mayCreateTags(session) && !tags.data.tags.some((tag) => tag.method === "rfm"),
-    customers: !hasCustomers && session.can("define"),
+    orders: onFile && !orders && session.can("define"),
+    template: needsLayers && session.can("define"),
+    rfm: needsLayers && mayCreateTags(session),
+    customers: onFile && !hasCustomers && session.can("define"),
     audience: session.can("count"),
   };
-  const steps = (["orders", "rfm", "customers", "audience"] as const).filter((one) => wanted[one]);
+  const steps = STEPS.filter((one) => wanted[one]);
   if (!steps[0]) return null;
   const links = {
+    template: paths.templates(),
     rfm: withFragment(paths.tagBuilder(), { template: "rfm" }),
     audience: paths.audienceBuilder(),
   };
@@ -39,7 +52,7 @@ export function NextSteps({ table, onFile }: { table: string; onFile(file: File)
         {steps.map((step, index) => {
           const variant = index === 0 && purchase?.confirmed !== false ? "filled" : "default";
           return step === "orders" || step === "customers" ? (
-            <FileButton key={step} onChange={(file) => file && onFile(file)}>
+            <FileButton key={step} onChange={(file) => file && onFile?.(file)}>
               {(props) => (
                 <Button variant={variant} {...props}>
                   {t(`next.${step}`)}

@@ -312,11 +312,14 @@ export const en = {
   next: "Next",
   "next.orders": "Upload the orders",
   "next.customers": "Upload the customer list",
+  "next.template": "Choose a template",
   "next.rfm": "Group customers by RFM",
   "next.audience": "Build an audience",
   "nextHelp.orders":
     "Orders are matched to these customers by phone number, email or member number.",
   "nextHelp.customers": "A customer list adds names, levels and other details to these customers.",
+  "nextHelp.template":
+    "A template sorts your customers into five layers, and prepares a campaign for each.",
   "nextHelp.rfm":
     "Find your best customers, and those who are slipping away, by how recently, how often and how much they buy.",
   "nextHelp.audience": "The new rows can be used at once.",
@@ -391,6 +394,7 @@ export const en = {
   "import.tables": "Proposed tables",
   "import.tablesHelp": "If a table fails to load, the whole import is rolled back.",
   "import.source": "Source",
+  "import.concepts": "Recognized as",
   "import.key": "Key",
   "import.noKey": "No key column",
   "import.links": "Related tables",
@@ -413,6 +417,9 @@ export const en = {
   "import.held": "To confirm the deletions, upload this file alone.",
   "import.exists": "A table with this name was created meanwhile. Start over.",
   "import.remaining": "These could not be rolled back. Check them under Sources: {{names}}",
+  "import.rowsBefore": "Rows before",
+  "import.rowsAfter": "Rows after",
+  "import.details": "All changes, by source",
   "import.done": "The import is complete",
   "list.title": "Upload a list of people",
   "list.help": "A file with one person per row, such as a column of phone numbers.",

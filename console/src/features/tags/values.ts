@@ -14,10 +14,11 @@ export const isUnique = (tag: Tag) => tag.kind === "text" || tag.text !== "";
 /** A number that is written without separators, and has no meaningful sum. */
 export const isCode = (tag: Tag) => isWhole(tag.kind) && (isUnique(tag) || isNamedLikeCode(tag));
 
-/** The tag that best says where a customer stands: the lifecycle, or else an RFM model. */
+/** The tag that best says where a customer stands: the layer, a lifecycle, or an RFM model. */
 export function stageTag(tags: readonly Tag[]): Tag | undefined {
   const layers = tags.filter((tag) => tag.kind === "category" && tag.newest && !isUnique(tag));
   return (
+    layers.find(({ concept }) => concept === "layer") ??
     layers.find(({ name }) => /lifecycle|生命周期/.test(name)) ??
     layers.find(({ method }) => method === "rfm")
   );

@@ -1,5 +1,5 @@
-// The review of a proposed import, its progress, and its result with the purchase.
-import { Button, Progress, Stack, Text } from "@mantine/core";
+// The review of a proposed import, and its progress.
+import { Button, Progress, Stack } from "@mantine/core";
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { useRef, useState } from "react";
 import { call, newId } from "@/api";
@@ -9,7 +9,6 @@ import {
   type ProposeImportResponse,
   UploadService,
 } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
-import { useSession } from "@/api/session";
 import { Link, useFragmentJson } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useLanguage } from "@/i18n";
@@ -19,69 +18,19 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
-import { CLASSES } from "../../business-events/document";
-import { Proposal, Questions } from "../../business-events/Proposal";
-import { ConsentNotice } from "../../consent-columns/ConsentNotice";
+import { Questions } from "../../business-events/Questions";
 import { acceptProposedZone } from "../../timezone/TimezoneNotice";
 import { browserCountry } from "../defaults";
-import { LoadEffect } from "../LoadEffect";
-import { TagsFailure } from "../TagsFailure";
 import { useT } from "../texts";
 import { UploadFrame } from "../UploadFrame";
+import { ImportResult } from "./ImportResult";
 import { ProposedTables, SkippedSources } from "./ProposedTables";
-import { type Imported, type Outcome, runImport, TableFailure } from "./run";
+import { type Outcome, runImport, TableFailure } from "./run";
 import type { Database, Source } from "./samples";
 import { importTags } from "./tags";
 
 const NO_ANSWERS: Record<string, string> = {};
 const isObject = (value: unknown) => typeof value === "object" && value !== null;
-
-/** A confirmed purchase keeps its decisions, and only gains new tables. */
-function purchaseHints(model: ProposeImportResponse, isConfirmed: boolean) {
-  const isOpen = (name: string | undefined) =>
-    !isConfirmed || model.tables.some(({ target }) => target?.create && target.table === name);
-  const answers = Object.entries(model.purchaseAnswers);
-  return {
-    tables: model.purchaseTables.filter(isOpen),
-    answers: Object.fromEntries(answers.filter(([key]) => isOpen(key.split(".")[0]))),
-    statuses: model.purchaseStatuses.flatMap(({ source, value, statusClass: given }) => {
-      const statusClass = CLASSES.find((one) => one === given);
-      return statusClass && isOpen(source) ? [{ source, value, statusClass }] : [];
-    }),
-  };
-}
-
-function ImportResult({ model, imported }: { model: ProposeImportResponse; imported: Imported[] }) {
-  const t = useT();
-  const { can } = useSession();
-  const { purchase } = usePurchase();
-  const [hints] = useState(() => purchaseHints(model, Boolean(purchase?.confirmed)));
-  const [isRejected, setRejected] = useState(false);
-  const [table] = hints.tables;
-  const tagCount = imported.flatMap(({ tags = [] }) => tags).length;
-  return (
-    <>
-      <Text role="status" fw={600}>
-        {t("import.done")}
-      </Text>
-      {tagCount > 0 && <Link to={paths.tags()}>{t("tags.created", { count: tagCount })}</Link>}
-      {imported.map((one) => (
-        <TagsFailure key={`${one.source} ${one.table}`} of={one} />
-      ))}
-      {table && !isRejected && can("define") && (
-        <Proposal
-          loaded={{ table, role: "orders", onReject: () => setRejected(true) }}
-          hints={hints}
-        />
-      )}
-      <ConsentNotice />
-      {imported.map((one) => {
-        const title = `${one.source} → ${one.table}`;
-        return <LoadEffect key={title} of={one} title={title} />;
-      })}
-    </>
-  );
-}
 
 function ImportFailure({ outcome }: { outcome: Exclude<Outcome, { imported: unknown }> }) {
   const t = useT();
@@ -192,7 +141,7 @@ export function ImportReview(props: Props) {
   }
   if (run.isSuccess && "imported" in run.data) {
     const actions = (
-      <Button variant="default" component={Link} to={paths.sources()}>
+      <Button variant="default" component={Link} to={paths.overview()}>
         {t("list.done")}
       </Button>
     );

@@ -10,6 +10,7 @@ import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Section } from "@/ui/Section";
+import { useConceptName } from "../../business-events/Concepts";
 import { ROW_KEY } from "../defaults";
 import { NEXT_FILES } from "../mapping";
 import { kindName, useT } from "../texts";
@@ -24,6 +25,7 @@ interface Props {
 export function ProposedTables({ model, sources, tags }: Props & { tags: Map<string, string[]> }) {
   const t = useT();
   const f = useFormat();
+  const conceptName = useConceptName();
   const samplesOf = ({ samples }: ImportTable) =>
     samples.flatMap((at) => sources[at]?.sample ?? []);
   const list = (items: string[] = []) => f.list(items.filter(Boolean)) || "—";
@@ -38,7 +40,7 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
     const known = NEXT_FILES.find((one) => one === target?.nextFile);
     return [known && t(`nextFile.${known}`), ...(target?.rangeScope ?? [])].join(" · ") || "—";
   }
-  const columns: Column<ImportTable>[] = [
+  const columns: (Column<ImportTable> | false)[] = [
     { key: "table", header: t("table"), cell: ({ target }) => target?.table },
     {
       key: "source",
@@ -51,6 +53,11 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
       align: "right",
       cell: (one) => f.number(samplesOf(one).reduce((sum, { rowCount }) => sum + rowCount, 0n)),
     },
+    model.tables.some(({ concepts }) => concepts.length > 0) && {
+      key: "concepts",
+      header: t("import.concepts"),
+      cell: ({ concepts }) => list(concepts.map(conceptName)),
+    },
     { key: "kind", header: t("kind"), cell: kindOf },
     { key: "key", header: t("import.key"), cell: keyOf },
     {
@@ -58,7 +65,7 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
       header: t("identifiers"),
       cell: ({ target }) => list(target?.identifiers.map(({ column }) => column)),
     },
-    {
+    model.tables.some(({ target, lookups }) => target?.parent || lookups.length > 0) && {
       key: "links",
       header: t("import.links"),
       cell: ({ target, lookups }) => list([target?.parent ?? "", ...lookups]),
@@ -84,7 +91,7 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
           label={t("import.tables")}
           rows={model.tables}
           rowKey={(_, index) => index}
-          columns={columns}
+          columns={columns.filter((column) => column !== false)}
         />
       </Section>
       <div>

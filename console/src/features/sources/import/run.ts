@@ -27,6 +27,8 @@ export interface Imported {
   source: string;
   effect: LoadFigure[];
   range?: RangeChange;
+  /** The number of a file's load. */
+  load?: bigint;
   /** The tags that were created from its columns. */
   tags?: string[];
   tagsFailure?: UploadFailure;
@@ -92,7 +94,8 @@ async function loadFile(source: Source, table: ImportTable, job: Job, changes: C
   refresh(report.logIndex);
   const effect = report.effect.length > 0 ? report.effect : figures(report.rows, report.rejected);
   const { range, tags, tagsFailure } = report;
-  return { table: report.table, source: sourceName(sample), effect, range, tags, tagsFailure };
+  const names = { table: report.table, source: sourceName(sample) };
+  return { ...names, effect, range, load, tags, tagsFailure };
 }
 
 const listConnectors = async () =>
