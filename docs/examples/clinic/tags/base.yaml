@@ -2,6 +2,7 @@
 # the same attribute, the best-maintained source takes precedence.
 tag: gender
 kind: category
+concept: gender
 level: base
 category: 基础属性/人口
 owner: crm-data
@@ -22,6 +23,7 @@ sql: |
 ---
 tag: birthday
 kind: date
+concept: birthday
 level: base
 category: 基础属性/人口
 owner: crm-data
@@ -64,6 +66,12 @@ owner: medical-data
 sensitivity: sensitive
 display: {zh: 肤质, en: Skin type}
 description: 面诊记录的肤质，其次顾问在企业微信里的备注标签。Diagnosed skin type, otherwise the type noted by the consultant in WeCom.
+values:
+  - {value: 干性, display: {en: Dry}}
+  - {value: 中性, display: {en: Normal}}
+  - {value: 混合性, display: {en: Combination}}
+  - {value: 油性, display: {en: Oily}}
+  - {value: 敏感性, display: {en: Sensitive}}
 sql: |
   SELECT p.oneid,
          coalesce(m.skin_type,
@@ -78,6 +86,7 @@ sql: |
 ---
 tag: member_level
 kind: category
+concept: member_level
 level: base
 category: 会员/等级
 owner: crm-data
@@ -95,6 +104,7 @@ source: crm_members.level
 ---
 tag: stored_value
 kind: decimal(12,2)
+concept: balance
 level: base
 category: 会员/资产
 owner: crm-data
@@ -107,6 +117,7 @@ source: crm_members.stored_value
 ---
 tag: sessions_left
 kind: int
+concept: remaining_sessions
 level: base
 category: 会员/资产
 owner: crm-data
@@ -133,6 +144,15 @@ owner: growth-data
 sensitivity: internal
 display: {zh: 首次来源渠道, en: First channel}
 description: 会员档案登记的来源；没有档案时取小程序第一次访问的渠道。Channel from the CRM, otherwise the channel of the first mini-program visit.
+values:
+  - {value: 小红书, display: {en: RedNote}}
+  - {value: 抖音, display: {en: Douyin}}
+  - {value: 美团, display: {en: Meituan}}
+  - {value: 转介绍, display: {en: Referral}}
+  - {value: 自然到店, display: {en: Walk-in}}
+  - {value: 大众点评, display: {en: Dianping}}
+  - {value: 朋友圈广告, display: {en: WeChat Moments ad}}
+  - {value: 百度, display: {en: Baidu}}
 timezone: Asia/Shanghai
 sql: |
   SELECT p.oneid, coalesce(m.source_channel, e.channel) AS value
@@ -169,6 +189,7 @@ sql: |
 ---
 tag: consultant
 kind: category
+concept: consultant
 level: base
 category: 服务/归属
 owner: store-operations

@@ -67,6 +67,7 @@ rules:
 ---
 tag: lifecycle
 kind: category
+concept: layer
 level: business
 category: 客户运营/生命周期
 owner: growth-data
@@ -106,6 +107,15 @@ owner: growth-data
 sensitivity: internal
 display: {zh: RFM 分层, en: RFM class}
 description: 90 天内到店、一年 3 次、一年 5000 元三个门槛组成八类。Eight classes by recency and by frequency and spend in the last year.
+values:
+  - {value: 重要价值客户, display: {en: Champion}}
+  - {value: 重要发展客户, display: {en: Recent big spender}}
+  - {value: 重要保持客户, display: {en: Lapsed champion}}
+  - {value: 重要挽留客户, display: {en: Lapsed big spender}}
+  - {value: 一般价值客户, display: {en: Regular}}
+  - {value: 一般发展客户, display: {en: Recent buyer}}
+  - {value: 一般保持客户, display: {en: Lapsed regular}}
+  - {value: 一般挽留客户, display: {en: Lapsed buyer}}
 rules:
   - when: spend_365d >= 5000 AND recency <= 90 AND treatments_365d >= 3
     value: 重要价值客户
@@ -264,6 +274,11 @@ owner: private-domain
 sensitivity: internal
 display: {zh: 私域关系, en: WeCom relation}
 description: 与顾问的亲疏：亲密、一般、冷淡，或已删除。Level of engagement with the consultant on WeCom.
+values:
+  - {value: 亲密, display: {en: Close}}
+  - {value: 一般, display: {en: Regular}}
+  - {value: 冷淡, display: {en: Distant}}
+  - {value: 已删除, display: {en: Removed}}
 timezone: Asia/Shanghai
 rules:
   - when: wecom_friend = FALSE
@@ -345,6 +360,12 @@ owner: medical-data
 sensitivity: sensitive
 display: {zh: 推荐品类, en: Suggested category}
 description: 线上关注而没有主做的品类优先，其次按主消费品类搭配，敏感肌从护理开始。Treatment category to recommend next.
+values:
+  - {value: 注射, display: {en: Injections}}
+  - {value: 光电, display: {en: Laser and light}}
+  - {value: 皮肤护理, display: {en: Skin care}}
+  - {value: 脱毛, display: {en: Hair removal}}
+  - {value: 微整, display: {en: Minor procedures}}
 sql: |
   SELECT p.oneid,
          CASE WHEN i.category <> p.main_category THEN i.category

@@ -82,6 +82,12 @@ owner: store-operations
 sensitivity: internal
 display: {zh: 常用预约方式, en: Booking way}
 description: 最常用的预约渠道；次数相同取最近用过的。Most frequent booking channel; ties go to the most recent.
+values:
+  - {value: 小程序, display: {en: Mini program}}
+  - {value: 企业微信, display: {en: WeCom}}
+  - {value: 电话, display: {en: Phone}}
+  - {value: 美团, display: {en: Meituan}}
+  - {value: 到店, display: {en: In the store}}
 timezone: Asia/Shanghai
 sql: |
   SELECT oneid, booked_through AS value
@@ -133,6 +139,12 @@ owner: private-domain
 sensitivity: internal
 display: {zh: 顾问判断意向, en: Intent noted}
 description: 顾问在企业微信打的意向标签。Purchase intent noted by the consultant.
+values:
+  - {value: 高意向, display: {en: High intent}}
+  - {value: 老客维护, display: {en: Existing customer}}
+  - {value: 需回访, display: {en: Needs a follow-up}}
+  - {value: 沉睡激活, display: {en: To reactivate}}
+  - {value: 低意向, display: {en: Low intent}}
 sql: |
   SELECT oneid,
          CASE WHEN contains(tags, '高意向') THEN '高意向'

@@ -262,6 +262,12 @@ owner: medical-data
 sensitivity: sensitive
 display: {zh: 主消费品类, en: Main category}
 description: 实付金额最高的项目品类。Treatment category with the highest spend.
+values:
+  - {value: 注射, display: {en: Injections}}
+  - {value: 光电, display: {en: Laser and light}}
+  - {value: 皮肤护理, display: {en: Skin care}}
+  - {value: 脱毛, display: {en: Hair removal}}
+  - {value: 微整, display: {en: Minor procedures}}
 sql: |
   SELECT oneid, category AS value
   FROM (

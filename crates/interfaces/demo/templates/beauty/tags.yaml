@@ -40,6 +40,10 @@ source: members.city
 tag: signup_channel
 display: {zh: 入会渠道, en: Sign-up channel}
 description: 在哪里入会。Where the member signed up.
+values:
+  - {value: 直播, display: {en: Live stream}}
+  - {value: 小程序, display: {en: Mini program}}
+  - {value: 专柜, display: {en: Counter}}
 level: base
 category: 会员
 owner: data
@@ -65,6 +69,11 @@ values:
 tag: skin_concern
 display: {zh: 护肤诉求, en: Skin concern}
 description: 最近一次测试中的首要诉求。The main concern in the latest skin test.
+values:
+  - {value: 保湿, display: {en: Hydration}}
+  - {value: 控油, display: {en: Oil control}}
+  - {value: 修护, display: {en: Repair}}
+  - {value: 美白, display: {en: Brightening}}
 level: derived
 category: 肌肤
 owner: data
@@ -74,6 +83,13 @@ last: {table: skin_tests, column: concern}
 tag: favorite_category
 display: {zh: 偏好品类, en: Favorite category}
 description: 消费金额最高的品类。The category with the highest spend.
+values:
+  - {value: 清洁, display: {en: Cleansers}}
+  - {value: 精华, display: {en: Serums}}
+  - {value: 乳霜, display: {en: Creams}}
+  - {value: 面膜, display: {en: Masks}}
+  - {value: 防晒, display: {en: Sunscreen}}
+  - {value: 彩妆, display: {en: Make-up}}
 level: derived
 category: 偏好
 owner: data

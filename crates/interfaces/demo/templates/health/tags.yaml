@@ -250,6 +250,13 @@ values:
 tag: next_package
 display: {zh: 推荐套餐, en: Next best package}
 description: 指标相近的会员最常选的套餐。The package that members with similar results choose.
+values:
+  - {value: 基础体检, display: {en: Basic check-up}}
+  - {value: 深度体检, display: {en: Full check-up}}
+  - {value: 心血管专项, display: {en: Cardiovascular screening}}
+  - {value: 血糖管理, display: {en: Glucose management}}
+  - {value: 体重管理, display: {en: Weight management}}
+  - {value: 营养咨询, display: {en: Nutrition advice}}
 level: business
 category: 推荐
 owner: marketing

@@ -49,6 +49,15 @@ aggregate: {table: retail_order, where: "source = 'store_sales'", days: 365, fun
 tag: store_rfm
 display: {zh: 门店RFM, en: Store RFM}
 description: 按门店消费划分的八类客户。The RFM class by store purchases.
+values:
+  - {value: 重要价值客户, display: {en: Champion}}
+  - {value: 重要发展客户, display: {en: Recent big spender}}
+  - {value: 重要保持客户, display: {en: Lapsed champion}}
+  - {value: 重要挽留客户, display: {en: Lapsed big spender}}
+  - {value: 一般价值客户, display: {en: Regular}}
+  - {value: 一般发展客户, display: {en: Recent buyer}}
+  - {value: 一般保持客户, display: {en: Lapsed regular}}
+  - {value: 一般挽留客户, display: {en: Lapsed buyer}}
 level: business
 category: 门店
 owner: marketing
@@ -67,6 +76,16 @@ aggregate: {table: retail_order, where: "source = 'online_events'", days: 365, f
 tag: online_interest
 display: {zh: 线上兴趣, en: Online interest}
 description: 近 30 天浏览或加购最多的品类。The category viewed or added most in 30 days.
+values:
+  - {value: 生鲜, display: {en: Fresh food}}
+  - {value: 母婴, display: {en: Baby}}
+  - {value: 玩具, display: {en: Toys}}
+  - {value: 家居, display: {en: Home}}
+  - {value: 咖啡, display: {en: Coffee}}
+  - {value: 烘焙, display: {en: Bakery}}
+  - {value: 数码, display: {en: Electronics}}
+  - {value: 运动, display: {en: Sports}}
+  - {value: 营养品, display: {en: Supplements}}
 level: derived
 category: 线上
 owner: data
@@ -94,6 +113,16 @@ last: {table: retail_order, value: days_since}
 tag: categories_bought
 display: {zh: 已购品类, en: Categories bought}
 description: 在任一渠道买过的品类。The categories bought in any channel.
+values:
+  - {value: 生鲜, display: {en: Fresh food}}
+  - {value: 母婴, display: {en: Baby}}
+  - {value: 玩具, display: {en: Toys}}
+  - {value: 家居, display: {en: Home}}
+  - {value: 咖啡, display: {en: Coffee}}
+  - {value: 烘焙, display: {en: Bakery}}
+  - {value: 数码, display: {en: Electronics}}
+  - {value: 运动, display: {en: Sports}}
+  - {value: 营养品, display: {en: Supplements}}
 level: derived
 category: 全渠道
 owner: data
@@ -144,6 +173,16 @@ values:
 tag: next_store_category
 display: {zh: 到店推荐品类, en: Next store category}
 description: 最可能在门店首次购买的品类。The most likely new category in a store.
+values:
+  - {value: 生鲜, display: {en: Fresh food}}
+  - {value: 母婴, display: {en: Baby}}
+  - {value: 玩具, display: {en: Toys}}
+  - {value: 家居, display: {en: Home}}
+  - {value: 咖啡, display: {en: Coffee}}
+  - {value: 烘焙, display: {en: Bakery}}
+  - {value: 数码, display: {en: Electronics}}
+  - {value: 运动, display: {en: Sports}}
+  - {value: 营养品, display: {en: Supplements}}
 level: business
 category: 门店
 owner: marketing
