@@ -10,7 +10,10 @@ use tagma_core::{
     schema::Name,
     segment::{Scalar, print_scalar},
 };
-use tagma_mapping::events::{PropertyRoles, ProposalRequest, Question, StatusChoice, TableRole};
+use tagma_mapping::events::{
+    ConceptDefinition, ConceptRequest, PropertyRoles, ProposalRequest, Question, StatusChoice,
+    TableRole,
+};
 use tagma_proto::{
     diagnostic_to_wire, messages_to_wire,
     pb::{
@@ -33,6 +36,7 @@ use crate::service::{
     CatalogService, Context,
     business_events::{
         self, Conversion, DescribedEvent, DescribedMetric, EventChoice, EventEdits, EventPreview,
+        PreviewedConcept,
     },
 };
 
@@ -72,7 +76,7 @@ impl BusinessEventService for BusinessEvents {
         let context = self.context.acting_for(caller(&request)?);
         let request = request.into_inner();
         let tables = request.tables.iter().map(String::as_str).map(parse_name);
-        let wanted = ProposalRequest {
+        let purchase = ProposalRequest {
             tables: tables.collect::<Result<_, Status>>()?,
             name: non_empty(request.name)
                 .as_deref()
@@ -80,14 +84,20 @@ impl BusinessEventService for BusinessEvents {
                 .transpose()?,
             answers: request.answers.into_iter().collect(),
         };
-        let edits = edits(request.statuses, request.confirm)?;
+        let others = request.concept_tables.iter().map(String::as_str);
+        let wanted = ConceptRequest {
+            purchase,
+            tables: others.map(parse_name).collect::<Result<_, Status>>()?,
+            statuses: edits(request.statuses, request.confirm)?.statuses,
+        };
         let read = read_request(request.at);
-        let proposed = business_events::propose(&context, &wanted, &edits, &read).await;
-        let (found, questions) = proposed.map_err(status)?.unzip();
+        let proposed = business_events::propose(&context, &wanted, request.confirm, &read).await;
+        let (purchase, concepts) = proposed.map_err(status)?;
+        let (found, questions) = purchase.unzip();
         Ok(Response::new(pb::ProposeBusinessEventResponse {
             preview: found.map(preview),
             questions: questions.into_iter().flatten().map(question).collect(),
-            concepts: Vec::new(),
+            concepts: concepts.into_iter().map(concept).collect(),
         }))
     }
 
@@ -170,7 +180,7 @@ async fn review_load_here(
         warning_details,
         events: review.events.into_iter().map(String::from).collect(),
         proposed_role: review.role.map_or("", TableRole::name).to_owned(),
-        proposed_concepts: Vec::new(),
+        proposed_concepts: review.concepts.into_iter().map(String::from).collect(),
     })
 }
 
@@ -356,6 +366,28 @@ fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
         net_amount,
         warnings,
         warning_details,
+    }
+}
+
+fn concept(previewed: PreviewedConcept) -> pb::ConceptProposal {
+    let proposal = previewed.proposal;
+    let definition = &proposal.definition;
+    let document = definition.to_document();
+    pb::ConceptProposal {
+        concept: definition.concept().to_owned(),
+        name: definition.name().to_string(),
+        column: match definition {
+            ConceptDefinition::Event(_) => String::new(),
+            ConceptDefinition::Tag { column, .. } => column.to_string(),
+        },
+        tables: proposal.tables.into_iter().map(String::from).collect(),
+        edit: Some(pb::DocumentEdit {
+            json: document.to_json(),
+            revision: previewed.revision.map_or(0, |index| index.0),
+        }),
+        yaml: document.to_yaml(),
+        preview: previewed.preview.map(preview),
+        questions: proposal.questions.into_iter().map(question).collect(),
     }
 }
 

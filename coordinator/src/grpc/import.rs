@@ -6,13 +6,14 @@ use serde_json::Value as Json;
 use tagma_channels::Secret;
 use tagma_core::{
     ErrorKind, Message, ToMessage,
+    business_event::EventKind,
     schema::{ColumnType, Name, NextFile, ROW_KEY_COLUMN, TableKind},
 };
 use tagma_load::{
     ColumnShape, FileShape, connector::ConnectorEnvironment, propose_next_file_for_rows,
 };
 use tagma_mapping::{
-    events::StatusChoice,
+    events::{ConceptProposal, StatusChoice},
     import::{
         self, ColumnSample, ImportModel, ImportRequest, PlannedTable, PurchaseHints, TableSample,
     },
@@ -213,6 +214,7 @@ async fn proposal(
     } else {
         import::purchase_hints(&model, samples).await?
     };
+    let concepts = Box::pin(import::concept_hints(&model, samples)).await;
     let positions = &sources.positions;
     let tables = Vec::from_iter(model.tables.iter().map(|table| {
         let lookups = table.lookups.iter().map(|one| one.table.to_string());
@@ -222,10 +224,11 @@ async fn proposal(
             target: Some(target(table, next_files.get(&table.name))),
             lookups: lookups.collect(),
             connector_json: connector.unwrap_or_default(),
-            concepts: Vec::new(),
+            concepts: concepts_of(table, &concepts),
         }
     }));
     let tables_yaml = import::table_documents(&model, samples, &type_names, &next_files);
+    let concept_tables = strings(&model.new_tables());
     let mut skipped = sources.unreadable;
     skipped.extend(model.skipped.into_iter().map(|one| pb::SkippedSource {
         sample: positions[one.sample],
@@ -247,9 +250,25 @@ async fn proposal(
         warnings,
         warning_details,
         columns,
-        concept_tables: Vec::new(),
-        concepts_yaml: String::new(),
+        concept_tables,
+        concepts_yaml: concepts_yaml(&concepts, scope),
     })
+}
+
+fn concepts_of(table: &PlannedTable, concepts: &[ConceptProposal]) -> Vec<String> {
+    let own = concepts.iter();
+    let own = own.filter(|one| !table.exists && one.tables.contains(&table.name));
+    own.map(|one| one.definition.concept().to_owned()).collect()
+}
+
+/// Empty beside existing tables, whose events and tags these documents could replace.
+fn concepts_yaml(concepts: &[ConceptProposal], scope: &ImportScope) -> String {
+    if scope.tables.iter().any(|one| !one.identifiers.is_empty()) {
+        return String::new();
+    }
+    let definitions = concepts.iter().map(|one| &one.definition);
+    let others = definitions.filter(|one| one.concept() != EventKind::Purchase.name());
+    Vec::from_iter(others.map(|one| one.to_document().to_yaml())).join("---\n")
 }
 
 fn proposed_column(column: &import::ProposedColumn, sources: &Sources) -> pb::ProposedColumn {
@@ -268,12 +287,12 @@ fn proposed_column(column: &import::ProposedColumn, sources: &Sources) -> pb::Pr
 
 /// What the later files of a new table contain. Gives the table the kind and key that this needs.
 fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile {
-    if table.parent.is_some() {
+    if table.parent.is_some() || table.is_state == Some(true) {
         table.kind = TableKind::Keyed;
     }
     let sample = table.newest_sample(samples);
     let stored = sample.columns.iter().filter(|one| table.stores(&one.name));
-    let columns = Vec::from_iter(stored.filter_map(|column| {
+    let mut columns = Vec::from_iter(stored.filter_map(|column| {
         let empty = column.values.iter().filter(|value| value.is_empty());
         Some(ColumnShape {
             name: column.name.clone(),
@@ -282,13 +301,25 @@ fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile
             nulls: empty.count() as u64,
         })
     }));
+    if table.is_state == Some(false) {
+        // The balance after each row does not make the rows a list of balances.
+        use ColumnType::{Decimal, Float, Int};
+        columns.retain(|one| !matches!(one.column_type, Int | Float | Decimal { .. }));
+    }
     let is_time = |column: &ColumnShape| table.time.as_ref() == Some(&column.name);
+    let has_time = columns.iter().any(|one| is_time(one) && one.nulls == 0);
+    let lists_cards = table.is_state == Some(true);
+    if lists_cards && !has_time {
+        // Its only date may be an expiry, which some cards lack.
+        table.time = None;
+    }
     let shape = FileShape {
         kind: table.kind,
         is_child: table.parent.is_some(),
         key: &table.key,
         has_version: false,
-        has_time: columns.iter().any(|one| is_time(one) && one.nulls == 0),
+        // Without a time, each file is complete.
+        has_time: has_time && !lists_cards,
         columns: &columns,
     };
     let counts = sample.columns.iter().map(|column| column.value_count);
@@ -426,6 +457,7 @@ mod tests {
             guests_by: Vec::new(),
             excluded: Vec::new(),
             sensitive: Vec::new(),
+            is_state: None,
         };
         let lines = sample(vec![column("order_id", &["a", "a"])], "");
         let next_file = plan_next_file(&mut table, &[table_sample(lines).unwrap()]);

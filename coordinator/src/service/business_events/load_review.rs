@@ -13,12 +13,15 @@ use tagma_core::{
 };
 use tagma_delivery::consent::Medium;
 use tagma_mapping::events::{
-    Host, SqlHost, TableRole, VALUES_MAX, may_change_values, table_role, value_changes,
-    value_filters,
+    ConceptRequest, Host, SqlHost, TableRole, VALUES_MAX, may_change_values, may_have_concepts,
+    table_role, value_changes, value_filters,
 };
 use tokio::time::timeout;
 
-use super::{listing::visible_catalog, proposals::SavedDefinitions};
+use super::{
+    listing::visible_catalog,
+    proposals::{SavedDefinitions, derive_concepts},
+};
 use crate::{
     error::{Error, Result},
     service::{
@@ -43,6 +46,8 @@ pub(crate) struct LoadReview {
     /// The events that read the table.
     pub(crate) events: BTreeSet<Name>,
     pub(crate) role: Option<TableRole>,
+    /// The concepts that the table would add.
+    pub(crate) concepts: Vec<&'static str>,
 }
 
 /// Reads rows only for the checks that apply to the table. A check that fails becomes a warning,
@@ -99,11 +104,34 @@ pub(crate) async fn review_load(
     warnings.dedup();
     let role = table_role(&SavedDefinitions::of(&catalog).scope(), table);
     let role = role.filter(|_| context.caller.allows(Permission::Count));
+    let mut concepts = Vec::new();
+    if events.is_empty() && may_have_concepts(table) && context.caller.allows(Permission::Count) {
+        let found = timeout(CHECK_TIMEOUT, Box::pin(new_concepts(context, name, &read))).await;
+        // It is only a suggestion, which a proposal can still make.
+        if let Ok(Ok(found)) = found {
+            concepts = found;
+        }
+    }
     Ok(LoadReview {
         warnings,
         events,
         role,
+        concepts,
     })
+}
+
+async fn new_concepts(
+    context: &Context,
+    table: &Name,
+    read: &ReadRequest,
+) -> Result<Vec<&'static str>> {
+    let snapshot = NodeSnapshot::open(context, read).await?;
+    let request = ConceptRequest {
+        tables: vec![table.clone()],
+        ..ConceptRequest::default()
+    };
+    let found = derive_concepts(&snapshot, &request).await?.concepts;
+    Ok(found.iter().map(|one| one.definition.concept()).collect())
 }
 
 /// Adds the problems that the loads may have caused, unless they are reported otherwise: the loader

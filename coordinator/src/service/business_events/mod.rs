@@ -7,5 +7,6 @@ mod proposals;
 pub(crate) use self::listing::{Conversion, DescribedEvent, DescribedMetric, conversions, list};
 pub(crate) use self::load_review::review_load;
 pub(crate) use self::proposals::{
-    EventChoice, EventEdits, EventPreview, preview, propose, propose_purchase,
+    EventChoice, EventEdits, EventPreview, PreviewedConcept, missing_concepts, preview, propose,
+    propose_purchase,
 };

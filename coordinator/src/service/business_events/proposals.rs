@@ -1,14 +1,15 @@
 //! Proposals and previews, over the tables and rows that the caller may see.
 
 use tagma_core::{
-    ErrorKind, Value,
+    ErrorKind, LogIndex, Value,
     business_event::{BusinessEvent, Definitions},
-    catalog::Catalog,
+    catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange, Origin},
     document::{Document, parse_json_document},
     schema::{Name, TableSchema},
 };
 use tagma_mapping::events::{
-    self, Preview, Proposal, ProposalRequest, Question, Select, SqlHost, StatusChoice,
+    self, ConceptDefinition, ConceptProposal, ConceptRequest, Preview, Proposal, ProposalRequest,
+    Proposals, Question, Select, SqlHost, StatusChoice,
 };
 
 use super::listing::{DescribedEvent, named_event};
@@ -122,23 +123,92 @@ pub(crate) async fn propose_purchase(
     derive(&snapshot, &request).await
 }
 
-/// A proposal with its figures; `None` if no table looks like orders.
+/// Every concept that the tables support and the catalog lacks. The caller must have checked the
+/// `count` permission.
 ///
 /// # Errors
-/// Those of [`events::propose`] and [`preview`].
+/// Those of [`events::missing_concepts`].
+pub(crate) async fn missing_concepts(context: &Context) -> Result<Vec<ConceptProposal>> {
+    let snapshot = NodeSnapshot::open(context, &ReadRequest::default()).await?;
+    let host = SqlHost(&*snapshot);
+    Box::pin(events::missing_concepts(&host, &snapshot.point.catalog)).await
+}
+
+/// A proposal that an edit can save.
+pub(crate) struct PreviewedConcept {
+    pub(crate) proposal: ConceptProposal,
+    /// That of the saved definition that it changes.
+    pub(crate) revision: Option<LogIndex>,
+    /// Of an event.
+    pub(crate) preview: Option<EventPreview>,
+}
+
+/// Omits the concepts that would change a definition from a repository, which an edit cannot.
+pub(super) async fn derive_concepts(
+    snapshot: &NodeSnapshot,
+    request: &ConceptRequest,
+) -> Result<Proposals> {
+    let catalog = &snapshot.point.catalog;
+    let saved = SavedDefinitions::of(catalog);
+    let mut tags = Vec::new();
+    for name in catalog.tag_names_at(catalog.applied) {
+        tags.extend(catalog.tag_at(name.as_str(), catalog.applied).cloned());
+    }
+    let host = SqlHost(snapshot);
+    let scope = saved.scope();
+    let mut found = Box::pin(events::propose_concepts(&host, &scope, &tags, request)).await?;
+    found.concepts.retain(|one| {
+        let last = last_change(catalog, &one.definition);
+        last.is_none_or(|last| last.author.origin != Origin::Repository)
+    });
+    Ok(found)
+}
+
+fn last_change(catalog: &Catalog, definition: &ConceptDefinition) -> Option<LastChange> {
+    let kind = match definition {
+        ConceptDefinition::Event(_) => DefinitionKind::BusinessEvent,
+        ConceptDefinition::Tag { .. } => DefinitionKind::Tag,
+    };
+    catalog.last_change(&DefinitionRef::new(kind, definition.name()))
+}
+
+/// The purchase with its figures, unless no table looks like orders, and the other concepts.
+///
+/// # Errors
+/// Those of [`events::propose_concepts`] and [`preview`].
 pub(crate) async fn propose(
     context: &Context,
-    request: &ProposalRequest,
-    edits: &EventEdits,
+    request: &ConceptRequest,
+    confirm: bool,
     read: &ReadRequest,
-) -> Result<Option<(EventPreview, Vec<Question>)>> {
+) -> Result<(Option<(EventPreview, Vec<Question>)>, Vec<PreviewedConcept>)> {
     let snapshot = NodeSnapshot::open(context, read).await?;
-    let Some(proposal) = derive(&snapshot, request).await? else {
-        return Ok(None);
+    let found = derive_concepts(&snapshot, request).await?;
+    let edits = EventEdits {
+        statuses: Vec::new(),
+        confirm,
     };
-    let mut preview = edited(&snapshot, proposal.event, edits).await?;
-    preview.figures.warnings.extend(proposal.warnings);
-    Ok(Some((preview, proposal.questions)))
+    let mut purchase = None;
+    if let Some(proposal) = found.purchase {
+        let mut preview = Box::pin(edited(&snapshot, proposal.event, &edits)).await?;
+        preview.figures.warnings.extend(proposal.warnings);
+        purchase = Some((preview, proposal.questions));
+    }
+    let mut concepts = Vec::new();
+    for mut proposal in found.concepts {
+        let mut preview = None;
+        if let ConceptDefinition::Event(event) = &mut proposal.definition {
+            event.confirmed |= confirm;
+            preview = Some(Box::pin(edited(&snapshot, (**event).clone(), &edits)).await?);
+        }
+        let last = last_change(&snapshot.point.catalog, &proposal.definition);
+        concepts.push(PreviewedConcept {
+            revision: last.map(|last| last.index),
+            proposal,
+            preview,
+        });
+    }
+    Ok((purchase, concepts))
 }
 
 /// An event after `edits`, with its figures.

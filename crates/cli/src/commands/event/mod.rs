@@ -1,10 +1,12 @@
 //! Business events and metrics.
 
+mod concepts;
 pub(crate) mod metric;
 mod output;
 mod verbs;
 
 pub(crate) use self::{
+    concepts::{all_questions, concept_json, describe_concepts, save_concepts},
     output::{describe_preview, describe_questions, preview_json, question_json},
     verbs::{EventVerb, parse_answer, run, save_changes},
 };

@@ -3,8 +3,11 @@
 use serde_json::{Value, json};
 use tagma_client::{Failure, thousands};
 use tagma_core::business_event::UNCLASSIFIED;
-use tagma_proto::pb::catalog::v1::{BusinessEvent, BusinessEventPreview, ProposalQuestion};
+use tagma_proto::pb::catalog::v1::{
+    BusinessEvent, BusinessEventPreview, ProposalQuestion, ProposeBusinessEventResponse,
+};
 
+use super::concepts::{concept_json, describe_concepts};
 use crate::{
     console::Console,
     output::{Grid, quantity, text},
@@ -62,24 +65,40 @@ pub(crate) fn preview_json(
     })
 }
 
-/// Prints the document to standard output and the rest to standard error, so that the former can
-/// be saved as a file. `index` is that of the entry that saved the event.
-pub(super) fn print_preview(
-    preview: &BusinessEventPreview,
-    questions: &[ProposalQuestion],
+/// Prints the documents to standard output and the rest to standard error, so that the former can
+/// be saved as a file. `index` is that of the last entry that saved any of them.
+pub(super) fn print_proposal(
+    proposal: &ProposeBusinessEventResponse,
     index: Option<u64>,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let event = preview.event.clone().unwrap_or_default();
-    let mut answer = preview_json(preview, questions);
+    let preview = proposal.preview.as_ref();
+    let concepts = &proposal.concepts;
+    let mut answer = preview.map_or(json!({}), |one| preview_json(one, &proposal.questions));
     answer["index"] = json!(index);
+    if !concepts.is_empty() {
+        answer["concepts"] = concepts.iter().map(concept_json).collect();
+    }
     if console.json(&answer)? {
         return Ok(());
     }
-    console.line(event.yaml.trim_end())?;
-    describe_preview(preview, questions, console);
+    let event = preview.and_then(|preview| preview.event.as_ref());
+    let mut documents = Vec::from_iter(event.map(|event| event.yaml.trim_end()));
+    documents.extend(concepts.iter().map(|one| one.yaml.trim_end()));
+    console.line(&documents.join("\n---\n"))?;
+    if let Some(preview) = preview {
+        describe_preview(preview, &proposal.questions, console);
+    } else if concepts.iter().any(|one| one.concept == "consumption") {
+        console.note("sales are unchanged: these services are already paid for");
+    }
+    describe_concepts(concepts, console);
     if let Some(index) = index {
-        console.note(&format!("saved event {} at index {index}", event.name));
+        let mut names = Vec::from_iter(event.map(|event| format!("event {}", event.name)));
+        for concept in concepts {
+            let kind = concept.preview.as_ref().map_or("tag", |_| "event");
+            names.push(format!("{kind} {}", concept.name));
+        }
+        console.note(&format!("saved {} at index {index}", names.join(", ")));
     }
     Ok(())
 }
@@ -108,7 +127,10 @@ pub(crate) fn describe_preview(
     let occurrences = quantity(preview.occurrences, "occurrence", "occurrences");
     let people = quantity(preview.people, "person", "people");
     console.note(&format!("counted: {lines}, {occurrences}, {people}"));
-    if !preview.amount.is_empty() {
+    let is_service = (preview.event.as_ref()).is_some_and(|event| event.kind == "consumption");
+    if is_service && !preview.amount.is_empty() {
+        console.note(&format!("amount: {} consumed", preview.net_amount));
+    } else if !preview.amount.is_empty() {
         console.note(&format!(
             "amount: {} paid, {} refunded, {} net",
             preview.amount, preview.refunds, preview.net_amount

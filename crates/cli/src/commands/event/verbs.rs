@@ -5,11 +5,14 @@ use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{ErrorKind, business_event::StatusClass, catalog::Origin};
 use tagma_proto::pb::catalog::v1::{
     ApplyRequest, BusinessEventPreview, DeleteBusinessEventRequest, ListBusinessEventsRequest,
-    PreviewBusinessEventRequest, ProposeBusinessEventRequest, ProposeConversionsRequest,
-    SourceFile, StatusChoice,
+    PreviewBusinessEventRequest, ProposalQuestion, ProposeBusinessEventRequest,
+    ProposeBusinessEventResponse, ProposeConversionsRequest, SourceFile, StatusChoice,
 };
 
-use super::output::{event_json, print_preview};
+use super::{
+    concepts::save_concepts,
+    output::{event_json, print_proposal},
+};
 use crate::{
     commands::deleted::Deleted,
     console::Console,
@@ -41,15 +44,16 @@ pub(crate) struct NameArgs {
     name: String,
 }
 
-/// Derive the definition of a purchase from tables of orders, refunds and products
+/// Derive a purchase, services, visits, bookings and tags such as the balance from tables
 ///
 ///     tagma event propose                      # print it, with its figures and questions
 ///     tagma event propose orders --answer orders.amount=paid --confirm
 ///     tagma event propose products --save      # link a catalogue with the saved purchase
+///     tagma event propose check_ins --confirm  # add what a further table has
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ProposeArgs {
-    /// Tables to add [default: the saved purchase's, or the one most like orders]
+    /// Tables to add [default: all, for what the catalog lacks]
     tables: Vec<String>,
     /// Event name [default: the saved purchase's, or purchase]
     #[arg(long)]
@@ -154,7 +158,11 @@ pub(crate) async fn run(
     let response = connection.preview_business_event(request).await?;
     let preview = response.preview.unwrap_or_default();
     let index = save_changes(&preview, connection, console).await?;
-    print_preview(&preview, &[], index, console)
+    let shown = ProposeBusinessEventResponse {
+        preview: Some(preview),
+        ..ProposeBusinessEventResponse::default()
+    };
+    print_proposal(&shown, index, console)
 }
 
 async fn list(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
@@ -185,28 +193,51 @@ async fn propose(
         ..ProposeBusinessEventRequest::default()
     };
     let response = connection.propose_business_event(request).await?;
-    let Some(preview) = response.preview else {
-        let message = "no table looks like orders: name one, as in `tagma event propose TABLE`";
+    let concepts = &response.concepts;
+    if response.preview.is_none() && concepts.is_empty() {
+        let message = if args.tables.is_empty() {
+            "no table looks like orders: name one, as in `tagma event propose TABLE`"
+        } else {
+            "these tables hold no further sales, and add no concept that the catalog lacks: to \
+             count one as sales, add --answer TABLE.kind=purchase"
+        };
         return Err(Failure::local(ErrorKind::NotFound, message));
-    };
+    }
     let mut index = None;
     if args.save || args.confirm {
-        let open = response.questions.iter().filter(|one| one.open);
-        let open = Vec::from_iter(open.map(|one| format!("--answer '{}={}'", one.key, one.answer)));
-        if !open.is_empty() && preview.event.as_ref().is_some_and(|event| event.confirmed) {
-            return Err(Failure::invalid(format!(
-                "a confirmed event cannot have open questions: see them without --save and \
-                 --confirm, or accept the assumed answers with {}",
-                open.join(" ")
-            )));
+        check_answered(response.preview.as_ref(), &response.questions)?;
+        for concept in concepts {
+            check_answered(concept.preview.as_ref(), &concept.questions)?;
         }
-        index = save_changes(&preview, connection, console).await?;
+        if let Some(preview) = &response.preview {
+            index = save_changes(preview, connection, console).await?;
+        }
+        index = save_concepts(concepts, connection, console)
+            .await?
+            .or(index);
     }
-    print_preview(&preview, &response.questions, index, console)?;
-    if !preview.changed {
+    print_proposal(&response, index, console)?;
+    if concepts.is_empty() && response.preview.is_some_and(|preview| !preview.changed) {
         console.note("the proposal adds nothing to the saved event");
     } else if index.is_none() {
         console.note("nothing is saved: to accept the proposal, add --confirm");
+    }
+    Ok(())
+}
+
+fn check_answered(
+    preview: Option<&BusinessEventPreview>,
+    questions: &[ProposalQuestion],
+) -> Result<(), Failure> {
+    let open = questions.iter().filter(|one| one.open);
+    let open = Vec::from_iter(open.map(|one| format!("--answer '{}={}'", one.key, one.answer)));
+    let event = preview.and_then(|preview| preview.event.as_ref());
+    if !open.is_empty() && event.is_some_and(|event| event.confirmed) {
+        return Err(Failure::invalid(format!(
+            "a confirmed event cannot have open questions: see them without --save and \
+             --confirm, or accept the assumed answers with {}",
+            open.join(" ")
+        )));
     }
     Ok(())
 }

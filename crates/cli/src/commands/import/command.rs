@@ -23,13 +23,16 @@ use super::{
     tables::load_tables,
 };
 use crate::{
-    commands::event::{describe_preview, describe_questions, parse_answer, save_changes},
+    commands::event::{
+        concept_json, describe_concepts, describe_preview, describe_questions, parse_answer,
+        save_changes, save_concepts,
+    },
     confirmation::is_interactive,
     console::Console,
     output::quantity,
 };
 
-/// Import a folder, workbook or database, with proposed tables, identifiers and a purchase
+/// Import a folder, workbook or database, with proposed tables, identifiers, events and tags
 ///
 ///     tagma import exports/                    # show the proposal, and ask what is open
 ///     tagma import exports/ --yes              # accept its assumptions
@@ -251,11 +254,18 @@ async fn import(
         describe_preview(preview, &purchase.questions, session.console);
         report.set_purchase(preview, &purchase.questions);
     }
+    describe_concepts(&purchase.concepts, session.console);
     if session.is_interactive && !confirm(session, "Keep this import?").await? {
         return Err(Failure::Interrupted("the import was declined".to_owned()));
     }
     if let Some(preview) = &purchase.preview {
         save_changes(preview, session.connection, session.console).await?;
+    }
+    match save_concepts(&purchase.concepts, session.connection, session.console).await {
+        Ok(_) => report.concepts = purchase.concepts.iter().map(concept_json).collect(),
+        Err(failure) => session.console.warn(vec![format!(
+            "the other events and the tags were not saved: {failure}; see `tagma event propose`"
+        )]),
     }
     let is_first = !had_purchase && purchase.preview.is_some();
     report.consent_columns = offer_consent_columns(session, model, is_first).await;

@@ -21,6 +21,7 @@ pub(super) fn write_documents(
     let mut files = vec![
         (directory.join("tables.yaml"), &model.tables_yaml),
         (directory.join("purchase.yaml"), &model.purchase_yaml),
+        (directory.join("concepts.yaml"), &model.concepts_yaml),
         (directory.join("connectors.yaml"), &connectors),
     ];
     files.retain(|(_, text)| !text.is_empty());

@@ -27,6 +27,8 @@ pub(super) struct ImportReport {
     /// The people in the cluster after the import.
     pub(super) people: Option<u64>,
     purchase: Option<Value>,
+    /// The other events and the tags that the import has defined.
+    pub(super) concepts: Vec<Value>,
     /// The columns that the import has bound, as `TABLE.COLUMN`.
     pub(super) consent_columns: Vec<String>,
     /// The files that `--out` has written.
@@ -86,6 +88,7 @@ fn table_json(table: &ImportTable, samples: &[TableSample]) -> Value {
         "guests_by": target.guests_by,
         "next_file": text(&target.next_file),
         "excluded": target.exclude,
+        "concepts": table.concepts,
     })
 }
 
@@ -128,6 +131,10 @@ pub(super) fn describe_model(
                 "columns of `{}` that are not loaded: {columns}",
                 target.table
             ));
+        }
+        if !table.concepts.is_empty() {
+            let concepts = table.concepts.join(", ");
+            notes.push(format!("`{}` provides: {concepts}", target.table));
         }
         grid.row([
             target.table.clone(),

@@ -1,4 +1,4 @@
-//! The purchase of an import, proposed from the loaded rows.
+//! The purchase and the other concepts of an import, proposed from the loaded rows.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use super::{
     questions::{ask_open_question, choose},
     tables::is_new_table,
 };
-use crate::output::quantity;
+use crate::{commands::event::all_questions, output::quantity};
 
 pub(super) async fn confirmed_purchase(
     connection: &Connection,
@@ -52,7 +52,7 @@ fn unread_table_warnings(model: &ProposeImportResponse, saved: &BusinessEvent) -
     warnings
 }
 
-/// Proposes the confirmed purchase, without saving it. A purchase that is confirmed already keeps
+/// Proposes confirmed concepts, without saving them. A purchase that is confirmed already keeps
 /// its decisions, and only gains new tables.
 pub(super) async fn propose_purchase(
     session: &mut ImportSession<'_>,
@@ -69,24 +69,38 @@ pub(super) async fn propose_purchase(
         hints.retain(|key, _| is_new_table(model, key.split('.').next().unwrap_or_default()));
         statuses.retain(|choice| is_new_table(model, &choice.source));
     }
-    if tables.is_empty() {
+    let saved = saved.map(|event| event.name);
+    if tables.is_empty() && model.concept_tables.is_empty() {
         let unused = answers
             .keys()
             .map(|key| format!("--answer `{key}` matches no question"));
         session.console.warn(unused.collect());
-        return Ok(saved_figures(session, saved.map(|event| event.name)).await);
+        return Ok(saved_figures(session, saved).await);
     }
     let mut request = ProposeBusinessEventRequest {
         tables,
+        concept_tables: model.concept_tables.clone(),
         answers: answers.into_iter().collect(),
         statuses,
         confirm: true,
         ..ProposeBusinessEventRequest::default()
     };
-    let mut proposal = propose(session, &request, &mut hints).await?;
-    while let Some((key, value)) = ask_open_question(session, &proposal.questions).await? {
+    let mut proposal = match propose(session, &request, &mut hints).await {
+        // A caller may load without the permission to read rows.
+        Err(failure) if request.tables.is_empty() => {
+            let warning = format!("no events or tags are proposed: {failure}");
+            session.console.warn(vec![warning]);
+            ProposeBusinessEventResponse::default()
+        }
+        proposal => proposal?,
+    };
+    while let Some((key, value)) = ask_open_question(session, &all_questions(&proposal)).await? {
         request.answers.insert(key, value);
         proposal = propose(session, &request, &mut hints).await?;
+    }
+    if proposal.preview.is_none() {
+        proposal.preview = saved_figures(session, saved).await.preview;
+        return Ok(proposal);
     }
     let totals = proposal
         .preview

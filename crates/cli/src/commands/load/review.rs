@@ -51,7 +51,8 @@ pub(crate) async fn review(
         "orders" => "looks like orders. To define which of them are purchases",
         "refunds" => "looks like refunds. To subtract them from purchases",
         "products" => "may describe purchases. To link it with them",
-        _ => return None,
+        _ if review.proposed_concepts.is_empty() => return None,
+        _ => "has services, visits, bookings or facts about members. To define them",
     };
     options.create.then_some(purpose)
 }

@@ -1,13 +1,15 @@
-//! Proposes the definition of a purchase from tables, and helps users to review and adopt it.
+//! Proposes a purchase and other concepts from tables, and helps users to review and adopt them.
 //!
 //! Names nominate the columns for each role, and a sample of the rows tests them. What neither
 //! decides becomes a [`Question`], or an unclassified status. Nothing here saves a definition.
 
 mod amounts;
+mod concepts;
 mod conversion;
 mod host;
 mod lines;
 mod lookups;
+mod prepaid;
 mod preview;
 mod properties;
 mod propose;
@@ -20,6 +22,11 @@ mod value_changes;
 pub(crate) mod words;
 
 pub use self::amounts::currency_column;
+pub use self::concepts::{
+    ConceptDefinition, ConceptProposal, ConceptRequest, Proposals, may_have_concepts,
+    missing_concepts, propose_concepts,
+};
+pub(crate) use self::concepts::{Content, Headers};
 pub use self::conversion::conversions;
 pub use self::host::{Host, Select, SqlHost, VALUES_MAX, ValueCounts};
 pub use self::preview::{Preview, StatusTotal, preview};

@@ -14,9 +14,11 @@ use tagma_core::{
 
 use super::{
     amounts::money_columns,
+    concepts::Headers,
     host::Host,
     lines::{line_tables, orders_of},
     lookups::{Linker, MATCH_PERCENT_MIN, link_columns},
+    prepaid::holds_top_ups,
     properties::{SourcePart, add_properties, share_with_refunds},
     questions::{
         Question, Questionnaire, invalid, none_option, plain_option, purchase_question_table,
@@ -83,7 +85,7 @@ pub fn table_role(saved: &Definitions<'_>, table: &TableSchema) -> Option<TableR
         let is_likely = !is_kept && order_likeness(saved, orders).is_some();
         return is_likely.then_some(TableRole::Orders);
     }
-    let Some(purchase) = saved_purchase(saved) else {
+    let Some(purchase) = saved_event(saved, EventKind::Purchase) else {
         return order_likeness(saved, table).map(|_| TableRole::Orders);
     };
     if table.kind == TableKind::Reference {
@@ -102,21 +104,23 @@ pub fn table_role(saved: &Definitions<'_>, table: &TableSchema) -> Option<TableR
     } else if holds_refunds(table) {
         Some(TableRole::Refunds)
     } else {
-        // An amount alone does not make a second source: it could be a top-up.
-        let is_likely = order_likeness(saved, table).is_some_and(|[is_named, ..]| is_named);
+        // An amount alone does not make a second source: the first one may have the same money.
+        let is_named = |[is_named, ..]: [bool; 5]| is_named || holds_top_ups(table);
+        let is_likely = order_likeness(saved, table).is_some_and(is_named);
         is_likely.then_some(TableRole::Orders)
     }
 }
 
-fn saved_purchase<'s>(saved: &Definitions<'s>) -> Option<&'s BusinessEvent> {
-    let purchases = saved
-        .events
-        .iter()
-        .filter(|one| one.kind == EventKind::Purchase);
-    purchases.min_by_key(|one| (!one.confirmed, one.name.as_str() != "purchase"))
+/// Of several events of a kind, a confirmed one, and then the one that is named after the kind.
+pub(super) fn saved_event<'s>(
+    saved: &Definitions<'s>,
+    kind: EventKind,
+) -> Option<&'s BusinessEvent> {
+    let events = saved.events.iter().filter(|one| one.kind == kind);
+    events.min_by_key(|one| (!one.confirmed, one.name.as_str() != kind.name()))
 }
 
-fn named_table<'s>(saved: &Definitions<'s>, name: &Name) -> Result<&'s TableSchema> {
+pub(super) fn named_table<'s>(saved: &Definitions<'s>, name: &Name) -> Result<&'s TableSchema> {
     let found = saved.tables.iter().find(|table| table.name == *name);
     found.ok_or_else(|| {
         let known = saved.tables.iter().map(|table| table.name.as_str());
@@ -125,7 +129,7 @@ fn named_table<'s>(saved: &Definitions<'s>, name: &Name) -> Result<&'s TableSche
 }
 
 /// Built-in tables have no identifiers.
-fn can_be_source(table: &TableSchema) -> bool {
+pub(super) fn can_be_source(table: &TableSchema) -> bool {
     matches!(table.kind, TableKind::Events | TableKind::Keyed)
         && !table.identifiers.is_empty()
         && !time_columns(table).is_empty()
@@ -153,7 +157,7 @@ fn unusable_companion(table: &TableSchema, requested: &[Name]) -> Option<Message
 }
 
 /// The signs that a table holds orders, the strongest first; `None` if it probably does not.
-fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool; 4]> {
+fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool; 5]> {
     let has_order_name = words::ORDER_TABLE.fits_table(table);
     let is_named = has_order_name || !order_columns(table).is_empty();
     let mut tables = once(table).chain(line_tables(saved, table));
@@ -166,14 +170,24 @@ fn order_likeness(saved: &Definitions<'_>, table: &TableSchema) -> Option<[bool;
     })?;
     let is_paid = words::PAID.fits(owner, amount);
     let is_likely = is_named || is_paid || words::AMOUNT.fits(owner, amount);
-    let signs = [is_named, has_order_name, is_paid, table.event.is_none()];
-    (is_likely && can_be_source(table) && !holds_refunds(table)).then_some(signs)
+    let headers = Headers::of(table);
+    let is_plain = headers.content().is_none();
+    let is_named = is_named && is_plain;
+    let signs = [
+        is_named,
+        is_plain,
+        has_order_name,
+        is_paid,
+        table.event.is_none(),
+    ];
+    let is_suitable = can_be_source(table) && !holds_refunds(table) && headers.may_have_sales();
+    (is_likely && is_suitable).then_some(signs)
 }
 
 /// The saved event that the request extends, or a new one without sources.
 fn starting_point(saved: &Definitions<'_>, name: Option<&Name>) -> Result<BusinessEvent> {
     let event = |name: &Name| saved.events.iter().find(|one| one.name == *name);
-    if let Some(found) = name.map_or_else(|| saved_purchase(saved), event) {
+    if let Some(found) = name.map_or_else(|| saved_event(saved, EventKind::Purchase), event) {
         return Ok(found.clone());
     }
     let is_free = |name: &Name| event(name).is_none() && named_table(saved, name).is_err();
@@ -241,7 +255,10 @@ pub async fn propose(
             return Ok(None);
         };
         orders.push(best);
+        let others = saved.tables.iter().filter(|one| one.name != best.name);
+        orders.extend(others.filter(|one| holds_top_ups(one) && can_be_source(one)));
     }
+    orders.sort_by_key(|table| holds_top_ups(table));
     if refunds.is_empty() && (request.tables.is_empty() || event.sources.is_empty()) {
         refunds = saved
             .tables
@@ -264,6 +281,7 @@ pub async fn propose(
     for table in orders {
         draft.add_orders(table).await?;
     }
+    draft.exclude_card_payments().await?;
     for table in refunds {
         draft.add_refunds(table).await?;
     }
@@ -295,14 +313,14 @@ pub async fn propose(
     }))
 }
 
-struct EventDraft<'a> {
-    host: &'a dyn Host,
-    saved: &'a Definitions<'a>,
-    event: BusinessEvent,
+pub(super) struct EventDraft<'a> {
+    pub(super) host: &'a dyn Host,
+    pub(super) saved: &'a Definitions<'a>,
+    pub(super) event: BusinessEvent,
     /// Of the sources that were derived, by position.
-    samples: BTreeMap<usize, Sample>,
+    pub(super) samples: BTreeMap<usize, Sample>,
     warnings: Vec<Message>,
-    questionnaire: Questionnaire<'a>,
+    pub(super) questionnaire: Questionnaire<'a>,
 }
 
 impl EventDraft<'_> {
@@ -326,23 +344,14 @@ impl EventDraft<'_> {
                 "`{other}` has the same order numbers. Are these different orders?",
                 other = self.event.sources[other].table
             );
-            let options = vec![
-                (
-                    "no".to_owned(),
-                    message!("proposal_same_orders", "no, omit this table"),
-                ),
-                (
-                    "yes".to_owned(),
-                    message!("proposal_other_orders", "yes, count both tables"),
-                ),
-            ];
-            if self
-                .questionnaire
-                .decide(&table.name, "add", text, options, true)?
-                == 0
-            {
+            if !self.decide_to_add(table, text, false, true)? {
                 return Ok(());
             }
+        } else if holds_top_ups(table)
+            && !self.event.sources.is_empty()
+            && !self.accepts_top_ups(table).await?
+        {
+            return Ok(());
         }
         let position = known.unwrap_or(self.event.sources.len());
         let saved = self.saved;
@@ -355,6 +364,23 @@ impl EventDraft<'_> {
         self.samples.insert(position, derived.sample);
         self.warnings.extend(derived.warning);
         Ok(())
+    }
+
+    /// Whether a table that may repeat another's money becomes a source.
+    pub(super) fn decide_to_add(
+        &mut self,
+        table: &TableSchema,
+        text: Message,
+        is_likely: bool,
+        is_doubtful: bool,
+    ) -> Result<bool> {
+        let no = message!("proposal_same_orders", "no, omit this table");
+        let yes = message!("proposal_other_orders", "yes, count both tables");
+        let mut options = vec![("no".to_owned(), no), ("yes".to_owned(), yes)];
+        options.rotate_left(usize::from(is_likely));
+        let asked = &mut self.questionnaire;
+        let chosen = asked.decide(&table.name, "add", text, options, is_doubtful)?;
+        Ok((chosen == 0) == is_likely)
     }
 
     fn note_unlinked(&mut self, requested: &[Name]) -> Result<()> {
@@ -375,19 +401,19 @@ impl EventDraft<'_> {
     /// The position of the source that has most of the order numbers of `derived`.
     async fn source_with_orders_of(&self, derived: &DerivedSource) -> Result<Option<usize>> {
         for (position, source) in self.event.sources.iter().enumerate() {
-            let keys = derived
-                .source
-                .occurrence
-                .first()
-                .zip(source.occurrence.first());
-            let Some((own, other)) = keys else {
+            let Some(other) = source.occurrence.first() else {
                 continue;
             };
-            let percent = derived
-                .sample
-                .match_percent(self.host, own, &source.table, other);
-            if percent.await? >= MATCH_PERCENT_MIN {
-                return Ok(Some(position));
+            // A table with numbers of its own may also name the receipt that paid for each row.
+            let table = named_table(self.saved, &derived.source.table)?;
+            let same = order_columns(table).into_iter().filter(|own| *own == other);
+            let numbers = Vec::from_iter(derived.source.occurrence.iter().take(1).chain(same));
+            for own in numbers {
+                let sample = &derived.sample;
+                let percent = sample.match_percent(self.host, own, &source.table, other);
+                if percent.await? >= MATCH_PERCENT_MIN {
+                    return Ok(Some(position));
+                }
             }
         }
         Ok(None)

@@ -11,7 +11,9 @@ use tagma_core::{
 
 /// The topics of all questions about a purchase. The rows decide which of them are asked.
 const PURCHASE_TOPICS: &str = "event time order status paid cancelled stored_value \
-    amount refunds lines line_refunds line_status line_amount cents price add of";
+    amount refunds lines line_refunds line_status line_amount cents price add of card_payments";
+/// The topics of the questions about other events.
+pub(super) const CONCEPT_TOPICS: &str = "kind event_time event_status event_amount";
 
 /// A decision that has alternatives.
 #[derive(Debug, Clone)]
@@ -76,9 +78,11 @@ impl Questionnaire<'_> {
     pub(crate) fn finish(self) -> Result<Vec<Question>> {
         let is_asked = |key: &String| {
             // Another answer can make these questions unnecessary.
-            let table = [".refunds", ".paid", ".cancelled", ".price", ".stored_value"]
-                .into_iter()
-                .find_map(|topic| key.strip_suffix(topic));
+            let topics = "refunds paid cancelled price stored_value card_payments event_time \
+                event_status event_amount";
+            let parts = key.rsplit_once('.');
+            let parts = parts.filter(|(_, topic)| topics.split(' ').any(|one| one == *topic));
+            let table = parts.map(|(table, _)| table);
             let mut asked = self.questions.iter();
             asked.any(|one| one.key == *key || table == Some(one.table.as_str()))
         };
@@ -93,10 +97,10 @@ impl Questionnaire<'_> {
     }
 }
 
-/// The table of a key, if a purchase can have that question.
+/// The table of a key, if a purchase or another event can have that question.
 pub(crate) fn purchase_question_table(key: &str) -> Option<&str> {
     let (table, topic) = key.split_once('.')?;
-    let mut topics = PURCHASE_TOPICS.split(' ');
+    let mut topics = PURCHASE_TOPICS.split(' ').chain(CONCEPT_TOPICS.split(' '));
     topics.any(|one| one == topic).then_some(table)
 }
 

@@ -47,6 +47,14 @@ impl Sample {
     pub(super) async fn read(host: &dyn Host, table: &TableSchema) -> Result<Self> {
         let mut names = Vec::from_iter(data_columns(table).map(|column| &column.name));
         names.retain(|name| !PERSONAL.fits(table, name));
+        Self::of_columns(host, table, names).await
+    }
+
+    pub(super) async fn of_columns(
+        host: &dyn Host,
+        table: &TableSchema,
+        mut names: Vec<&Name>,
+    ) -> Result<Self> {
         names.truncate(COLUMNS_MAX);
         let rows = host.sample(&table.name, &names).await?;
         let column = |position| Vec::from_iter(rows.iter().map(|row| text_in(row, position)));
@@ -88,6 +96,12 @@ impl Sample {
     pub(super) fn distinct(&self, column: &Name, rows: &[usize]) -> BTreeSet<&str> {
         let values = rows.iter().filter_map(|row| self.text(column, *row));
         values.collect()
+    }
+
+    /// The people who have any of `rows`.
+    pub(super) fn people(&self, rows: &[usize]) -> BTreeSet<&str> {
+        let people = rows.iter().filter_map(|row| self.people[*row].as_deref());
+        people.collect()
     }
 
     /// The rows by person and key, without those that lack a part of the key.

@@ -15,6 +15,7 @@ use tagma_core::{
 use super::{
     amounts::money_columns,
     host::{Host, VALUES_MAX, ValueCounts},
+    prepaid::spends_own_top_ups,
     questions::{Questionnaire, invalid, none_option, plain_option},
     sample::{Sample, Spread},
     statuses::suggested_class,
@@ -134,11 +135,11 @@ pub(super) fn order_columns(table: &TableSchema) -> Vec<&Name> {
     found
 }
 
-fn texts(values: &ValueCounts) -> impl Iterator<Item = &str> {
+pub(super) fn texts(values: &ValueCounts) -> impl Iterator<Item = &str> {
     values.iter().filter_map(|(value, _)| value.as_deref())
 }
 
-fn is_one_of(column: &Name, values: &[&str]) -> String {
+pub(super) fn is_one_of(column: &Name, values: &[&str]) -> String {
     let list = Vec::from_iter(values.iter().copied().map(string_literal));
     match list.as_slice() {
         [only] => format!("{} = {only}", quoted(column)),
@@ -207,13 +208,20 @@ impl<'a> SourceDraft<'a, '_> {
             options.push((value.to_owned(), text));
         }
         // Unknown events that all have amounts are probably kinds of products.
-        let is_every_row = !is_known && events.iter().copied().all(has_money);
+        let all_have_money = events.iter().copied().all(has_money);
+        let is_till = spends_own_top_ups(self.table, &self.sample)
+            && (all_have_money || self.table.event.is_none());
+        let is_every_row = is_till || (!is_known && all_have_money);
         let place = if is_every_row { 0 } else { options.len() };
         let every_row = message!("proposal_every_row", "every row");
         options.insert(place, (String::new(), every_row));
         events.insert(place, "");
         let text = message!("proposal_event", "Which event is a purchase?");
-        let chosen = self.decide("event", text, options, has_rival || !is_known)?;
+        // Other kinds of rows, such as withdrawals, may not be sales.
+        let is_sale = |value: &&str| rank(value).is_some() || words::TOP_UP.matches(value);
+        let is_clear = is_till && events.iter().skip(1).all(is_sale);
+        let is_doubtful = !is_clear && (has_rival || !is_known);
+        let chosen = self.decide("event", text, options, is_doubtful)?;
         let mut kept = vec![events[chosen]];
         if !refunds.is_empty() && !money.is_empty() {
             self.source.refunds = Some(Refunds::Where(expression(&is_one_of(name, &refunds))?));
@@ -452,38 +460,6 @@ impl<'a> SourceDraft<'a, '_> {
         );
         if self.decide("cancelled", text, options, true)? == 0 {
             self.conditions.push(format!("{} IS NULL", quoted(time)));
-        }
-        Ok(())
-    }
-
-    /// The sampled values of a column that have a role.
-    fn values_like(&self, name: &Name, role: &words::Role) -> Vec<&str> {
-        let mut values = self.sample.distinct(name, &self.sample.rows);
-        values.retain(|value| role.rank(&[*value]).is_some());
-        Vec::from_iter(values)
-    }
-
-    /// Money would count twice if both its top-up and the payments from the balance did.
-    fn choose_stored_value(&mut self) -> Result<()> {
-        let table = self.table;
-        let columns = words::PAYMENT_METHOD.columns(table, is_text);
-        let Some(name) = columns.first().filter(|_| !self.is_refund_table) else {
-            return Ok(());
-        };
-        let methods = self.values_like(name, &words::STORED_VALUE);
-        let roles = [words::EVENT, words::ITEM, words::CATEGORY];
-        let mut kinds = roles.iter().flat_map(|role| role.columns(table, is_text));
-        if methods.is_empty() || kinds.all(|one| self.values_like(one, &words::TOP_UP).is_empty()) {
-            return Ok(());
-        }
-        let condition = is_none_of(name, &methods);
-        let options = vec![plain_option(&methods.join(", ")), none_option()];
-        let text = message!(
-            "proposal_stored_value",
-            "Which payments must be excluded, because they spend top-ups that already count?"
-        );
-        if self.decide("stored_value", text, options, true)? == 0 {
-            self.conditions.push(condition);
         }
         Ok(())
     }

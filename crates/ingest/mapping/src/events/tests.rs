@@ -16,6 +16,7 @@ use tagma_core::{
 
 use super::{conversion::Converter, source::expression, *};
 
+mod concepts;
 mod orders;
 mod shops;
 

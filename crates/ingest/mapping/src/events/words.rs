@@ -12,7 +12,7 @@ use tagma_core::schema::{Column, ColumnType, Name, TableSchema};
 const COMPOUND_BYTES: RangeInclusive<usize> = 6..=40;
 
 /// The words that suggest a role, and those that rule it out.
-pub(crate) struct Role(&'static str, &'static str);
+pub(crate) struct Role(pub(super) &'static str, pub(super) &'static str);
 
 pub(crate) const ORDER_TABLE: Role = Role(
     "订单 销售 消费 交易 收银 小票 order orders purchase purchases sale sales receipts \
@@ -74,7 +74,7 @@ pub(crate) const EVENT: Role = Role(
 const NOT_PAID: &str = "退 优惠 折扣 运费 邮费 税额 成本 原价 标价 积分 数量 余额 找零 佣金 次数 \
     refund refunded returned coupon discount shipping tax taxes fee points quantity qty items \
     products weight balance change tendered compare list id no count number key freight \
-    promotion integration";
+    promotion integration 赠送 bonus";
 pub(crate) const PAID: Role = Role(
     "实付 实际支付 实收 支付金额 付款金额 成交金额 paid pay_amount payment_amount payment_value",
     NOT_PAID,
@@ -101,13 +101,18 @@ pub(crate) const PRICE: Role = Role("成交价 单价 售价 价格 price item_c
 /// A price before discounts, which matters only where there is no other.
 pub(crate) const LIST_PRICE: Role = Role("list_price 标价 原价", "");
 pub(crate) const PAYMENT_METHOD: Role = Role(
-    "支付方式 付款方式 结算方式 收款方式 payment_method payment_type pay_type tender",
+    "支付方式 付款方式 结算方式 收款方式 payment_method payment_type pay_type tender \
+     pay_method paid_with paid_by =payment =method",
     "",
 );
 /// Payment methods that spend a customer's balance.
-pub(crate) const STORED_VALUE: Role = Role("储值 余额 卡扣 stored_value balance", "余额宝");
+pub(crate) const STORED_VALUE: Role = Role(
+    "储值 余额 卡扣 会员卡 卡金 充值卡 预存 钱包 stored_value balance store_credit account_credit \
+     wallet prepaid member_card membership_card",
+    "余额宝 微信钱包 apple google digital mobile e_wallet",
+);
 /// Sales that add to that balance.
-pub(crate) const TOP_UP: Role = Role("充值 top_up recharge", "");
+pub(crate) const TOP_UP: Role = Role("充值 续充 top_up topup recharge reload", "");
 pub(crate) const REFUND: Role = Role(
     "退款金额 退货金额 已退金额 退款 refunded refund refunds returned",
     "数量 单号 编号 状态 是否 quantity qty id no is status tax shipping",
@@ -119,7 +124,8 @@ pub(crate) const CATEGORY: Role = Role(
 );
 pub(crate) const ITEM: Role = Role(
     "商品名称 产品名称 项目名称 品名 标题 product_name products_name item_name lineitem_name \
-     =商品 =产品 =项目 =product =item =project =package =title =description",
+     =商品 =产品 =项目 =product =item =project =package =title =description \
+     服务项目 服务名称 预约项目 课程名称 service_name class_name =service =treatment",
     "",
 );
 pub(crate) const PRODUCT_KEY: Role = Role(
@@ -159,7 +165,7 @@ pub(crate) const PENDING: &str = "pending pending_payment unpaid awaiting_paymen
     待收费 待收款 待结账";
 pub(crate) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
     trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝 \
-    unavailable 无效订单";
+    unavailable 无效订单 已撤销";
 pub(crate) const REFUNDED: &str =
     "refunded refund returned return 已退款 退款 退款成功 全额退款 已退货 退货";
 /// A payment comes before an order, which may never be paid.
@@ -237,6 +243,11 @@ fn first_match(list: &str, name: &str) -> Option<usize> {
 }
 
 impl Role {
+    /// Whether a value, such as a status, has the role.
+    pub(crate) fn matches(&self, value: &str) -> bool {
+        self.rank(&[value]).is_some()
+    }
+
     /// How well the names of one thing suggest the role; 0 is best.
     pub(crate) fn rank(&self, names: &[&str]) -> Option<usize> {
         let names = Vec::from_iter(names.iter().copied().map(name_words));

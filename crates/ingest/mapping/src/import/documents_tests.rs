@@ -50,6 +50,7 @@ fn table(table: &str, sample: usize) -> PlannedTable {
         guests_by: Vec::new(),
         excluded: Vec::new(),
         sensitive: Vec::new(),
+        is_state: None,
     }
 }
 

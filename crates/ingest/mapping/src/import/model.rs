@@ -22,6 +22,14 @@ pub struct ImportModel {
     pub warnings: Vec<Message>,
 }
 
+impl ImportModel {
+    /// The names of the tables that do not exist yet.
+    pub fn new_tables(&self) -> Vec<Name> {
+        let new = self.tables.iter().filter(|table| !table.exists);
+        new.map(|table| table.name.clone()).collect()
+    }
+}
+
 /// A table, and the sources of its rows.
 #[derive(Debug, Clone)]
 pub struct PlannedTable {
@@ -51,6 +59,9 @@ pub struct PlannedTable {
     pub excluded: Vec<Name>,
     /// The stored columns with personal data.
     pub sensitive: Vec<Name>,
+    /// Whether its rows are cards with what is left on them, or else things that happened. `None`:
+    /// its names do not say.
+    pub is_state: Option<bool>,
 }
 
 /// A column that identifies people.

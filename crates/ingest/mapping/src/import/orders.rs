@@ -8,6 +8,7 @@ use tagma_core::{
 
 use super::{PlannedTable, source::Source};
 use crate::events::{
+    Content,
     questions::{Questionnaire, none_option, plain_option},
     words,
 };
@@ -79,20 +80,23 @@ impl LoadedTable<'_> {
     }
 
     /// How much it looks like the orders; the lowest is best. `None`: it does not.
-    pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, usize)> {
+    pub(super) fn order_rank(&self, tables: &[Self]) -> Option<(bool, bool, usize)> {
         let source = self.source;
         let is_activity = matches!(self.table.kind, TableKind::Keyed | TableKind::Events);
         if !is_activity || self.table.parent.is_some() || source.noun.has(NOT_ORDERS) {
             return None;
         }
+        if source.content == Some(Content::TopUps) || !source.headers().may_have_sales() {
+            return None;
+        }
         let lines = self.lines(tables);
         let has_amount = source.has_amount() || lines.is_some_and(|one| one.source.has_amount());
         let is_likely = self.table.time.is_some() && (has_amount || has_order_name(source));
-        is_likely.then(|| (!has_amount, name_rank(source)))
+        is_likely.then(|| (!has_amount, source.content.is_some(), name_rank(source)))
     }
 }
 
-/// One table of orders, its lines, their lookups, and a table of refunds.
+/// One table of orders, its lines, their lookups, a table of refunds, and those of top-ups.
 pub(super) fn purchase_tables(
     tables: &[LoadedTable<'_>],
     asked: &mut Questionnaire<'_>,
@@ -102,8 +106,12 @@ pub(super) fn purchase_tables(
         .filter_map(|one| Some((one.order_rank(tables)?, one)));
     let mut ranked = Vec::from_iter(ranked);
     ranked.sort_by_key(|(rank, _)| *rank);
+    let top_ups = tables
+        .iter()
+        .filter(|one| one.source.content == Some(Content::TopUps) && one.table.time.is_some());
+    let top_ups = Vec::from_iter(top_ups.map(|one| one.table.name.clone()));
     let Some((best, first)) = ranked.first() else {
-        return Ok(Vec::new());
+        return Ok(top_ups);
     };
     let is_tie = ranked.get(1).is_some_and(|(rank, _)| rank == best);
     let names = ranked.iter().map(|(_, one)| one.table.name.as_str());
@@ -131,5 +139,6 @@ pub(super) fn purchase_tables(
         has_rows && is_refunds(one.source)
     });
     names.extend(refunds.map(|one| one.table.name.clone()));
+    names.extend(top_ups);
     Ok(names)
 }

@@ -10,6 +10,7 @@ use super::{
     orders,
     source::{Field, ORDER_DATE, Source},
 };
+use crate::events::Content;
 
 const MEMBER: &str = "member";
 const CUSTOMER: &str = "customer";
@@ -104,7 +105,7 @@ fn contacts(source: &Source<'_>) -> Vec<usize> {
     source.fields_where(|field| contact_type(field).is_some())
 }
 
-fn traits(source: &Source<'_>) -> usize {
+pub(super) fn traits(source: &Source<'_>) -> usize {
     source.fields_where(|field| field.phrase.has(PROFILE)).len()
 }
 
@@ -115,7 +116,14 @@ pub(super) fn is_per_customer(source: &Source<'_>) -> bool {
     }
     let mut identifying = customer_column(source).into_iter().chain(contacts(source));
     let repeats = (identifying.next()).is_some_and(|one| !source.fields[one].is_mostly_unique());
-    if repeats || orders::has_order_name(source) || orders::order_number(source).is_some() {
+    let has_events = matches!(source.content, Some(Content::Event(_) | Content::TopUps))
+        && !source.activity_dates().is_empty()
+        && traits(source) < 2;
+    if repeats
+        || has_events
+        || orders::has_order_name(source)
+        || orders::order_number(source).is_some()
+    {
         return false;
     }
     // In a short export of visits, too, every customer appears once.

@@ -16,6 +16,7 @@ use super::{
     source::{Link, Source, sources},
 };
 use crate::events::{
+    Content,
     questions::{Questionnaire, purchase_question_table},
     words,
 };
@@ -143,9 +144,22 @@ fn new_table(sources: &[Source<'_>], decisions: &[Decision], position: usize) ->
         guests_by: Vec::new(),
         excluded: source.excluded.clone(),
         sensitive: Vec::new(),
+        is_state: is_state(source).filter(|_| is_activity),
     };
     table.sensitive = sensitive_columns(source, &table);
     table
+}
+
+/// See [`PlannedTable::is_state`]. A further list of members may have balances too.
+fn is_state(source: &Source<'_>) -> Option<bool> {
+    match source.content {
+        _ if source.noun.is_customer_table() => None,
+        Some(Content::Cards) => {
+            (people::traits(source) < 2 || !people::is_per_customer(source)).then_some(true)
+        }
+        Some(_) => Some(false),
+        None => (orders::has_order_name(source) && source.time().is_some()).then_some(false),
+    }
 }
 
 /// Identifiers are hidden already, and hiding a key or a link would hide the whole table.

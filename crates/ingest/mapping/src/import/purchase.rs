@@ -12,7 +12,7 @@ use tagma_core::{
     business_event::{Definitions, EventSource, StatusClass},
     document::{Document, ToDocument, parse_documents},
     error::ServiceResult as Result,
-    schema::Name,
+    schema::{Name, TableSchema},
     segment::Scalar,
 };
 
@@ -21,8 +21,8 @@ use super::{
     documents::{column_named, table_document},
 };
 use crate::events::{
-    self, Host, Proposal, ProposalRequest, Question, StatusChoice, VALUES_MAX, ValueCounts,
-    classify, suggested_class, words,
+    ConceptProposal, ConceptRequest, Host, Proposal, ProposalRequest, Proposals, Question,
+    StatusChoice, VALUES_MAX, ValueCounts, classify, propose_concepts, suggested_class, words,
 };
 
 /// The inputs for proposing the purchase after the loads.
@@ -71,6 +71,24 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
         statuses,
         yaml: proposal.event.to_document().to_yaml(),
     })
+}
+
+/// The concepts that the samples suggest for the new tables, starting with the purchase. The
+/// proposal from the loaded rows decides, because it also knows the catalog.
+pub async fn concept_hints(model: &ImportModel, samples: &[TableSample]) -> Vec<ConceptProposal> {
+    let request = ProposalRequest {
+        tables: model.purchase_tables.clone(),
+        ..ProposalRequest::default()
+    };
+    let tables = model.new_tables();
+    if tables.is_empty() {
+        return Vec::new();
+    }
+    let host = SampleHost { model, samples };
+    let found = host.propose_all(&request, &tables).await;
+    let found = found.unwrap_or_default();
+    let purchase = found.purchase.map(ConceptProposal::from);
+    purchase.into_iter().chain(found.concepts).collect()
 }
 
 /// The codes and labels in a comment such as `0->待付款；1->待发货` or `0: unpaid, 1: paid`.
@@ -139,26 +157,41 @@ impl SampleHost<'_> {
         column.map(|one| one.values.as_slice()).unwrap_or_default()
     }
 
-    async fn propose(&self, request: &ProposalRequest) -> Option<Proposal> {
-        if request.tables.is_empty() {
-            return None;
-        }
+    fn schemas(&self) -> Vec<TableSchema> {
         let mut documents = Vec::new();
         for table in &self.model.tables {
             documents.push(table_document(self.model, table, self.samples));
         }
+        let parsed = parse_documents(&documents.join("---\n"), "tables.yaml");
         let mut tables = Vec::new();
-        for document in parse_documents(&documents.join("---\n"), "tables.yaml").ok()? {
+        for document in parsed.unwrap_or_default() {
             if let Document::Table(table) = document {
                 tables.push(table);
             }
         }
+        tables
+    }
+
+    /// `None` if the samples give no valid proposal.
+    async fn propose_all(&self, purchase: &ProposalRequest, tables: &[Name]) -> Option<Proposals> {
+        if purchase.tables.is_empty() && tables.is_empty() {
+            return None;
+        }
         let saved = Definitions {
-            tables: &tables,
+            tables: &self.schemas(),
             events: &[],
             metrics: &[],
         };
-        events::propose(self, &saved, request).await.ok()?
+        let request = ConceptRequest {
+            purchase: purchase.clone(),
+            tables: tables.to_vec(),
+            statuses: Vec::new(),
+        };
+        propose_concepts(self, &saved, &[], &request).await.ok()
+    }
+
+    async fn propose(&self, request: &ProposalRequest) -> Option<Proposal> {
+        self.propose_all(request, &[]).await?.purchase
     }
 
     /// The first question without an answer that the samples decide, and that answer.

@@ -219,7 +219,9 @@ fn drop_strangers(sources: &[Source<'_>], decisions: &mut [Decision], is_databas
 fn parent_link(sources: &[Source<'_>], decisions: &[Decision], position: usize) -> Option<Link> {
     let source = &sources[position];
     let decision = &decisions[position];
-    if !decision.may_be(SourceRole::Lines) {
+    // Treatments may name their receipt, but are not its lines.
+    let is_other = source.content.is_some() && decision.has_customer && decision.role.is_none();
+    if is_other || !decision.may_be(SourceRole::Lines) {
         return None;
     }
     let is_orders = orders::is_named_orders(source) && !decision.identifiers.is_empty();

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::schema::{ColumnType, GUEST_NAMES, Name, TableSchema};
+use tagma_core::{
+    business_event::EventKind,
+    schema::{ColumnType, GUEST_NAMES, Name, TableSchema},
+};
 
 use super::{
     ColumnSample, ImportRequest, TableSample,
     existing::{is_named_after, matching_table},
     names::{self, Phrase},
 };
-use crate::events::words;
+use crate::events::{Content, Headers, words};
 
 const SECRET: &str = "*password *passwd pwd salt secret token api_key access_key private_key \
     activation_key user_pass =pass cvv cvc 密码 密钥 口令 =creditcard =creditcardnumber 信用卡号";
@@ -160,6 +163,8 @@ pub(super) struct Source<'a> {
     /// Positions in `fields`.
     pub(super) key: Vec<usize>,
     pub(super) links: Vec<Link>,
+    /// What its names say that it holds instead of orders, if it is about customers.
+    pub(super) content: Option<Content>,
 }
 
 /// Groups the samples into sources, in an order that does not depend on the request's.
@@ -248,9 +253,20 @@ impl<'a> Source<'a> {
             excluded,
             key: Vec::new(),
             links: Vec::new(),
+            content: None,
         };
+        source.content = source.headers().content();
         source.key = source.find_key(request.is_database);
         source
+    }
+
+    pub(super) fn headers(&self) -> Headers<'_> {
+        let fields = self.fields.iter();
+        let columns = fields.map(|one| (one.phrase.snake.as_str(), one.column_type));
+        Headers {
+            table: vec![self.name.as_str()],
+            columns: columns.collect(),
+        }
     }
 
     pub(super) fn field_named(&self, name: &Name) -> Option<usize> {
@@ -328,7 +344,9 @@ impl<'a> Source<'a> {
             let field = &self.fields[*date];
             let rank = field.phrase.position(ORDER_DATE).unwrap_or(usize::MAX);
             let missing = u64::MAX - field.sample.value_count;
-            (field.phrase.has(LATER_DATE), missing, rank)
+            let is_other = self.content == Some(Content::Event(EventKind::Consumption))
+                && Headers::is_other_time(&field.phrase.snake);
+            (is_other || field.phrase.has(LATER_DATE), missing, rank)
         });
         best.or_else(|| self.dates().first().copied())
     }

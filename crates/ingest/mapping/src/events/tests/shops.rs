@@ -188,7 +188,7 @@ fn a_top_up_does_not_count_again_when_it_is_spent() {
     let (event, open) = shop().with("till", &both).proposal(&[], &[]);
     let filter = scalar("(支付方式 IS NULL OR 支付方式 NOT IN ('储值卡'))");
     assert_eq!(event.sources[0].filter, filter);
-    assert_eq!(open, "till.stored_value");
+    assert_eq!(open, "");
     assert_eq!(class(&event, "已结清"), Some("counted"));
     assert_eq!(class(&event, "待收费"), Some("pending"));
     // Without the top-ups, these payments are the only record of the money.
