@@ -36,6 +36,7 @@ export function Chart({ table, ...plot }: Props) {
             label={plot.label}
             rows={table.rows}
             rowKey={(_, index) => index}
+            grid
             maxHeight={Math.max(plot.height, 320)}
             columns={table.columns.map((header, index) => ({
               key: String(index),

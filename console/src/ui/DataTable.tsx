@@ -1,7 +1,9 @@
 // A table with a sticky header and sorting. Of a long table, only the visible rows are rendered.
+// On a phone, each row of a wide table is a card.
+import { useMediaQuery } from "@mantine/hooks";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { ArrowDown, ArrowUp } from "lucide-react";
-import { type MouseEvent, type ReactNode, useMemo, useRef, useState } from "react";
+import { type MouseEvent, type ReactNode, useCallback, useMemo, useRef, useState } from "react";
 import { localeOf, useLanguage } from "@/i18n";
 import classes from "./DataTable.module.css";
 
@@ -26,6 +28,8 @@ interface Props<R> {
   empty?: ReactNode;
   maxHeight?: number | string;
   rowHeight?: number;
+  /** Keeps the columns on a phone, for values that are compared down a column. */
+  grid?: boolean;
 }
 
 interface Sort {
@@ -34,6 +38,10 @@ interface Sort {
 }
 
 const VIRTUAL_ABOVE_ROWS = 100;
+const PHONE = "(max-width: 767px)";
+const PHONE_COLUMNS_MAX = 3;
+/** An estimate, until a card has been measured. */
+const CARD_HEIGHT = 140;
 
 function sorted<R>(
   rows: readonly R[],
@@ -102,6 +110,7 @@ export function DataTable<R>({
   empty,
   maxHeight,
   rowHeight = 36,
+  grid,
 }: Props<R>) {
   const locale = localeOf(useLanguage());
   const [sort, setSort] = useState<Sort>();
@@ -112,12 +121,20 @@ export function DataTable<R>({
   );
   const scroller = useRef<HTMLElement>(null);
   const virtual = maxHeight !== undefined && rows.length > VIRTUAL_ABOVE_ROWS;
-  const items = useVirtualizer({
+  const isPhone = useMediaQuery(PHONE, false, { getInitialValueInEffect: false });
+  // A card can only repeat a header that is text.
+  const hasLabels = columns.every(({ header }) => !header || typeof header === "string");
+  const cards = isPhone && !grid && hasLabels && columns.length > PHONE_COLUMNS_MAX;
+  const title = columns.find(({ header }) => header);
+  const virtualizer = useVirtualizer({
     count: virtual ? rows.length : 0,
     getScrollElement: () => scroller.current,
-    estimateSize: () => rowHeight,
+    estimateSize: () => (cards ? CARD_HEIGHT : rowHeight),
+    // A new function discards the heights of the other layout.
+    getItemKey: useCallback((index: number) => `${cards} ${index}`, [cards]),
     overscan: 10,
-  }).getVirtualItems();
+  });
+  const items = virtualizer.getVirtualItems();
   const start = virtual ? (items[0]?.index ?? 0) : 0;
   const end = virtual ? start + items.length : rows.length;
 
@@ -127,8 +144,7 @@ export function DataTable<R>({
     const own = event.currentTarget.contains(target) && !target.closest("a, button, input, label");
     if (own && !getSelection()?.toString()) onRowClick?.(row);
   }
-  const spacer = (count: number) =>
-    count > 0 && <tr aria-hidden style={{ height: count * rowHeight }} />;
+  const spacer = (height: number) => height > 0 && <tr aria-hidden style={{ height }} />;
 
   if (rows.length === 0 && empty) return empty;
   return (
@@ -138,33 +154,48 @@ export function DataTable<R>({
         className={classes.table}
         aria-label={label}
         aria-rowcount={virtual ? rows.length + 1 : undefined}
-        data-fixed={virtual || undefined}
+        data-fixed={(virtual && !cards) || undefined}
+        data-cards={cards || undefined}
       >
         <thead>
           <tr>
             {columns.map((column) => (
-              <Header key={column.key} column={column} sort={sort} onSort={setSort} />
+              <Header
+                key={column.key}
+                column={cards ? { ...column, width: undefined } : column}
+                sort={sort}
+                onSort={setSort}
+              />
             ))}
           </tr>
         </thead>
         <tbody>
-          {spacer(start)}
+          {spacer(items[0]?.start ?? 0)}
           {ordered.slice(start, end).map((row, offset) => (
             <tr
               key={rowKey(row, start + offset)}
-              style={{ height: rowHeight }}
+              ref={cards && virtual ? virtualizer.measureElement : undefined}
+              data-index={start + offset}
+              style={cards ? undefined : { height: rowHeight }}
               aria-rowindex={virtual ? start + offset + 2 : undefined}
               data-clickable={onRowClick && true}
               onClick={onRowClick && ((event) => click(event, row))}
             >
               {columns.map((column) => (
-                <td key={column.key} data-align={column.align}>
+                <td
+                  key={column.key}
+                  data-align={column.align}
+                  data-title={column === title || undefined}
+                  data-label={
+                    cards && column !== title && column.header ? column.header : undefined
+                  }
+                >
                   {column.cell(row)}
                 </td>
               ))}
             </tr>
           ))}
-          {spacer(rows.length - end)}
+          {spacer(virtualizer.getTotalSize() - (items.at(-1)?.end ?? 0))}
         </tbody>
       </table>
     </section>

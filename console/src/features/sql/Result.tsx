@@ -60,6 +60,7 @@ function Rows({ result }: { result: QueryResult }) {
         style={{ flexDirection: "column", "--columns": result.columns.length } as CSSProperties}
       >
         <DataTable
+          grid
           label={t("result")}
           rows={result.rows}
           rowKey={(_, index) => index}
