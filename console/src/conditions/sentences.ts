@@ -25,6 +25,7 @@ import type { T } from "./texts";
 import {
   columnName,
   eventName,
+  isStateTable,
   metricName,
   segmentName,
   tableName,
@@ -183,6 +184,7 @@ export function aggregateWords(
 ): string {
   if (aggregate === "metric")
     return column === `${table}.count` ? v.t("measure.count") : metricName(v, column);
+  if (aggregate === "count" && isStateTable(v, table)) return v.t("state.count");
   if (aggregate === "sum" || aggregate === "distinct" || !v.events.has(table))
     return v.t(`measure.${aggregate}`);
   return v.t(`measure.lines.${aggregate}`);
@@ -197,12 +199,13 @@ function measureWords(v: Vocabulary, table: string, measure: Measure): string {
 /** People do events, but they have rows of other tables. */
 export function verbWords(v: Vocabulary, table: string, did: boolean): string {
   if (v.tables.get(table)?.kind === "attributes") return v.t(did ? "has" : "hasNot");
+  if (isStateTable(v, table)) return v.t(did ? "state.has" : "state.hasNot");
   if (v.events.has(table)) return v.t(did ? "had" : "hadNot");
   return v.t(did ? "did" : "didNot");
 }
 
 function eventWords(v: Vocabulary, { did, rows, window, having }: EventCard): string {
-  return v.t("card.event", {
+  return v.t(isStateTable(v, rows.table) ? "card.state" : "card.event", {
     verb: verbWords(v, rows.table, did),
     rows: rowsWords(v, rows),
     having:

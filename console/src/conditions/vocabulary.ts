@@ -20,6 +20,7 @@ import { type TagValues, useTagValues } from "@/features/tags/values";
 import { type Language, useLanguage } from "@/i18n";
 import { type Formats, useFormat } from "@/i18n/format";
 import { type FieldKind, fieldKind } from "./model/operators";
+import { isState } from "./model/source";
 import { type T, useT } from "./texts";
 
 export interface Vocabulary {
@@ -96,6 +97,9 @@ export const metricName = (v: Vocabulary, name: string) =>
   v.f.name(v.metrics.get(name) ?? { name });
 export const segmentName = (v: Vocabulary, name: string) =>
   v.f.name(v.segments.get(name) ?? { name });
+
+export const isStateTable = (v: Vocabulary, name: string) =>
+  isState(v.tables.get(name), v.events.values());
 
 export function eventName(v: Vocabulary, table: string, name: string): string {
   const display = v.tables.get(table)?.eventDisplay.find((each) => each.event === name)?.display;

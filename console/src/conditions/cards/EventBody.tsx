@@ -16,7 +16,7 @@ import { measureFor, periodFor, windowFor } from "../model/source";
 import { CHANGES } from "../model/toTree";
 import type { Aggregate, EventCard, GrowthCard, Measure, RowSelection, Test } from "../model/types";
 import { aggregateWords, verbWords } from "../sentences";
-import { useVocabulary, type Vocabulary } from "../vocabulary";
+import { isStateTable, useVocabulary, type Vocabulary } from "../vocabulary";
 import { Note } from "./CardStatus";
 import type { BodyProps } from "./TagBody";
 
@@ -72,8 +72,8 @@ function MeasureInput({ card, rows, value, optional, onChange }: MeasureProps) {
     onChange(keepsColumn ? { ...next, column: value.column } : next);
     reveal(card, "input");
   }
-  const words = (each?: Measure) =>
-    each ? aggregateWords(v, rows.table, each) : t("measure.once");
+  const once = t(isStateTable(v, rows.table) ? "state.once" : "measure.once");
+  const words = (each?: Measure) => (each ? aggregateWords(v, rows.table, each) : once);
   const choices = () =>
     [...(optional ? [undefined] : []), ...measuresOf(v, rows.table)].map((each) => ({
       value: each,
@@ -106,7 +106,7 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
   const v = useVocabulary();
   const { t } = v;
   const { did, rows, window, having } = card;
-  const timeless = (table: string) => v.tables.get(table)?.time === "";
+  const timeless = (table: string) => v.tables.get(table)?.time === "" || isStateTable(v, table);
   const setRows: Edit<RowSelection> = (next, change) => {
     const source = v.tables.get(next.table);
     const moved = next.table !== rows.table && {
@@ -155,7 +155,7 @@ export function EventBody({ card, onChange }: BodyProps<EventCard>) {
   return (
     <>
       <Sentence>
-        {t.rich("card.event", parts)}
+        {t.rich(isStateTable(v, rows.table) ? "card.state" : "card.event", parts)}
         <AddFilter value={rows} onChange={setRows} />
       </Sentence>
       <FilterLines value={rows} onChange={setRows} />

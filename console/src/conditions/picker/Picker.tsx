@@ -16,6 +16,7 @@ import {
   columnEntries,
   type Entry,
   eventEntries,
+  holdingEntries,
   kindEntries,
   propertyEntries,
   referenceEntries,
@@ -38,7 +39,8 @@ interface Props {
 export const Picker = memo(function Picker({ group, onPicked, palette }: Props) {
   const [v, actions] = [useVocabulary(), useActions()];
   const [chosenTab, setTab] = useState<(typeof TABS)[number]>();
-  const tab = chosenTab ?? (v.events.size > 0 ? "events" : "tags");
+  const firstTab = v.events.size > 0 ? "events" : "tags";
+  const tab = chosenTab ?? firstTab;
   const [showsTables, setShowsTables] = useState(false);
   const [search, setSearch] = useState("");
   const typed = search.trim();
@@ -57,6 +59,7 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
 
   const entries = useMemo(
     () => ({
+      holdings: holdingEntries(v),
       tags: tagEntries(v),
       events: eventEntries(v, described.data),
       audiences: referenceEntries(v),
@@ -67,8 +70,10 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
 
   const hidesTables = !typed && tab === "events" && v.events.size > 0 && !showsTables;
   function listed(): Entry[] {
-    if (!hidesTables) return entries[tab];
-    return [...entries.events, ...columnEntries(v)].filter(({ table }) => v.events.has(table));
+    const own = hidesTables
+      ? [...entries.events, ...columnEntries(v)].filter(({ table }) => v.events.has(table))
+      : entries[tab];
+    return tab === firstTab ? [...entries.holdings, ...own] : own;
   }
 
   function found(): Entry[] {
@@ -88,9 +93,13 @@ export const Picker = memo(function Picker({ group, onPicked, palette }: Props) 
       .slice(0, VALUES_SHOWN);
     const exact = (entry: Entry) => isExact(entry, typed);
     const tags = under(v.t("picker.tags"), entries.tags);
+    const holdings = searchOptions(entries.holdings, typed).filter(
+      (holding) => !tags.some(({ label }) => label === holding.label),
+    );
     const events = searchOptions(entries.events, typed);
     const bought = searchOptions(propertyEntries(v, properties), typed).slice(0, VALUES_SHOWN);
     const sections = [
+      { exact: holdings.some(exact), list: holdings },
       { exact: tags.some(exact), list: tags },
       { exact: suggested.some(isTyped), list: valueEntries(v, suggested) },
       { exact: events.some(exact), list: events },

@@ -18,6 +18,7 @@ import {
   Trophy,
   Type,
   Users,
+  Wallet,
   Zap,
 } from "lucide-react";
 import { isBusinessEvent } from "@/api/businessEvents";
@@ -29,10 +30,17 @@ import { nodeId } from "../model/ids";
 import { type FieldKind, fieldKind, isTime, valueType } from "../model/operators";
 import { emptyRows } from "../model/rows";
 import { windowFor } from "../model/source";
-import type { Card, Test } from "../model/types";
+import type { Card, Test, TimeWindow } from "../model/types";
 import { defaultTest } from "../model/valueTest";
 import { lastDays } from "../model/window";
-import { type Descriptions, eventName, tagKind, tagName, type Vocabulary } from "../vocabulary";
+import {
+  type Descriptions,
+  eventName,
+  isStateTable,
+  tagKind,
+  tagName,
+  type Vocabulary,
+} from "../vocabulary";
 import type { PropertyValue } from "./propertyValues";
 
 export interface Entry extends Searchable {
@@ -86,6 +94,35 @@ export function tagEntries({
           ),
       };
     });
+}
+
+const HOLDINGS = [
+  { concept: "remaining_sessions", test: { op: "ge", values: ["1"] } },
+  { concept: "balance", test: { op: "ge", values: [] } },
+  { concept: "sessions_expiry", test: { op: "withinNext", values: ["30"], unit: "day" } },
+] as const;
+
+/** What customers have paid for and not used, as far as a tag stands for it. */
+export function holdingEntries({ t, tags }: Pick<Vocabulary, "t" | "tags">): Entry[] {
+  return HOLDINGS.flatMap(({ concept, test }) => {
+    const tag = [...tags.values()].find((each) => each.concept === concept);
+    if (!tag) return [];
+    const type = valueType(fieldKind(tag.kind));
+    return {
+      key: `holding ${concept}`,
+      label: t(`holding.${concept}`),
+      section: t("picker.holdings"),
+      icon: Wallet,
+      create: () => tagCard(tag.name, { ...test, type, values: [...test.values] }),
+    };
+  });
+}
+
+/** Only what happens at a time starts with the last 30 days. */
+function defaultWindow(v: Vocabulary, name: string): TimeWindow {
+  const table = v.tables.get(name);
+  const happens = table?.time && table.kind !== "attributes" && !isStateTable(v, name);
+  return happens ? windowFor(table, lastDays(30)) : { kind: "all" };
 }
 
 export function valueEntries(
@@ -179,29 +216,24 @@ export function eventEntries(
   described: Descriptions | undefined,
 ): (Entry & { table: string })[] {
   return eventOptions(v, [...v.tables.values()], described).map((option) => {
-    const table = v.tables.get(option.table);
-    const window =
-      table?.time && table.kind !== "attributes"
-        ? windowFor(table, lastDays(30))
-        : { kind: "all" as const };
     const create = (): Card => ({
       id: nodeId(),
       kind: "event",
       did: true,
       rows: emptyRows(option.table, option.event),
-      window,
+      window: defaultWindow(v, option.table),
     });
     return { ...option, create };
   });
 }
 
-function filteredCard(table: Table, column: string, test: Test): Card {
+function filteredCard(v: Vocabulary, table: Table, column: string, test: Test): Card {
   return {
     id: nodeId(),
     kind: "event",
     did: true,
     rows: { ...emptyRows(table.name), filters: [{ id: nodeId(), column, test }] },
-    window: table.time ? windowFor(table, lastDays(30)) : { kind: "all" },
+    window: defaultWindow(v, table.name),
   };
 }
 
@@ -210,7 +242,9 @@ export function columnEntries(v: Vocabulary): (Entry & { table: string })[] {
   const tables = [...v.tables.values()].filter(({ kind }) => kind !== "attributes");
   return tables.flatMap((table) =>
     table.columns
-      .filter(({ name }) => name !== table.time && name !== table.event)
+      .filter(
+        ({ name }) => (name !== table.time || isStateTable(v, table.name)) && name !== table.event,
+      )
       .map((column) => {
         const kind = fieldKind(column.type);
         return {
@@ -220,7 +254,7 @@ export function columnEntries(v: Vocabulary): (Entry & { table: string })[] {
           aliases: [column.name, ...Object.values(column.display)],
           icon: KIND_ICONS[kind],
           table: table.name,
-          create: () => filteredCard(table, column.name, defaultTest(kind)),
+          create: () => filteredCard(v, table, column.name, defaultTest(kind)),
         };
       }),
   );
@@ -235,7 +269,7 @@ export function propertyEntries(v: Vocabulary, values: PropertyValue[] = []): En
     aliases: [value],
     icon: ShoppingBag,
     note: v.f.compact(people),
-    create: () => filteredCard(table, column.name, { op: "in", type: "text", values: [value] }),
+    create: () => filteredCard(v, table, column.name, { op: "in", type: "text", values: [value] }),
   }));
 }
 
@@ -265,9 +299,13 @@ export function referenceEntries({
 }
 
 function birthdayCard(v: Vocabulary): Card {
-  const tag = [...v.tags.values()].find(
-    (each) => isTime(valueType(fieldKind(each.kind))) && BIRTHDAY.test(each.name + v.f.name(each)),
-  );
+  const tags = [...v.tags.values()];
+  const tag =
+    tags.find(({ concept }) => concept === "birthday") ??
+    tags.find(
+      (each) =>
+        isTime(valueType(fieldKind(each.kind))) && BIRTHDAY.test(each.name + v.f.name(each)),
+    );
   return tagCard(tag?.name ?? "", { op: "anniversaryWithin", type: "date", values: ["7"] });
 }
 
