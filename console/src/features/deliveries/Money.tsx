@@ -51,6 +51,23 @@ function Figure({ label, value, note }: { label: string; value: string; note: st
   );
 }
 
+/** The result in one sentence. It claims a gain or a loss only if chance does not explain it. */
+export function MoneySentence({ report: { total } }: { report: GetReportResponse }) {
+  const t = useT();
+  const f = useFormat();
+  const gain = total?.incrementalRevenue;
+  if (!total || !(gain || total.revenue)) return null;
+  const amount = (value: number) => f.number(value.toFixed(Math.abs(value) < 100 ? 2 : 0));
+  return (
+    <Text fz={18} fw={600} lh="28px" data-testid="money-sentence">
+      {t(`money.${gain ? verdictOf(gain) : "total"}`, {
+        revenue: amount(total.revenue),
+        gain: amount(Math.abs(gain?.value ?? 0)),
+      })}
+    </Text>
+  );
+}
+
 /** What the treated people paid within the goal's window, before and after refunds. */
 export function RevenueFigures({ report: { total, hasAmounts } }: { report: GetReportResponse }) {
   const t = useT();
@@ -99,7 +116,6 @@ export function MoneyFigures({ report: { total, channels } }: { report: GetRepor
       </Group>
       <Text size="xs" c="dimmed">
         {[
-          revenue && t(`money.${verdictOf(revenue)}`),
           !cost && t("money.noPrice"),
           cost > 0 && unpriced > 0n && t("money.unpriced", { messages: f.number(unpriced) }),
         ]

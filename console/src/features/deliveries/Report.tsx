@@ -17,7 +17,7 @@ import { Simulated } from "./Badges";
 import { Breakdowns, MetricButton } from "./Breakdowns";
 import { Comparisons } from "./Comparisons";
 import classes from "./Deliveries.module.css";
-import { Channels, MoneyByLayer, MoneyFigures, RevenueFigures } from "./Money";
+import { Channels, MoneyByLayer, MoneyFigures, MoneySentence, RevenueFigures } from "./Money";
 import { LedgerCount } from "./Outcomes";
 import { POLL_MS } from "./queries";
 import { peopleWith, verdictOf } from "./status";
@@ -59,32 +59,23 @@ function Headline({ report: { total, holdout, hasGoal } }: { report: GetReportRe
       </Text>
     );
   return (
-    <Group gap="8px 32px" data-testid="uplift">
-      <div>
-        <Group gap="xs" align="baseline">
-          <Text fz={32} fw={600} lh="40px">
-            {words.points(uplift.difference)}
-          </Text>
-          <Text c="dimmed">{t("report.points")}</Text>
-        </Group>
-        <Text size="xs" c="dimmed">
-          {t("report.interval", { low: words.points(uplift.low), high: words.points(uplift.high) })}
-        </Text>
-      </div>
-      <Box flex="1 1 240px">
-        <Text fw={600}>
-          {total.converted?.count || holdout?.converted?.count
-            ? t(`verdict.${verdictOf(uplift)}`)
-            : t("report.noConversions")}
-        </Text>
-        <Text c="dimmed">
-          {t("report.rates", {
-            rate: f.percent(total.conversionRate),
-            holdout: f.percent(uplift.holdoutRate),
-          })}
-        </Text>
-      </Box>
-    </Group>
+    <div data-testid="uplift">
+      <Text fw={600}>
+        {total.converted?.count || holdout?.converted?.count
+          ? t(`verdict.${verdictOf(uplift)}`)
+          : t("report.noConversions")}
+      </Text>
+      <Text>
+        {t("report.rates", {
+          rate: f.percent(total.conversionRate),
+          holdout: f.percent(uplift.holdoutRate),
+          points: words.points(uplift.difference),
+        })}
+      </Text>
+      <Text size="xs" c="dimmed">
+        {t("report.interval", { low: words.points(uplift.low), high: words.points(uplift.high) })}
+      </Text>
+    </div>
   );
 }
 
@@ -124,7 +115,7 @@ function Groups({ heading, rows, report, title, rename = String }: TableProps) {
       ),
   });
   const columns: (Column<ReportRow> | false)[] = [
-    { key: "name", header: heading, cell: nameOf },
+    { key: "name", header: heading, cell: (row) => <Box miw={64}>{nameOf(row)}</Box> },
     counts("people"),
     counts("sent"),
     counts("delivered"),
@@ -242,7 +233,6 @@ export function Report({ of, title, version, stepName = String }: Props) {
     <Section
       flush
       title={t("report")}
-      description={notes.filter(Boolean).join(" ")}
       actions={
         <Group gap="xs">
           <Simulated if={simulated} />
@@ -257,9 +247,17 @@ export function Report({ of, title, version, stepName = String }: Props) {
               {report.eventNotices.map((notice) => (
                 <Warnings key={notice.event} of={notice} />
               ))}
+              <MoneySentence report={report} />
+              <Group gap="8px 48px" align="flex-start" className={classes.money}>
+                <MoneyFigures report={report} />
+                <RevenueFigures report={report} />
+              </Group>
               <Headline report={report} />
-              <RevenueFigures report={report} />
-              <MoneyFigures report={report} />
+              {notes.some(Boolean) && (
+                <Text size="xs" c="dimmed">
+                  {notes.filter(Boolean).join(" ")}
+                </Text>
+              )}
             </Stack>
             <Groups
               heading={t("column.group")}
