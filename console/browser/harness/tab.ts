@@ -16,6 +16,8 @@ export interface TabOptions {
   timezoneId?: string;
   viewport?: { width: number; height: number };
   userAgent?: string;
+  /** Default: the advanced view. `false`: the view that the user's role starts with. */
+  advanced?: boolean;
 }
 
 export type Tab = Awaited<ReturnType<typeof openTab>>;
@@ -121,6 +123,14 @@ export async function openTab(browser: Browser, server: Server, options: TabOpti
       sessionStorage.setItem("clicks", String(Number(sessionStorage.getItem("clicks")) + 1));
     window.addEventListener("pointerdown", count, { capture: true });
   });
+  if (options.advanced ?? true) {
+    await page.addInitScript(
+      (actor) => {
+        if (location.protocol === "http:") localStorage[`tagma.advanced.${actor}`] ??= "true";
+      },
+      (server.token && user) || "",
+    );
+  }
   await page.goto(path);
   return {
     page,

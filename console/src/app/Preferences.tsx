@@ -1,7 +1,10 @@
-// The menus for language and theme. The browser remembers both.
+// The menus for language, theme and view. The browser remembers the choices.
 import { ActionIcon, Group, Menu, useMantineColorScheme } from "@mantine/core";
-import { Check, Languages, type LucideIcon, Moon, Sun, SunMoon } from "lucide-react";
+import { Check, Languages, type LucideIcon, Moon, Sun, SunMoon, Wrench } from "lucide-react";
+import type { ReactNode } from "react";
+import { useSession } from "@/api/session";
 import { setLanguage, useLanguage } from "@/i18n";
+import { setAdvanced, useAdvanced } from "./advanced";
 import { useT } from "./texts";
 
 interface ChoiceProps<V> {
@@ -14,7 +17,7 @@ interface ChoiceProps<V> {
 
 function Choice<V extends string>({ label, icon: Icon, value, options, onChange }: ChoiceProps<V>) {
   return (
-    <Menu position="top-start" width={140}>
+    <Menu position="top-start" width={160}>
       <Menu.Target>
         <ActionIcon size={32} aria-label={label} title={label}>
           <Icon size={16} />
@@ -36,7 +39,21 @@ function Choice<V extends string>({ label, icon: Icon, value, options, onChange 
   );
 }
 
-export function PreferenceButtons() {
+export function ViewButton() {
+  const t = useT();
+  const { actor } = useSession();
+  return (
+    <Choice
+      label={t("view")}
+      icon={Wrench}
+      value={useAdvanced() ? "advanced" : "standard"}
+      options={(["standard", "advanced"] as const).map((view) => [view, t(`view.${view}`)])}
+      onChange={(view) => setAdvanced(actor, view === "advanced")}
+    />
+  );
+}
+
+export function PreferenceButtons({ children }: { children?: ReactNode }) {
   const t = useT();
   const { colorScheme, setColorScheme } = useMantineColorScheme();
   return (
@@ -61,6 +78,7 @@ export function PreferenceButtons() {
         ])}
         onChange={setColorScheme}
       />
+      {children}
     </Group>
   );
 }

@@ -1,4 +1,5 @@
 // Ctrl+K: finds screens, audiences, lists, tags, events and tables, and searches for a person.
+
 import { createSpotlight, Spotlight } from "@mantine/spotlight";
 import {
   ContactRound,
@@ -15,6 +16,7 @@ import { useEffect, useState } from "react";
 import { useBusinessEvents } from "@/api/businessEvents";
 import { useLists, useSegments, useTables, useTags } from "@/api/catalog";
 import { useSession } from "@/api/session";
+import { Advanced } from "@/app/advanced";
 import { useCommon } from "@/i18n";
 import { type Named, useFormat } from "@/i18n/format";
 import { matches } from "@/ui/pinyin";
@@ -143,7 +145,13 @@ export default function Search({ onClose }: { onClose(): void }) {
                 key={hit.to}
                 label={hit.label}
                 leftSection={<hit.icon size={16} />}
-                rightSection={hit.name !== hit.label && <small>{hit.name}</small>}
+                rightSection={
+                  hit.name !== hit.label && (
+                    <Advanced>
+                      <small>{hit.name}</small>
+                    </Advanced>
+                  )
+                }
                 onClick={() => choose(hit)}
               />
             ))}

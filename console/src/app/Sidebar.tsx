@@ -23,7 +23,7 @@ import { type Destination, isCurrent, useDestinations } from "./destinations";
 import classes from "./Frame.module.css";
 import { guideOf } from "./guides";
 import { Link, usePathname } from "./navigation";
-import { PreferenceButtons } from "./Preferences";
+import { PreferenceButtons, ViewButton } from "./Preferences";
 import { paths } from "./paths";
 import { useT } from "./texts";
 
@@ -143,7 +143,9 @@ export function Sidebar({ onSearch }: { onSearch(): void }) {
             <Account />
           </div>
         )}
-        <PreferenceButtons />
+        <PreferenceButtons>
+          <ViewButton />
+        </PreferenceButtons>
       </div>
     </nav>
   );

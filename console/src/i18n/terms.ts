@@ -94,7 +94,7 @@ export const KEYS: Terms = {
 /** The kinds of tags and the types of columns. */
 export const TYPES: Terms = {
   bool: "是否",
-  category: "枚举",
+  category: "单选",
   set: "多值",
   int: "整数",
   decimal: "小数",

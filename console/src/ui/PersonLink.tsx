@@ -1,9 +1,11 @@
 // Shows a person by name. The names that appear together are loaded with one request.
+
 import { Text } from "@mantine/core";
 import type { ComponentProps } from "react";
 import { call, readAt, useLoad } from "@/api";
 import { ProfileService } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { useSession } from "@/api/session";
+import { useOneIdTitle } from "@/app/advanced";
 import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { createBatcher } from "@/features/tags/batcher";
@@ -56,10 +58,11 @@ export function PersonName({ oneid }: { oneid: OneId }) {
 type LinkProps = Omit<ComponentProps<typeof Link>, "to" | "children">;
 
 export function PersonLink({ oneid, ...rest }: { oneid: OneId } & LinkProps) {
+  const titleOf = useOneIdTitle();
   const name = <PersonName oneid={oneid} />;
   if (!useSession().can("lookup")) return name;
   return (
-    <Link to={paths.person(oneid)} title={`OneID ${oneid}`} {...rest}>
+    <Link to={paths.person(oneid)} title={titleOf(oneid)} {...rest}>
       {name}
     </Link>
   );

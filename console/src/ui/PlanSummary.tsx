@@ -10,6 +10,7 @@ import type {
   PlanResponse,
   SegmentEffect,
 } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
+import { useAdvanced, useOneIdTitle } from "@/app/advanced";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
 import { metricValue } from "@/features/business-events/metrics";
@@ -37,13 +38,14 @@ function useDisplayName(): (document: string, name: string) => string {
   };
 }
 
-/** An event's sources are long, and its totals say more to most readers. */
+/** The effects say more to most readers, and an event's sources are long. */
 function Keys({ folded, children }: { folded: boolean; children: ReactNode }) {
   const t = useT();
-  if (!folded) return children;
+  const advanced = useAdvanced();
+  if (advanced && !folded) return children;
   return (
     <details>
-      <summary style={{ cursor: "pointer" }}>{t("plan.keys")}</summary>
+      <summary style={{ cursor: "pointer" }}>{t(advanced ? "plan.keys" : "plan.details")}</summary>
       {children}
     </details>
   );
@@ -108,13 +110,9 @@ function Change({ change }: { change: PlannedChange }) {
 
 function Example({ oneid, number }: { oneid: bigint; number: number }) {
   const [t, { name }] = [useT(), usePersonName(oneid)];
+  const titleOf = useOneIdTitle();
   return (
-    <Link
-      to={paths.person(oneid)}
-      target="_blank"
-      title={`OneID ${oneid}`}
-      style={{ minWidth: 24 }}
-    >
+    <Link to={paths.person(oneid)} target="_blank" title={titleOf(oneid)} style={{ minWidth: 24 }}>
       {name ?? t("plan.example", { number })}
     </Link>
   );

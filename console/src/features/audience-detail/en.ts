@@ -73,7 +73,7 @@ export const en = {
   "overlap.only": "Only in {{audiences}}",
   "overlap.pair": "In both {{a}} and {{b}}",
 
-  "check.label": "Check a person: phone, OneID, …",
+  "check.label": "Check a person: phone, member number, …",
   "check.submit": "Check",
   "check.nobody": "No person has this identifier.",
   "check.several": "Several people match:",

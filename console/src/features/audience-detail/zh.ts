@@ -73,7 +73,7 @@ export const zh: Translation<typeof en> = {
   "overlap.only": "仅属于{{audiences}}",
   "overlap.pair": "同时属于{{a}}和{{b}}",
 
-  "check.label": "查某位客户：手机号、OneID 等",
+  "check.label": "查某位客户：手机号、会员号等",
   "check.submit": "查询",
   "check.nobody": "没有客户使用这个身份标识。",
   "check.several": "找到多位客户：",

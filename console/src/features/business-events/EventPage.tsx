@@ -1,4 +1,5 @@
 // One business event: its figures and statuses, its tables, and what reads it.
+
 import { Button, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useRead, useRpc, useWrite, write } from "@/api";
@@ -7,6 +8,7 @@ import { BusinessEventService } from "@/api/gen/tagma/catalog/v1/business_event_
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { useSession } from "@/api/session";
+import { Advanced } from "@/app/advanced";
 import { go, Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { ReaderLinks } from "@/features/audiences/RowActions";
@@ -123,10 +125,12 @@ function Details({ event }: { event: BusinessEvent }) {
             readers.length > 0 && { label: t("readers"), value: <ReaderLinks readers={readers} /> },
           ]}
         />
-        <details className={classes.more}>
-          <summary>YAML</summary>
-          <CodeBlock>{event.yaml}</CodeBlock>
-        </details>
+        <Advanced>
+          <details className={classes.more}>
+            <summary>YAML</summary>
+            <CodeBlock>{event.yaml}</CodeBlock>
+          </details>
+        </Advanced>
       </Stack>
     </Section>
   );

@@ -1,4 +1,5 @@
 // One dashboard: its filters, its tiles, and the draft of its layout, which is in the URL.
+
 import { ActionIcon, Badge, Button, Menu, Stack, Text } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Ellipsis, Link2, PanelsTopLeft, Plus, SearchX } from "lucide-react";
@@ -7,6 +8,7 @@ import { useLoad, write } from "@/api";
 import { DocumentService } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { anyOf, hasValue, inSegment, treeOf } from "@/api/people";
 import { useSession } from "@/api/session";
+import { Advanced } from "@/app/advanced";
 import { go, Link, setFragment, useFragmentJson, useFragmentValue } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { StaleTags } from "@/features/tags/StaleTags";
@@ -232,7 +234,9 @@ function Actions({ dashboard, onEdit }: { dashboard: Dashboard; onEdit(): void }
         <Menu.Dropdown>
           {isEditable && <Menu.Item onClick={() => setDialog("rename")}>{t("rename")}</Menu.Item>}
           {isEditable && <Menu.Item onClick={() => setDialog("copy")}>{t("saveAs")}</Menu.Item>}
-          <Menu.Item onClick={download}>{t("export")}</Menu.Item>
+          <Advanced>
+            <Menu.Item onClick={download}>{t("export")}</Menu.Item>
+          </Advanced>
           {isEditable && (
             <Menu.Item color="red" onClick={() => setDialog("delete")}>
               {common("delete")}

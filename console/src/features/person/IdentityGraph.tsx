@@ -1,4 +1,5 @@
 // Draws an identity tree. The tables beside it have the same content, for keyboards and readers.
+
 import { Graph, layout } from "@dagrejs/dagre";
 import { ActionIcon, Group } from "@mantine/core";
 import {
@@ -15,6 +16,7 @@ import {
   ReactFlow,
   useReactFlow,
 } from "@xyflow/react";
+import { useAdvanced } from "@/app/advanced";
 import "@xyflow/react/dist/base.css";
 import { Maximize, Minus, Plus } from "lucide-react";
 import { useMemo } from "react";
@@ -33,11 +35,13 @@ function Box({ data }: NodeProps<Node<GraphNode>>) {
   const t = useT();
   // A merged OneID has the same name, so only its number tells it apart.
   const { name } = usePersonName(data.kind === "current" ? data.value : undefined);
-  const kind = data.kind === "identifier" ? data.type : t(`identity.${data.kind}`);
+  const advanced = useAdvanced();
+  const words = advanced ? "identity" : "identity.plain";
+  const kind = data.kind === "identifier" ? data.type : t(`${words}.${data.kind}`);
   return (
     <div className={classes.node} data-kind={data.kind} style={NODE} title={data.value}>
       <Handle type="target" position={Position.Left} isConnectable={false} />
-      <small>{name ? `${kind} ${data.value}` : kind}</small>
+      <small>{name && advanced ? `${kind} ${data.value}` : kind}</small>
       <span>{name ?? data.value}</span>
       <Handle type="source" position={Position.Right} isConnectable={false} />
     </div>

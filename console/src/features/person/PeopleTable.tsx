@@ -1,10 +1,12 @@
 // One page of the list of people.
+
 import { Badge, Group, Text } from "@mantine/core";
 import type {
   ListedPerson,
   SearchPeopleResponse,
 } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
+import { useOneIdTitle } from "@/app/advanced";
 import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { isNumeric } from "@/features/people-panel/groups";
@@ -17,12 +19,13 @@ import { useT } from "./texts";
 
 export function PeopleTable({ page, tags }: { page: SearchPeopleResponse; tags: Tag[] }) {
   const [t, f, values] = [useT(), useFormat(), useTagValues()];
+  const titleOf = useOneIdTitle();
   const person: Column<ListedPerson> = {
     key: "person",
     header: t("list.person"),
     cell: ({ oneid, name, matchedType }) => (
       <Group gap="xs" wrap="nowrap">
-        <Link to={paths.person(oneid)} title={`OneID ${oneid}`}>
+        <Link to={paths.person(oneid)} title={titleOf(oneid)}>
           <bdi>{name || t("person", { oneid })}</bdi>
         </Link>
         {matchedType && (

@@ -1,22 +1,24 @@
 // One person: profile, timeline and identity.
+
 import { Button } from "@mantine/core";
 import { UserRoundX } from "lucide-react";
 import { lazy, Suspense, useState } from "react";
 import { call, useLoad } from "@/api";
 import { IdentityService } from "@/api/gen/tagma/identity/v1/identity_service_pb";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { Empty } from "@/ui/Empty";
 import { Loaded, Loading } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
-import { usePersonName } from "@/ui/PersonLink";
 import { IdentityTab } from "./IdentityTab";
 import { MergeDialog } from "./MergeDialog";
 import { ProfileTab } from "./ProfileTab";
 import { TimelineTab } from "./TimelineTab";
 import { useT } from "./texts";
+import { usePersonTitle } from "./title";
 
 const PersonConsent = lazy(() => import("@/features/channels/Consent"));
 const PersonPrivacy = lazy(() => import("@/features/privacy/PersonPrivacy"));
@@ -39,9 +41,10 @@ export function PersonPage({ oneid }: { oneid: string }) {
     ),
   );
   const current = identity.data?.oneid;
-  const { name } = usePersonName(current);
+  const title = usePersonTitle(identity.data);
+  const advanced = useAdvanced();
   const notes = [
-    name && `OneID ${current}`,
+    advanced && current && `OneID ${current}`,
     current && String(current) !== oneid && t("redirected", { oneid }),
   ];
   const unknown = (
@@ -59,7 +62,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
   const tabs = offered.map((value) => ({ value, label: t(`tab.${value}`) }));
   return (
     <Page
-      title={name ?? t("person", { oneid: current ?? oneid })}
+      title={title ?? t("list.person")}
       parent={{ label: t("title"), to: paths.people() }}
       description={notes.filter(Boolean).join(" · ") || undefined}
       tabs={!identity.isError && <PageTabs value={tab} onChange={setTab} tabs={tabs} />}

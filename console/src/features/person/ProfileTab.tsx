@@ -16,6 +16,7 @@ import { Loaded } from "@/ui/Loaded";
 import { matches } from "@/ui/pinyin";
 import { SearchInput } from "@/ui/SearchInput";
 import { Warnings } from "@/ui/Warnings";
+import { useSummarizedTags } from "./KeyFigures";
 import { ProfileAside } from "./ProfileAside";
 import { ProfileSectionCard } from "./ProfileSectionCard";
 import classes from "./person.module.css";
@@ -33,11 +34,14 @@ const ROWS_PER_TABLE = 3;
 interface Filter {
   search: string;
   showEmpty: boolean;
+  /** The names of tags to leave out. */
+  omitted: string[];
 }
 
-function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } & Filter) {
+function Sections({ profile, search, showEmpty, omitted }: { profile: ProfileResponse } & Filter) {
   const t = useT();
-  const tags = profile.tags.filter(
+  const others = profile.tags.filter(({ name }) => !omitted.includes(name));
+  const tags = others.filter(
     (tag) =>
       (showEmpty || tag.value !== undefined) &&
       matches(search, tag.name, tag.value ?? "", ...Object.values(tag.display)),
@@ -48,7 +52,7 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
   const orderTables = purchases.flatMap(({ sources }) => sources.map(({ table }) => table));
   const tables = profile.tables.filter(({ name }) => !orderTables.includes(name));
   const sections = profile.template
-    ? templateSections(profile.template, { ...profile, tables }).filter(
+    ? templateSections(profile.template, { ...profile, tags: others, tables }).filter(
         (section) => section.tags.length + section.tables.length > 0 || section.segments,
       )
     : categorySections(tags, t("profile.uncategorized"));
@@ -59,7 +63,7 @@ function Sections({ profile, search, showEmpty }: { profile: ProfileResponse } &
       {sections.map((section, index) => (
         <ProfileSectionCard key={index} section={section} />
       ))}
-      {sections.length === 0 && (
+      {sections.length === 0 && (search || others.length === profile.tags.length) && (
         <Empty
           icon={Tags}
           title={search ? t("profile.noMatch", { search }) : t("profile.noTags")}
@@ -82,6 +86,8 @@ export function ProfileTab({ identity }: { identity: ExplainResponse }) {
     withoutTemplate: choice === EVERYTHING,
     rows: choice === EVERYTHING ? 0 : ROWS_PER_TABLE,
   });
+  const summarized = useSummarizedTags();
+  const omitted = choice === EVERYTHING || (search && !profile.data?.template) ? [] : summarized;
   const used = profile.data?.template;
   const automatic =
     choice === AUTOMATIC && profile.data && !profile.isPlaceholderData
@@ -118,7 +124,7 @@ export function ProfileTab({ identity }: { identity: ExplainResponse }) {
           )}
         </Group>
         <Loaded query={profile} height={320}>
-          {(data) => <Sections profile={data} search={search} showEmpty={showEmpty} />}
+          {(data) => <Sections profile={data} {...{ search, showEmpty, omitted }} />}
         </Loaded>
         <RecentActivity oneid={identity.oneid} />
       </Stack>

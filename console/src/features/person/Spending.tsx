@@ -44,19 +44,23 @@ export function SpendByMonth({ months, today }: { months: SpendGroup[]; today: s
 }
 
 interface FavouritesProps {
-  purchase: PersonEventSummary;
+  event: PersonEventSummary;
   definition: BusinessEvent | undefined;
 }
 
-export function Favourites({ purchase, definition }: FavouritesProps) {
+export function Favourites({ event, definition }: FavouritesProps) {
   const [t, f] = [useT(), useFormat()];
-  const { favourites, favouriteProperty: name } = purchase;
+  const { favourites, favouriteProperty: name } = event;
   if (favourites.length === 0) return null;
   const property = f.name(definition?.columns.find((column) => column.name === name) ?? { name });
   const size = ({ netAmount, lines }: SpendGroup) => Number(netAmount || lines);
   const largest = Math.max(...favourites.map(size));
+  const isUsed = definition?.kind === "consumption";
   return (
-    <Section title={t("summary.favourites")} description={t("summary.by", { property })}>
+    <Section
+      title={t(isUsed ? "summary.used" : "summary.favourites")}
+      description={t(isUsed ? "summary.usedBy" : "summary.by", { property })}
+    >
       <div className={classes.favourites}>
         {favourites.map((group) => (
           <Fragment key={group.value}>

@@ -1,50 +1,23 @@
-// What to know before talking to a customer: spend, orders, last visit, stage and consent.
-import { Group, Stack } from "@mantine/core";
-import type { ReactNode } from "react";
+// What to know before talking to a customer: the key figures, consent and spend.
+import { Stack } from "@mantine/core";
 import { useRead } from "@/api";
 import { purchaseOf, useBusinessEvents } from "@/api/businessEvents";
-import { useTags } from "@/api/catalog";
 import {
   type PersonEventSummary,
   ProfileService,
 } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { Definition, Unconfirmed } from "@/features/business-events/Definition";
 import { money } from "@/features/business-events/metrics";
-import { stageTag, useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { Warnings } from "@/ui/Warnings";
 import { ConsentSummary } from "./ConsentSummary";
+import { Figure } from "./Figure";
+import { KeyFigures } from "./KeyFigures";
 import classes from "./person.module.css";
 import { Favourites, SpendByMonth } from "./Spending";
 import { useT } from "./texts";
-
-interface FigureProps {
-  id: string;
-  label: string;
-  value: string;
-  note?: string | false;
-  /** Shown beside the label. */
-  children?: ReactNode;
-}
-
-function Figure({ id, label, value, note, children }: FigureProps) {
-  return (
-    <div>
-      <Group component="dt" gap={2}>
-        {label}
-        {children}
-      </Group>
-      <dd>
-        <span className={classes.figure} data-figure={id}>
-          {value}
-        </span>
-        {note && <span className={classes.age}>{note}</span>}
-      </dd>
-    </div>
-  );
-}
 
 function PurchaseFigures({ purchase }: { purchase: PersonEventSummary }) {
   const [t, f] = [useT(), useFormat()];
@@ -78,18 +51,6 @@ function PurchaseFigures({ purchase }: { purchase: PersonEventSummary }) {
   );
 }
 
-function Stage({ person }: { person: string }) {
-  const [f, values] = [useFormat(), useTagValues()];
-  const tag = stageTag(useTags().data?.tags ?? []);
-  const found = useRead(
-    ProfileService.method.lookup,
-    tag && { people: [person], tags: [tag.name] },
-  );
-  if (!tag) return null;
-  const value = values.text(tag.name, found.data?.people[0]?.tags[tag.name]);
-  return <Figure id="stage" label={f.name(tag)} value={value} />;
-}
-
 export function Summary({ oneid }: { oneid: bigint }) {
   const [t, f] = [useT(), useFormat()];
   const person = `oneid:${oneid}`;
@@ -99,12 +60,15 @@ export function Summary({ oneid }: { oneid: bigint }) {
     definitions?.find(({ name }) => name === businessEvent);
   return (
     <Loaded query={query} height={112}>
-      {({ events, asOfUnixUs }) => {
+      {(summary) => {
+        const { events, visitEvent, asOfUnixUs } = summary;
         const purchase = events.find((one) => one.businessEvent === purchaseOf(definitions)?.name);
-        // A booking can lie in the future.
-        const [last] = events
-          .filter(({ lastUnixUs }) => lastUnixUs !== undefined && lastUnixUs <= asOfUnixUs)
-          .toSorted((a, b) => Number(b.lastUnixUs) - Number(a.lastUnixUs));
+        const paidAt = purchase?.businessEvent === visitEvent ? undefined : purchase?.lastUnixUs;
+        // With prepaid sessions, what a customer uses says more than what they paid for.
+        const used = events.find(
+          (one) => definitionOf(one)?.kind === "consumption" && one.favourites.length > 0,
+        );
+        const favoured = used ?? purchase;
         const count = purchase?.excludedLines;
         const warnings = count ? [t("summary.excluded", { count })] : [];
         if (purchase?.mixesCurrencies) warnings.push(t("summary.currencies"));
@@ -113,23 +77,22 @@ export function Summary({ oneid }: { oneid: bigint }) {
             <Warnings of={{ warnings }} />
             <Section>
               <dl className={classes.tags} data-summary>
-                {purchase && <PurchaseFigures purchase={purchase} />}
-                {last && (
-                  <Figure
-                    id="last"
-                    label={t("summary.last")}
-                    value={f.daysAgo(last.lastUnixUs ?? asOfUnixUs, asOfUnixUs)}
-                    note={`${f.date(last.lastUnixUs)} · ${f.name(definitionOf(last) ?? { name: last.businessEvent })}`}
-                  />
-                )}
-                <Stage person={person} />
+                <KeyFigures summary={summary} />
                 <ConsentSummary oneid={oneid} />
               </dl>
+              {purchase && (
+                <dl className={classes.tags} data-summary>
+                  <PurchaseFigures purchase={purchase} />
+                  {paidAt !== undefined && (
+                    <Figure id="paid" label={t("summary.paid")} value={f.date(paidAt)} />
+                  )}
+                </dl>
+              )}
             </Section>
-            {purchase && purchase.months.length + purchase.favourites.length > 0 && (
+            {favoured && favoured.months.length + favoured.favourites.length > 0 && (
               <div className={classes.spending}>
-                <SpendByMonth months={purchase.months} today={f.date(asOfUnixUs)} />
-                <Favourites purchase={purchase} definition={definitionOf(purchase)} />
+                <SpendByMonth months={purchase?.months ?? []} today={f.date(asOfUnixUs)} />
+                <Favourites event={favoured} definition={definitionOf(favoured)} />
               </div>
             )}
           </Stack>

@@ -1,4 +1,5 @@
 // The logic of the person screens: the identity tree, the timeline's days and template drafts.
+
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TableSchema } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
@@ -8,6 +9,7 @@ import { formats } from "@/i18n/format";
 import { documentOf, draftGaps, isDraft, moved, newDraft, newSection } from "./draft";
 import { identityTree } from "./graph";
 import { byDay } from "./rows";
+import { memberNumber } from "./title";
 
 test("identifiers hang from the OneID that they came with, and undone merges are left out", () => {
   const identity = create(ExplainResponseSchema, {
@@ -95,4 +97,23 @@ test("only a whole draft is accepted from a URL", () => {
   ]) {
     expect(isDraft({ ...draft, ...damage })).toBe(false);
   }
+});
+
+test("a member number is neither a contact nor another system's long ID", () => {
+  const types = [
+    { name: "card", normalize: "trim", priority: 4 },
+    { name: "phone", normalize: "phone", priority: 1 },
+    { name: "unionid", normalize: "none", priority: 2 },
+    { name: "member", normalize: "trim", priority: 3 },
+  ];
+  const others = [
+    { type: "phone", value: "+8613800138000" },
+    { type: "unionid", value: "o6_bmasdasdsad6_2sgVt7hMZOPfL" },
+  ];
+  const numbers = [
+    { type: "card", value: "88" },
+    { type: "member", value: "KH100001" },
+  ];
+  expect(memberNumber([...others, ...numbers], types)).toBe("KH100001");
+  expect(memberNumber(others, types)).toBeUndefined();
 });

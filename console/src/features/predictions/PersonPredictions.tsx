@@ -66,9 +66,14 @@ function Prediction({ person, tag, method }: PredictionProps) {
         </Text>
       </Group>
       <Loaded query={query} height={66} empty={<Text c="dimmed">{t("noModel")}</Text>}>
-        {({ reasons, score }) => (
+        {({ reasons, score, cutoff }) => (
           <>
             <Reasons reasons={reasons} />
+            {reasons.length > 0 && cutoff !== f.date(Date.now() * 1000) && (
+              <Text size="xs" c="dimmed">
+                {t("person.asOf", { day: cutoff })}
+              </Text>
+            )}
             {(score === "" || Number(score) !== value) && (
               <Text size="xs" c="dimmed">
                 {t("person.changed")}

@@ -242,6 +242,7 @@ export const en = {
     "A ranking would only be noise. Decide by the average effect, or repeat the experiment with more people.",
   person: "Predictions",
   "person.about": "Arrows show what raises or lowers a value.",
+  "person.asOf": "From the data before {{day}}. Days are counted to that date.",
   "person.changed":
     "This person’s data has changed since the prediction. The reasons use the new data.",
   raises: "Raises it:",

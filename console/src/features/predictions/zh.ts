@@ -217,6 +217,7 @@ export const zh: Translation<typeof en> = {
     "此时排序只是随机噪声。请按平均效果决定是否触达，或用更大的人群重新实验。",
   person: "预测",
   "person.about": "箭头表示该原因使预测值升高或降低。",
+  "person.asOf": "依据 {{day}} 之前的数据，天数也算到这一天。",
   "person.changed": "该客户的数据在预测之后有变化，以上原因基于最新数据。",
   raises: "使其升高：",
   lowers: "使其降低：",

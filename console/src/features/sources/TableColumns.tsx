@@ -1,8 +1,10 @@
 // A table's columns, with their statistics in one loaded file.
+
 import { Box, Group, Text } from "@mantine/core";
 import { useIdentifierTypes } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import type { LoadQuality } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { Advanced } from "@/app/advanced";
 import { Bar } from "@/charts/Bar";
 import { isCodeColumn } from "@/features/tags/codes";
 import { useFormat } from "@/i18n/format";
@@ -46,9 +48,11 @@ export function TableColumns({ table, quality }: { table: Table; quality?: LoadQ
         <>
           {f.name(row)}
           {f.name(row) !== row.name && (
-            <Text span size="xs" c="dimmed" ml="xs">
-              {row.name}
-            </Text>
+            <Advanced>
+              <Text span size="xs" c="dimmed" ml="xs">
+                {row.name}
+              </Text>
+            </Advanced>
           )}
         </>
       ),

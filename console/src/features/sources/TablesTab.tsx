@@ -1,10 +1,12 @@
 // The tables, with the freshness and quality of their last load.
+
 import { Group, Text } from "@mantine/core";
 import { Database } from "lucide-react";
 import { useRpc } from "@/api";
 import { useRowCounts, useTables } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { QualityService } from "@/api/gen/tagma/ingest/v1/quality_service_pb";
+import { useAdvanced } from "@/app/advanced";
 import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -13,11 +15,13 @@ import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { DriftBadge } from "./DriftWarnings";
+import { isDeclared } from "./mapping";
 import { useTableName } from "./tableName";
 import { identifierName, kindName, useT } from "./texts";
 
 export function TablesTab() {
   const [t, f] = [useT(), useFormat()];
+  const advanced = useAdvanced();
   const query = useTables();
   const tableName = useTableName();
   const counts = useRowCounts();
@@ -31,7 +35,7 @@ export function TablesTab() {
       cell: (table) => (
         <Group gap="xs" align="baseline">
           <Link to={paths.table(table.name)}>{f.name(table)}</Link>
-          {f.name(table) !== table.name && (
+          {advanced && f.name(table) !== table.name && (
             <Text span size="xs" c="dimmed">
               {table.name}
             </Text>
@@ -72,7 +76,7 @@ export function TablesTab() {
         {({ tables }) => (
           <DataTable
             label={t("tab.tables")}
-            rows={tables}
+            rows={advanced ? tables : tables.filter(isDeclared)}
             rowKey={(table) => table.name}
             columns={columns}
             onRowClick={(table) => go(paths.table(table.name))}

@@ -153,7 +153,7 @@ export const en = {
   "text.plain": "Ordinary values",
   "text.name": "The customer's name",
   "text.code": "A number or other unique text",
-  "text.name.about": "Shown in place of the OneID, and left out of charts and lookalikes.",
+  "text.name.about": "Shown as the person’s name, and left out of charts and lookalikes.",
   "text.code.about": "Shown without thousands separators, and left out of charts and lookalikes.",
   "values.list": "Order and labels",
   "values.about":

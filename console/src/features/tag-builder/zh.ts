@@ -147,7 +147,7 @@ export const zh: Translation<typeof en> = {
   "text.plain": "普通取值",
   "text.name": "客户姓名",
   "text.code": "编号等因人而异的内容",
-  "text.name.about": "会代替 OneID 显示，不参与画像和相似人群。",
+  "text.name.about": "会作为客户的名字显示，不参与画像和相似人群。",
   "text.code.about": "不加千位分隔符，不参与画像和相似人群。",
   "values.list": "顺序和显示名称",
   "values.about":

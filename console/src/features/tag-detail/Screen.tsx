@@ -1,10 +1,12 @@
 // One tag: its distribution, definition, versions and runs.
+
 import { SegmentedControl, Stack } from "@mantine/core";
 import { Play, SearchX } from "lucide-react";
 import { lazy, Suspense } from "react";
 import { problemOf, useRpc } from "@/api";
 import { type ShowResponse, type Tag, TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { useFragment, useParam } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -40,14 +42,12 @@ const ModelPage = lazy(() => import("../predictions/ModelPage"));
 function Definition({ tag }: { tag: Tag }) {
   const [t, query] = [useT(), useTagDocument(tag.name)];
   const [chosen, setView] = useFragment("definition");
-  const views =
-    tag.method === "sql"
-      ? (["sql", "yaml"] as const)
-      : tag.sql
-        ? (["words", "yaml", "sql"] as const)
-        : (["words", "yaml"] as const);
+  const advanced = useAdvanced();
+  const views: ("words" | "yaml" | "sql")[] = [tag.method === "sql" ? "sql" : "words"];
+  if (advanced) views.push("yaml");
+  if (advanced && tag.sql && tag.method !== "sql") views.push("sql");
   const view = views.find((each) => each === chosen) ?? views[0];
-  const actions = (
+  const actions = views.length > 1 && (
     <SegmentedControl
       aria-label={t("definition")}
       data={views.map((value) => ({ value, label: t(`view.${value}`) }))}

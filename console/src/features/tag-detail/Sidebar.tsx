@@ -1,8 +1,10 @@
 // A tag's settings, tests, readers and inputs.
+
 import { Badge, Stack, Text } from "@mantine/core";
 import type { Document } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import { localeOf, useLanguage } from "@/i18n";
@@ -24,8 +26,9 @@ export function Sidebar({ tag, saved }: { tag: Tag; saved?: Document }) {
   const [t, words, f, locale] = [useT(), useTagsT(), useFormat(), localeOf(useLanguage())];
   const [session, lineage] = [useSession(), useLineageT()];
   const tests = saved && parseDocument(saved.json).tests;
+  const advanced = useAdvanced();
   const facts = [
-    { label: t("identifier"), value: tag.name },
+    advanced && { label: t("identifier"), value: tag.name },
     { label: words("column.kind"), value: kindName(words, tag.kind) },
     {
       label: words("folder"),

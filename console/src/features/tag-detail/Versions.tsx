@@ -1,10 +1,12 @@
 // The retained versions of a tag, with their drift, and rolling back to one.
+
 import { Badge, Button, Group, Text } from "@mantine/core";
 import { useState } from "react";
 import { write } from "@/api";
 import type { DocumentRef } from "@/api/gen/tagma/catalog/v1/document_service_pb";
 import { type Tag, TagService, type Version } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { useFormat } from "@/i18n/format";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { type Column, DataTable } from "@/ui/DataTable";
@@ -21,6 +23,7 @@ const LARGE_PSI = 0.25;
 
 function DriftCell({ older, newer, tag }: { older?: Version; newer: Version; tag: Tag }) {
   const [t, f, values] = [useT(), useFormat(), useTagValues()];
+  const advanced = useAdvanced();
   const drift = older && !isUnique(tag) && driftBetween(older, newer, tag.kind);
   if (!drift) return "—";
   if (drift.kind === "same") return t("drift.same");
@@ -38,7 +41,8 @@ function DriftCell({ older, newer, tag }: { older?: Version; newer: Version; tag
         before: f.percent(before),
         after: f.percent(after),
       })}
-      {psi !== undefined && (
+      {large && !advanced && <Badge color="yellow">{t("drift.large")}</Badge>}
+      {psi !== undefined && advanced && (
         <Badge color={large ? "yellow" : "gray"}>
           {t(large ? "drift.shifted" : "drift.psi", { psi: psi.toFixed(3) })}
         </Badge>

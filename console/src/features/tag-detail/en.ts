@@ -128,6 +128,7 @@ export const en = {
   "drift.same": "Unchanged",
   "drift.median": "Median {{before}} → {{after}}",
   "drift.share": "{{value}} {{before}} → {{after}}",
+  "drift.large": "Large shift",
   "drift.psi": "PSI {{psi}}",
   "drift.shifted": "Large shift, PSI {{psi}}",
   rollback: "Roll back",

@@ -124,6 +124,7 @@ export const zh: Translation<typeof en> = {
   "drift.same": "无变化",
   "drift.median": "中位数 {{before}} → {{after}}",
   "drift.share": "{{value}} {{before}} → {{after}}",
+  "drift.large": "变化明显",
   "drift.psi": "PSI {{psi}}",
   "drift.shifted": "明显漂移，PSI {{psi}}",
   rollback: "回滚",

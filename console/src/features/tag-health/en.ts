@@ -64,7 +64,7 @@ export const en = {
     "Runs that failed in the last 7 days: {{runs}}. Look for a common cause.",
   "reason.drifted": "Drifted",
   "detail.drifted":
-    "Its distribution has shifted since version {{version}} (PSI {{psi}}). Check whether a source has changed its units or codes.",
+    "Its distribution has shifted since version {{version}} (shift index {{psi}}). Check whether a source has changed its units or codes.",
   "reason.untested": "No tests",
   "detail.untested": "Add a test of its coverage, range or accepted values.",
   "reason.source_rejected": "Rejected source rows",

@@ -57,7 +57,7 @@ export const zh = {
   "detail.recent_failures": "近 7 天失败 {{runs}} 次。请排查共同原因。",
   "reason.drifted": "分布漂移",
   "detail.drifted":
-    "分布较版本 {{version}} 明显变化（PSI {{psi}}）。请检查数据源的单位或编码是否变更。",
+    "分布较版本 {{version}} 明显变化（变化指数 {{psi}}）。请检查数据源的单位或编码是否变更。",
   "reason.untested": "未设校验",
   "detail.untested": "请添加覆盖率、取值范围或允许值校验。",
   "reason.source_rejected": "源数据被拒",

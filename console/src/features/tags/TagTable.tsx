@@ -1,9 +1,11 @@
 // The catalogue's rows. Only rows that are rendered load their numbers.
+
 import { Text } from "@mantine/core";
 import { useMemo } from "react";
 import type { Tag } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { hasValue } from "@/api/people";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { go, Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useFormat } from "@/i18n/format";
@@ -89,6 +91,7 @@ export function TagTable({ tags, values, readers }: Props) {
   const { can, scope } = useSession();
   const [healthT, scored] = [useHealthT(), seesHealth(useSession())];
   const report = useHealth(scored ? [] : undefined).data;
+  const advanced = useAdvanced();
   const mayCount = can("count");
   const columns = useMemo((): Column<Tag>[] => {
     function name(tag: Tag) {
@@ -99,7 +102,7 @@ export function TagTable({ tags, values, readers }: Props) {
           <Link plain to={paths.tag(tag.name)} title={f.name(tag)}>
             {f.name(tag)}
           </Link>
-          {note !== f.name(tag) && (
+          {(matched || advanced) && note !== f.name(tag) && (
             <div className={classes.note} data-match={matched && true}>
               {note}
             </div>
@@ -176,7 +179,7 @@ export function TagTable({ tags, values, readers }: Props) {
         sortBy: readersOf,
       },
     ];
-  }, [t, f, values, readers, mayCount, scope, healthT, scored, report]);
+  }, [t, f, values, readers, mayCount, scope, healthT, scored, report, advanced]);
   return (
     <DataTable
       label={t("title")}

@@ -88,7 +88,7 @@ export const en = {
   "test.rows": "People with a value",
   "test.range": "Value range",
   "test.accepted": "Accepted values",
-  "test.drift": "Drift (PSI)",
+  "test.drift": "Shift of the distribution",
   "empty.title": "No tags yet",
   "empty.description":
     "A tag gives each person a value, such as a tier or a favourite product. Start from a template.",

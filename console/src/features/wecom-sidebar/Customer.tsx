@@ -11,9 +11,9 @@ import PersonTags from "@/features/manual-tags/PersonTags";
 import { ProfileSectionCard } from "@/features/person/ProfileSectionCard";
 import { Summary } from "@/features/person/Summary";
 import { Days } from "@/features/person/TimelineTab";
+import { usePersonTitle } from "@/features/person/title";
 import { PersonTasks } from "@/features/tasks/PersonTasks";
 import { Loaded } from "@/ui/Loaded";
-import { PersonName } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { Notice } from "./Notice";
 import { useT } from "./texts";
@@ -22,7 +22,10 @@ const ORDERS_SHOWN = 5;
 
 function Recommendations({ values }: { values: PersonTag[] }) {
   const t = useT();
-  const definitions = useTags().data?.tags.filter(({ method }) => method === "recommend");
+  // The summary shows the next offer.
+  const definitions = useTags().data?.tags.filter(
+    ({ method, concept }) => method === "recommend" && concept !== "next_offer",
+  );
   const tags = values.filter(
     (tag) => tag.value && definitions?.some(({ name }) => name === tag.name),
   );
@@ -58,13 +61,14 @@ export function Customer({ person }: { person: string }) {
     withoutTemplate: true,
     rows: 0,
   });
+  const title = usePersonTitle(profile.data);
   return (
     <Loaded query={profile} empty={<Notice title={t("unknown")} description={t("unknown.note")} />}>
       {({ oneid, tags }) => (
         <Stack gap="sm">
           <Group justify="space-between">
             <Title order={1} size="h2">
-              <PersonName oneid={oneid} />
+              <bdi aria-busy={!title}>{title}</bdi>
             </Title>
             <Link to={paths.person(oneid)}>{t("full")}</Link>
           </Group>

@@ -5,9 +5,9 @@ export default {
   tag_over_open_columns:
     "标签“{tag}”的级别为“{level:sensitivity}”，但权限更低的用户仍能查看它的来源字段：{columns:list}。请为这些字段设置相同的级别",
   tags_inherit_sensitive:
-    "这些标签用到了敏感数据，运营和门店顾问将看不到它们，除非提高其可见级别：{tags:list}",
+    "这些标签用到了敏感数据，运营和门店顾问将看不到它们，运营主管可以看到：{tags:list}。如需开放，请提高用户的“可见敏感级别”",
   tags_inherit_restricted:
-    "这些标签用到了受限数据，数据工程师、运营和门店顾问将看不到它们，除非提高其可见级别：{tags:list}",
+    "这些标签用到了受限数据，数据工程师、运营主管、运营和门店顾问将看不到它们，除非提高其“可见敏感级别”：{tags:list}",
   tags_inherit_identifiers:
     "这些标签用到了客户标识的明文，运营和门店顾问将看不到它们，除非有权查看明文标识：{tags:list}",
   no_authentication:

@@ -7,7 +7,7 @@ export default {
   conditions_too_long: "条件过长，请先将它保存为人群再分析",
   too_many_path_labels: "第一步的取值超过 {limit:number} 种，请改用取值较少的字段，或添加筛选条件",
   versions_unordered: "起始版本 {from} 须早于结束版本 {to}",
-  no_transitions: "标签“{name}”是{kind:type}类型，只有枚举或是否类型的标签可以分析流转",
+  no_transitions: "标签“{name}”是{kind:type}类型，只有单选或是否类型的标签可以分析流转",
   trend_too_long: "趋势最多显示 {limit} 天{days:omit}",
   no_text_trend: "文本标签“{name}”不记录趋势",
   period_count: "周期数须在 2 到 {limit} 之间{count:omit}",

@@ -2,7 +2,7 @@
 export default {
   refresh_not_needed: "实时标签和手工标签始终是最新的，无需设置自动更新",
   unique_text_kind: "{type:type}类型的标签不能设为姓名或编号",
-  value_labels_kind: "只有枚举和多值标签可以设置取值的顺序和显示名称{type:omit}",
+  value_labels_kind: "只有单选和多值标签可以设置取值的顺序和显示名称{type:omit}",
   too_many_value_labels: "最多只能为 {limit:number} 个取值设置顺序和显示名称",
   repeated_value_label: "取值“{value}”出现了两次，请删除一个",
   event_unconfirmed: "事件“{event}”的口径尚未确认，请检查后确认",
