@@ -66,8 +66,8 @@ async function start(language: Language, path: string, flags: string[] = []) {
   return { server, tab, page: tab.page, button, choose, check };
 }
 
-test.each(languages)("the zone, a mapped template and a trigger (%s)", async (language) => {
-  const { server, tab, page, button, choose, check } = await start(language, "/");
+test.each(languages)("the zone, a template and a trigger (%s)", async (language) => {
+  const { server, page, button, choose, check } = await start(language, "/");
   const [zone, t, editor] = [
     useZoneT.in(language),
     useTemplateT.in(language),
@@ -85,31 +85,23 @@ test.each(languages)("the zone, a mapped template and a trigger (%s)", async (la
 
   await loadShop(server);
   await page.goto(withFragment(paths.templates(), { template: "retail" }));
-  const [sales, amount, online] =
-    language === "zh"
-      ? ["门店销售", "金额", "线上行为"]
-      : ["Store sales", "Amount", "Online events"];
-  await page.getByText(t("cause.table", { name: online })).waitFor();
-  const column = page.getByRole("combobox", { name: `${sales} · ${amount}` });
-  expect(await column.inputValue()).toBe("实付金额");
-  await page.getByText(t("purchase.note")).waitFor();
+  await page.getByText(t("events.note")).waitFor();
   await page.getByText("已完成").first().waitFor();
-  await check("template-mapping");
-  await choose(`${sales} · ${amount}`, "原价");
-  await tab.settled();
+  await page.getByText(t("waiting.note")).waitFor();
+  await check("template-proposed");
   await button(t("install")).click();
   await page.getByText(t("done")).waitFor();
   await check("template-installed");
-  // The chosen amount counts, and the refunded order does not.
-  expect(await cliOf(server, "count", "total_spend = 3000")).toMatchObject({ count: 1 });
-  expect(await cliOf(server, "count", "segment('high_value')")).toMatchObject({ count: 1 });
+  // The amount paid counts, and the refunded order does not.
+  expect(await cliOf(server, "count", "total_spend = 2600")).toMatchObject({ count: 1 });
+  expect(await cliOf(server, "count", "segment('layer_new')")).toMatchObject({ count: 1 });
 
-  expect(await cliOf(server, "campaign", "show", "follow_up")).toMatchObject({ state: "draft" });
+  expect(await cliOf(server, "campaign", "show", "welcome_new")).toMatchObject({ state: "draft" });
 
   const files = [{ name: "s.yaml", text: "{segment: from_file, expr: total_spend > 0}" }];
   await clientOf(server, CatalogService).apply({ files });
   const audiences = [
-    ["high_value", language === "zh" ? "高价值会员" : "High-value members", "high_value"],
+    ["greet", language === "zh" ? "新客" : "New", "layer_new"],
     ["from_file", "from_file", "from_file_trigger"],
   ] as const;
   for (const [campaign, title, standing] of audiences) {

@@ -1,35 +1,22 @@
-// What a mapping installs, what it keeps, and what it leaves out and why.
+// Lists of a template's documents: by kind, and by what they wait for.
 import { Stack, Text } from "@mantine/core";
 import { Fragment } from "react";
-import type { MappedDocument, MappedTable } from "@/api/gen/tagma/catalog/v1/project_service_pb";
+import type { MappedDocument } from "@/api/gen/tagma/catalog/v1/project_service_pb";
 import { useFormat } from "@/i18n/format";
-import { type Cause, causesOf, tableOf } from "./choices";
-import classes from "./Mapping.module.css";
-import { fieldName } from "./MappingFields";
+import { causesOf } from "./causes";
+import classes from "./Templates.module.css";
 import { useT } from "./texts";
 
-const KINDS = [
-  "business_event",
-  "tag",
-  "segment",
-  "view",
-  "template",
-  "campaign",
-  "channel",
-] as const;
-const CAUSES = [
-  "table",
-  "column",
-  "event",
-  "name",
-  "type",
-  "permission",
-  "source",
-  "property",
-] as const;
+const KINDS = ["business_event", "tag", "segment", "campaign", "view", "template"] as const;
+const CAUSES = ["concept", "property", "name", "type", "permission"] as const;
 
-export function DocumentList({ documents }: { documents: readonly MappedDocument[] }) {
-  const [t, f] = [useT(), useFormat()];
+interface Props {
+  documents: readonly MappedDocument[];
+}
+
+export function DocumentList({ documents }: Props) {
+  const t = useT();
+  const f = useFormat();
   return (
     <dl className={classes.outcome}>
       {KINDS.map((kind) => {
@@ -47,29 +34,22 @@ export function DocumentList({ documents }: { documents: readonly MappedDocument
   );
 }
 
-interface Props {
-  documents: readonly MappedDocument[];
-  tables: readonly MappedTable[];
-}
-
-export function LeftOut({ documents, tables }: Props) {
-  const [t, f] = [useT(), useFormat()];
-  function heading({ input }: Cause) {
-    const table = tables.find((one) => one.table?.key === tableOf(input.key))?.table;
-    return t(`cause.${CAUSES.find((kind) => kind === input.kind) ?? "table"}`, {
-      name: f.name(fieldName(input)),
-      table: table && f.name(fieldName(table)),
-    });
-  }
+export function Waiting({ documents }: Props) {
+  const t = useT();
+  const f = useFormat();
   return (
     <Stack gap="md">
-      {causesOf(documents).map((cause) => (
-        <Stack key={`${cause.input.kind} ${cause.input.key}`} gap={6}>
-          <Text fw={600}>{heading(cause)}</Text>
-          {cause.leftOut.length > 0 && <DocumentList documents={cause.leftOut} />}
-          {cause.reduced.length > 0 && (
+      {causesOf(documents).map(({ input: { kind, key, display }, leftOut, reduced }) => (
+        <Stack key={`${kind} ${key}`} gap={6}>
+          <Text fw={600}>
+            {t(`cause.${CAUSES.find((one) => one === kind) ?? "concept"}`, {
+              name: f.name({ name: key, display }),
+            })}
+          </Text>
+          {leftOut.length > 0 && <DocumentList documents={leftOut} />}
+          {reduced.length > 0 && (
             <Text size="xs" c="dimmed">
-              {t("reduced", { names: f.list(cause.reduced.map(f.name)) })}
+              {t("reduced", { names: f.list(reduced.map(f.name)) })}
             </Text>
           )}
         </Stack>

@@ -1,5 +1,5 @@
-// The templates of `tagma init`: choose one, read its files, and install it with its own tables
-// or over those of the user.
+// The templates of `tagma init`: choose one, and install it over the user's data or with its own
+// tables.
 import {
   Button,
   Checkbox,
@@ -18,6 +18,7 @@ import { useTables } from "@/api/catalog";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { ProjectService } from "@/api/gen/tagma/catalog/v1/project_service_pb";
 import { useSession } from "@/api/session";
+import { useAdvanced } from "@/app/advanced";
 import { Link, useFragment } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { saveFile } from "@/ui/browser";
@@ -28,7 +29,7 @@ import { Page } from "@/ui/Page";
 import { Section } from "@/ui/Section";
 import { TimezoneNotice } from "../timezone/TimezoneNotice";
 import { useInstall } from "./install";
-import { Mapping } from "./Mapping";
+import { OverData } from "./OverData";
 import { useT } from "./texts";
 
 const TEMPLATES = ["clinic", "beauty", "retail", "health"] as const;
@@ -44,7 +45,7 @@ export default function Screen() {
     <Page title={t("title")} description={t("description")} readPoint={false}>
       <Stack gap="md">
         <Radio.Group aria-label={t("title")} value={template} onChange={(name) => setChosen(name)}>
-          <SimpleGrid cols={{ base: 1, sm: 2, lg: 4 }}>
+          <SimpleGrid cols={{ base: 2, lg: 4 }}>
             {TEMPLATES.map((name) => (
               <Section key={name}>
                 <Radio value={name} label={<b>{t(name)}</b>} description={t(`${name}.about`)} />
@@ -58,7 +59,6 @@ export default function Screen() {
             <Installation key={template} template={template} hasTables={tables.some(isOwn)} />
           )}
         </Loaded>
-        <Files template={template} />
       </Stack>
     </Page>
   );
@@ -82,13 +82,14 @@ const MODES = ["mapped", "own"] as const;
 
 function Installation({ template, hasTables }: { template: string; hasTables: boolean }) {
   const [t, [unfinished]] = [useT(), useUnfinished()];
+  const isAdvanced = useAdvanced();
   const resumed = unfinished?.template === template ? unfinished : undefined;
   // An installation creates tables, which must not change the screen while it runs.
   const [wasEmpty] = useState(resumed?.wasEmpty ?? !hasTables);
   const [mode, setMode] = useState<(typeof MODES)[number]>(wasEmpty || resumed ? "own" : "mapped");
   return (
     <Stack gap="md">
-      {!wasEmpty && (
+      {!wasEmpty && (isAdvanced || mode === "own") && (
         <SegmentedControl
           mr="auto"
           aria-label={t("mode")}
@@ -98,7 +99,7 @@ function Installation({ template, hasTables }: { template: string; hasTables: bo
         />
       )}
       {mode === "mapped" ? (
-        <Mapping template={template} />
+        <OverData template={template} />
       ) : (
         <Section title={t("install")} description={t("install.note")}>
           <Stack gap="sm" align="flex-start">
@@ -106,6 +107,7 @@ function Installation({ template, hasTables }: { template: string; hasTables: bo
           </Stack>
         </Section>
       )}
+      {mode === "own" && isAdvanced && <Files template={template} />}
     </Stack>
   );
 }

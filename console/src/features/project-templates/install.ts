@@ -9,7 +9,6 @@ import {
   type SampleFile,
 } from "@/api/gen/tagma/catalog/v1/project_service_pb";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
-import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { UploadService, UploadState } from "@/api/gen/tagma/ingest/v1/upload_service_pb";
 import { TagService } from "@/api/gen/tagma/tag/v1/tag_service_pb";
 import { discard, sendFile } from "@/features/sources/sendFile";
@@ -19,6 +18,7 @@ import { useFormat } from "@/i18n/format";
 import { useT } from "./texts";
 
 const WAIT_MS = 5000;
+const PREDICTION = /^predicted_/;
 
 interface Installation {
   template: string;
@@ -78,24 +78,23 @@ export function useInstall() {
   return { install: useMutation({ mutationFn }), step };
 }
 
-/** Saves mapped documents as the console's own, and returns a warning for each tag that failed. */
-export function useMappedInstall() {
-  const [t, f] = [useT(), useFormat()];
+/** Saves documents as the console's own, and returns a warning for each tag that failed. */
+export function useDocumentInstall() {
+  const t = useT();
+  const f = useFormat();
   async function mutationFn(documents: readonly MappedDocument[]): Promise<string[]> {
-    const of = (...kinds: string[]) => documents.filter(({ kind }) => kinds.includes(kind));
-    async function apply(...kinds: string[]) {
-      const edits = of(...kinds).map(({ json }) => ({ json }));
-      if (edits.length > 0) await write(CatalogService.method.apply, { edits });
-    }
-    await apply("business_event", "tag", "segment", "template");
-    const names = of("tag").map(({ name }) => name);
+    const edits = documents
+      .filter(({ kind }) => kind !== "campaign")
+      .map(({ json, revision }) => ({ json, revision }));
+    if (edits.length > 0) await write(CatalogService.method.apply, { edits });
+    // A prediction takes long, may lack data, and runs at night by itself.
+    const tags = documents.filter(({ kind, name }) => kind === "tag" && !PREDICTION.test(name));
+    const names = tags.map(({ name }) => name);
     const failures = names.length ? (await write(TagService.method.run, { names })).failures : [];
-    for (const { json } of of("channel")) await write(ChannelService.method.saveChannel, { json });
-    for (const { json } of of("campaign"))
-      await write(CampaignService.method.saveCampaign, { json });
-    // A dashboard can show campaigns.
-    await apply("view");
-    const failed = of("tag").filter(({ name }) => failures.some(({ tag }) => tag === name));
+    for (const { kind, json } of documents) {
+      if (kind === "campaign") await write(CampaignService.method.saveCampaign, { json });
+    }
+    const failed = tags.filter(({ name }) => failures.some(({ tag }) => tag === name));
     return failed.map((tag) => t("failed.tag", { tag: f.name(tag) }));
   }
   return useMutation({ mutationFn });
