@@ -1,70 +1,33 @@
-//! Project templates over tables of other names give the same tags as over their own.
+//! Project templates over a user's own files.
 
-use std::{fs, path::Path};
+use std::fs;
 
 use anyhow::{Context, Result};
+use chrono::{Days, Utc};
 use serde_json::Value;
-use tagma_core::{
-    document::{Document, ToDocument, parse_documents},
-    schema::{Name, TableSchema},
-};
-use tagma_tests::harness::{Client, Server};
+use tagma_tests::harness::{Server, wait_until};
 
-/// The table with the prefix `my_` on its name and on all stored columns. Display names stay.
-fn renamed(mut table: TableSchema) -> TableSchema {
-    let rename = |name: &mut Name| *name = Name::new(&format!("my_{name}")).expect("a name");
-    let roles = [&mut table.time, &mut table.event, &mut table.version];
-    let columns = table.columns.iter_mut().map(|column| &mut column.name);
-    let names = columns.chain(roles.into_iter().flatten());
-    names.chain(&mut table.key).for_each(rename);
-    rename(&mut table.name);
-    let labels = std::mem::take(&mut table.labels.columns);
-    for (mut column, display) in labels {
-        rename(&mut column);
-        table.labels.columns.insert(column, display);
-    }
-    table.sensitivity.clear();
-    table
+const LAYERS: [&str; 5] = ["new", "high_potential", "active", "at_risk", "dormant"];
+
+fn day(ago: u64) -> String {
+    (Utc::now().date_naive() - Days::new(ago)).to_string()
 }
 
-/// Loads the sample data of the project in `root` into renamed tables, and returns the old names.
-fn load_renamed(client: &Client, root: &Path) -> Result<Vec<String>> {
-    let path = |name: &str| root.join(name).display().to_string();
-    let identifiers = fs::read_to_string(path("definitions/identifiers.yaml"));
-    let mut documents = Vec::from_iter(identifiers.ok());
-    let text = fs::read_to_string(path("definitions/tables.yaml"))?;
-    let mut tables = Vec::new();
-    for part in text.split("\n---\n") {
-        match parse_documents(part, "tables.yaml")?.pop() {
-            Some(Document::Table(table)) => {
-                documents.push(renamed(table.clone()).to_document().to_yaml());
-                tables.push(table);
-            }
-            _ => documents.push(part.to_owned()),
-        }
-    }
-    fs::write(path("mine.yaml"), documents.join("\n---\n"))?;
-    client.ask(&["apply", "-f", &path("mine.yaml")])?;
-    // The order of the loads decides who is who.
-    let readme = fs::read_to_string(path("README.md"))?;
-    let loads = readme.lines().filter(|line| line.starts_with("tagma load"));
-    let mut names = Vec::new();
-    for name in loads.filter_map(|line| line.rsplit(' ').next()) {
-        let table = tables.iter().find(|table| table.name.as_str() == name);
-        let table = table.context("a declared table")?;
-        let file = path(&format!("data/{name}.csv"));
-        let csv = fs::read_to_string(&file)?;
-        let (header, rows) = csv.split_once('\n').context("a header row")?;
-        let header = header.split(',').map(|column| match table.column(column) {
-            Some(_) => format!("my_{column}"),
-            None => column.to_owned(),
-        });
-        let header = Vec::from_iter(header).join(",");
-        fs::write(&file, format!("{header}\n{rows}"))?;
-        client.ask(&["load", &file, "--table", &format!("my_{name}")])?;
-        names.push(name.to_owned());
-    }
-    Ok(names)
+fn path(server: &Server, name: &str) -> String {
+    server.folder().join(name).display().to_string()
+}
+
+fn load(server: &Server, table: &str, csv: &str, flags: &[&str]) -> Result<Value> {
+    let file = path(server, "rows.csv");
+    fs::write(&file, csv)?;
+    let load = ["load", &file, "--table", table];
+    server.client().ask(&[&load[..], flags].concat())
+}
+
+fn init(server: &Server, template: &str, directory: &str, flags: &[&str]) -> Result<Value> {
+    let directory = path(server, directory);
+    let init = ["init", "--use-tables", "--template", template, &directory];
+    server.client().ask(&[&init[..], flags].concat())
 }
 
 fn names<'a>(answer: &'a Value, kind: &str, state: &str) -> Vec<&'a str> {
@@ -73,136 +36,150 @@ fn names<'a>(answer: &'a Value, kind: &str, state: &str) -> Vec<&'a str> {
     wanted.filter_map(|one| one["name"].as_str()).collect()
 }
 
-fn compare(template: &str) -> Result<()> {
-    let flags = ["--shards", "1", "--timezone", "Asia/Shanghai"];
-    let (original, mapped) = (Server::start_with(&flags)?, Server::start_with(&flags)?);
-    let path = |name: &str| mapped.folder().join(name).display().to_string();
-    let init = |client: &Client, directory: &str, flags: &[&str]| {
-        let directory = path(directory);
-        client.ask(&[&["init", "--template", template, &directory][..], flags].concat())
-    };
-    init(original.client(), "project", &["--install"])?;
-    let client = mapped.client();
-    for table in load_renamed(client, Path::new(&path("project")))? {
-        // Whatever remains without one table is valid.
-        let answer = init(client, &table, &["--map", &format!("{table}=")])?;
-        assert_ne!(names(&answer, "tag", "left_out"), [""; 0], "{table}");
-        client.ask(&["plan", "-f", &path(&table)])?;
-    }
-    let answer = init(client, "all", &["--use-tables", "--install"])?;
-    for kind in ["tag", "segment", "template", "view", "campaign"] {
-        assert_eq!(names(&answer, kind, "left_out"), [""; 0], "{answer}");
-    }
-    if template == "clinic" {
-        let campaign = client.ask(&["campaign", "show", "wake_up"])?.to_string();
-        assert!(
-            campaign.contains("goal") && campaign.contains("purchase"),
-            "{campaign}"
-        );
-    }
-    let clock = client.ask(&["count", "TRUE"])?["as_of"].take();
-    let as_of = ["--as-of", clock.as_str().context("as_of")?];
-    let mut tags = names(&answer, "tag", "new");
-    // No campaign has run, and the other predictions also read the columns that are sensitive only
-    // in the template's own tables.
-    tags.retain(|tag| !tag.starts_with("predicted_"));
-    assert!(client.count("predicted_potential > 0 AND predicted_churn > 0")? > 50);
-    let tags = tags.join(", ");
-    let sql = format!("SELECT oneid, {tags} FROM people ORDER BY oneid");
-    let [expected, found] = [original.client(), client].map(|client| -> Result<Vec<Value>> {
-        client.ask(&[&["tag", "run"][..], &as_of].concat())?;
-        let rows = client.ask(&["sql", &sql])?["rows"].take();
-        let mut all: Vec<Value> = serde_json::from_value(rows)?;
-        for segment in names(&answer, "segment", "new") {
-            let count = ["count", &format!("segment('{segment}')")];
-            all.push(client.ask(&[&count[..], &as_of].concat())?["count"].take());
+fn layer_sizes(server: &Server) -> Result<Vec<u64>> {
+    let size = |layer| server.client().count(&format!("segment('layer_{layer}')"));
+    LAYERS.into_iter().map(size).collect()
+}
+
+/// Ten members. Each tops up twice 700 days ago, except K0, who is new. K1 and K2 spend most, K3 to
+/// K5 bought lately, K6 `lapsed` days ago, and the others never again.
+fn members_and_receipts(lapsed: u64) -> Result<Server> {
+    let server = Server::start_with(&["--shards", "1", "--timezone", "UTC"])?;
+    let members = (0..10).map(|n| format!("K{n},客{n},{}\n", if n == 9 { 5000 } else { 0 }));
+    let members = format!("客户编号,姓名,卡里还有\n{}", String::from_iter(members));
+    let flags = ["--kind=attributes", "--id=客户编号", "--create"];
+    load(&server, "会员档案", &members, &flags)?;
+    let mut rows = "收费单号,收费时间,客户编号,项目名称,实收金额,状态\n".to_owned();
+    for n in 1..10 {
+        for order in ["A", "B"] {
+            rows += &format!("{order}{n},{},K{n},储值卡充值,500,已完成\n", day(700));
         }
-        Ok(all)
-    });
-    let (expected, found) = (expected?, found?);
-    assert!(expected.len() > 900 && expected.len() == found.len());
-    for (expected, found) in expected.iter().zip(&found) {
-        assert_eq!(found, expected);
     }
-    let again = init(client, "again", &["--dry-run"])?;
-    assert_eq!(names(&again, "tag", "exists"), names(&answer, "tag", "new"));
+    let recent = [100, 9000, 9000, 200, 300, 400, 50];
+    for (n, amount) in recent.into_iter().enumerate() {
+        let day = day(if n == 6 { lapsed } else { 10 });
+        rows += &format!("C{n},{day},K{n},水光针,{amount},已完成\n");
+    }
+    rows += &format!("D7,{},K7,水光针,800,已取消\n", day(5));
+    let flags = ["--id=客户编号", "--time=收费时间", "--create"];
+    load(&server, "收银明细", &rows, &flags)?;
+    Ok(server)
+}
+
+#[test]
+fn members_and_receipts_give_each_template_layers_audiences_and_a_dashboard() -> Result<()> {
+    let lapses = [
+        ("clinic", 90),
+        ("beauty", 150),
+        ("retail", 90),
+        ("health", 400),
+    ];
+    for (template, lapsed) in lapses {
+        let server = members_and_receipts(lapsed)?;
+        let client = server.client();
+        let answer = init(&server, template, "project", &["--install"])?;
+        assert!(!answer.to_string().contains("suitable columns"), "{answer}");
+        assert_eq!(layer_sizes(&server)?, [1, 2, 3, 1, 3], "{template}");
+        assert_eq!(client.count("favorite_product IS NOT NULL")?, 7);
+        assert_eq!(client.count("favorite_product = '水光针'")?, 7);
+        assert_eq!(client.count("next_offer = '水光针'")?, 10);
+        assert_eq!(names(&answer, "template", "new"), ["member_overview"]);
+        let dashboards = client.ask(&["dashboard", "list"])?;
+        assert_eq!(dashboards["dashboards"][0]["name"], "business_dashboard");
+        let campaigns = names(&answer, "campaign", "new");
+        assert_eq!(campaigns.len(), LAYERS.len());
+        for campaign in campaigns {
+            let shown = client.ask(&["campaign", "show", campaign])?;
+            assert_eq!(shown["state"], "draft");
+            client.ask(&["campaign", "start", campaign])?;
+        }
+        let task = client.ask(&["campaign", "test", "wake_dormant"])?;
+        assert!(task.to_string().contains("推荐您试试水光针"), "{task}");
+    }
     Ok(())
 }
 
 #[test]
-fn long_retail_gives_the_same_values() -> Result<()> {
-    compare("retail")
+fn a_new_source_upgrades_the_parts_that_were_not_edited() -> Result<()> {
+    let server = members_and_receipts(90)?;
+    let client = server.client();
+    init(&server, "clinic", "first", &["--install"])?;
+    let again = init(&server, "clinic", "again", &["--dry-run"])?;
+    let states = again["documents"].as_array().context("documents")?;
+    let is_settled = |one: &Value| one["state"] == "exists" || one["state"] == "left_out";
+    assert!(states.iter().all(is_settled), "{again}");
+
+    let own = "{tag: credit, source: 会员档案.卡里还有}\n---\n\
+               {tag: visits_365d, aggregate: {table: purchase, days: 360, function: count}}";
+    fs::write(path(&server, "own.yaml"), own)?;
+    client.ask(&["apply", "-f", &path(&server, "own.yaml")])?;
+    let header = "划扣单号,划扣时间,客户编号,项目名称,划扣金额,状态\n";
+    let rows = format!("{header}H1,{},K8,光子嫩肤,300,正常\n", day(3));
+    let flags = ["--id=客户编号", "--time=划扣时间", "--create"];
+    load(&server, "划扣记录", &rows, &flags)?;
+    // The key is that of version 0.4.
+    let flags = ["--install", "--map=crm_members.stored_value=卡里还有"];
+    let answer = init(&server, "clinic", "second", &flags)?;
+    let upgraded = names(&answer, "tag", "outdated");
+    for tag in ["credit", "last_visit", "customer_layer", "next_offer"] {
+        assert!(upgraded.contains(&tag), "{answer}");
+    }
+    assert!(names(&answer, "tag", "exists").contains(&"visits_365d"));
+    assert_eq!(names(&answer, "tag", "new"), [""; 0]);
+    assert_eq!(names(&answer, "view", "new"), ["consumed_30d"]);
+    assert!(names(&answer, "view", "outdated").contains(&"business_dashboard"));
+    // K9 has a balance, and only K8 was treated.
+    assert_eq!(layer_sizes(&server)?, [1, 1, 1, 0, 7]);
+
+    let rows = format!("{header}H2,{},K7,光子嫩肤,300,正常\n", day(90));
+    load(&server, "划扣记录", &rows, &[])?;
+    wait_until("the layers follow the upload", || {
+        let sizes = layer_sizes(&server)?;
+        let has_followed = sizes == [1, 1, 1, 1, 6];
+        Ok(has_followed.then_some(()).ok_or(format!("{sizes:?}")))
+    })
 }
 
 #[test]
-fn long_beauty_and_health_give_the_same_values() -> Result<()> {
-    compare("beauty")?;
-    compare("health")
-}
-
-#[test]
-fn long_clinic_gives_the_same_values() -> Result<()> {
-    compare("clinic")
-}
-
-#[test]
-fn an_orders_export_gets_what_needs_only_orders_and_other_tables_fit_beside_it() -> Result<()> {
+fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
     let server = Server::start_with(&["--shards", "1"])?;
     let client = server.client();
-    let path = |name: &str| server.folder().join(name).display().to_string();
-    let now = client.ask(&["count", "TRUE"])?["as_of"].take();
-    let day = &now.as_str().context("as_of")?[..10];
-    let rows = format!("a,{day},护肤,2000.5\na,{day},彩妆,600\nb,{day},护肤,900\n");
-    fs::write(path("o.csv"), format!("id,下单日期,品类,实付金额\n{rows}"))?;
-    let flags = ["--table", "订单", "--id", "id", "--time", "下单日期"];
-    client.ask(&[&["load", &path("o.csv"), "--create"][..], &flags].concat())?;
+    let rows = ["100,70,completed", "900,1,refunded", "500,1,cancelled"];
+    let rows = rows.map(|row| format!("ann,{},{row}\n", day(2))).concat();
+    let flags = ["--id=id", "--time=at", "--create"];
+    let csv = format!("id,at,amount,margin,status\n{rows}");
+    load(&server, "till", &csv, &flags)?;
 
-    client.ask(&["init", "--template", "health", &path("health"), "--install"])?;
-    assert_eq!(client.count("TRUE")?, 2);
+    let health = path(&server, "health");
+    client.ask(&["init", "--template", "health", &health, "--install"])?;
+    assert_eq!(client.count("TRUE")?, 1);
     assert_eq!(client.count("EXISTS (SELECT 1 FROM checkups)")?, 0);
+    let note = |answer: &Value, text: &str| answer["notes"].to_string().contains(text);
+    let flags = ["--dry-run", "--map=store_sales=till"];
+    let answer = init(&server, "retail", "saved", &flags)?;
+    assert!(note(&answer, "`package_order` already defines"), "{answer}");
 
-    let init = ["init", "--template", "retail", &path("retail"), "--install"];
-    let wrong = ["--map=store_sales=订单", "--map=store_sales.amount=品类"];
-    let wrong = client.refused(&[&init[..], &wrong].concat())?;
-    assert!(wrong.message.contains("choose one of 实付金额"));
-    let choices = ["--map=online_events=订单", "--map=store_sales="];
-    let answer = client.ask(&[&init[..], &choices].concat())?;
-    assert!(names(&answer, "tag", "left_out").contains(&"store_spend"));
-    let expr = "segment('high_value') AND total_spend = 2600.5 AND days_since_purchase <= 1 \
-                AND has_all(categories_bought, '护肤', '彩妆')";
-    assert_eq!(client.count(expr)?, 1);
-    assert_eq!(client.count("value_tier = '成长'")?, 1);
-    Ok(())
-}
-
-#[test]
-fn a_mapped_template_counts_only_paid_orders() -> Result<()> {
     let server = Server::start_with(&["--shards", "1"])?;
     let client = server.client();
-    let path = |name: &str| server.folder().join(name).display().to_string();
-    let now = client.ask(&["count", "TRUE"])?["as_of"].take();
-    let day = &now.as_str().context("as_of")?[..10];
-    let rows = ["100.00,completed", "900.00,refunded", "500.00,cancelled"];
-    let rows = rows.map(|row| format!("ann,{day},{row}\n")).concat();
-    fs::write(path("o.csv"), format!("id,at,amount,status\n{rows}"))?;
-    let flags = ["--table=orders", "--id=id", "--time=at", "--create"];
-    client.ask(&[&["load", &path("o.csv")][..], &flags].concat())?;
-    for (template, state, tag) in [
-        ("retail", "new", "total_spend"),
-        ("beauty", "exists", "spend_365d"),
-        ("clinic", "exists", "lifetime_value"),
+    load(&server, "till", &csv, &["--id=id", "--time=at", "--create"])?;
+    for (choice, expected) in [
+        ("--map=purchase.amount=status", "one of amount, margin"),
+        ("--map=store_sales.amonut=margin", "reads no table"),
     ] {
-        let init = [
-            "init",
-            "--use-tables",
-            "--install",
-            "--template",
-            template,
-            &path(template),
-        ];
-        let answer = client.ask(&init)?;
-        assert_eq!(names(&answer, "business_event", state), ["purchase"]);
-        assert_eq!(client.count(&format!("{tag} = 100"))?, 1, "{template}");
+        let wrong = ["init", "--template=retail", "--map=purchase=till", choice];
+        let wrong = client.refused(&wrong)?;
+        assert!(wrong.message.contains(expected), "{}", wrong.message);
     }
+    let flags = [
+        "--install",
+        "--map=store_sales=till",
+        "--map=store_sales.amount=margin",
+        "--map=online_events:view=seen",
+    ];
+    let answer = init(&server, "retail", "retail", &flags)?;
+    assert!(note(&answer, "`online_events:view` no longer"), "{answer}");
+    assert_eq!(client.count("total_spend = 70")?, 1);
+    let shown = client.ask(&["campaign", "show", "wake_dormant"])?;
+    assert_eq!(shown["title"], "Wake dormant customers");
     Ok(())
 }

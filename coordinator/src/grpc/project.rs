@@ -1,6 +1,7 @@
 //! ProjectService.
 
-use tagma_mapping::{DocumentState, MappedDocument, MappedField, MappedTable};
+use tagma_core::document::Node;
+use tagma_mapping::template::{DocumentState, MappedDocument, MappedField, MappedTable};
 use tagma_proto::diagnostic_to_wire;
 use tagma_proto::pb::catalog::v1::{
     self as pb, GetProjectRequest, GetProjectResponse, SampleFile, SourceFile,
@@ -11,7 +12,7 @@ use tonic::{Request, Response, Status, service::Routes};
 use super::{convert::status, guard::caller};
 use crate::service::{
     Context,
-    project::{self, ProjectFile},
+    project::{self, ProjectFile, TemplateChoices},
 };
 
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
@@ -32,8 +33,12 @@ impl ProjectService for Projects {
         let context = self.context.acting_for(caller(&request)?);
         let request = request.into_inner();
         let files = project::files(&context, &request.template).map_err(status)?;
-        let choices = request.mapping.map(|own| own.choices.into_iter().collect());
-        let compared = project::compare(&context, &files, choices.as_ref()).await;
+        let choices = request.mapping.map(|own| TemplateChoices {
+            template: request.template.clone(),
+            targets: own.choices.into_iter().collect(),
+            language: own.language,
+        });
+        let compared = Box::pin(project::compare(&context, &files, choices)).await;
         let (conflicts, mapped) = compared.map_err(status)?;
         let samples = if request.with_samples {
             project::samples(&context, request.template)
@@ -74,15 +79,16 @@ fn table(mapped: MappedTable) -> pb::MappedTable {
     pb::MappedTable {
         table: Some(field(mapped.table)),
         columns: mapped.columns.into_iter().map(field).collect(),
-        events: mapped.events.into_iter().map(field).collect(),
+        events: Vec::new(),
     }
 }
 
 fn document(mapped: MappedDocument) -> pb::MappedDocument {
-    let (state, json, yaml) = match mapped.state {
-        DocumentState::New(node) => ("new", node.to_json(), node.to_yaml()),
-        DocumentState::Exists => ("exists", String::new(), String::new()),
-        DocumentState::LeftOut => ("left_out", String::new(), String::new()),
+    let (state, node, revision) = match mapped.state {
+        DocumentState::New(node) => ("new", Some(node), None),
+        DocumentState::Outdated(node, revision) => ("outdated", Some(node), revision),
+        DocumentState::Exists => ("exists", None, None),
+        DocumentState::LeftOut => ("left_out", None, None),
     };
     let missing = mapped.missing.into_iter().map(|one| pb::MissingInput {
         kind: one.kind.name().to_owned(),
@@ -94,9 +100,9 @@ fn document(mapped: MappedDocument) -> pb::MappedDocument {
         name: mapped.name,
         display: mapped.display.into_iter().collect(),
         state: state.to_owned(),
-        json,
-        yaml,
+        json: node.as_ref().map(Node::to_json).unwrap_or_default(),
+        yaml: node.as_ref().map(Node::to_yaml).unwrap_or_default(),
         missing: missing.collect(),
-        revision: 0,
+        revision: revision.map_or(0, |index| index.0),
     }
 }

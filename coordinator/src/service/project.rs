@@ -3,13 +3,16 @@
 
 use std::{collections::BTreeMap, fmt::Debug, sync::OnceLock};
 
-use tagma_core::{ErrorKind, ToMessage, access::Permission};
-use tagma_mapping::{Destination, MappedProject, Template};
+use tagma_core::{ErrorKind, ToMessage, access::Permission, schema::Name};
+use tagma_mapping::{
+    events::{ConceptDefinition, ConceptProposal},
+    template::{Choices, MappedProject, TemplateRequest, conflicts, plan},
+};
 use tokio::task::spawn_blocking;
 
 use super::{
-    Context, business_events::propose_purchase, catalog::definitions::CatalogService,
-    read::point::ReadRequest,
+    Context,
+    business_events::{missing_concepts, propose_purchase},
 };
 use crate::{
     clock::now_micros,
@@ -50,6 +53,15 @@ pub struct ProjectFile {
     pub text: String,
 }
 
+/// A request for a template's documents over the cluster's own data.
+pub(crate) struct TemplateChoices {
+    pub(crate) template: String,
+    /// The chosen tables and columns, by key.
+    pub(crate) targets: BTreeMap<String, String>,
+    /// Empty: that of the data.
+    pub(crate) language: String,
+}
+
 #[derive(Default)]
 struct InstalledTemplates(OnceLock<&'static dyn ProjectTemplates>);
 
@@ -74,55 +86,64 @@ pub(crate) fn files(context: &Context, template: &str) -> Result<ProjectFiles> {
     installed(context)?.files(template)
 }
 
-/// The existing definitions that `files` would replace and, if there are `choices`, their documents
-/// for the tables that the caller can see.
+/// The existing definitions that `files` would replace and, if there is a `request`, the template's
+/// documents for what the caller can see.
 ///
 /// # Errors
-/// Invalid for a wrong choice; those of reading a table's events.
+/// Invalid for a wrong choice; those of reading rows.
 pub(crate) async fn compare(
     context: &Context,
     files: &ProjectFiles,
-    choices: Option<&BTreeMap<String, String>>,
+    request: Option<TemplateChoices>,
 ) -> Result<(Vec<String>, MappedProject)> {
-    let [definitions, campaigns] = [&files.definitions, &files.campaigns]
-        .map(|files| Vec::from_iter(files.iter().map(|file| file.text.as_str())));
-    let template = Template::parse(&definitions, &campaigns)?;
-    let mut destination = Destination::of(&*context.listed_catalog().await);
-    let conflicts = template.conflicts(&destination);
-    let Some(choices) = choices else {
+    let texts = files.definitions.iter().chain(&files.campaigns);
+    let texts = Vec::from_iter(texts.map(|file| file.text.as_str()));
+    let catalog = context.listed_catalog().await;
+    let conflicts = conflicts(&catalog, &texts)?;
+    let Some(request) = request else {
         return Ok((conflicts, MappedProject::default()));
     };
-    let allows = |permission| context.caller.allows(permission);
-    destination.allows_campaigns =
-        allows(Permission::ManageChannels) && allows(Permission::Deliver);
-    let (service, latest) = (CatalogService::new(context.clone()), ReadRequest::default());
-    for table in &destination.tables {
-        if table.event.is_some() && !table.identifiers.is_empty() && allows(Permission::Count) {
-            let described = Box::pin(service.describe_table(table.name.as_str(), &latest)).await?;
-            let events = described.contents.events.iter();
-            let events = events.map(|(event, _)| event.clone()).collect();
-            destination.events.insert(table.name.clone(), events);
+    let choices = Choices::new(&request.targets, &texts)?;
+    let mut problem = None;
+    let proposals = match proposals(context, choices.purchase_table(&catalog)).await {
+        // The user must still see the mapping, to choose other tables.
+        Err(error) if error.kind() == ErrorKind::Invalid => {
+            problem = Some(error.to_message());
+            Vec::new()
         }
+        proposals => proposals?,
+    };
+    let request = TemplateRequest {
+        template: &request.template,
+        language: &request.language,
+        choices: &choices,
+        proposals: &proposals,
+        allows_campaigns: context.caller.allows(Permission::Deliver),
+    };
+    let mut project = plan(&catalog, request)?;
+    project.notes.extend(problem);
+    Ok((conflicts, project))
+}
+
+/// The purchase in the table `chosen`, followed by all concepts that the catalog lacks.
+async fn proposals(context: &Context, chosen: Option<Name>) -> Result<Vec<ConceptProposal>> {
+    if !context.caller.allows(Permission::Count) {
+        return Ok(Vec::new());
     }
-    let tables = template.undefined_purchase_tables(&destination, choices)?;
-    let mut questions = Vec::new();
-    if !tables.is_empty() && allows(Permission::Count) {
-        match Box::pin(propose_purchase(context, &tables)).await {
-            Ok(Some(proposal)) => {
-                let open = proposal.questions.into_iter().filter(|one| one.is_open);
-                questions.extend(open.map(|one| one.text));
-                questions.extend(proposal.warnings);
-                destination.proposed_purchase = Some(proposal.event);
-            }
-            Ok(None) => {}
-            // The user must still see the mapping, to choose other tables.
-            Err(error) if error.kind() == ErrorKind::Invalid => questions.push(error.to_message()),
-            Err(error) => return Err(error),
-        }
+    let mut proposals = Box::pin(missing_concepts(context)).await?;
+    let tables = Vec::from_iter(chosen);
+    if !tables.is_empty()
+        && let Some(purchase) = Box::pin(propose_purchase(context, &tables)).await?
+    {
+        let chosen = ConceptProposal {
+            definition: ConceptDefinition::Event(Box::new(purchase.event)),
+            tables,
+            questions: purchase.questions,
+            warnings: purchase.warnings,
+        };
+        proposals.insert(0, chosen);
     }
-    let mut mapped = template.map(&destination, choices)?;
-    mapped.notes.extend(questions);
-    Ok((conflicts, mapped))
+    Ok(proposals)
 }
 
 /// Generates sample data that ends yesterday.

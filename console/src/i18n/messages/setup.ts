@@ -20,6 +20,8 @@ export default {
   mapping_unsuitable: "“{key}”不能对应到“{choice}”，可选：{candidates}",
   template_purchase_unconfirmed:
     "这是根据数据建议的口径。核对并确认之前，相关数字会标为“待确认”{event:omit}",
-  template_amount_defined: "金额已由业务事件“{event}”定义，对“{key}”的选择不生效，请修改该事件",
-  mapping_same_event: "“{first}”和“{second}”对应到了同样的记录，请只保留其中一个",
+  template_amount_defined: "“{key}”已由“{event}”定义，所做的选择不生效，请修改该定义",
+  template_language: "模板没有“{language}”的文案，请选择 zh 或 en",
+  mapping_obsolete_key:
+    "对“{key}”的选择已不再生效：模板只读取业务事件和带业务含义的标签，请为它另行定义事件或标签",
 };

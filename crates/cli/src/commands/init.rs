@@ -17,7 +17,7 @@ use crate::console::Console;
 ///     tagma init --template retail
 ///     tagma init --template beauty shop --install
 ///     tagma init --template retail --use-tables --dry-run
-///     tagma init --template retail --map store_sales=orders --map members.consent= --install
+///     tagma init --template retail --map purchase=orders --map members.balance=credit --install
 ///
 /// clinic: five sources, lifecycle campaigns, and a profile template for each member class
 /// beauty: skin type and preferences, recommendations and lookalikes
@@ -37,14 +37,19 @@ pub(crate) struct InitArgs {
     /// cluster
     #[arg(long)]
     install: bool,
-    /// Rewrite the template for the cluster's tables, and leave out what they have no data for
+    /// Write layers, audiences, campaigns and a dashboard for the cluster's own data. Repeat it
+    /// after adding a source, to add the rest and upgrade the parts that you have not edited
     #[arg(long)]
     use_tables: bool,
-    /// Replace a proposal of --use-tables, which it implies. KEY is TABLE, TABLE.COLUMN or
-    /// TABLE:EVENT; an empty TARGET means none, and `*` every row of a table without events
+    /// Table or column for a concept, in place of the proposal of --use-tables, which it implies.
+    /// --dry-run lists the keys; an empty TARGET means none
     #[arg(long, value_name = "KEY=TARGET", value_parser = parse_choice)]
     map: Vec<(String, String)>,
-    /// Only show the mapping to the cluster's tables and what would be left out
+    /// Language of the titles, descriptions and tasks of --use-tables, which it implies [default:
+    /// that of the names of the tables and columns]
+    #[arg(long, value_parser = ["zh", "en"])]
+    language: Option<String>,
+    /// Only show what --use-tables would add, reuse, upgrade and leave out
     #[arg(long, conflicts_with = "install")]
     dry_run: bool,
 }
@@ -56,14 +61,14 @@ impl InitArgs {
     }
 
     fn is_mapped(&self) -> bool {
-        self.use_tables || self.dry_run || !self.map.is_empty()
+        self.use_tables || self.dry_run || !self.map.is_empty() || self.language.is_some()
     }
 }
 
 fn parse_choice(text: &str) -> Result<(String, String), String> {
     let (key, target) = text
         .split_once('=')
-        .ok_or("expected KEY=TARGET, such as orders.amount=total")?;
+        .ok_or("expected KEY=TARGET, such as purchase.amount=total")?;
     Ok((key.to_owned(), target.to_owned()))
 }
 
@@ -87,6 +92,7 @@ pub(crate) async fn run(
         let options = init_mapped::Options {
             template,
             choices: &args.map,
+            language: args.language.as_deref().unwrap_or_default(),
             directory: (!args.dry_run).then_some(root.as_path()),
             install: args.install,
         };
@@ -153,7 +159,7 @@ async fn beside_existing(
     if let Some(first) = project.conflicts.first() {
         let message = format!(
             "the template would replace existing definitions, such as {first}: add --use-tables \
-             to keep them and map the template to your tables"
+             to keep them and use your own data"
         );
         return Err(Failure::local(ErrorKind::Conflict, message));
     }

@@ -1,4 +1,4 @@
-//! `tagma init --use-tables`: a template that is rewritten for the cluster's tables.
+//! `tagma init --use-tables`: a template over the cluster's own data.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -7,8 +7,8 @@ use tagma_client::{Connection, Failure, request_id};
 use tagma_demo::Project;
 use tagma_proto::pb::{
     catalog::v1::{
-        ApplyRequest, GetProjectRequest, GetProjectResponse, MappedDocument, MissingInput,
-        ProjectMapping, SourceFile,
+        ApplyRequest, DocumentEdit, GetProjectRequest, GetProjectResponse, MappedDocument,
+        MissingInput, ProjectMapping, SourceFile,
     },
     tag::v1::RunRequest,
 };
@@ -22,6 +22,8 @@ use crate::{
 pub(super) struct Options<'a> {
     pub(super) template: &'static str,
     pub(super) choices: &'a [(String, String)],
+    /// Empty: that of the data.
+    pub(super) language: &'a str,
     /// `None`: nothing is written.
     pub(super) directory: Option<&'a Path>,
     pub(super) install: bool,
@@ -63,18 +65,24 @@ pub(super) async fn run(
         with_samples: false,
         mapping: Some(ProjectMapping {
             choices: options.choices.iter().cloned().collect(),
-            language: String::new(),
+            language: options.language.to_owned(),
         }),
     };
     let project = connection.get_project(request).await?;
     let mut answer = answer(options, &project);
     if let Some(directory) = options.directory {
-        let files = files(&project.documents)?;
+        let files = files(project.documents.iter());
+        if files.is_empty() {
+            return Err(Failure::invalid(
+                "the template adds nothing for these tables: see why with --dry-run, and choose \
+                 tables with --map",
+            ));
+        }
         let texts = files.iter().map(|one| (one.name.clone(), one.text.clone()));
         Project::write_files(directory, &Vec::from_iter(texts))?;
         answer.files = files.iter().map(|file| file.name.clone()).collect();
         if options.install {
-            install(files, &project.documents, connection, console).await?;
+            install(&project.documents, connection, console).await?;
         }
     }
     if console.json(&answer)? {
@@ -105,7 +113,7 @@ pub(super) async fn run(
 
 fn answer(options: &Options<'_>, project: &GetProjectResponse) -> Answer {
     let tables = project.tables.iter();
-    let fields = tables.flat_map(|one| one.table.iter().chain(&one.columns).chain(&one.events));
+    let fields = tables.flat_map(|one| one.table.iter().chain(&one.columns));
     let mapping = fields.map(|field| FieldAnswer {
         key: field.key.clone(),
         target: text(&field.target),
@@ -130,18 +138,16 @@ fn answer(options: &Options<'_>, project: &GetProjectResponse) -> Answer {
 
 fn cause(MissingInput { kind, key, .. }: &MissingInput) -> String {
     match kind.as_str() {
-        "name" => format!("tag {key} (yours has another kind)"),
         "type" => format!("suitable columns for {key}"),
-        "source" | "property" => format!("{kind} {key} in your purchase event"),
-        "permission" => "permissions manage_channels and deliver".to_owned(),
-        _ => format!("{kind} {key}"),
+        "permission" => "permission deliver".to_owned(),
+        _ => key.clone(),
     }
 }
 
-/// The new documents, with one file for each kind.
-fn files(documents: &[MappedDocument]) -> Result<Vec<SourceFile>, Failure> {
+/// The new and upgraded documents, with one file for each kind.
+fn files<'d>(documents: impl Iterator<Item = &'d MappedDocument>) -> Vec<SourceFile> {
     let mut texts: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for document in documents.iter().filter(|one| one.state == "new") {
+    for document in documents.filter(|one| !one.yaml.is_empty()) {
         let name = match document.kind.as_str() {
             "business_event" => "events.yaml",
             "tag" => "tags.yaml",
@@ -152,34 +158,45 @@ fn files(documents: &[MappedDocument]) -> Result<Vec<SourceFile>, Failure> {
         };
         texts.entry(name).or_default().push(&document.yaml);
     }
-    if texts.is_empty() {
-        return Err(Failure::invalid(
-            "the template adds nothing for these tables: see why with --dry-run, and choose \
-             tables with --map",
-        ));
-    }
     let files = texts.into_iter().map(|(name, texts)| SourceFile {
         name: name.to_owned(),
         text: texts.join("---\n"),
     });
-    Ok(files.collect())
+    files.collect()
 }
 
 async fn install(
-    files: Vec<SourceFile>,
     documents: &[MappedDocument],
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let request = ApplyRequest {
-        files,
-        request_id: request_id(),
-        ..ApplyRequest::default()
-    };
-    let applied = connection.apply(request).await?;
-    connection.wait_served(applied.log_index).await?;
+    // An edit leaves a definition editable in the console, as an event always is. Edits cannot be
+    // combined with files, and come last because they may read what the files add.
+    let is_edit = |one: &MappedDocument| one.revision != 0 && one.kind != "business_event";
+    let edited = documents.iter().filter(|one| is_edit(one));
+    let edits = edited.map(|one| DocumentEdit {
+        json: one.json.clone(),
+        revision: one.revision,
+    });
+    let requests = [
+        ApplyRequest {
+            files: files(documents.iter().filter(|one| !is_edit(one))),
+            ..ApplyRequest::default()
+        },
+        ApplyRequest {
+            edits: edits.collect(),
+            ..ApplyRequest::default()
+        },
+    ];
+    for mut request in requests {
+        if !request.files.is_empty() || !request.edits.is_empty() {
+            request.request_id = request_id();
+            let applied = connection.apply(request).await?;
+            connection.wait_served(applied.log_index).await?;
+        }
+    }
     let tags = documents.iter();
-    let tags = tags.filter(|one| one.kind == "tag" && one.state == "new");
+    let tags = tags.filter(|one| one.kind == "tag" && !one.yaml.is_empty());
     let names: Vec<String> = tags.map(|tag| tag.name.clone()).collect();
     if names.is_empty() {
         return Ok(());

@@ -12,7 +12,7 @@ use tagma_core::schema::{Column, ColumnType, Name, TableSchema};
 const COMPOUND_BYTES: RangeInclusive<usize> = 6..=40;
 
 /// The words that suggest a role, and those that rule it out.
-pub(crate) struct Role(pub(super) &'static str, pub(super) &'static str);
+pub(crate) struct Role(pub(crate) &'static str, pub(crate) &'static str);
 
 pub(crate) const ORDER_TABLE: Role = Role(
     "订单 销售 消费 交易 收银 小票 order orders purchase purchases sale sales receipts \

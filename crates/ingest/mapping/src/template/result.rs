@@ -1,41 +1,36 @@
-//! The mapping in effect, and what becomes of each document under it.
+//! Where the concepts come from, and what becomes of each part of a template.
 
 use std::collections::BTreeMap;
 
-use tagma_core::{Message, document::Node};
-
-/// The target of an event that all rows of a table without an event column stand for.
-pub const EVERY_ROW: &str = "*";
+use tagma_core::{LogIndex, Message, document::Node};
 
 /// Display names by language.
-pub(crate) type DisplayNames = BTreeMap<String, String>;
+pub(super) type DisplayNames = BTreeMap<String, String>;
 
-/// A template after mapping.
+/// A template for one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MappedProject {
-    /// The tables that the template reads, in its order.
+    /// The table of members, and that of each kind of event.
     pub tables: Vec<MappedTable>,
-    /// Its other documents, in its order.
+    /// The documents. Each reads only earlier ones.
     pub documents: Vec<MappedDocument>,
-    /// What the documents count as a purchase, and what the user should check about that.
+    /// What each event counts, what the user should check, and the choices without an effect.
     pub notes: Vec<Message>,
 }
 
-/// A table of the template, and its counterpart.
+/// A concept, and the table that it comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MappedTable {
     /// The table itself.
     pub table: MappedField,
     /// The columns that documents read. Empty if the table has no counterpart.
     pub columns: Vec<MappedField>,
-    /// The events that documents name. Empty if the table has no counterpart.
-    pub events: Vec<MappedField>,
 }
 
-/// A table, column or event of the template.
+/// A table or column that a concept comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MappedField {
-    /// `TABLE`, `TABLE.COLUMN` or `TABLE:EVENT`.
+    /// Such as `purchase` or `members.balance`.
     pub key: String,
     /// Display names by language.
     pub display: BTreeMap<String, String>,
@@ -65,8 +60,10 @@ pub struct MappedDocument {
 pub enum DocumentState {
     /// It can be applied in this form.
     New(Node),
-    /// A definition of this name exists. It is kept, and the other documents use it.
+    /// An existing definition is kept, and the other documents use it.
     Exists,
+    /// It replaces a definition, which has this revision if it is maintained in the console.
+    Outdated(Node, Option<LogIndex>),
     /// It needs something that is missing.
     LeftOut,
 }
@@ -76,7 +73,7 @@ pub enum DocumentState {
 pub struct MissingInput {
     /// What is missing.
     pub kind: MissingKind,
-    /// The key of a [`MappedField`], or the name of a tag, table or property.
+    /// The concept, `EVENT.COLUMN`, or the name of the document.
     pub key: String,
     /// Display names by language.
     pub display: BTreeMap<String, String>,
@@ -85,21 +82,13 @@ pub struct MissingInput {
 /// The kinds of [`MissingInput`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MissingKind {
-    /// A table has no counterpart.
-    Table,
-    /// A column has no counterpart.
-    Column,
-    /// An event has no counterpart.
-    Event,
-    /// The saved purchase does not read a mapped table.
-    Source,
-    /// The saved purchase lacks a property or an amount.
+    /// The cluster has no such event or tag.
+    Concept,
+    /// An event lacks a column, or the layers a value.
     Property,
-    /// An existing tag of another kind has the name.
-    Name,
-    /// The mapped columns do not suit the tag.
+    /// The columns do not suit the document.
     Type,
-    /// The caller may not define channels and campaigns.
+    /// The caller may not define campaigns.
     Permission,
 }
 
@@ -107,12 +96,8 @@ impl MissingKind {
     /// The name in the API.
     pub fn name(self) -> &'static str {
         match self {
-            Self::Table => "table",
-            Self::Column => "column",
-            Self::Event => "event",
-            Self::Source => "source",
+            Self::Concept => "concept",
             Self::Property => "property",
-            Self::Name => "name",
             Self::Type => "type",
             Self::Permission => "permission",
         }
