@@ -260,6 +260,10 @@ test("the demo's report is marked as simulated, and every number opens its peopl
   const { total } = await api(DeliveryService).getReport({ campaign: "wake_up" });
   const points = (Math.abs(total?.uplift?.difference ?? Number.NaN) * 100).toFixed(1);
   await tab.page.getByTestId("uplift").getByText(points).first().waitFor();
+  const sentence = await tab.page.getByTestId("money-sentence").innerText();
+  const gain = total?.incrementalRevenue;
+  const amount = gain && gain.low > 0 ? gain.value : total?.revenue;
+  expect(Number(sentence.replace(/[^\d.]/g, ""))).toBe(Math.round(amount ?? Number.NaN));
   await tab.page.getByText(t("simulated.note")).waitFor();
   await tab.settled();
   await expectExact(tab, ...(await tab.page.locator("main button[data-count]").all()));

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { paths } from "../src/app/paths";
 import { useT } from "../src/app/texts";
 import { useT as useOverviewT } from "../src/features/overview/texts";
-import { count, languages, open, startServer } from "./harness";
+import { count, languages, oneidIn, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
 
 test.each(languages)(
@@ -108,5 +108,37 @@ test("a new server needs no sign-in, and offers the first steps", async () => {
   ]) {
     await tab.visit(path);
     expect(await tab.page.getByRole("alert").allInnerTexts(), path).toEqual([]);
+  }
+});
+
+test("technical terms are in the advanced view, which each user switches", async () => {
+  const t = useT.in("zh");
+  const path = paths.tag("city");
+  const engineer = await open({ user: "engineer", advanced: false, path });
+  await engineer.page.getByText("YAML", { exact: true }).waitFor();
+
+  const tab = await open({ user: "marketer", advanced: false });
+  const { page } = tab;
+  const person = paths.person(await oneidIn("customer_name IS NOT NULL"));
+  for (const screen of [paths.tags(), person, path]) {
+    await tab.visit(screen);
+    expect(await page.getByRole("main").innerText()).not.toMatch(/PSI|枚举|YAML|OneID|\bcity\b/);
+  }
+  await page.getByRole("button", { name: t("view") }).click();
+  await page.getByRole("menuitem", { name: t("view.advanced") }).click();
+  await page.getByText("YAML", { exact: true }).waitFor();
+  await page.reload();
+  await page.getByText("YAML", { exact: true }).waitFor();
+});
+
+test("on a phone, a list's rows are cards that need no scrolling sideways", async () => {
+  const tab = await open({ viewport: { width: 390, height: 844 } });
+  for (const screen of [paths.people(), paths.tags(), paths.audiences()]) {
+    await tab.visit(screen);
+    const table = tab.page.getByRole("table");
+    expect(await table.evaluate(({ scrollWidth }) => scrollWidth)).toBeLessThanOrEqual(390);
+    const name = await table.getByRole("link").first().boundingBox();
+    expect(name?.height, "a name on one line").toBeLessThan(30);
+    expect(await tab.axe()).toEqual([]);
   }
 });

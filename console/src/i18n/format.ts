@@ -1,7 +1,9 @@
 // Numbers, times and names as the user reads them. Exact values never pass through a float.
+
 import { createContext, useContext } from "react";
 import { useCommon } from "./common";
 import { type Language, localeOf, useLanguage } from "./language";
+import { inOneLanguage } from "./title";
 
 type Maybe<T> = T | null | undefined;
 type Numeric = bigint | number | string;
@@ -124,7 +126,7 @@ function createFormats(language: Language, zone: string) {
       display[language] ||
       Object.entries(display).find(([code]) => code.startsWith(`${language}-`))?.[1] ||
       displayName ||
-      Object.values(display)[0] ||
+      inOneLanguage(Object.values(display)[0], language) ||
       name,
     /** A value of a tag or column of type `kind`, given as the API's text. */
     value(kind: string, text: Maybe<string>): string {

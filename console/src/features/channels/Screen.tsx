@@ -184,7 +184,7 @@ export default function Screen() {
       key: "address",
       header: t("address"),
       cell: ({ json }) => {
-        const { address = "OneID" }: ChannelDocument = JSON.parse(json);
+        const { address = "—" }: ChannelDocument = JSON.parse(json);
         return <Text c="dimmed">{addresses.get(address) ?? address}</Text>;
       },
     },

@@ -111,7 +111,8 @@ export function EventPlot({ height, ...props }: FigureProps & { height: number }
     const before = cellOf(events, cell.series, "previous", item.dataIndex);
     if (before.period && before.point?.value && before.period !== cell.period) {
       rows.push([`${t("previous")} ${names.days(before.period)}`, names.value(before.point)]);
-      rows.push([t("change"), names.change(changeOf(cell.point, before.point))]);
+      const format = events.metrics[0]?.format;
+      rows.push([t("change"), names.change(changeOf(cell.point, before.point, format), format)]);
     }
     if (cell.series !== all) {
       const { point } = cellOf(events, all, "current", item.dataIndex);

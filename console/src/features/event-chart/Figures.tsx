@@ -50,7 +50,8 @@ export function Total(props: FigureProps) {
   const current = cellOf(events, events.all, "current");
   const previous = cellOf(events, events.all, "previous");
   const { coverage } = events;
-  const change = coverage?.comparable ? changeOf(current.point, previous.point) : undefined;
+  const format = events.metrics[0]?.format;
+  const change = coverage?.comparable ? changeOf(current.point, previous.point, format) : undefined;
   const Arrow = change && change < 0 ? TrendingDown : TrendingUp;
   return (
     <Group gap="0 12px" align="baseline">
@@ -67,7 +68,7 @@ export function Total(props: FigureProps) {
       {change !== undefined && (
         <Text component="div" fw={500}>
           {change !== 0 && <Arrow size={14} style={{ verticalAlign: -2, marginRight: 4 }} />}
-          {names.change(change)}
+          {names.change(change, format)}
         </Text>
       )}
       <Text component="div" size="xs" c="dimmed" title={names.days(previous.period)}>
@@ -100,9 +101,10 @@ function useValueColumns<Row>(
   cell: (row: Row, which: "current" | "previous") => Cell,
 ): Column<Row>[] {
   const [t, { events, names }] = [useT(), props];
+  const format = events.metrics[0]?.format;
   const change = (row: Row) =>
     events.coverage?.comparable
-      ? changeOf(cell(row, "current").point, cell(row, "previous").point)
+      ? changeOf(cell(row, "current").point, cell(row, "previous").point, format)
       : undefined;
   const value = (which: "current" | "previous", header: string): Column<Row> => ({
     key: which,
@@ -119,7 +121,7 @@ function useValueColumns<Row>(
       key: "change",
       header: t("change"),
       align: "right",
-      cell: (row) => names.change(change(row)),
+      cell: (row) => names.change(change(row), format),
       sortBy: change,
     },
   ];

@@ -80,6 +80,7 @@ export const en = {
   previous: "Previous period",
   compared: "Compared with",
   change: "Change",
+  "change.points": "{{points}} points",
   share: "Share",
   date: "Date",
   details: "Details",

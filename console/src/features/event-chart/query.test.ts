@@ -116,6 +116,12 @@ test("an average is rounded, and a sum keeps every digit", () => {
   ]);
 });
 
+test("a rate changes by the difference of its values, even from zero", () => {
+  const rate = (value: string) => create(EventPointSchema, { value });
+  expect(changeOf(rate("0.25"), rate("0.5"), "percent")).toBe(-0.25);
+  expect(changeOf(rate("0.25"), rate("0"), "percent")).toBe(0.25);
+});
+
 test("a change needs an earlier value that is not zero", () => {
   const change = (now: string, before: string) =>
     changeOf(create(EventPointSchema, { value: now }), create(EventPointSchema, { value: before }));

@@ -142,10 +142,13 @@ export function useNames(events: Events) {
       metric
         ? metricValue(v.f, metric.format, point?.value)
         : v.f.number(point?.value ? shortened(measure, point.value) : undefined),
-    change: (share?: number) =>
-      share === undefined
-        ? v.f.number(undefined)
-        : `${share > 0 ? "+" : share < 0 ? "−" : ""}${v.f.percent(Math.abs(share))}`,
+    /** A result of `changeOf` for the same format. */
+    change(change: number | undefined, format: string | undefined): string {
+      if (change === undefined) return v.f.number(undefined);
+      const sign = change > 0 ? "+" : change < 0 ? "−" : "";
+      if (format !== "percent") return `${sign}${v.f.percent(Math.abs(change))}`;
+      return t("change.points", { points: sign + (100 * Math.abs(change)).toFixed(1) });
+    },
     /** Says who the people of a cell are. */
     people: (cell: Cell) =>
       [

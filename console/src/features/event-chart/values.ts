@@ -27,8 +27,14 @@ export function guestShare(guests?: EventPoint, all?: EventPoint): number | unde
   return share > 0 && share <= 1 ? share : undefined;
 }
 
-/** The change as a share of the earlier value; undefined if that is missing or zero. */
-export function changeOf(current?: EventPoint, previous?: EventPoint): number | undefined {
-  const [now, before] = [numberOf(current), numberOf(previous)];
-  return now === undefined || !before ? undefined : (now - before) / Math.abs(before);
+/**
+ * The change as a share of the earlier value; undefined if that is missing or zero. For a metric
+ * whose `format` is a percentage, it is the difference of the two rates.
+ */
+export function changeOf(current?: EventPoint, previous?: EventPoint, format?: string) {
+  const now = numberOf(current);
+  const before = numberOf(previous);
+  if (now === undefined || before === undefined) return undefined;
+  if (format === "percent") return now - before;
+  return before ? (now - before) / Math.abs(before) : undefined;
 }

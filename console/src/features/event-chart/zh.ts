@@ -78,6 +78,7 @@ export const zh: Translation<typeof en> = {
   current: "本期",
   previous: "上期",
   compared: "对比日期",
+  "change.points": "{{points}} 个百分点",
   change: "较上期",
   share: "占比",
   date: "日期",

@@ -1,8 +1,10 @@
 // Nodes of the lineage as a table, with the people and conversions that were counted.
+
 import { Badge } from "@mantine/core";
 import type { LineageNode, LineagePeople } from "@/api/gen/tagma/tag/v1/tag_health_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath, paths } from "@/app/paths";
+import { useTableName } from "@/features/sources/tableName";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
 import { type Column, DataTable } from "@/ui/DataTable";
@@ -14,8 +16,9 @@ const isKey = (key: string): key is keyof typeof en => key in en;
 
 export function Kind({ node }: { node: LineageNode }) {
   const [t, key] = [useT(), `kind.${node.kind}`];
+  const tableName = useTableName();
   const kind = isKey(key) ? t(key) : node.kind;
-  return node.kind === "column" ? `${kind} · ${node.name.split(".")[0]}` : kind;
+  return node.kind === "column" ? `${kind} · ${tableName(node.name.split(".")[0] ?? "")}` : kind;
 }
 
 export function Counted({ of, title }: { of?: LineagePeople; title: string }) {

@@ -49,7 +49,7 @@ function Figures({ events }: { events: Events }) {
       <dl className={classes.metrics}>
         {events.metrics.slice(1).map((metric) => {
           const { current, previous } = metric.all ?? {};
-          const change = changeOf(current?.total, previous?.total);
+          const change = changeOf(current?.total, previous?.total, metric.format);
           return (
             <div key={metric.name}>
               <dt>
@@ -62,7 +62,7 @@ function Figures({ events }: { events: Events }) {
                 </Text>
                 {events.coverage?.comparable && change !== undefined && (
                   <Text size="xs" c="dimmed">
-                    {names.change(change)}
+                    {names.change(change, metric.format)}
                   </Text>
                 )}
               </dd>

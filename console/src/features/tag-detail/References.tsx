@@ -1,5 +1,7 @@
 // Links to the definitions that read a tag, or that it reads.
+import { useRpc } from "@/api";
 import type { DocumentRef } from "@/api/gen/tagma/catalog/v1/document_service_pb";
+import { ProfileService } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { Link } from "@/app/navigation";
 import { definitionPath } from "@/app/paths";
 import {
@@ -35,11 +37,13 @@ const NAMES = {
 
 export function References({ references }: { references: DocumentRef[] }) {
   const [t, v] = [useT(), useVocabulary()];
+  const templates = useRpc(ProfileService.method.listTemplates, {}).data?.templates;
   return (
     <ul className={classes.lines}>
       {references.map(({ kind, name }) => {
         const known = KINDS.find((each) => each === kind);
-        const label = (known && NAMES[known]?.(v, name)) ?? name;
+        const template = kind === "template" && templates?.find((each) => each.name === name);
+        const label = (known && NAMES[known]?.(v, name)) ?? v.f.name(template || { name });
         const path = definitionPath(kind, name);
         return (
           <li key={`${kind} ${name}`}>
