@@ -62,8 +62,13 @@ function Definition({ tag }: { tag: Tag }) {
           saved &&
           (view === "words" ? (
             <DefinitionWords document={parseDocument(saved.json)} />
-          ) : (
+          ) : advanced ? (
             <CodeBlock>{view === "yaml" ? saved.yaml : tag.sql}</CodeBlock>
+          ) : (
+            <details>
+              <summary style={{ cursor: "pointer" }}>{t("view.folded")}</summary>
+              <CodeBlock>{tag.sql}</CodeBlock>
+            </details>
           ))
         }
       </Loaded>

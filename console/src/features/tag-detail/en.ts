@@ -52,6 +52,7 @@ export const en = {
     "Run it now, or keep it current: edit it and choose “Update when the data changes”.",
   definition: "Definition",
   "view.words": "In words",
+  "view.folded": "Computed by SQL. Expand to read it.",
   "view.yaml": "YAML",
   "view.sql": "SQL",
   firstMatch: "The first layer that matches gives the value.",

@@ -50,6 +50,7 @@ export const zh: Translation<typeof en> = {
   "stale.hint": "可点击“立即计算”；或在编辑页勾选“数据变化后自动更新”，以后就不用手动计算了。",
   definition: "定义",
   "view.words": "说明",
+  "view.folded": "由 SQL 计算，展开查看",
   "view.yaml": "YAML",
   "view.sql": "SQL",
   firstMatch: "自上而下，取第一个命中层的值。",
