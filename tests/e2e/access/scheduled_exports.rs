@@ -60,8 +60,36 @@ fn a_snapshot_follows_the_current_grant_of_its_author() -> Result<()> {
     let details = ["name", "people", "identifiers"].map(|key| &ended["details"][key]);
     assert_eq!(details, ["lake", &PEOPLE.to_string(), "raw"]);
 
+    check_purposes(&store, &document)?;
     check_narrowed(&store)?;
     check_hidden(&store, &engineer, &document)
+}
+
+/// Any purpose but marketing needs `send_service`, and is audited.
+fn check_purposes(store: &Store, document: &str) -> Result<()> {
+    let limited = store.session(&words("--role admin --deny send_service"))?;
+    let file = store.file("crm.yaml", &format!("{document}purpose: operations\n"))?;
+    limited.fails("permission_denied", &["apply", "-f", &file])?;
+    let out = store.file("people.csv", "")?;
+    let export = |purpose: &'static str| {
+        [
+            "members",
+            "TRUE",
+            "--overwrite",
+            "--out",
+            out.as_str(),
+            "--purpose",
+            purpose,
+        ]
+    };
+    limited.fails("permission_denied", &export("service"))?;
+    limited.ask(&export("marketing"))?;
+    store.admin.ask(&export("operations"))?;
+    let audited = store.admin.ask(&words("audit list --category export"))?;
+    let records = audited["records"].as_array().into_iter().flatten();
+    let purposes = Vec::from_iter(records.filter_map(|one| one["details"]["purpose"].as_str()));
+    ensure!(purposes.contains(&"operations"), "{audited}");
+    Ok(())
 }
 
 fn check_narrowed(store: &Store) -> Result<()> {

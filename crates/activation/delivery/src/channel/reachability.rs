@@ -4,7 +4,7 @@
 //! That is no refusal: it concerns no other channel, and ends when the person returns.
 
 use tagma_channels::{CallbackEvent, Medium};
-use tagma_core::{outbound::PURPOSES_LEVEL, time::MICROS_PER_SECOND};
+use tagma_core::{OneId, outbound::PURPOSES_LEVEL, time::MICROS_PER_SECOND};
 use tokio::sync::OnceCell;
 
 use super::OpenChannel;
@@ -71,6 +71,19 @@ impl Reachability {
 }
 
 impl Engine {
+    /// Whether a channel cannot reach a person now, for the export of their data.
+    pub(crate) async fn is_unreachable(&self, channel: &str, oneid: OneId) -> Result<bool> {
+        let channel = self.open_channel(channel)?;
+        self.reachability.load(&*self.host, &channel).await?;
+        let people = self.host.read("", &[oneid], &channel.fields()).await?;
+        let person = people.into_iter().flatten().next();
+        let recipient = person.and_then(|person| channel.identify(&person, &[]).1);
+        Ok(recipient.is_some_and(|to| {
+            let staff = to.staff.as_deref();
+            self.reachability.excludes(&channel, &to.address, staff)
+        }))
+    }
+
     /// Stores the changes of reachability among the events of an account, and returns the others.
     pub(crate) async fn record_reachability(
         &self,

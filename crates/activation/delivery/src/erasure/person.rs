@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use serde_json::{Value as Json, json};
 use tagma_core::{OneId, time::print_timestamp};
 
-use crate::{Engine, Outcome, OutcomeRow, READ_PEOPLE_MAX, Result, sync::SetName};
+use crate::{Consent, Engine, Outcome, OutcomeRow, READ_PEOPLE_MAX, Result, reason, sync::SetName};
 
 /// The outcome of a row that is about a message.
 fn message_outcome(row: &OutcomeRow) -> Option<Outcome> {
@@ -134,12 +134,16 @@ impl Engine {
             let name = channel.document.name.as_str();
             let read = async {
                 let consent = self.person_consent("", name, person).await?;
-                Ok((consent, self.person_suppression("", name, person).await?))
+                let mut status = consent.map(|one| one.name());
+                if consent != Some(Consent::OptedOut) && self.is_unreachable(name, person).await? {
+                    status = Some(reason::UNREACHABLE);
+                }
+                Ok((status, self.person_suppression("", name, person).await?))
             };
             let read: Result<_> = read.await;
             let (status, suppression) = match read {
                 Ok((None, None)) => continue,
-                Ok((consent, suppression)) => (consent.map(|one| one.name()), suppression),
+                Ok(found) => found,
                 // Its addresses cannot be read, as after the deletion of their table.
                 Err(error) if error.is_permanent() => (Some("unknown"), None),
                 Err(error) => return Err(error),

@@ -13,7 +13,7 @@ use super::doubles::{call_back, document, real_cluster, sealed};
 use crate::{
     campaigns,
     checks::summary,
-    host::{Cluster, until},
+    host::{Cluster, oneid, until},
     sends::control,
 };
 
@@ -186,6 +186,11 @@ async fn a_removed_staff_member_gets_no_task_until_the_customer_returns() {
         cluster.restart();
         let view = cluster.finished(&cluster.deliver(json!({})).await).await;
         assert_eq!(summary(&view), expected, "{change} of {staff} at {time}");
+        let data = cluster.engine().person_data(oneid(0)).await.unwrap();
+        assert_eq!(
+            data["consent"][0]["status"] == "unreachable",
+            expected == absent
+        );
     }
     let consent = cluster.engine().address_consent("main", "wm0").await;
     assert_eq!(consent, Ok(None));
