@@ -50,6 +50,8 @@ fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
     assert_eq!(table(&first, "收银明细")?["next_file"], "range");
     assert_eq!(cents(&first["purchase"]["net_amount"])?, 14 * DAY_CENTS);
 
+    assert_eq!(server.client().count("余额 = 14")?, 6);
+
     let next = clinic(&server, 7, 8..=21, &LINES)?;
     let estimate = server.client().ask(&["import", &next, "--dry-run"])?;
     assert_eq!(server.client().count("TRUE")?, 6);
@@ -58,6 +60,8 @@ fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
     assert_eq!(second["people"], 7);
     let current = rows(&server, "SELECT count(*) AS n FROM 会员 WHERE 余额 = 21")?;
     assert_eq!(current, json!([{"n": 7}]));
+    assert_eq!(first["concepts"][0]["concept"], "balance");
+    assert_eq!(second["concepts"], json!([]));
     assert_eq!(cents(&second["purchase"]["net_amount"])?, 21 * DAY_CENTS);
     for report in [&estimate, &second] {
         let effect = &table(report, "收银明细")?["effect"];
