@@ -1,4 +1,5 @@
 // What the picker offers, and the card that each entry creates.
+
 import {
   Cake,
   Calendar,
@@ -24,6 +25,7 @@ import {
 import { isBusinessEvent } from "@/api/businessEvents";
 import type { Table } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
+import { inOneLanguage } from "@/i18n/title";
 import type { Searchable } from "../inputs/SearchableList";
 import { emptyGroup } from "../model/fromTree";
 import { nodeId } from "../model/ids";
@@ -84,7 +86,9 @@ export function tagEntries({
         note: tag.newest
           ? tag.stale && t(tag.stale.refreshing ? "picker.updating" : "picker.stale")
           : t("picker.unpublished"),
-        title: [`${f.name(tag)} (${tag.name})`, tag.description].filter(Boolean).join("\n"),
+        title: [`${f.name(tag)} (${tag.name})`, inOneLanguage(tag.description)]
+          .filter(Boolean)
+          .join("\n"),
         tag: tag.name,
         kind,
         create: () =>
@@ -292,7 +296,7 @@ export function referenceEntries({
       ...entry("segment", segment.name),
       label: f.name(segment),
       aliases: [segment.name, ...Object.values(segment.display)],
-      title: [f.name(segment), segment.description].filter(Boolean).join("\n"),
+      title: [f.name(segment), inOneLanguage(segment.description)].filter(Boolean).join("\n"),
     })),
     ...[...lists.keys()].map((name) => ({ ...entry("list", name), label: name })),
   ];

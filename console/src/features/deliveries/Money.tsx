@@ -1,4 +1,5 @@
 // The part of a report in money: incremental revenue, cost, and the return on that cost.
+
 import { Group, Stack, Text } from "@mantine/core";
 import type {
   ChannelResult,
@@ -7,6 +8,7 @@ import type {
   ReportRow,
 } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { useFormat } from "@/i18n/format";
+import { inOneLanguage } from "@/i18n/title";
 import { type Column, DataTable } from "@/ui/DataTable";
 import { LedgerCount } from "./Outcomes";
 import { useChannels } from "./queries";
@@ -165,7 +167,7 @@ export function Channels({ report, title }: { report: GetReportResponse; title: 
   const hasCost = Boolean(report.total?.cost);
   if (!hasCost && !report.hasLinks) return null;
   const nameOf = ({ channel }: ChannelResult) =>
-    known?.find(({ name }) => name === channel)?.title || channel;
+    inOneLanguage(known?.find(({ name }) => name === channel)?.title) || channel;
   const columns: (Column<ChannelResult> | false)[] = [
     { key: "channel", header: t("column.channel"), cell: nameOf },
     {
