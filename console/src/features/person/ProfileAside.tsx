@@ -18,12 +18,14 @@ import { useT } from "./texts";
 const PersonPredictions = lazy(() => import("../predictions/PersonPredictions"));
 
 const VALUES_PER_TYPE = 3;
+const USUAL_TYPES = ["phone", "email", "member", "external_userid"] as const;
 
 function Identifiers({ identifiers }: Pick<ExplainResponse, "identifiers">) {
   const t = useT();
   if (identifiers.length === 0) return <Text c="dimmed">{t("identity.noIdentifiers")}</Text>;
   const items = [...new Set(identifiers.map(({ type }) => type))].map((name) => {
-    const label = name === "phone" || name === "email" ? t(`identity.${name}`) : name;
+    const usual = USUAL_TYPES.find((type) => type === name);
+    const label = usual ? t(`identity.${usual}`) : name;
     const values = identifiers.filter(({ type }) => type === name).map(({ value }) => value);
     const lines = values.slice(-VALUES_PER_TYPE).reverse();
     const count = values.length - lines.length;

@@ -150,6 +150,8 @@ export const en = {
   "identity.noIdentifiers": "No identifiers",
   "identity.more": "and {{count}} more",
   "identity.phone": "Phone",
+  "identity.member": "Member number",
+  "identity.external_userid": "WeCom ID",
   "identity.email": "Email",
   "identity.type": "Type",
   "identity.value": "Value",
