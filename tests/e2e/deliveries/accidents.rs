@@ -17,11 +17,11 @@ use crate::streams::kafka_double::{KafkaDouble, KafkaRecord};
 const DOCUMENTS: &str = "
 table: sales
 kind: keyed
-key: [member_no]
+key: [id]
 version: updated
 time: paid
 identifiers: {member_no: member_no}
-columns: {member_no: text, updated: timestamp, paid: timestamp}
+columns: {id: int, updated: timestamp, paid: timestamp}
 ---
 {tag: live_tier, live: true, source: customers.tier}
 ---
@@ -52,8 +52,8 @@ fn backfills(shop: &Shop) -> Result<()> {
     start(shop, "unpaid", "{event: {table: sales}}")?;
     let at = print_timestamp(now()?);
     let old = print_timestamp(now()? - 400 * MICROS_PER_DAY);
-    let history = rows("updated,paid", 0..200, &format!("{old},"));
-    shop.load("sales", &format!("{history}M200,{at},\n"))?;
+    let history = rows("id,updated,paid", 0..200, &format!("1,{old},"));
+    shop.load("sales", &format!("{history}M200,1,{at},\n"))?;
     progress(shop, "unpaid", 1, 0)?;
 
     // Without a version, only its size gives a backfill away.

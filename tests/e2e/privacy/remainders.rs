@@ -192,7 +192,7 @@ sql: SELECT count(*) FROM visits WHERE note LIKE '%AB-12345%'
     };
     assert_eq!(names("mention"), json!(["cards", "staff"]), "{erased}");
     assert_eq!(names("unsearched_table"), json!([]));
-    assert_eq!(names("names"), json!([""]));
+    assert_eq!(names("names"), json!([null]));
     assert_eq!(names("definition"), json!(["view complaint"]));
     Ok(())
 }

@@ -9,7 +9,7 @@ use std::{
 use tagma_core::{
     AsOf, LogIndex,
     catalog::{Catalog, DataObject, Producer, ProducerId, Published, TagState},
-    schema::{TableKind, TagDefinition},
+    schema::{Name, TableKind, TagDefinition},
     segment::{Expr, lists, references},
     time::MICROS_PER_SECOND,
 };
@@ -93,8 +93,7 @@ impl RecentLoads {
         };
         let loads = catalog.producers.iter().filter(|(_, one)| {
             let load = one.load.as_ref().filter(|load| load.undone.is_none());
-            load.is_some_and(|load| inputs.contains(&DataObject::Rows(load.table.clone())))
-                && is_recent(one.last_index)
+            load.is_some_and(|load| reads_table(inputs, &load.table)) && is_recent(one.last_index)
         });
         Self {
             catalog: Arc::clone(catalog),
@@ -273,6 +272,14 @@ fn tags<'a>(
     })
 }
 
+/// A tag with `source` reads only a column, and not the table's rows.
+fn reads_table(inputs: &BTreeSet<DataObject>, table: &Name) -> bool {
+    inputs.iter().any(|input| match input {
+        DataObject::Rows(name) | DataObject::Column(name, _) => name == table,
+        _ => false,
+    })
+}
+
 fn cause_since(
     catalog: &Catalog,
     inputs: &BTreeSet<DataObject>,
@@ -291,7 +298,7 @@ fn cause_since(
         let end = load
             .undone
             .map(|one| one.settled.unwrap_or(catalog.applied));
-        end > Some(since) && inputs.contains(&DataObject::Rows(load.table.clone()))
+        end > Some(since) && reads_table(inputs, &load.table)
     });
     of_tag.or(is_undone.then_some(WaveCause::Undo)).or_else(|| {
         inputs
