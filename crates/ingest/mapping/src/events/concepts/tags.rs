@@ -207,12 +207,16 @@ fn expiry<'a>(table: &'a TableSchema, left: &str, valid: Option<&str>) -> Option
     let column = *EXPIRY.columns(table, is_time).first()?;
     let mut filter = format!("{left} > 0");
     filter.extend(valid.map(|valid| format!(" AND {valid}")));
+    // An `aggregate` tag is always a number.
+    let sql = format!(
+        "SELECT oneid, min(CAST({} AS DATE)) AS value\nFROM {}\nWHERE {filter}\nGROUP BY oneid",
+        quoted(column),
+        quoted(&table.name)
+    );
     Some(Candidate {
         concept: Concept::SessionsExpiry,
         column,
-        values: json!({"aggregate": {
-            "table": table.name, "function": "min", "column": column, "where": filter,
-        }}),
+        values: json!({"kind": "date", "sql": sql}),
     })
 }
 
@@ -229,7 +233,7 @@ impl Candidate<'_> {
             return None;
         }
         let mut names = vec![self.column.to_string(), self.concept.name().to_owned()];
-        if self.values.get("sql").is_some() {
+        if self.concept == Concept::RemainingSessions && self.values.get("sql").is_some() {
             // The column has the sessions that were bought.
             names.remove(0);
         }
