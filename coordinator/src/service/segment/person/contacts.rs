@@ -1,9 +1,11 @@
 //! Which tags and identifier types say who a person is: the display name and the phone numbers.
 
+use std::cmp::Reverse;
+
 use arrow::array::RecordBatch;
 use tagma_core::{
     ErrorKind, OneId, Value,
-    schema::{IdentifierType, Name, TagKind, UniqueText},
+    schema::{IdentifierType, Name, TagKind, TagSource, UniqueText},
     segment::{Scope, TagSlot},
 };
 use tagma_insight::people_search::{dialable, is_phone_type};
@@ -39,7 +41,13 @@ impl ContactSources {
         let tags = catalog.tags.values();
         let tags = tags.filter_map(|state| state.definitions.at(index));
         let mut tags = Vec::from_iter(tags.filter(|tag| tag.text == Some(UniqueText::Name)));
-        tags.sort_by_key(|tag| tag.source.is_none());
+        // The name in the member list comes before the nickname of a chat contact.
+        let is_of_members = |source: &TagSource| {
+            let table = catalog.table_at(source.table.as_str(), index);
+            let mut types = table.into_iter().flat_map(|table| &table.identifiers);
+            types.any(|(name, _)| catalog.identifiers.get(name).is_some_and(|one| one.unique))
+        };
+        tags.sort_by_key(|tag| Reverse(tag.source.as_ref().map(is_of_members)));
         let scope = CatalogScope::new(catalog, index, &point.cluster_zone);
         let slots = tags.iter().filter_map(|tag| scope.tag(tag.name.as_str()));
         let has_texts = |slot: &TagSlot| {
