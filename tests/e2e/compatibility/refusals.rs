@@ -45,7 +45,7 @@ fn the_refusals_of_v4_hold_at_level_7_and_then_survive_an_undo() -> Result<()> {
              WHERE refuses ORDER BY 1\"",
         );
         let rows = found.map(|found| found["rows"].clone()).unwrap_or_default();
-        let is_shown = rows == json!([[2], [3]]);
+        let is_shown = rows == json!([{"number": 2}, {"number": 3}]);
         Ok(is_shown.then_some(()).ok_or(rows.to_string()))
     })
 }

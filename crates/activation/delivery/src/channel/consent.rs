@@ -73,26 +73,33 @@ impl ConsentBook {
                 .filter_map(|(hash, choice)| Some((choice.1?, *hash)))
                 .collect()
         };
-        let record = engine.consent_record(channel).await?;
-        let now = host.now();
-        let mut unexplained = Vec::from_iter(choices.values().clone());
-        unexplained.retain(|(address, state)| {
-            let has_source = record.read(*address, |one| one.sources().next().is_some());
-            state.0 == Consent::OptedOut && has_source != Some(true)
-        });
-        // Earlier versions stored no source, and an erasure removes it.
-        let unknown = Statement::new(Choice::Refused, Source::Unknown, 0, "");
-        for (address, state) in unexplained {
-            record.change(address, state.1, now, |one| one.push(&unknown));
-        }
-        Ok(Arc::new(Self {
+        let book = Self {
             choices,
-            record,
+            record: engine.consent_record(channel).await?,
             by_person: RwLock::new(by_person),
             suppressions,
             failures,
             account_opt_outs,
-        }))
+        };
+        // The table of consent shows those that have a person.
+        for (_, address) in book.by_person.read().iter() {
+            book.add_unknown_source(*address, host.now());
+        }
+        Ok(Arc::new(book))
+    }
+
+    /// Gives an opt-out a statement if it has none: earlier versions stored no source, and an
+    /// erasure removes it.
+    pub(super) fn add_unknown_source(&self, address: AddressHash, now: i64) {
+        let state = self.choices.values().get(&address).copied();
+        let has_source = |history: &History| history.sources().next().is_some();
+        if let Some(State(Consent::OptedOut, person)) = state
+            && self.record.read(address, has_source) != Some(true)
+        {
+            let unknown = Statement::new(Choice::Refused, Source::Unknown, 0, "");
+            self.record
+                .change(address, person, now, |one| one.push(&unknown));
+        }
     }
 
     pub(crate) fn get(&self, address: AddressHash) -> Option<Consent> {
@@ -239,6 +246,7 @@ impl ConsentBook {
             _ => Consent::OptedIn,
         };
         let before = self.get(address);
+        self.add_unknown_source(address, said.recorded());
         if consent == Consent::OptedOut || before == Some(Consent::OptedOut) {
             self.record
                 .change(address, person, said.recorded(), |history| {
@@ -263,6 +271,7 @@ impl ConsentBook {
 
     /// Lifts the refusals of an address that can be a user's mistake. Returns whether it had any.
     pub(super) fn lift(&self, address: AddressHash, lift: &Statement) -> bool {
+        self.add_unknown_source(address, lift.recorded());
         let edit = |history: &mut History| history.lift(lift, None, |_| true);
         let is_lifted = self.record.change(address, None, lift.recorded(), edit);
         let is_free = |history: &History| history.sources().next().is_none();

@@ -38,6 +38,18 @@ impl ConsentBook {
 }
 
 impl Engine {
+    fn history_of(
+        &self,
+        channel: &OpenChannel,
+        book: &ConsentBook,
+        keys: Vec<AddressHash>,
+    ) -> Vec<StatementView> {
+        for key in &keys {
+            book.add_unknown_source(*key, self.host.now());
+        }
+        Scope::of_channel(&channel.document).history(&book.record, keys)
+    }
+
     /// As [`Self::change_consent`], for a choice that a program reports.
     #[tagma_macros::boxed]
     pub async fn set_consent(
@@ -171,7 +183,7 @@ impl Engine {
         let book = self.consent(channel.name()).await?;
         let address = channel.client.normalize(address);
         let keys = address.map(|address| book.keys_of_address(&channel, &address));
-        Ok(Scope::of_channel(&channel.document).history(&book.record, keys.unwrap_or_default()))
+        Ok(self.history_of(&channel, &book, keys.unwrap_or_default()))
     }
 
     /// What a person's addresses have said on a channel, oldest first.
@@ -189,6 +201,6 @@ impl Engine {
             keys.extend(book.keys_of_person(&person));
             keys.extend(person.oneids().flat_map(|one| book.record.keys_of(one)));
         }
-        Ok(Scope::of_channel(&channel.document).history(&book.record, keys))
+        Ok(self.history_of(&channel, &book, keys))
     }
 }
