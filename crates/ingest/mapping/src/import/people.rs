@@ -255,6 +255,18 @@ impl IdentifierFinder<'_> {
 
     /// The column with the customer of a row.
     pub(super) fn customer_of(&self, position: usize) -> Option<PlannedIdentifier> {
+        self.listed_customer(position).or_else(|| {
+            // The members may be loaded already, and the list here be another, such as of contacts.
+            let source = &self.sources[position];
+            let field = &source.fields[customer_column(source)?];
+            let mut used = self.request.tables.iter().flat_map(|one| &one.identifiers);
+            let is_used = used.any(|(_, column)| column == field.name);
+            is_used.then(|| self.number(field, false))
+        })
+    }
+
+    /// The column with the customer of a row, as far as the sources of this import decide it.
+    fn listed_customer(&self, position: usize) -> Option<PlannedIdentifier> {
         let source = &self.sources[position];
         let named = customer_column(source).map(|column| &source.fields[column]);
         let Some(customers) = self.customers else {

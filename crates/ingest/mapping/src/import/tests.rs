@@ -257,6 +257,24 @@ fn a_later_list_of_customers_gets_the_type_of_the_orders() {
 }
 
 #[test]
+fn a_later_source_finds_the_loaded_members_beside_a_list_of_contacts() {
+    let members = json!({"table": "客户档案", "kind": "attributes",
+        "identifiers": {"member": "客户编号"}, "columns": {"姓名": "text"}});
+    let Ok(Document::Table(members)) = parse_json_document(members, &[]) else {
+        panic!("not a table");
+    };
+    let services = "划扣单号,划扣时间,客户编号; H1,2026-01-01,K1; H2,2026-01-02,K1";
+    let samples = [
+        sample("划扣记录.xlsx", services),
+        sample("企微客户.xlsx", "客户名称,external_userid; 甲,w1; 乙,w2"),
+    ];
+    let tables = summary(&propose_with(&samples, &[], &[members]).unwrap());
+    let is_linked =
+        |line: &String| line.starts_with("划扣记录") && line.contains("member=客户编号");
+    assert!(tables.iter().any(is_linked), "{tables:?}");
+}
+
+#[test]
 fn a_clinic_has_one_table_per_report_and_only_the_till_sells() {
     let till = "收费单号,收费时间,客户编号,实收金额; S1,2026-01-01,K1,5.0; S1,2026-01-01,K1,6.0";
     let found = model(&[
