@@ -170,15 +170,21 @@ fn choices_steer_the_purchase_and_other_tables_fit_beside_it() -> Result<()> {
         let wrong = client.refused(&wrong)?;
         assert!(wrong.message.contains(expected), "{}", wrong.message);
     }
+    let csv = format!(
+        "id,at,status\nann,{0},completed\nann,{0},cancelled\n",
+        day(1)
+    );
+    load(&server, "door", &csv, &["--id=id", "--time=at", "--create"])?;
     let flags = [
         "--install",
+        "--map=visit=door",
         "--map=store_sales=till",
         "--map=store_sales.amount=margin",
         "--map=online_events:view=seen",
     ];
     let answer = init(&server, "retail", "retail", &flags)?;
     assert!(note(&answer, "`online_events:view` no longer"), "{answer}");
-    assert_eq!(client.count("total_spend = 70")?, 1);
+    assert_eq!(client.count("total_spend = 70 AND visits_365d = 1")?, 1);
     let shown = client.ask(&["campaign", "show", "wake_dormant"])?;
     assert_eq!(shown["title"], "Wake dormant customers");
     Ok(())

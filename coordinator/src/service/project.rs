@@ -3,16 +3,18 @@
 
 use std::{collections::BTreeMap, fmt::Debug, sync::OnceLock};
 
-use tagma_core::{ErrorKind, ToMessage, access::Permission, schema::Name};
+use tagma_core::{
+    ErrorKind, ToMessage, access::Permission, business_event::EventKind, schema::Name,
+};
 use tagma_mapping::{
-    events::{ConceptDefinition, ConceptProposal},
+    events::ConceptProposal,
     template::{Choices, MappedProject, TemplateRequest, conflicts, plan},
 };
 use tokio::task::spawn_blocking;
 
 use super::{
     Context,
-    business_events::{missing_concepts, propose_purchase},
+    business_events::{missing_concepts, propose_event},
 };
 use crate::{
     clock::now_micros,
@@ -105,7 +107,7 @@ pub(crate) async fn compare(
     };
     let choices = Choices::new(&request.targets, &texts)?;
     let mut problem = None;
-    let proposals = match proposals(context, choices.purchase_table(&catalog)).await {
+    let proposals = match proposals(context, choices.event_tables(&catalog)).await {
         // The user must still see the mapping, to choose other tables.
         Err(error) if error.kind() == ErrorKind::Invalid => {
             problem = Some(error.to_message());
@@ -125,24 +127,19 @@ pub(crate) async fn compare(
     Ok((conflicts, project))
 }
 
-/// The purchase in the table `chosen`, followed by all concepts that the catalog lacks.
-async fn proposals(context: &Context, chosen: Option<Name>) -> Result<Vec<ConceptProposal>> {
+/// The events in the `chosen` tables, followed by all concepts that the catalog lacks.
+async fn proposals(
+    context: &Context,
+    chosen: Vec<(EventKind, Name)>,
+) -> Result<Vec<ConceptProposal>> {
     if !context.caller.allows(Permission::Count) {
         return Ok(Vec::new());
     }
-    let mut proposals = Box::pin(missing_concepts(context)).await?;
-    let tables = Vec::from_iter(chosen);
-    if !tables.is_empty()
-        && let Some(purchase) = Box::pin(propose_purchase(context, &tables)).await?
-    {
-        let chosen = ConceptProposal {
-            definition: ConceptDefinition::Event(Box::new(purchase.event)),
-            tables,
-            questions: purchase.questions,
-            warnings: purchase.warnings,
-        };
-        proposals.insert(0, chosen);
+    let mut proposals = Vec::new();
+    for (kind, table) in chosen {
+        proposals.extend(Box::pin(propose_event(context, kind, table)).await?);
     }
+    proposals.extend(Box::pin(missing_concepts(context)).await?);
     Ok(proposals)
 }
 

@@ -8,5 +8,5 @@ pub(crate) use self::listing::{Conversion, DescribedEvent, DescribedMetric, conv
 pub(crate) use self::load_review::review_load;
 pub(crate) use self::proposals::{
     EventChoice, EventEdits, EventPreview, PreviewedConcept, missing_concepts, preview, propose,
-    propose_purchase,
+    propose_event,
 };

@@ -2,7 +2,7 @@
 
 use tagma_core::{
     ErrorKind, LogIndex, Value,
-    business_event::{BusinessEvent, Definitions},
+    business_event::{BusinessEvent, Definitions, EventKind},
     catalog::{Catalog, DefinitionKind, DefinitionRef, LastChange, Origin},
     document::{Document, parse_json_document},
     schema::{Name, TableSchema},
@@ -107,20 +107,29 @@ async fn derive(snapshot: &NodeSnapshot, request: &ProposalRequest) -> Result<Op
     Box::pin(events::propose(&host, &saved.scope(), request)).await
 }
 
-/// The purchase with these tables added. The caller must have checked the `count` permission.
+/// The event of `kind` in a table that the user has chosen for it. The caller must have checked the
+/// `count` permission.
 ///
 /// # Errors
-/// Those of [`events::propose`].
-pub(crate) async fn propose_purchase(
+/// Those of [`events::propose_concepts`].
+pub(crate) async fn propose_event(
     context: &Context,
-    tables: &[Name],
-) -> Result<Option<Proposal>> {
+    kind: EventKind,
+    table: Name,
+) -> Result<Option<ConceptProposal>> {
     let snapshot = NodeSnapshot::open(context, &ReadRequest::default()).await?;
-    let request = ProposalRequest {
-        tables: tables.to_vec(),
-        ..ProposalRequest::default()
-    };
-    derive(&snapshot, &request).await
+    let mut request = ConceptRequest::default();
+    if kind == EventKind::Purchase {
+        request.purchase.tables.push(table);
+        let proposal = derive(&snapshot, &request.purchase).await?;
+        return Ok(proposal.map(ConceptProposal::from));
+    }
+    let answers = &mut request.purchase.answers;
+    answers.insert(format!("{table}.kind"), kind.name().to_owned());
+    request.tables.push(table);
+    let found = Box::pin(derive_concepts(&snapshot, &request)).await?;
+    let mut concepts = found.concepts.into_iter();
+    Ok(concepts.find(|one| one.definition.concept() == kind.name()))
 }
 
 /// Every concept that the tables support and the catalog lacks. The caller must have checked the

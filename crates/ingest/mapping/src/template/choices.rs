@@ -95,13 +95,16 @@ impl Choices {
         Ok(choices)
     }
 
-    /// The table that is chosen for the purchase, unless the catalog has one. The caller should
-    /// propose a purchase from its rows.
-    pub fn purchase_table(&self, catalog: &Catalog) -> Option<Name> {
-        let name = Name::new(self.targets.get("purchase")?).ok()?;
-        let table = catalog.table_at(name.as_str(), catalog.applied)?;
-        let is_undefined = catalog.event_of_kind(EventKind::Purchase).is_none();
-        (is_undefined && can_be_source(table)).then_some(name)
+    /// The tables that are chosen for kinds of event that the catalog lacks. The caller should
+    /// propose those events from their rows.
+    pub fn event_tables(&self, catalog: &Catalog) -> Vec<(EventKind, Name)> {
+        let chosen = EVENT_KINDS.into_iter().filter_map(|kind| {
+            let name = Name::new(self.targets.get(kind.name())?).ok()?;
+            let table = catalog.table_at(name.as_str(), catalog.applied)?;
+            let is_undefined = catalog.event_of_kind(kind).is_none();
+            (is_undefined && can_be_source(table)).then_some((kind, name))
+        });
+        chosen.collect()
     }
 
     pub(super) fn has(&self, key: &str) -> bool {

@@ -173,6 +173,15 @@ impl Planner<'_> {
             let input = Input::Name(found.name.clone());
             self.inputs.add(format!("{kind}.{NO_SHOW}"), input);
         }
+        if event.kind == EventKind::Consumption
+            && !event.has_amount()
+            && event.properties().is_empty()
+        {
+            // It stands in for a table of services, which is what the user should add.
+            for key in ["consumption.amount", "consumption.product"] {
+                self.inputs.set_cause(key, self.inputs.cause(kind));
+            }
+        }
         if [EventKind::Purchase, EventKind::Consumption].contains(&event.kind) {
             let roles = PropertyRoles::of(&proposed);
             let store = STORE.columns(&proposed, is_text).first().copied().cloned();
