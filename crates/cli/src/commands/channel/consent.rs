@@ -361,6 +361,16 @@ async fn show(
         let cells = statement_cells(statement);
         console.note(cells.join("  ").trim_end());
     }
+    if oneid != 0 {
+        // The status covers only the channel. The caller may lack the permissions for the rest.
+        let request = ListPersonConsentRequest { oneid };
+        let found = connection.list_person_consent(request).await;
+        let columns = found.into_iter().flat_map(|one| one.marketing);
+        for one in columns.filter(|one| one.status == "opted_out") {
+            let medium = one.medium;
+            console.note(&format!("refuses marketing ({medium}) in a consent column"));
+        }
+    }
     console.line(&response.status)
 }
 
