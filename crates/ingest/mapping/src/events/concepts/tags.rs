@@ -205,7 +205,7 @@ async fn holdings<'a>(host: &dyn Host, table: &'a TableSchema) -> Result<Vec<Can
 /// The earliest expiry in the `valid` rows for which the expression `left` is positive.
 fn expiry<'a>(table: &'a TableSchema, left: &str, valid: Option<&str>) -> Option<Candidate<'a>> {
     let column = *EXPIRY.columns(table, is_time).first()?;
-    let mut filter = format!("{left} > 0");
+    let mut filter = format!("{left} > 0 AND {} IS NOT NULL", quoted(column));
     filter.extend(valid.map(|valid| format!(" AND {valid}")));
     // An `aggregate` tag is always a number.
     let sql = format!(
@@ -213,10 +213,16 @@ fn expiry<'a>(table: &'a TableSchema, left: &str, valid: Option<&str>) -> Option
         quoted(column),
         quoted(&table.name)
     );
+    let sql = format!(
+        "SELECT oneid, min({column}) AS value\nFROM {table}\nWHERE {filter}\nGROUP BY oneid",
+        column = quoted(column),
+        table = quoted(&table.name)
+    );
+    let kind = table.column(column.as_str())?.column_type.tag_kind();
     Some(Candidate {
         concept: Concept::SessionsExpiry,
         column,
-        values: json!({"kind": "date", "sql": sql}),
+        values: json!({"kind": kind.to_string(), "sql": sql}),
     })
 }
 
