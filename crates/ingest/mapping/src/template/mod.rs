@@ -1,5 +1,5 @@
-//! Project templates for a cluster's own data. Their parts, in `templates/parts.yaml`, read business
-//! events and concept tags, and never the user's tables.
+//! Project templates for a cluster's own data. Their parts, in `templates/parts.yaml`, read
+//! business events and concept tags, and never the user's tables.
 
 mod choices;
 mod concepts;

@@ -179,8 +179,8 @@ impl<'a> Planner<'a> {
             .missing = missing;
     }
 
-    /// A tag of another name that has the same values. A computed tag cannot stand in for a concept,
-    /// because it would not be upgraded.
+    /// A tag of another name that has the same values. A computed tag cannot stand in for a
+    /// concept, because it would not be upgraded.
     fn twin(&self, own: &TagDefinition) -> Option<&'a TagDefinition> {
         let catalog = self.catalog;
         let names = catalog.tag_names_at(catalog.applied).into_iter();
