@@ -246,10 +246,14 @@ test("an admin connects a sync channel, and a typed secret is stored", async () 
 
   await tab.visit(paths.deliver({ expr: AUDIENCE }, "dormant"));
   await page.getByRole("button", { name }).click();
+  await choose(page, form("purpose"), form("purpose.operations"));
+  await page.getByText(form("purpose.note.list")).waitFor();
   await button(page, common("next")).click();
   await button(page, wizard("start.sync")).click();
   const members = page.getByText(t("sync.members")).locator("+ dd");
   await expect.poll(async () => digits(await members.textContent())).toBe(await count(AUDIENCE));
+  const { deliveries } = await api(DeliveryService).listDeliveries({});
+  expect(deliveries.find((one) => one.mode === "sync")?.json).toContain('"purpose":"operations"');
 });
 
 test("an opt-out on a person's page and one by address are removed in the dry run", async () => {
