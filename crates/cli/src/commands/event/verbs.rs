@@ -195,13 +195,15 @@ async fn propose(
     let response = connection.propose_business_event(request).await?;
     let concepts = &response.concepts;
     if response.preview.is_none() && concepts.is_empty() {
-        let message = if args.tables.is_empty() {
-            "no table looks like orders: name one, as in `tagma event propose TABLE`"
-        } else {
-            "these tables hold no further sales, and add no concept that the catalog lacks: to \
-             count one as sales, add --answer TABLE.kind=purchase"
-        };
-        return Err(Failure::local(ErrorKind::NotFound, message));
+        if args.tables.is_empty() {
+            let message = "no table looks like orders: name one, as in `tagma event propose TABLE`";
+            return Err(Failure::local(ErrorKind::NotFound, message));
+        }
+        console.note(
+            "these tables add nothing: their concepts are already defined, and they hold no \
+             further sales (to count one as sales, add --answer TABLE.kind=purchase)",
+        );
+        return console.json(&json!({"index": null})).map(drop);
     }
     let mut index = None;
     if args.save || args.confirm {

@@ -159,13 +159,13 @@ pub(crate) const COUNTED: &str = "paid completed complete processing shipped del
     trade_success 已付款 已支付 支付成功 待发货 已发货 待收货 已收货 已签收 待评价 已完成 完成 成功 \
     交易成功 交易完成 已结账 已结算 已核销 正常 部分退款 未退款 无退款 没有申请退款 买家已付款 \
     卖家已发货 卖家部分发货 买家已付款等待卖家发货 卖家已发货等待买家确认 in_process invoiced \
-    已结清 已收费 已收款";
+    已结清 已收费 已收款 已到店 attended checked_out";
 pub(crate) const PENDING: &str = "pending pending_payment unpaid awaiting_payment on_hold \
     authorized draft checkout_draft wait_buyer_pay 待付款 待支付 未付款 未支付 等待买家付款 挂单 \
-    待收费 待收款 待结账";
+    待收费 待收款 待结账 待到店 待服务 scheduled";
 pub(crate) const CANCELLED: &str = "cancelled canceled void voided failed expired rejected trash \
     trade_closed 已取消 取消 已关闭 关闭 交易关闭 交易取消 作废 已作废 失败 支付失败 已拒绝 \
-    unavailable 无效订单 已撤销";
+    unavailable 无效订单 已撤销 爽约 未到店 no_show late_cancel";
 pub(crate) const REFUNDED: &str =
     "refunded refund returned return 已退款 退款 退款成功 全额退款 已退货 退货";
 /// A payment comes before an order, which may never be paid.

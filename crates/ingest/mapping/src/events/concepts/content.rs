@@ -17,8 +17,8 @@ use crate::events::{
     sample::Sample,
     source::texts,
     words::{
-        AMOUNT, ORDER_TABLE, PAID, PAYMENT_METHOD, PRICE, Role, data_columns, is_code, is_number,
-        is_text, is_time,
+        AMOUNT, EVENT, ORDER_TABLE, PAID, PAYMENT_METHOD, PRICE, Role, data_columns, is_code,
+        is_number, is_text, is_time,
     },
 };
 
@@ -166,7 +166,7 @@ pub(super) async fn event_kind(
     let may_use_cards = named.is_none()
         && !headers.has_payments()
         && !headers.is(&ORDER_TABLE)
-        && !headers.is(&LEDGER_TABLE);
+        && !headers.has(&EVENT, is_text);
     if may_use_cards && refers_to_sessions(host, saved, table).await? {
         return Ok(Some(EventKind::Consumption));
     }

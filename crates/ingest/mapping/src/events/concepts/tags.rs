@@ -213,16 +213,10 @@ fn expiry<'a>(table: &'a TableSchema, left: &str, valid: Option<&str>) -> Option
         quoted(column),
         quoted(&table.name)
     );
-    let sql = format!(
-        "SELECT oneid, min({column}) AS value\nFROM {table}\nWHERE {filter}\nGROUP BY oneid",
-        column = quoted(column),
-        table = quoted(&table.name)
-    );
-    let kind = table.column(column.as_str())?.column_type.tag_kind();
     Some(Candidate {
         concept: Concept::SessionsExpiry,
         column,
-        values: json!({"kind": kind.to_string(), "sql": sql}),
+        values: json!({"kind": "date", "sql": sql}),
     })
 }
 

@@ -75,6 +75,7 @@ fn a_gym_has_check_ins_classes_and_packs() {
     let mut shop = shop()
         .with("gate", "member,entry_time,club\na,2026-01-05,North")
         .with("classes", classes)
+        .with("pt_log", "member,day,pack_id\na,2026-01-05,P1")
         .with("packs", packs)
         .of_kind(TableKind::Keyed, "pack_id");
     let found = shop.accept(&[], &[]);
@@ -86,6 +87,7 @@ fn a_gym_has_check_ins_classes_and_packs() {
     assert_eq!(booking["properties"]["no_show"], "outcome = 'No-show'");
     let left = &found["remaining_sessions"]["aggregate"];
     assert!(left["where"].as_str().unwrap().contains("'Expired'"));
+    assert_eq!(found["consumption"]["sources"][0]["table"], "pt_log");
     let expiry = found["sessions_expiry"]["sql"].as_str().unwrap();
     assert!(expiry.contains("expires") && expiry.contains("'Expired'"));
 }
@@ -119,7 +121,7 @@ fn a_method_that_only_people_with_top_ups_use_spends_them() {
 
 #[test]
 fn the_users_own_tag_is_marked_and_a_pets_birthday_is_not_the_owners() {
-    let members = "id,joined,wallet_balance,points_balance,breed,birthday\n\
+    let members = "id,joined,wallet_balance,points_balance,breed,dob\n\
                    a,2026-01-01,20,500,Pug,2026-01-01";
     let mut shop = shop()
         .with("members", members)
