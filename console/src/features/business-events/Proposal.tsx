@@ -50,7 +50,7 @@ function Confirmed({ purchase, isCatalogue, run }: ConfirmedProps) {
   const concepts = run.variables ?? [];
   const only = concepts.length === 0 ? purchase?.event : undefined;
   const title = (
-    <Group component="span" gap={6} role="status" aria-busy={run.isPending}>
+    <Group component="span" gap={6} wrap="nowrap" role="status" aria-busy={run.isPending}>
       <CircleCheck size={16} color="var(--success)" />
       {only
         ? t(isCatalogue ? "propose.linked" : "propose.done", { event: f.name(only) })

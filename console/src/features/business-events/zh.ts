@@ -7,6 +7,7 @@ export const zh: Translation<typeof en> = {
   about: "口径只定义一次，图表、人群、标签和活动报告都按同一口径统计。",
   definition: "口径",
   "definition.open": "查看完整定义",
+  isNot: "“{{column}}”不是{{values}}",
   unconfirmed: "口径待确认",
   "notice.unconfirmed": "“{{event}}”的统计口径尚未确认。",
   "notice.status_other":
@@ -66,7 +67,7 @@ export const zh: Translation<typeof en> = {
   "propose.find": "从数据表识别",
   "propose.nothing": "没有从数据表中识别出新的内容。",
   "propose.tagFailed": "标签“{{tag}}”未能算出，原因见标签详情。",
-  "concept.purchase": "收款",
+  "concept.purchase": "购买（收款）",
   "concept.consumption": "消耗",
   "concept.visit": "到店",
   "concept.booking": "预约",

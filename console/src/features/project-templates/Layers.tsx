@@ -1,7 +1,7 @@
 // The installed layers of a template, each with its size and its campaign to start.
 import { Text } from "@mantine/core";
 import { useRead, useRpc } from "@/api";
-import { useSegments } from "@/api/catalog";
+import { useSegments, useTags } from "@/api/catalog";
 import type { MappedDocument } from "@/api/gen/tagma/catalog/v1/project_service_pb";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
@@ -28,6 +28,7 @@ export function Layers({ documents }: { documents: readonly MappedDocument[] }) 
   const f = useFormat();
   const namesOf = (kind: string) =>
     documents.filter((one) => one.kind === kind).map(({ name }) => name);
+  const tag = useTags().data?.tags.find(({ concept }) => concept === "layer");
   const segments = useSegments().data?.segments ?? [];
   const layers = namesOf("segment")
     .filter((name) => name.startsWith(LAYER_PREFIX))
@@ -50,7 +51,7 @@ export function Layers({ documents }: { documents: readonly MappedDocument[] }) 
   return (
     <Section
       title={t("layers")}
-      description={t("layers.note")}
+      description={inOneLanguage(tag?.description ?? "") || t("layers.note")}
       actions={<Link to={paths.overview()}>{t("toOverview")}</Link>}
     >
       <ErrorNotice error={sizes.error ?? listed.error} />
@@ -71,9 +72,6 @@ export function Layers({ documents }: { documents: readonly MappedDocument[] }) 
                   people={{ tree: inSegment(layer.name) }}
                   title={f.name(layer)}
                 />
-              </Text>
-              <Text size="xs" c="dimmed" flex={1}>
-                {inOneLanguage(layer.description)}
               </Text>
               {campaign && (
                 <div className={classes.campaign}>

@@ -45,7 +45,7 @@ export default function Screen() {
     <Page title={t("title")} description={t("description")} readPoint={false}>
       <Stack gap="md">
         <Radio.Group aria-label={t("title")} value={template} onChange={(name) => setChosen(name)}>
-          <SimpleGrid cols={{ base: 2, lg: 4 }}>
+          <SimpleGrid cols={{ base: 1, sm: 2, lg: 4 }}>
             {TEMPLATES.map((name) => (
               <Section key={name}>
                 <Radio value={name} label={<b>{t(name)}</b>} description={t(`${name}.about`)} />

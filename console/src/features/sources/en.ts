@@ -395,6 +395,7 @@ export const en = {
   "import.tablesHelp": "If a table fails to load, the whole import is rolled back.",
   "import.source": "Source",
   "import.concepts": "Recognized as",
+  "import.moreConcepts": "{{names}} and {{count}} more",
   "import.key": "Key",
   "import.noKey": "No key column",
   "import.links": "Related tables",

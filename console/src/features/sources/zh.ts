@@ -370,6 +370,7 @@ export const zh: Translation<typeof en> = {
   "import.tablesHelp": "任何一张表导入失败，整次导入都会撤销。",
   "import.source": "来源",
   "import.concepts": "识别为",
+  "import.moreConcepts": "{{names}}及另外 {{count}} 项",
   "import.key": "唯一编号",
   "import.noKey": "无编号列",
   "import.links": "关联的表",

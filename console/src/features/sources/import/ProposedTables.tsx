@@ -17,6 +17,8 @@ import { kindName, useT } from "../texts";
 import { type Source, sourceName } from "./samples";
 import { tagName } from "./tags";
 
+const CONCEPTS_SHOWN = 2;
+
 interface Props {
   model: ProposeImportResponse;
   sources: Source[];
@@ -29,6 +31,11 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
   const samplesOf = ({ samples }: ImportTable) =>
     samples.flatMap((at) => sources[at]?.sample ?? []);
   const list = (items: string[] = []) => f.list(items.filter(Boolean)) || "—";
+  function conceptsOf({ concepts }: ImportTable) {
+    const names = list(concepts.slice(0, CONCEPTS_SHOWN).map(conceptName));
+    const count = concepts.length - CONCEPTS_SHOWN;
+    return count > 0 ? t("import.moreConcepts", { names, count }) : names;
+  }
   function keyOf({ target }: ImportTable) {
     return target?.key.includes(ROW_KEY) ? t("import.noKey") : list(target?.key);
   }
@@ -56,7 +63,7 @@ export function ProposedTables({ model, sources, tags }: Props & { tags: Map<str
     model.tables.some(({ concepts }) => concepts.length > 0) && {
       key: "concepts",
       header: t("import.concepts"),
-      cell: ({ concepts }) => list(concepts.map(conceptName)),
+      cell: conceptsOf,
     },
     { key: "kind", header: t("kind"), cell: kindOf },
     { key: "key", header: t("import.key"), cell: keyOf },
