@@ -24,6 +24,7 @@ campaign: abandoned_booking
 title: 预约召回 | Abandoned booking
 start: {event: {table: abandoned_bookings, key: booking_id}}
 audience: segment('reachable')
+confirm_above: 1000
 holdout: 20
 goal: {table: simulated_responses, where: "campaign = 'abandoned_booking'", value: amount, within: 7d}
 steps:

@@ -29,7 +29,7 @@ const BOOKINGS: &str = "abandoned_bookings";
 const BOOKING_JOURNEY: &str = "abandoned_booking";
 const BIRTHDAY_JOURNEY: &str = "birthday";
 
-/// Fewer than the entries that a new campaign holds as an unusual wave.
+/// Fewer than the `confirm_above` of their journey.
 const BOOKINGS_MAX: usize = 900;
 const TREATMENTS: [(&str, u32); 4] = [
     ("光子嫩肤", 980),
