@@ -50,8 +50,8 @@ const FIRST_EXPORT_AGE = 8;
 const OVERLAP_DAYS = 14;
 
 /** The same numbers in [0, 1) on every run. */
-export function randomNumbers(): () => number {
-  let state = 44;
+export function randomNumbers(seed = 44): () => number {
+  let state = seed;
   return () => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return state / 2 ** 32;
