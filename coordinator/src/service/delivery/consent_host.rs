@@ -170,6 +170,10 @@ impl ConsentHost for ClusterConsent {
         Some((version, catalog.applied))
     }
 
+    fn last_move(&self) -> LogIndex {
+        self.context.catalog().rows_moved
+    }
+
     fn table_zone(&self, table: &Name) -> Zone {
         let catalog = self.context.catalog();
         let table = catalog.table_at(table.as_str(), catalog.applied);

@@ -234,8 +234,14 @@ impl ConsentBook {
         } else if suppression.is_some() {
             return Some(reason::BOUNCED);
         }
-        let lacks_opt_in = channel.document.require_opt_in && self.get(person.address).is_none();
+        let lacks_opt_in = channel.document.require_opt_in && !self.has_opted_in(person.address);
         lacks_opt_in.then_some(reason::NO_OPT_IN)
+    }
+
+    /// Whether an address has opted in, even if it has opted out since.
+    pub(crate) fn has_opted_in(&self, address: AddressHash) -> bool {
+        self.get(address) == Some(Consent::OptedIn)
+            || self.record.read(address, |one| one.has_agreed(None)) == Some(true)
     }
 
     /// Records a refusal or an agreement. It takes effect at once, and is durable after

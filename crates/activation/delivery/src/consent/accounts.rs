@@ -1,8 +1,13 @@
 //! Who refuses in a bound column, and lifting the refusals that were loaded by mistake.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
 
-use tagma_core::{ErrorKind, OneId, RowSeq, catalog::CONSENT_LEVEL, message, schema::Name};
+use tagma_core::{
+    ErrorKind, OneId, RowSeq, ShardId, catalog::CONSENT_LEVEL, message, schema::Name,
+};
 
 use super::{
     Choice, ConsentColumn, History, LoadRows, Medium, Record, Scope, Source, Statement,
@@ -30,12 +35,14 @@ pub(super) struct Standing {
 
 impl ConsentColumn {
     /// Whether a person with this newest value and these histories may get marketing.
-    fn allows(&self, current: Option<&str>, histories: &[History]) -> bool {
-        // A list of opt-outs whose newest version counts no longer has the person.
-        if current.is_none() && self.latest_row && self.blank_agrees {
-            return true;
-        }
+    /// `expires`: whether the table has had a maximum age.
+    fn allows(&self, current: Option<&str>, histories: &[History], expires: bool) -> bool {
         let any = |holds: &dyn Fn(&History) -> bool| histories.iter().any(holds);
+        // A list of opt-outs whose newest version counts no longer has the person, unless Tagma
+        // itself may have removed the row.
+        if current.is_none() && self.latest_row && self.blank_agrees && !expires {
+            return !any(&|one| one.has_undone_refusal(self));
+        }
         if any(&|one| one.refusals(Some(self)).next().is_some()) {
             return false;
         }
@@ -91,13 +98,18 @@ impl Engine {
         let oneids = Vec::from_iter(people.iter().chain(aliases.iter().flatten()).copied());
         recorder.update(oneids).await?;
         let keys = self.keys_in(&record, people, &aliases).await?;
+        let expires = host
+            .node()
+            .catalog()
+            .row_cutoffs
+            .contains_key(&column.table);
         let standings = keys.into_iter().zip(&current).map(|(keys, current)| {
             let histories = keys
                 .iter()
                 .filter_map(|key| record.read(*key, History::clone));
             let current = ConsentColumn::normalize(current);
             Standing {
-                agrees: column.allows(current.as_deref(), &Vec::from_iter(histories)),
+                agrees: column.allows(current.as_deref(), &Vec::from_iter(histories), expires),
                 keys,
             }
         });
@@ -130,6 +142,36 @@ impl Engine {
             all.push(keys);
         }
         Ok(all)
+    }
+
+    /// Gives the refusals that an undo has kept to the people who were created since, so that the
+    /// table of consent shows them. `checked` is the number of OneIDs of each shard that are done.
+    pub(super) async fn assign_kept_refusals(
+        &self,
+        checked: &mut BTreeMap<ShardId, u32>,
+    ) -> Result<()> {
+        let sizes = BTreeMap::from_iter(self.host.consent().shard_sizes());
+        if sizes == *checked {
+            return Ok(());
+        }
+        for column in &ConsentColumn::bound(&self.host.node().catalog())? {
+            let record = self.consent_record(&column.scope()).await?;
+            if record.keys(|one| one.has_undone_refusal(column)).is_empty() {
+                continue;
+            }
+            for (&shard, &size) in &sizes {
+                let first = checked.get(&shard).copied().unwrap_or_default();
+                let new = Vec::from_iter((first..size).map(|one| OneId::new(shard, one)));
+                for chunk in new.chunks(READ_PEOPLE_MAX) {
+                    let read = self.host.read("", chunk, &[]).await?;
+                    let people = Vec::from_iter(read.into_iter().flatten().map(|one| one.oneid));
+                    let aliases = self.host.aliases(&people).await?;
+                    self.keys_in(&record, &people, &aliases).await?;
+                }
+            }
+        }
+        *checked = sizes;
+        Ok(())
     }
 
     /// For each bound column, whether the person agrees; `None` if it cannot be read.

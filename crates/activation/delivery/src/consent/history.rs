@@ -48,6 +48,11 @@ impl History {
         holding.map(|(_, statement)| statement)
     }
 
+    /// Whether a refusal is in effect whose load was undone.
+    pub(super) fn has_undone_refusal(&self, column: &ConsentColumn) -> bool {
+        self.refusals(Some(column)).any(|one| one.is_undone)
+    }
+
     /// The sources of an address's refusals that are in effect.
     pub(crate) fn sources(&self) -> impl Iterator<Item = Source> {
         self.refusals(None).map(|refusal| refusal.source)

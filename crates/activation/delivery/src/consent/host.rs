@@ -60,6 +60,9 @@ pub trait ConsentHost: Send + Sync {
     /// The version of a column's table, and an index that it describes. `None`: no such column.
     fn version(&self, column: &ConsentColumn) -> Option<(TableVersion, LogIndex)>;
 
+    /// The last entry that moved rows between people.
+    fn last_move(&self) -> LogIndex;
+
     /// The zone of a table's dates.
     fn table_zone(&self, table: &Name) -> Zone;
 

@@ -20,13 +20,16 @@ const PROGRESS_PREFIX: &str = "consent-table/";
 /// The number of people whose rows are in memory together.
 const PEOPLE_PER_READ: usize = 16_384;
 
-/// The record has all refusals of the rows up to `index`.
+/// The record has all refusals of the rows up to `index`, except those that have moved since.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Progress {
     index: LogIndex,
     version: TableVersion,
     /// A hash of the values that agree.
     binding: u64,
+    /// Rows moved during the sweep, perhaps to a person whom it had read already.
+    #[serde(default)]
+    has_gaps: bool,
 }
 
 impl Progress {
@@ -40,11 +43,12 @@ impl Progress {
             index,
             version,
             binding: hash_of(&column.agrees),
+            has_gaps: false,
         })
     }
 
     fn is_reached_by(self, record: &Record) -> bool {
-        let own = *record.progress.lock();
+        let own = record.progress.lock().filter(|own| !own.has_gaps);
         own.is_some_and(|own| own.version == self.version && own.binding == self.binding)
     }
 }
@@ -92,6 +96,7 @@ impl Recorder<'_> {
         if known.is_none() {
             self.mark_undone(current.version.reset);
         }
+        let last_move = self.host.consent().last_move();
         for (shard, size) in self.host.consent().shard_sizes() {
             for start in (0..size).step_by(PEOPLE_PER_READ) {
                 let ordinals = (start..size).take(PEOPLE_PER_READ);
@@ -99,7 +104,10 @@ impl Recorder<'_> {
                 self.record_rows_of(&holders, known).await?;
             }
         }
-        *self.record.progress.lock() = Some(current);
+        *self.record.progress.lock() = Some(Progress {
+            has_gaps: self.host.consent().last_move() != last_move,
+            ..current
+        });
         Ok(())
     }
 

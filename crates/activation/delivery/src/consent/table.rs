@@ -3,7 +3,7 @@
 //! The table is a copy for audiences and SQL. Its position is stored with its rows, so after a
 //! restore or a failover everything that has changed since is written again.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use tagma_core::{catalog::CONSENT_LEVEL, time::MICROS_PER_SECOND};
 use tokio::time::{Instant, sleep};
@@ -43,11 +43,15 @@ impl Position {
 /// Runs until it is aborted.
 pub(crate) async fn run(engine: Arc<Engine>) {
     let mut position = None;
+    let mut checked = BTreeMap::new();
     let mut pause = CHECK_INTERVAL;
     loop {
         sleep(pause).await;
         let started = Instant::now();
-        let recorded = engine.record_column_refusals().await;
+        let mut recorded = engine.record_column_refusals().await;
+        if recorded.is_ok() {
+            recorded = engine.assign_kept_refusals(&mut checked).await;
+        }
         pause = (started.elapsed() * PAUSE_FACTOR).clamp(CHECK_INTERVAL, PAUSE_MAX);
         let result = recorded.and(publish(&engine, &mut position).await);
         engine.note_step("record of consent", result.as_ref().err());

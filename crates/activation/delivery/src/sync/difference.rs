@@ -171,7 +171,7 @@ async fn scan_members(
                 );
                 let reachability = &engine.reachability;
                 let is_allowed = !rules.is_out(&consent, channel, &address)
-                    && (!needs_opt_in || consent.of_address(channel, &address).is_some())
+                    && (!needs_opt_in || consent.has_opted_in(channel.hash(&address)))
                     && !reachability.excludes(channel, &address, staff.as_deref());
                 is_allowed.then_some(Member {
                     oneid: row.oneid,

@@ -133,6 +133,36 @@ async fn an_undo_keeps_a_refusal_but_no_agreement_and_a_user_can_lift_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_kept_refusal_holds_with_latest_row_and_is_shown_for_a_person_who_returns() {
+    let cluster = bound_cluster(2).await;
+    let engine = cluster.engine();
+    let catalog = cluster.state().node.catalog.clone();
+    let mut column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+    column.latest_row = true;
+    engine.set_consent_column(&column, true).await.unwrap();
+    let wrong = load(&cluster, &[(1, 11, "no", 1)]);
+    undo(&cluster, &wrong).await;
+    assert_eq!(reached(&cluster).await, [address(0)]);
+
+    cluster.people().delete(1);
+    assert_eq!(published(&cluster).await, [1]);
+    cluster.people().add([100]);
+    cluster.people().consent.accounts.insert(oneid(100), 11);
+    cluster.people().consent.created = 1;
+    assert_eq!(published(&cluster).await, [100]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refusal_that_a_merge_moves_during_a_sweep_is_recorded() {
+    let cluster = bound_cluster(1).await;
+    load(&cluster, &[(0, 11, "yes", 2), (0, 10, "no", 1)]);
+    let refusal = cluster.people().consent.rows.pop();
+    cluster.people().consent.moving.extend(refusal);
+    assert_eq!(published(&cluster).await, [0]);
+    assert!(reached(&cluster).await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn choices_outlive_their_rows_and_a_restore() {
     let cluster = bound_cluster(3).await;
     let backup = cluster.people().consent.clone();
@@ -229,8 +259,13 @@ async fn an_import_skips_refusals_and_a_lift_spares_replies() {
     assert_eq!(import(Consent::OptedIn, false, &all[..2]).await, [1, 1]);
     assert_eq!(reached(&cluster).await, [address(1)]);
 
-    // The lift gives back the opt-in of the second address, and none to the third.
     import(Consent::OptedOut, false, &all).await;
+    // An opt-out is no opt-in for service messages.
+    cluster.service().received.clear();
+    let notice = cluster.deliver(json!({"purpose": "service"})).await;
+    cluster.finished(&notice).await;
+    assert_eq!(cluster.service().addresses(), [address(1)]);
+    // The lift gives back the opt-in of the second address, and none to the third.
     let lifted = engine.lift_opt_outs(LIFT, "main", &all, &[]).await.unwrap();
     assert_eq!([lifted.recorded, lifted.skipped], [2, 1]);
     assert_eq!(reached(&cluster).await, [address(1)]);

@@ -14,8 +14,15 @@ use super::{oneid, term::Term};
 #[derive(Clone, Default)]
 pub(crate) struct ConsentTables {
     pub(crate) rows: Vec<ConsentRow>,
+    /// Rows that a merge is moving. The next read misses them, and later ones return them.
+    pub(crate) moving: Vec<ConsentRow>,
+    moved: Vec<ConsentRow>,
     version: TableVersion,
     undone: Vec<LoadRows>,
+    /// The accounts of people who have no row in this table.
+    pub(crate) accounts: BTreeMap<OneId, u64>,
+    /// The number of OneIDs that were given out after the first 100.
+    pub(crate) created: u32,
     /// The table of consent, by account and position.
     pub(crate) published: BTreeMap<(u64, usize), (OneId, StatementView)>,
     position: String,
@@ -72,12 +79,16 @@ impl ConsentHost for Term {
         self.consent_tables(|tables| Some((tables.version, LogIndex(tables.version.rows))))
     }
 
+    fn last_move(&self) -> LogIndex {
+        self.consent_tables(|tables| LogIndex(tables.moved.len() as u64))
+    }
+
     fn table_zone(&self, _: &Name) -> Zone {
         Zone::UTC
     }
 
     fn shard_sizes(&self) -> Vec<(ShardId, u32)> {
-        vec![(oneid(0).shard(), 100)]
+        self.consent_tables(|tables| vec![(oneid(0).shard(), 100 + tables.created)])
     }
 
     fn undone_loads(&self, _: &Name) -> Vec<LoadRows> {
@@ -102,12 +113,18 @@ impl ConsentHost for Term {
         let mut rows = self.consent_tables(|tables| tables.rows.clone());
         let start = known.unwrap_or_default().0.cast_signed();
         rows.retain(|row| holders.contains(&row.holder) && row.seq >= start);
+        self.consent_tables(|tables| {
+            rows.extend(tables.moved.iter().cloned());
+            tables.moved.append(&mut tables.moving);
+        });
         Ok(rows)
     }
 
     async fn accounts(&self, people: &[OneId]) -> Result<Vec<Vec<u64>>> {
         let accounts = |person: &OneId| {
-            Vec::from_iter(self.consent_rows(*person).iter().map(|row| row.accounts[0]))
+            let other = self.consent_tables(|tables| tables.accounts.get(person).copied());
+            let rows = self.consent_rows(*person);
+            Vec::from_iter(rows.iter().map(|row| row.accounts[0]).chain(other))
         };
         Ok(people.iter().map(accounts).collect())
     }
