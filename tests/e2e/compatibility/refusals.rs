@@ -10,7 +10,7 @@ use super::script::ScriptRunner;
 /// m2 and m3 have withdrawn, and m4 has never agreed.
 fn check_send(runner: &mut ScriptRunner<'_>) -> Result<()> {
     let send = runner.run_step(
-        "tagma deliver \"number >= 2 AND number <= 4\" --channel sms --content text=Hi --yes --wait",
+        "tagma deliver \"number BETWEEN 2 AND 4\" --channel sms --content text=Hi --yes --wait",
     )?;
     let outcomes = &send["outcomes"];
     assert_eq!(outcomes[0]["reason"], "no_consent", "{send}");

@@ -93,9 +93,13 @@ impl Source {
         }
     }
 
-    /// Whether a refusal from it covers service messages too.
+    /// Whether a refusal from it covers service messages too. A program that names no other source
+    /// may be forwarding a STOP reply.
     pub fn blocks_service(self) -> bool {
-        matches!(self, Self::Unknown | Self::Reply | Self::Complaint)
+        matches!(
+            self,
+            Self::Unknown | Self::Api | Self::Reply | Self::Complaint
+        )
     }
 
     /// Whether the customer has refused in person, so that it cannot be a user's mistake.

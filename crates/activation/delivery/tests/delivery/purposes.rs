@@ -4,7 +4,11 @@ use serde_json::json;
 use tagma_channels::{Callback, CallbackEvent};
 use tagma_core::{catalog::Purpose, outbound::Medium, schema::Name};
 use tagma_delivery::{
-    Action, Consent, consent::ConsentColumn, spec::ChannelDocument, task::PhoneState,
+    Action, Consent,
+    channel::ConsentChange,
+    consent::{ConsentColumn, Source},
+    spec::ChannelDocument,
+    task::PhoneState,
 };
 use tokio::time::sleep;
 
@@ -126,7 +130,12 @@ async fn refuse_contact(cluster: &Cluster, medium: Medium) {
     let now = cluster.now();
     cluster.people().consent.load(now, &[(0, 10, "no", 1)]);
     let addresses = [address(1)];
-    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
+    let by_staff = ConsentChange {
+        consent: Consent::OptedOut,
+        source: Source::Staff,
+        overrides_refusals: false,
+    };
+    let opt_out = engine.change_consent("", "main", by_staff, &addresses, &[]);
     opt_out.await.unwrap();
     let stop = CallbackEvent::OptOut {
         address: address(2),
@@ -152,6 +161,14 @@ async fn only_a_stop_blocks_a_service_message_and_a_refusal_covers_only_its_medi
         cluster.finished(&cluster.deliver(keys).await).await;
         assert_eq!(recipients(&cluster, &text), expected, "{text}");
     }
+    // A program that names no source may be forwarding a STOP reply.
+    let engine = cluster.engine();
+    let forwarded = [address(3)];
+    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &forwarded, &[]);
+    opt_out.await.unwrap();
+    let keys = json!({"purpose": "service", "content": {"text": "notice"}});
+    cluster.finished(&cluster.deliver(keys).await).await;
+    assert_eq!(recipients(&cluster, "notice"), [0, 1]);
 }
 
 #[tokio::test(start_paused = true)]

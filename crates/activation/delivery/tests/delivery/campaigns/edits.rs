@@ -196,7 +196,10 @@ async fn a_removed_message_is_not_sent_from_the_queue_or_after_a_wait() {
     let cluster = cluster_of(0, 2).await;
     let quiet = json!({"quiet_hours": {"from": "11:00", "to": "14:00"}});
     cluster.channel("quiet", quiet).await;
-    let offer = |text: &str| json!({"id": "offer", "send": {"channel": "quiet", "content": {"text": text}}});
+    let offer = |text: &str| {
+        let send = json!({"channel": "quiet", "content": {"text": text}});
+        json!({"id": "offer", "send": send})
+    };
     let wait = json!({"id": "rest", "wait": "10m"});
     start(&cluster, triggered(&json!([wait, offer("a"), send("z")]))).await;
     enter(&cluster, 0).await;

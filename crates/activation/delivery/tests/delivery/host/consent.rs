@@ -1,4 +1,4 @@
-//! One table with a consent column, whose account numbers are identifiers, and the table of consent.
+//! One table with a consent column, whose account numbers are identifiers, and `consent_history`.
 
 use std::collections::BTreeMap;
 
