@@ -56,7 +56,8 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     )?;
     assert!(planned.to_string().contains("(accounts: 1)"), "{planned}");
 
-    let wrong = load("M0,no\n")?["loads"][0]["id"].to_string();
+    load("M0,no\n")?;
+    let wrong = shop.run("load list", &[])?["loads"][0]["id"].to_string();
     assert_eq!(shop.run("load undo", &[&wrong])?["refusals_kept"], 1);
     assert!(reached(&[])?.is_empty());
     shop.run("consent lift --reason mistake --load", &[&wrong])?;
