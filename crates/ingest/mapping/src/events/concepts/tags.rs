@@ -154,7 +154,7 @@ async fn is_list_of_cards(host: &dyn Host, table: &TableSchema) -> Result<bool> 
     Ok(groups.is_empty() || 4 * groups.len() >= 3 * sample.rows.len())
 }
 
-/// The sums over a person's cards, without those that are void.
+/// The sums over a person's cards, without those that are void, and without expired sessions.
 async fn holdings<'a>(host: &dyn Host, table: &'a TableSchema) -> Result<Vec<Candidate<'a>>> {
     let mut valid = None;
     if let Some(&status) = STATUS.columns(table, is_text).first() {
@@ -162,7 +162,7 @@ async fn holdings<'a>(host: &dyn Host, table: &'a TableSchema) -> Result<Vec<Can
         let void = Vec::from_iter(texts(&values).filter(|value| VOID.matches(value)));
         valid = (!void.is_empty()).then(|| is_none_of(status, &void));
     }
-    let sum = |concept, column: &'a Name| Candidate {
+    let sum = |concept, column: &'a Name, valid: Option<&str>| Candidate {
         concept,
         column,
         values: json!({"aggregate": {
@@ -178,14 +178,21 @@ async fn holdings<'a>(host: &dyn Host, table: &'a TableSchema) -> Result<Vec<Can
         REMAINING_VALUE,
     ]
     .map(|role| role.columns(table, is_number).first().copied());
-    let mut found = Vec::from_iter(balance.map(|column| sum(Concept::Balance, column)));
+    let sum_of_money = |column| sum(Concept::Balance, column, valid.as_deref());
+    let mut found = Vec::from_iter(balance.map(sum_of_money));
+    let unexpired = EXPIRY.columns(table, is_time).first().map(|column| {
+        let column = quoted(column);
+        format!("({column} IS NULL OR {column} >= today())")
+    });
+    let usable = Vec::from_iter(valid.iter().cloned().chain(unexpired)).join(" AND ");
+    let usable = Some(usable.as_str()).filter(|text| !text.is_empty());
     if let Some(column) = remaining {
-        found.push(sum(Concept::RemainingSessions, column));
-        found.extend(expiry(table, &quoted(column), valid.as_deref()));
+        found.push(sum(Concept::RemainingSessions, column, usable));
+        found.extend(expiry(table, &quoted(column), usable));
     } else if let Some((column, used)) = total.zip(used) {
         let left = format!("{} - coalesce({}, 0)", quoted(column), quoted(used));
         let mut rows = quoted(&table.name);
-        rows.extend(valid.iter().map(|valid| format!("\nWHERE {valid}")));
+        rows.extend(usable.map(|usable| format!("\nWHERE {usable}")));
         let sql = format!(
             "SELECT oneid, CAST(sum({left}) AS BIGINT) AS value\nFROM {rows}\nGROUP BY oneid"
         );
@@ -194,10 +201,10 @@ async fn holdings<'a>(host: &dyn Host, table: &'a TableSchema) -> Result<Vec<Can
             column,
             values: json!({"kind": "int", "sql": sql}),
         });
-        found.extend(expiry(table, &left, valid.as_deref()));
+        found.extend(expiry(table, &left, usable));
     } else {
         // Beside sessions, it would be their value, which cannot be spent on anything else.
-        found.extend(value.map(|column| sum(Concept::Balance, column)));
+        found.extend(value.map(sum_of_money));
     }
     Ok(found)
 }

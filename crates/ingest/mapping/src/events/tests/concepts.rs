@@ -87,6 +87,7 @@ fn a_gym_has_check_ins_classes_and_packs() {
     assert_eq!(booking["properties"]["no_show"], "outcome = 'No-show'");
     let left = &found["remaining_sessions"]["aggregate"];
     assert!(left["where"].as_str().unwrap().contains("'Expired'"));
+    assert!(left["where"].as_str().unwrap().contains(">= today()"));
     assert_eq!(found["consumption"]["sources"][0]["table"], "pt_log");
     let expiry = found["sessions_expiry"]["sql"].as_str().unwrap();
     assert!(expiry.contains("expires") && expiry.contains("'Expired'"));
