@@ -27,6 +27,7 @@ PAGES = {
     "README.md": ".",
     "README.zh-CN.md": ".",
     "docs/guides/campaigns.md": ".",
+    "docs/guides/consent.md": "docs/examples/consent",
     "docs/guides/coupons.md": ".",
     "docs/guides/delivery-policy.md": ".",
     "docs/guides/exports.md": ".",
