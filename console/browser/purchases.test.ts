@@ -313,18 +313,14 @@ describe.each(languages)("%s", (language) => {
     await check(tab, "template");
     await press(tab, templates("install"));
     await page.getByText(templates("done")).waitFor();
-    await tab.visit(paths.dashboard("retail_dashboard"));
-    await expectMetrics(tab, { sales: amountOf(paidIn(30)), net_sales: netOf(paidIn(30)) });
+    await tab.visit(paths.dashboard("business_dashboard"));
+    const sales = page.locator('[data-metric="purchase.sales"]').first();
+    await expectNumbers(sales, [amountOf(paidIn(30))]);
     await check(tab, "dashboard");
-    const [spend] = await sql("SELECT sum(store_spend) AS a, sum(total_spend) AS b FROM people");
-    expect(spend?.map(Number)).toEqual([netOf(paidIn(365)), netOf(paidIn(365))]);
-    expect(
-      Object.fromEntries(
-        await sql(
-          "SELECT store_rfm AS a, count(*) AS b FROM people WHERE store_rfm IS NOT NULL GROUP BY 1",
-        ),
-      ),
-    ).toEqual(classes);
+    const [spend] = await sql(
+      "SELECT sum(spend_365d) AS a, count(spending_class) AS b FROM people",
+    );
+    expect(spend?.map(Number)).toEqual([netOf(paidIn(365)), byBuyer(paidIn(365)).length]);
 
     const own = paidSince(orders).filter(({ member }) => member === 0);
     const [person] = await sql(

@@ -101,7 +101,7 @@ test.each(languages)("the zone, a template and a trigger (%s)", async (language)
   const files = [{ name: "s.yaml", text: "{segment: from_file, expr: total_spend > 0}" }];
   await clientOf(server, CatalogService).apply({ files });
   const audiences = [
-    ["greet", language === "zh" ? "新客" : "New", "layer_new"],
+    ["greet", language === "zh" ? "新客" : "New customers", "layer_new"],
     ["from_file", "from_file", "from_file_trigger"],
   ] as const;
   for (const [campaign, title, standing] of audiences) {

@@ -89,7 +89,6 @@ export function figuresOf(records: Records, today: Date) {
     people: {
       members: profiles.length,
       withSessions: count(({ sessions }) => sessions > 0),
-      absent: count(({ sinceLastVisit }) => sinceLastVisit >= 60 && sinceLastVisit < Infinity),
       absentWithSessions: count(
         ({ sessions, sinceLastVisit }) => sessions > 0 && sinceLastVisit >= 60,
       ),

@@ -112,7 +112,7 @@ function Statuses({ preview: { event, statuses }, choices = [], onChoose }: Prop
       key: "status",
       header: t("status"),
       cell: (row) => (
-        <Group gap="0 6px" miw="4em">
+        <Group gap="0 6px" miw="3em">
           {label(row)}
           {!classOf(row) && <Badge color="yellow">{t("class.unclassified")}</Badge>}
         </Group>

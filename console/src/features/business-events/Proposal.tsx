@@ -121,6 +121,7 @@ export function Proposal({ loaded, hints, empty }: Props) {
   const isOpen = preview?.changed || !(event?.confirmed || isCatalogue);
   const purchase = isOpen ? preview : undefined;
   if (!run.isIdle || (preview && !purchase && proposed.length === 0)) {
+    if (!loaded && run.isIdle) return <Text role="status">{t("propose.nothing")}</Text>;
     return <Confirmed purchase={preview} {...{ isCatalogue, run }} />;
   }
   if (!purchase && proposed.length === 0) return <Loaded query={query}>{() => empty}</Loaded>;

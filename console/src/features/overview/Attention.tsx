@@ -68,8 +68,9 @@ function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }
       const { length } = proposedSensitive.filter((column) => column.startsWith(`${table}.`));
       return length > 0 && can("define") ? ofLoad("sensitive", { table }, length) : [];
     }),
+    // A template's predictions wait for their first night.
     ...tags
-      .filter((tag) => !tag.newest && !tag.failing)
+      .filter((tag) => !tag.newest && !tag.failing && !(tag.method === "predict" && tag.schedule))
       .map((tag) => ofTag("neverRun", tag, t("neverRun.detail"))),
   ];
   if (issues.length === 0) {

@@ -49,11 +49,10 @@ export function Layers({ documents }: { documents: readonly MappedDocument[] }) 
     });
   if (layers.length === 0) return null;
   return (
-    <Section
-      title={t("layers")}
-      description={inOneLanguage(tag?.description ?? "") || t("layers.note")}
-      actions={<Link to={paths.overview()}>{t("toOverview")}</Link>}
-    >
+    <Section title={t("layers")} actions={<Link to={paths.overview()}>{t("toOverview")}</Link>}>
+      <Text size="xs" c="dimmed" mb="sm">
+        {inOneLanguage(tag?.description ?? "") || t("layers.note")}
+      </Text>
       <ErrorNotice error={sizes.error ?? listed.error} />
       <ul className={classes.layers} aria-label={t("layers")} aria-busy={sizes.isFetching}>
         {layers.map((layer, index) => {
