@@ -20,11 +20,13 @@ use tagma_core::{
     ErrorKind,
     catalog::{Catalog, FEATURE_LEVEL, apply_record_changes, codec},
 };
+use tagma_delivery::mark_restore_time;
 use tagma_store::{Nonce, ObjectKind, Store, decode_single, encode_single};
 use tokio::task::spawn_blocking;
 
 use super::{erasure_log::ErasureLog, replay};
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     node_identity::founded,
     settings::CLUSTER,
@@ -135,6 +137,7 @@ pub async fn restore_refusals(
 /// Those of the store.
 pub async fn finish(store: &Store, cluster: &str, catalog: &Catalog) -> Result<usize> {
     let (log, mut catalog) = (ErasureLog::new(store, catalog), catalog.clone());
+    mark_restore_time(&mut catalog, now_micros())?;
     let erasures = replay::prepare(&mut catalog, &log).await?;
     publish(store, cluster, &catalog).await?;
     Ok(erasures)

@@ -360,6 +360,7 @@ impl Checker<'_> {
         let channel = engine.channel_view(&spec.channel)?.document;
         let consent = consent_warnings(self.context, &[spec]).await;
         self.add("consent", consent);
+        self.add("audience", engine.check_restored_caps(&channel)?);
         for pool in spec.inputs().coupons {
             let codes = engine.coupon_pool(&pool)?.counts.available;
             let warning = message!(

@@ -51,6 +51,7 @@ pub use self::approval::{
 pub use self::control_group::ControlGroup;
 pub use self::delivery::{
     RunnableDelivery, find_single_delivery, list_runnable, list_specs, mark_later_sends,
+    mark_restore_time,
 };
 pub use self::engine::Engine;
 pub use self::erasure::{ErasedPeople, StoredSets, UnreachableSet};

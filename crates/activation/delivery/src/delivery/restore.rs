@@ -4,19 +4,76 @@
 //! | --- | --- |
 //! | `sent-after-backup/delivery/ID` | The send cannot be resumed |
 //! | `sent-after-backup/campaign/NAME` | The campaign cannot be started or resumed |
+//! | `sent-after-backup/restore` | The time of the latest restore |
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+use tagma_channels::Mode;
 use tagma_core::{
-    catalog::{Catalog, Expected, RecordChange, apply_record_changes},
+    Message,
+    catalog::{Catalog, Expected, Record, RecordChange, apply_record_changes},
     error::ServiceResult,
     message,
+    time::MICROS_PER_SECOND,
 };
 
 use super::record::all;
-use crate::{Engine, Error, Result};
+use crate::{
+    DeliveryPolicy, Engine, Error, Result,
+    codec::{from_record, to_json},
+    spec::ChannelDocument,
+};
 
 const PREFIX: &str = "sent-after-backup/";
+const RESTORE_KEY: &str = "sent-after-backup/restore";
+const MICROS_PER_HOUR: u64 = 3_600 * MICROS_PER_SECOND.unsigned_abs();
+
+/// The record at [`RESTORE_KEY`]. Accepting the risks of a restore does not remove it.
+#[derive(Serialize, Deserialize)]
+struct LatestRestore {
+    /// UTC microseconds.
+    restored_at: i64,
+}
+
+/// Records that `backup` is restored at this time, in UTC microseconds.
+///
+/// # Errors
+/// Those of [`apply_record_changes`].
+pub fn mark_restore_time(backup: &mut Catalog, restored_at: i64) -> ServiceResult<()> {
+    let body = to_json(&LatestRestore { restored_at });
+    let change = RecordChange::put(RESTORE_KEY, Expected::Any, body);
+    apply_record_changes(&mut backup.records, backup.applied, &[change])?;
+    Ok(())
+}
+
+fn incomplete_caps_warning(
+    restore: Option<&Record>,
+    channel: &ChannelDocument,
+    policy: &DeliveryPolicy,
+    now: i64,
+) -> Result<Option<Message>> {
+    let Some(restore) = restore else {
+        return Ok(None);
+    };
+    let LatestRestore { restored_at } = from_record(restore)?;
+    let kind = channel.kind_info()?;
+    let is_to_customers = kind.mode != Mode::Sync && !kind.addresses_staff();
+    let mut caps = channel.caps.clone();
+    if is_to_customers && policy.caps_apply_to(channel.name.as_str()) {
+        caps.extend_from_slice(&policy.caps);
+    }
+    let period = caps.iter().map(|cap| cap.per.micros()).max();
+    let remaining = period.map_or(0, |period| restored_at.saturating_add(period) - now);
+    let warning = message!(
+        "launch_caps_after_restore",
+        "the cluster was restored, and the frequency caps of channel `{channel}` do not count the \
+         messages sent after the backup: omit their recipients, or wait {hours} h",
+        channel = channel.name,
+        hours = remaining.unsigned_abs().div_ceil(MICROS_PER_HOUR)
+    );
+    Ok((remaining > 0).then_some(warning))
+}
 
 /// Marks the sends and campaigns that have newer messages in one of the `other` states than in
 /// `backup`. Returns them as `delivery/ID` and `campaign/NAME`.
@@ -47,6 +104,17 @@ pub fn mark_later_sends(backup: &mut Catalog, other: &[&Catalog]) -> ServiceResu
 }
 
 impl Engine {
+    /// The launch warning for a channel whose frequency caps, its own or the policy's, cover a
+    /// time before the latest restore.
+    ///
+    /// # Errors
+    /// Corrupt if a record cannot be decoded.
+    pub fn check_restored_caps(&self, channel: &ChannelDocument) -> Result<Option<Message>> {
+        let restore = self.host.record(RESTORE_KEY);
+        let policy = self.delivery_policy()?;
+        incomplete_caps_warning(restore.as_ref(), channel, &policy, self.host.now())
+    }
+
     /// Rejects a `delivery` or a `campaign` that [`mark_later_sends`] has marked.
     pub(crate) fn check_later_sends(&self, kind: &str, name: &str) -> Result<()> {
         if self
@@ -62,5 +130,41 @@ impl Engine {
              end it, and use a new name for the people who still need a message",
             name
         )))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+    use tagma_core::time::MICROS_PER_DAY;
+
+    use super::*;
+
+    #[test]
+    fn caps_warn_until_their_longest_period_has_passed_since_the_restore() {
+        let warning = |catalog: &Catalog, caps: &Value, policy: &Value, day: i64| {
+            let channel = json!({"channel": "sms", "kind": "sandbox", "caps": caps});
+            let channel: ChannelDocument = from_value(channel).expect("a channel");
+            let policy: DeliveryPolicy = from_value(policy.clone()).expect("a policy");
+            let restore = catalog.records.get(RESTORE_KEY);
+            let found = incomplete_caps_warning(restore, &channel, &policy, day * MICROS_PER_DAY);
+            found.expect("a valid record").map(|warning| warning.text)
+        };
+        let caps = json!([{"messages": 1, "per": "1d"}, {"messages": 3, "per": "7d"}]);
+        let no_caps = json!([]);
+        let no_policy = json!({});
+        let mut catalog = Catalog::default();
+        assert_eq!(warning(&catalog, &caps, &no_policy, 100), None);
+
+        mark_restore_time(&mut catalog, 100 * MICROS_PER_DAY).expect("marked");
+        let own = warning(&catalog, &caps, &no_policy, 105).expect("a warning");
+        assert!(own.contains("`sms`") && own.ends_with("wait 48 h"), "{own}");
+        assert_eq!(warning(&catalog, &caps, &no_policy, 107), None);
+        assert_eq!(warning(&catalog, &no_caps, &no_policy, 99), None);
+
+        let shared = json!({"caps": caps});
+        assert_eq!(warning(&catalog, &no_caps, &shared, 105), Some(own));
+        let exempt = json!({"caps": caps, "exempt_channels": ["sms"]});
+        assert_eq!(warning(&catalog, &no_caps, &exempt, 105), None);
     }
 }
