@@ -134,7 +134,8 @@ pub(super) const OUTCOME: Role = Role(
 );
 pub(super) const ATTENDED_FLAG: Role = Role("是否到店 是否签到 是否到场 attended showed_up", "");
 pub(super) const NO_SHOW: Role = Role(
-    "爽约 失约 未到 缺席 旷课 no_show no_shows noshow missed absent did_not_attend =dna",
+    "爽约 失约 未到 缺席 旷课 no_show no_shows noshow missed absent did_not_attend \
+     not_attended =dna",
     "未到期 未到账 未到货 金额 次数 count fee",
 );
 pub(super) const VOID: Role = Role(

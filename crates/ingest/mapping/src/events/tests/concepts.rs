@@ -94,6 +94,14 @@ fn a_gym_has_check_ins_classes_and_packs() {
 }
 
 #[test]
+fn a_class_that_was_not_attended_is_a_no_show() {
+    let rows = "member,starts_at,status\na,2026-01-05,Attended\nb,2026-01-05,Not attended";
+    let found = shop().with("bookings", rows).accept(&[], &[]);
+    let no_show = &found["booking"]["sources"][0]["properties"]["no_show"];
+    assert_eq!(no_show, "status = 'Not attended'");
+}
+
+#[test]
 fn top_ups_of_a_later_table_count_instead_of_the_payments_from_them() {
     let sales = "customer,at,receipt_no,amount,payment_method\n\
                  a,2026-01-02,1,30,Store credit\nb,2026-01-02,2,40,Credit card";
