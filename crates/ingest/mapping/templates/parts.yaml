@@ -5,7 +5,7 @@
 # | `$(KEY)` | A value of industries.yaml |
 # | `${KEY}`, `${KEY|OTHER}` | An event, its column, a concept's tag or an earlier part; the first that exists |
 # | `needs`, `unless` | The map applies only with, or without, that input |
-# | `{either: [A, B]}` | The first that has its inputs |
+# | `{either: [A, B]}` | The first that has its inputs, with the keys beside `either` |
 # | `{zh: A, en: B}` | The text in the requested language, except under `display` |
 #
 # An item of a list that lacks an input is omitted. Otherwise the whole part is left out.
@@ -19,20 +19,26 @@ category: {zh: 会员, en: Members}
 refresh: on_load
 kind: text
 text: name
-source: ${members}.${members.name}
+either:
+  - unless: ${members.name}
+    sql: |-
+      SELECT oneid, nullif(trim(concat_ws(' ', ${members.first_name}, ${members.last_name})), '') AS value
+      FROM ${members}
+  - source: ${members}.${members.name}
 ---
 tag: marketing_consent
 display: {zh: 营销授权, en: Marketing consent}
 description:
-  zh: 是否同意接收营销信息。未填写的人没有值。
-  en: Whether the customer accepts marketing. A blank gives no value.
+  zh: 是否明确同意接收营销信息。未填写的人没有值。
+  en: Whether the customer has clearly agreed to marketing. A blank gives no value.
 level: base
 category: {zh: 会员, en: Members}
 refresh: on_load
 kind: bool
 sql: |-
-  SELECT oneid, lower(trim(CAST(${members.consent} AS VARCHAR))) NOT IN
-    ('', 'false', '0', 'n', 'no', 'refused', 'unsubscribed', '否', '不同意', '不接收', '未授权', '拒绝', '退订') AS value
+  SELECT oneid, replace(replace(lower(trim(CAST(${members.consent} AS VARCHAR))), '_', ' '), '-', ' ') IN
+    ('true', 'yes', 'y', 't', '1', 'subscribed', 'opted in', 'opt in', 'agreed', 'accepted', 'granted',
+     '是', '是的', '有', '同意', '已同意', '接受', '接收', '允许', '授权', '已授权', '订阅', '已订阅', '未退订') AS value
   FROM ${members}
 ---
 tag: balance

@@ -23,26 +23,33 @@ use super::{
 };
 use crate::events::{
     ConceptDefinition, ConceptProposal, PropertyRoles,
-    words::{self, Role, data_columns, is_number, is_text},
+    words::{self, Role, data_columns, is_code, is_number, is_text},
 };
 
 const PERSON_NAME: Role = Role(
-    "姓名 客户名称 会员名称 full_name customer_name member_name client_name =name",
-    "",
+    "=姓名 客户姓名 会员姓名 顾客姓名 主人姓名 姓名 客户名称 会员名称 full_name customer_name \
+     member_name client_name owner_name =name",
+    "顾问 咨询师 美容师 教练 紧急 推荐人 介绍人",
 );
+const FIRST_NAME: Role = Role("=firstname =givenname", "");
+const LAST_NAME: Role = Role("=lastname =familyname =surname", "");
+/// In a column with a negation, "yes" refuses.
 const CONSENT: Role = Role(
     "营销 订阅 consent opt_in optin marketing subscribed",
-    "拒绝 退订 取消 来源 渠道 out source channel",
+    "拒 退订 取消 不 未 勿 免 禁止 来源 渠道 次数 备注 顾问 out optout no not refused declined source \
+     channel count id notes",
 );
 const STORE: Role = Role("门店 店铺 分店 store shop branch club location", "");
 
 /// `LIKE` patterns for the names and categories of what only adds to a balance.
-const TOP_UPS: [&str; 6] = [
+const TOP_UPS: [&str; 8] = [
     "充值",
+    "续充",
     "储值",
     "top_up",
     "topup",
     "recharge",
+    "reload",
     "stored_value",
 ];
 
@@ -304,6 +311,17 @@ impl Planner<'_> {
         for role in MEMBER_COLUMNS {
             self.choose_member_column(&table, role)?;
         }
+        let name_parts = [
+            ("members.first_name", FIRST_NAME),
+            ("members.last_name", LAST_NAME),
+        ];
+        for (key, role) in name_parts {
+            if let Some(&name) = role.columns(&table, is_text).first()
+                && !choices.has("members.name")
+            {
+                self.inputs.add(key, Input::Name(name.clone()));
+            }
+        }
         Ok(())
     }
 
@@ -330,7 +348,7 @@ impl Planner<'_> {
     fn choose_member_column(&mut self, table: &TableSchema, role: &str) -> Result<()> {
         let key = format!("members.{role}");
         let concept = Concept::ALL.into_iter().find(|one| one.name() == role);
-        let is_flag = |found: ColumnType| found == ColumnType::Bool || is_text(found);
+        let is_flag = |found: ColumnType| found == ColumnType::Bool || is_code(found);
         let candidates = column_names(Some(table), |found| match concept {
             Some(concept) => concept.fits(found.tag_kind()),
             None => is_text(found) || (role == "consent" && is_flag(found)),

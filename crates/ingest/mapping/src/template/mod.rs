@@ -8,6 +8,8 @@ mod parts;
 mod plan;
 mod render;
 mod result;
+#[cfg(test)]
+mod tests;
 
 pub use self::choices::Choices;
 pub use self::plan::{TemplateRequest, conflicts, plan};

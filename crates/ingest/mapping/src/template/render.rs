@@ -45,8 +45,12 @@ impl<'a> Renderer<'a> {
     }
 
     fn map(&mut self, key: &str, keys: &Map<String, Value>) -> Result<Value, Skipped> {
+        let mut rendered = Map::new();
         if let Some(Value::Array(alternatives)) = keys.get("either") {
-            return Ok(self.items(key, alternatives, 1)?.pop().unwrap_or_default());
+            match self.items(key, alternatives, 1)?.pop().unwrap_or_default() {
+                Value::Object(chosen) => rendered = chosen,
+                other => return Ok(other),
+            }
         }
         if let Some(input) = keys.get("unless")
             && self.render(key, input).is_ok()
@@ -59,9 +63,8 @@ impl<'a> Renderer<'a> {
         if let Some(text) = keys.get(self.language).filter(|_| key != "display") {
             return self.render(key, text);
         }
-        let mut rendered = Map::new();
         for (key, value) in keys {
-            if !["needs", "unless"].contains(&key.as_str()) {
+            if !["either", "needs", "unless"].contains(&key.as_str()) {
                 rendered.insert(key.clone(), self.render(key, value)?);
             }
         }
