@@ -9,7 +9,7 @@ use futures::TryStreamExt;
 use tagma_core::OneId;
 use tagma_delivery::{CurrentRow, EventQuery, RowState, TiedRow};
 
-use super::source::{CANCELLED, Key, LIST_MAX, Line, MATCHES, Source, Versions};
+use super::source::{CANCELLED, Key, LIST_MAX, Line, MATCHES, Source, TIME, Versions};
 use crate::{
     clock::now_micros,
     error::Result,
@@ -64,6 +64,17 @@ fn lines_of<'f>(found: &'f Found, row: &TiedRow) -> Vec<&'f Line> {
     row.oneids.iter().filter_map(own).flatten().collect()
 }
 
+/// Puts first the line that stands for a row: one that matches, then the one with the arrival
+/// `own`, then the newest. Rows that share only their time do not update each other, so with
+/// `is_keyless` it is the oldest, which started the entry.
+fn sort_lines(lines: &mut [&Line], own: Option<i64>, is_keyless: bool) {
+    let direction = if is_keyless { -1 } else { 1 };
+    lines.sort_by_key(|line| {
+        let is_own = Some(line.arrival) == own;
+        Reverse((line.holds(MATCHES), is_own, direction * line.arrival))
+    });
+}
+
 impl Search<'_> {
     /// Sets the state of each row from what its `oneids` have.
     async fn decide(&self, wanted: &[Wanted], states: &mut [RowState]) -> Result<()> {
@@ -113,14 +124,8 @@ impl Search<'_> {
         lines.retain(|line| !line.holds(CANCELLED));
         // An occurrence stands while one of its lines does. In a log, a later row updates it.
         let is_log = !self.source.is_business_event;
-        let rank = |line: &&Line| {
-            (
-                line.holds(MATCHES),
-                !is_log && line.arrival == row.arrival,
-                line.arrival,
-            )
-        };
-        lines.sort_by_key(|line| Reverse(rank(line)));
+        let own = (!is_log).then_some(row.arrival);
+        sort_lines(&mut lines, own, is_log && self.key.columns.start == TIME);
         match lines.first().copied() {
             Some(first) if is_log && lines.len() == count => {
                 RowState::Present(vec![self.current_row(first)])
@@ -138,16 +143,11 @@ impl Search<'_> {
 
     fn current_row(&self, line: &Line) -> CurrentRow {
         let source = self.source;
-        let own = line.literals(&source.line).join(",");
         CurrentRow {
             oneid: line.oneid,
             arrival: line.arrival,
             matches: line.holds(MATCHES),
-            line: if own.is_empty() {
-                own
-            } else {
-                format!("{},{own}", source.table.name)
-            },
+            line: source.line_name(line),
             conditions: Vec::from_iter(source.conditions.clone().map(|one| line.holds(one))),
             properties: line.cells[source.properties.clone()].to_vec(),
         }
@@ -226,5 +226,29 @@ impl Search<'_> {
             row.oneids.dedup();
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::Value;
+
+    use super::*;
+
+    #[test]
+    fn only_a_row_with_the_same_key_updates_an_entry() {
+        let all = [(6, true), (4, false), (5, true), (7, true)].map(|(arrival, matches)| Line {
+            oneid: OneId::from_i64(1 << 32).unwrap(),
+            arrival,
+            cells: vec![Value::Bool(matches)],
+        });
+        let first = |own: Option<i64>, is_keyless: bool| {
+            let mut lines = Vec::from_iter(&all);
+            sort_lines(&mut lines, own, is_keyless);
+            lines[0].arrival
+        };
+        assert_eq!(first(None, true), 5);
+        assert_eq!(first(None, false), 7);
+        assert_eq!(first(Some(6), false), 6);
     }
 }

@@ -310,6 +310,15 @@ impl Source {
         }
     }
 
+    /// As [`RowOrigin::line`].
+    pub(super) fn line_name(&self, line: &Line) -> String {
+        let own = line.literals(&self.line).join(",");
+        if own.is_empty() {
+            return own;
+        }
+        format!("{},{own}", self.table.name)
+    }
+
     pub(super) fn is_keyed(&self) -> bool {
         self.table.kind == TableKind::Keyed
     }

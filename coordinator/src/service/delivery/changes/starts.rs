@@ -256,18 +256,13 @@ impl Source {
         let (earliest, time) = self.times(line)?;
         let mut keys = self.keys.iter();
         let key = keys.find(|key| !line.cells[key.columns.clone()].contains(&Value::Null));
-        let own = line.literals(&self.line).join(",");
         let origin = key.or(self.keys.last()).map(|key| RowOrigin {
             key: RowKey {
                 source: key.name.clone(),
                 values: line.literals(&key.columns),
             },
             is_table_wide: self.is_table_wide(),
-            line: if own.is_empty() {
-                own
-            } else {
-                format!("{},{own}", self.table.name)
-            },
+            line: self.line_name(line),
             is_change: line.holds(self.columns.len() + IS_CHANGE),
         });
         Ok(EventRow {
