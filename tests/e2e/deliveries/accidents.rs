@@ -74,7 +74,14 @@ fn backfills(shop: &Shop) -> Result<()> {
     progress(shop, "ordered", 480, 0)?;
     shop.wait_for_messages(481)?;
     assert_eq!(shop.take_addresses().len(), 481);
-    Ok(())
+
+    // A new campaign has no traffic yet, but its table has had files of 200 and 80 rows.
+    shop.run("campaign end ordered", &[])?;
+    start(shop, "weekly", "{event: {table: orders}}")?;
+    shop.order(&Vec::from_iter(700..820), 1)?;
+    progress(shop, "weekly", 120, 0)?;
+    shop.order(&Vec::from_iter(1_000..1_400), 1)?;
+    progress(shop, "weekly", 120, 400).map(drop)
 }
 
 fn corrected_files(shop: &Shop) -> Result<()> {

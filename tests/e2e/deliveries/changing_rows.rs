@@ -199,6 +199,32 @@ fn a_payment_prevents_its_reminder() -> Result<()> {
 }
 
 #[test]
+fn a_payment_in_the_second_of_its_order_ends_the_wait() -> Result<()> {
+    with_shop(|shop| {
+        shop.apply(
+            "{table: bills, kind: keyed, key: [id], key_scope: table, time: at, version: at, \
+             identifiers: {member_no: member_no}, \
+             columns: {id: text, at: timestamp, status: text}}",
+        )?;
+        let wait = "{wait_for: {table: bills, where: status = 'paid', key: id, timeout: 1d, \
+                    then: '3'}, next: end}";
+        let steps = format!("steps: [{GATE}, {wait}, {}]", send("id"));
+        start(shop, "table: bills, where: status = 'new', key: id", &steps)?;
+        let at = print_timestamp(now()?);
+        let header = "member_no,id,status,at";
+        shop.load(
+            "bills",
+            &format!("{header}\nM0,a,new,{at}\nM1,b,new,{at}\n"),
+        )?;
+        expect_counts(shop, 2, 2)?;
+        shop.load("bills", &format!("{header}\nM0,a,paid,{at}\n"))?;
+        open_gate(shop)?;
+        expect_counts(shop, 2, 1)?;
+        expect_texts(shop, &["a to 0"])
+    })
+}
+
+#[test]
 fn a_wait_follows_the_date_of_its_row() -> Result<()> {
     with_shop(|shop| {
         let wait = "{wait_until: {event: due, missing: '2'}}";

@@ -113,6 +113,7 @@ impl RecentLoads {
                 load: id.0,
                 entries: entries.min(rows),
                 rows,
+                is_usual: false,
             })
         });
         shares.max_by_key(|share| share.entries)
@@ -162,9 +163,39 @@ pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadSh
             load: id.0,
             entries,
             rows: one.rows,
+            is_usual: has_usual_size(catalog, one),
         })
     });
-    shares.max_by_key(|share| share.entries)
+    let shares = Vec::from_iter(shares);
+    let mut largest = *shares.iter().max_by_key(|share| share.entries)?;
+    // A backfill can come in several files, each as large as those before it.
+    largest.is_usual &= shares.len() == 1;
+    Some(largest)
+}
+
+/// Whether a load has at most three times the median rows of two or more earlier ones of its table.
+///
+/// Only in a table of events is every row new. Elsewhere, a complete export has its usual size
+/// however many of its rows have changed.
+fn has_usual_size(catalog: &Catalog, producer: &Producer) -> bool {
+    let Some(own) = &producer.load else {
+        return false;
+    };
+    let table = catalog.table_at(own.table.as_str(), catalog.applied);
+    if table.is_none_or(|table| table.kind != TableKind::Events) {
+        return false;
+    }
+    let earlier = catalog.producers.iter().filter_map(|(_, one)| {
+        let load = one.load.as_ref()?;
+        let is_comparable =
+            load.table == own.table && load.undone.is_none() && load.folded.is_empty();
+        let is_earlier = one.rows > 0 && one.last_index < producer.first_index;
+        (is_comparable && is_earlier).then_some(one.rows)
+    });
+    let mut sizes = Vec::from_iter(earlier);
+    sizes.sort_unstable();
+    // The lower median, because the first load is often the whole history.
+    sizes.len() >= 2 && producer.rows <= 3 * sizes[(sizes.len() - 1) / 2]
 }
 
 /// The expression and the time zone of each saved segment that `expr` names, directly or through

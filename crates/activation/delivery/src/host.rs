@@ -235,6 +235,8 @@ pub struct LoadShare {
     pub entries: u64,
     /// The maximum number of entries that the load can cause in all batches.
     pub rows: u64,
+    /// Whether it has added no more rows than is usual for its table, and is the batch's only load.
+    pub is_usual: bool,
 }
 
 /// A person who was in a segment just before a load was undone.

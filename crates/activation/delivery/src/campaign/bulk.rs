@@ -56,7 +56,10 @@ impl Runner {
             return Ok(cause);
         };
         let entries = self.load_entries.add(share, self.run.position.clone());
+        // The later files of a held backfill resemble its first ones.
+        let is_usual = share.is_usual && self.run.waves.undecided().is_none();
         if cause.is_some()
+            || is_usual
             || entries <= LOAD_LIMIT_MIN.max(USUAL_FACTOR * self.busiest_hour())
             || self.is_first_audience()
             || self.confirm_above()?.is_some()

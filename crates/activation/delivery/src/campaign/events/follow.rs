@@ -177,10 +177,16 @@ impl Runner {
             member.phase = phase;
             member.set_suspension(None);
         }
+        let own_row = member.followed_row();
+        let is_own_event = own_row.is_some_and(|own| own.arrival == row.arrival);
+        // A member from another version may never have stored a wait's condition.
+        let may_be_own_event = is_own_event || !member.earlier_paths.is_empty();
         let mut results = row.conditions;
         for (bit, holds) in results.iter_mut().enumerate() {
-            // A wait must still not mistake the entry's own event for the one that it awaits.
-            *holds |= member.event.matches(bit) && !journey.branches_on(bit);
+            // A wait's condition describes the event that started the entry, not a later change.
+            if !journey.branches_on(bit) {
+                *holds = member.event.matches(bit) || (*holds && may_be_own_event);
+            }
         }
         member.event.set_conditions(&results);
         member.event.set_properties(&row.properties);

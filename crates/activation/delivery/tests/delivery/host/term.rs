@@ -430,6 +430,7 @@ impl Host for Term {
     async fn load_of_members(&self, _: &str, _: &str, entries: u64) -> Result<Option<LoadShare>> {
         let load = self.world.state.lock().people.load;
         Ok(load.map(|load| LoadShare {
+            is_usual: false,
             load,
             entries,
             rows: u64::MAX,
