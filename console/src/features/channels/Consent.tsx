@@ -17,6 +17,8 @@ import { useState } from "react";
 import { call, useRpc, write } from "@/api";
 import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
+import { LiftButton } from "@/features/consent-record/LiftButton";
+import { useT as useRecordT } from "@/features/consent-record/texts";
 import { Problem } from "@/features/deliveries/Badges";
 import { useChannels, useKinds } from "@/features/deliveries/queries";
 import { inOneLanguage } from "@/i18n/title";
@@ -91,13 +93,13 @@ function AddressLookup({ channel }: { channel: Channel }) {
       call(ChannelService.method.getConsent, { channel: channel.name, address: address.trim() }),
   });
   return (
-    <form
-      onSubmit={(event) => {
-        event.preventDefault();
-        lookup.mutate();
-      }}
-    >
-      <Stack gap="xs">
+    <Stack gap="xs">
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          lookup.mutate();
+        }}
+      >
         <Group gap="xs" align="flex-end">
           <TextInput
             flex={1}
@@ -118,38 +120,97 @@ function AddressLookup({ channel }: { channel: Channel }) {
             {t("consent.find")}
           </Button>
         </Group>
-        <Group role="status" gap="xs">
-          {lookup.data && <ConsentBadge status={lookup.data.status} channel={channel} />}
-          <Suppression
-            cause={lookup.data?.suppression ?? ""}
-            request={{ channel: channel.name, addresses: [address.trim()] }}
-            onLifted={() => lookup.mutate()}
-          />
-        </Group>
-        <ErrorNotice error={lookup.error} />
-      </Stack>
-    </form>
+      </form>
+      <Group role="status" gap="xs">
+        {lookup.data && <ConsentBadge status={lookup.data.status} channel={channel} />}
+        <Suppression
+          cause={lookup.data?.suppression ?? ""}
+          request={{ channel: channel.name, addresses: [address.trim()] }}
+          onLifted={() => lookup.mutate()}
+        />
+        <LiftButton
+          request={{ channel: channel.name, addresses: [address.trim()] }}
+          history={lookup.data?.history ?? []}
+          channels={[{ channel: channel.name, title: channel.title }]}
+          onLifted={() => lookup.mutate()}
+        />
+      </Group>
+      <ErrorNotice error={lookup.error} />
+    </Stack>
+  );
+}
+
+interface ConsentList {
+  channel: string;
+  status: Status;
+  source: "staff" | "import";
+  addresses: string[];
+  overrideRefusals?: boolean;
+}
+
+type RecordedList = Awaited<ReturnType<typeof recordList>>;
+
+async function recordList(list: ConsentList) {
+  const total = { list, recorded: 0n, unusable: 0n, skipped: 0n };
+  for (let start = 0; start < list.addresses.length; start += ADDRESSES_PER_CALL) {
+    const addresses = list.addresses.slice(start, start + ADDRESSES_PER_CALL);
+    const response = await write(ChannelService.method.setConsent, { ...list, addresses });
+    total.recorded += response.recorded;
+    total.unusable += response.unusable;
+    total.skipped += response.skipped;
+  }
+  return total;
+}
+
+interface SkippedProps {
+  result: RecordedList;
+  onOverridden(result: RecordedList): void;
+}
+
+function SkippedRefusals({ result, onOverridden }: SkippedProps) {
+  const t = useRecordT();
+  const [asked, setAsked] = useState(false);
+  const skipped = t("skipped", { count: result.skipped });
+  return (
+    <Group gap="xs" justify="space-between">
+      <Text role="status">{skipped}</Text>
+      <Button variant="default" onClick={() => setAsked(true)}>
+        {t("override")}
+      </Button>
+      <ConfirmDialog
+        opened={asked}
+        danger
+        title={t("override")}
+        confirmLabel={t("override")}
+        onClose={() => setAsked(false)}
+        onConfirm={async () =>
+          onOverridden(await recordList({ ...result.list, overrideRefusals: true }))
+        }
+      >
+        {skipped} {t("override.ask")}
+      </ConfirmDialog>
+    </Group>
   );
 }
 
 export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose(): void }) {
   const t = useT();
+  const recordT = useRecordT();
   const [text, setText] = useState("");
+  const [fileText, setFileText] = useState<string>();
   const [asked, setAsked] = useState<Status>();
-  const [result, setResult] = useState<{ recorded: bigint; unusable: bigint }>();
+  const [result, setResult] = useState<RecordedList>();
   const addresses = text.split(/[\r\n]+/).flatMap((line) => line.trim() || []);
+  // One typed address is what a customer has told staff. A file is a list, however short.
+  const source = addresses.length > 1 || text === fileText ? "import" : "staff";
+  async function read(file: File | null) {
+    if (!file) return;
+    const content = await file.text();
+    setFileText(content);
+    setText(content);
+  }
   async function record(status: Status) {
-    const total = { recorded: 0n, unusable: 0n };
-    for (let start = 0; start < addresses.length; start += ADDRESSES_PER_CALL) {
-      const part = addresses.slice(start, start + ADDRESSES_PER_CALL);
-      const response = await write(ChannelService.method.setConsent, {
-        channel: channel.name,
-        status,
-        addresses: part,
-      });
-      total.recorded += response.recorded;
-      total.unusable += response.unusable;
-    }
+    const total = await recordList({ channel: channel.name, status, source, addresses });
     setResult(total);
     if (total.unusable === 0n) setText("");
   }
@@ -170,10 +231,7 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
           onChange={({ target }) => setText(target.value)}
         />
         <Group gap="xs">
-          <FileButton
-            accept=".txt,.csv"
-            onChange={async (file) => file && setText(await file.text())}
-          >
+          <FileButton accept=".txt,.csv" onChange={read}>
             {(props) => (
               <Button {...props} variant="subtle" mr="auto">
                 {t("consent.file")}
@@ -192,6 +250,9 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
           ))}
         </Group>
         {result && <Text role="status">{t("consent.recorded", { count: result.recorded })}</Text>}
+        {result && result.skipped > 0n && (
+          <SkippedRefusals result={result} onOverridden={setResult} />
+        )}
         <Problem
           text={Boolean(result?.unusable) && t("consent.unusable", { count: result?.unusable })}
         />
@@ -203,7 +264,8 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
           onClose={() => setAsked(undefined)}
           onConfirm={() => record(asked)}
         >
-          {t("consent.count", { count: addresses.length })} {t(`ask.${asked}`)}
+          {t("consent.count", { count: addresses.length })}{" "}
+          {asked === "opted_in" && source === "import" ? recordT("import.ask") : t(`ask.${asked}`)}
         </ConfirmDialog>
       )}
     </SidePanel>
@@ -222,6 +284,7 @@ function PersonStatus({ channel, oneid }: { channel: Channel; oneid: bigint }) {
     const { recorded } = await write(ChannelService.method.setConsent, {
       channel: channel.name,
       status,
+      source: "staff",
       oneids: [oneid],
     });
     if (recorded === 0n) throw new Error(t("consent.noAddress"));

@@ -141,5 +141,5 @@ export const en = {
   "ask.opted_in":
     "An opt-in replaces an earlier opt-out. Record it only with the person’s agreement.",
   "ask.opted_out":
-    "This channel will send them nothing more, including messages that are still waiting.",
+    "This channel will send them no more marketing, including messages that are still waiting.",
 };

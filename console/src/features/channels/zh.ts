@@ -132,5 +132,5 @@ export const zh: Translation<typeof en> = {
   "record.opted_in": "登记授权",
   "record.opted_out": "登记退订",
   "ask.opted_in": "授权会覆盖此前的退订，请确认已征得客户同意。",
-  "ask.opted_out": "该渠道将不再向其发送消息，包括尚未发出的消息。",
+  "ask.opted_out": "该渠道将不再向其发送营销信息，包括尚未发出的消息。",
 };

@@ -10,7 +10,7 @@ import { useT } from "./texts";
 
 const COLORS = { opted_in: "green", opted_out: "red", unknown: "yellow" };
 
-export function ConsentSummary({ oneid }: { oneid: bigint }) {
+export function ConsentBadges({ oneid }: { oneid: bigint }) {
   const [t, consentT] = [useT(), useConsentT()];
   const person = `oneid:${oneid}`;
   const channels = useRpc(ChannelService.method.listPersonConsent, { oneid });
@@ -39,17 +39,24 @@ export function ConsentSummary({ oneid }: { oneid: bigint }) {
     badges.push({ text: t("consent.unread"), color: "yellow" });
   const isLoading = queries.some((query) => query.isLoading);
   return (
+    <Group gap={4} mih={32} data-figure="consent" aria-busy={isLoading}>
+      {badges.map(({ text, color }) => (
+        <Badge key={text} color={color} title={text}>
+          {text}
+        </Badge>
+      ))}
+      {badges.length === 0 && !isLoading && <Text c="dimmed">{t("consent.none")}</Text>}
+    </Group>
+  );
+}
+
+export function ConsentSummary({ oneid }: { oneid: bigint }) {
+  const t = useT();
+  return (
     <div>
       <dt>{t("consent")}</dt>
       <dd>
-        <Group gap={4} mih={32} data-figure="consent" aria-busy={isLoading}>
-          {badges.map(({ text, color }) => (
-            <Badge key={text} color={color} title={text}>
-              {text}
-            </Badge>
-          ))}
-          {badges.length === 0 && !isLoading && <Text c="dimmed">{t("consent.none")}</Text>}
-        </Group>
+        <ConsentBadges oneid={oneid} />
       </dd>
     </div>
   );

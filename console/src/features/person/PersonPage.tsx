@@ -20,6 +20,7 @@ import { TimelineTab } from "./TimelineTab";
 import { useT } from "./texts";
 import { usePersonTitle } from "./title";
 
+const ConsentHistory = lazy(() => import("@/features/consent-record/ConsentHistory"));
 const PersonConsent = lazy(() => import("@/features/channels/Consent"));
 const PersonPrivacy = lazy(() => import("@/features/privacy/PersonPrivacy"));
 const PersonPurposes = lazy(() => import("@/features/purposes/PersonPurposes"));
@@ -31,8 +32,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
   const [t, { can }] = [useT(), useSession()];
   const [chosen, setTab] = useFragment("tab", "profile");
   const [merging, setMerging] = useState(false);
-  const offered = TABS.filter((known) => known !== "consent" || can("deliver"));
-  const tab = offered.find((known) => known === chosen) ?? "profile";
+  const tab = TABS.find((known) => known === chosen) ?? "profile";
   const identity = useLoad(["person identity", oneid], ({ at, signal }) =>
     call(
       IdentityService.method.explain,
@@ -59,7 +59,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
       }
     />
   );
-  const tabs = offered.map((value) => ({ value, label: t(`tab.${value}`) }));
+  const tabs = TABS.map((value) => ({ value, label: t(`tab.${value}`) }));
   return (
     <Page
       title={title ?? t("list.person")}
@@ -87,8 +87,9 @@ export function PersonPage({ oneid }: { oneid: string }) {
             {tab === "identity" && <IdentityTab identity={person} />}
             <Suspense fallback={<Loading />}>
               {tab === "manual" && <PersonTags oneid={person.oneid} />}
-              {tab === "consent" && <PersonPurposes oneid={person.oneid} />}
-              {tab === "consent" && <PersonConsent oneid={person.oneid} />}
+              {tab === "consent" && <ConsentHistory oneid={person.oneid} />}
+              {tab === "consent" && can("deliver") && <PersonPurposes oneid={person.oneid} />}
+              {tab === "consent" && can("deliver") && <PersonConsent oneid={person.oneid} />}
             </Suspense>
           </>
         )}
