@@ -42,7 +42,7 @@ const NAME_CHARS_MAX: usize = 100;
 pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
     routes.add_service(ExportServiceServer::new(Exports {
         context: context.clone(),
-        segments: Segments::new(PerCaller::new(context, service::SegmentService::new)),
+        segments: Segments::new(context),
         sql: Sql::new(PerCaller::new(context, service::SqlService::new)),
     }))
 }

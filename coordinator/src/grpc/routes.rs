@@ -105,14 +105,13 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
 
 /// The services that read people.
 fn add_queries(routes: Routes, context: &Context) -> Routes {
-    let segments = PerCaller::new(context, service::SegmentService::new);
     let sql = || PerCaller::new(context, service::SqlService::new);
     let insights = Insights::new(PerCaller::new(context, service::NodeHost::new));
     let profiles = Profiles::new(context);
     let lists = Lists::new(context);
     routes
         .add_service(
-            SegmentServiceServer::new(Segments::new(segments))
+            SegmentServiceServer::new(Segments::new(context))
                 .max_decoding_message_size(SEGMENT_MESSAGE_BYTES_MAX),
         )
         .add_service(ListServiceServer::new(lists).max_decoding_message_size(MESSAGE_BYTES_MAX))

@@ -2,12 +2,13 @@
 
 use std::time::Instant;
 
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
     segment::{ExpressionInput, ParseError, parse, print},
 };
 use tagma_proto::{
+    channel::GrpcChannel,
     convert::segment::expr_to_wire,
     pb::segment::v1::{
         self as pb, ContainsManyRequest, ContainsManyResponse, ContainsRequest, ContainsResponse,
@@ -15,7 +16,7 @@ use tagma_proto::{
         LeafTruth, MembersRequest, MembersResponse, ParseRequest, ParseResponse, PersonSegments,
         PrintRequest, PrintResponse, SegmentProblem, SubqueryValue, SyntaxError, TagRead, TagValue,
         WatchRequest, WatchResponse, WaterfallStep, parse_response,
-        segment_service_server::SegmentService,
+        segment_service_client::SegmentServiceClient, segment_service_server::SegmentService,
     },
     rpc::ResponseStream,
 };
@@ -24,7 +25,8 @@ use tonic::{Request, Response, Status};
 use super::{
     convert::{invalid, read_request, status, warning_details, warning_texts},
     expression::{tree_from, written},
-    guard::PerCaller,
+    forward::{Forwarder, forwarded, relayed},
+    guard::{PerCaller, caller},
     text_rows::{text_columns, text_pages},
 };
 use crate::{
@@ -41,12 +43,45 @@ const PEOPLE_PER_MESSAGE: usize = 100_000;
 
 pub(super) struct Segments {
     service: PerCaller<service::SegmentService>,
+    forwarder: Forwarder,
 }
 
 impl Segments {
-    pub(super) fn new(service: PerCaller<service::SegmentService>) -> Self {
-        Self { service }
+    pub(super) fn new(context: &service::Context) -> Self {
+        Self {
+            service: PerCaller::new(context, service::SegmentService::new),
+            forwarder: Forwarder::new(context),
+        }
     }
+}
+
+/// Relays the leader's members. The audit entry is written here, so its details are noted here.
+async fn members_from_leader(
+    leader: GrpcChannel,
+    request: Request<MembersRequest>,
+) -> Result<Response<ResponseStream<MembersResponse>>, Status> {
+    let caller = caller(&request)?;
+    let asked = request.get_ref();
+    let limit = if asked.limit > 0 {
+        asked.limit
+    } else {
+        u64::MAX
+    };
+    for (key, names) in [
+        ("tags", &asked.with),
+        ("identifier_types", &asked.identifiers),
+    ] {
+        if !names.is_empty() {
+            caller.note(key, names.join(","));
+        }
+    }
+    let mut client = SegmentServiceClient::new(leader).max_decoding_message_size(usize::MAX);
+    let response = client.members(forwarded(request)).await.map_err(relayed)?;
+    let mut rest = response.into_inner().map_err(relayed);
+    let head = rest.try_next().await?.unwrap_or_default();
+    caller.note("people", head.remaining.min(limit));
+    let first = futures::stream::iter([Ok(head)]);
+    Ok(Response::new(first.chain(rest).boxed()))
 }
 
 #[tagma_macros::async_impl]
@@ -128,14 +163,20 @@ impl SegmentService for Segments {
         request: Request<MembersRequest>,
     ) -> Result<Response<ResponseStream<MembersResponse>>, Status> {
         let service = self.service.of(&request)?;
+        let context = &service.context;
+        let asked = request.get_ref();
+        let usage = ExportUse::requested(context, &asked.purpose, asked.third_party);
+        let usage = usage.map_err(status)?;
+        if usage.needs_leader()
+            && let Some(leader) = self.forwarder.target(&request)?
+        {
+            return members_from_leader(leader, request).await;
+        }
         let request = request.into_inner();
         let after = match request.after_oneid {
             0 => None,
             raw => Some(OneId::try_from(raw).map_err(invalid)?),
         };
-        let context = &service.context;
-        let usage = ExportUse::requested(context, &request.purpose, request.third_party);
-        let usage = usage.map_err(status)?;
         let query = MembersQuery {
             omitted: usage.omitted(context).await.map_err(status)?,
             expr: written(request.expression)?,

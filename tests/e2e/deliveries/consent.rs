@@ -70,7 +70,8 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
 
     shop.run(bind, &["agrees", "--latest-row"])?;
     assert_eq!(reached(&[])?, [0, 1, 3].map(phone));
-    shop.run("consent unbind preferences.marketing_consent", &[])?;
+    let unbound = shop.run("consent unbind preferences.marketing_consent", &[])?;
+    assert!(unbound.to_string().contains("(accounts: 1)"), "{unbound}");
     assert_eq!(reached(&[])?.len(), 4);
     shop.fails(
         "consent bind preferences.other --blank agrees",
@@ -102,5 +103,14 @@ fn an_opt_out_in_international_form_stops_messages_to_the_national_form() -> Res
     shop.run("consent set hook opted_out +447911123456", &[])?;
     shop.run(SEND, &[])?;
     assert_eq!(shop.take_addresses(), [phone(1)]);
+
+    // An export also omits a person who is loaded after the opt-out.
+    shop.run("consent set hook opted_out +447911123457", &[])?;
+    shop.load("customers", "member_no,phone\nM7,07911 123457\n")?;
+    let directory = tempfile::tempdir()?;
+    let file = directory.path().join("people.csv").display().to_string();
+    let written = shop.run("members TRUE --purpose marketing --out", &[&file])?;
+    assert_eq!(written["omitted"], 2);
+    assert_eq!(written["count"], 1);
     Ok(())
 }

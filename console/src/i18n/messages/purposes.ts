@@ -3,6 +3,8 @@ export default {
   consent_column_missing:
     "数据表“{table}”的营销授权字段已不存在，营销信息暂停发送。请恢复该字段，或在发送规则中停用它",
   consent_values: "请选择表示同意的取值：1 到 100 个，每个不超过 200 字节",
+  consent_refusals_ended:
+    "“{column}”中 {accounts:number} 个账号的拒绝不再阻止营销信息。重新绑定同名字段即可恢复生效",
   consent_undated:
     "数据表“{table}”没有时间或版本字段，客户一旦拒绝，之后的文件即使写着同意也不生效。如果从不导入旧文件，可改为以最新一行为准",
   consent_order_unknown:

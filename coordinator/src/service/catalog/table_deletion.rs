@@ -73,7 +73,7 @@ impl CatalogService {
         };
         let exists = catalog.table_at(name.as_str(), catalog.applied).is_some();
         if exists && own.is_none() && started.is_none() {
-            crate::service::delivery::record_refusals(&self.context, Some(name)).await?;
+            crate::service::delivery::record_refusals(&self.context, name).await?;
             own = Some(self.start_deletion(name, tags, request).await?);
         }
         let id = find(&self.context.catalog(), name, started.or(own))?;

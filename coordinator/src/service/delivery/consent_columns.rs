@@ -150,18 +150,32 @@ pub(crate) async fn set_consent_column(
             column.column.as_str(),
         ));
     }
+    let mut warnings = Vec::new();
+    if let Some(bound) = known.filter(|one| !one.is_ignored && (unbinds || column.is_ignored)) {
+        record_new_refusals(context, &bound.table).await;
+        let accounts = engine.refusing_accounts(bound).await?;
+        if accounts > 0 {
+            warnings.push(message!(
+                "consent_refusals_ended",
+                "the refusals in `{column}` no longer stop marketing (accounts: {accounts}): bind \
+                 a column of this name again to enforce them",
+                column = bound.scope(),
+                accounts
+            ));
+        }
+    }
     if unbinds {
         engine
             .unbind_consent_column(&column.table, &column.column)
             .await?;
-        return Ok(Vec::new());
+        return Ok(warnings);
     }
     match known {
         Some(known) if *known == column => return Ok(Vec::new()),
         Some(_) => context.caller.require(Permission::ManagePolicy)?,
         None => {}
     }
-    let mut warnings = check_values(context, &column).await?;
+    warnings.extend(check_values(context, &column).await?);
     engine.set_consent_column(&column, known.is_some()).await?;
     record_new_refusals(context, &column.table).await;
     let table = view

@@ -41,6 +41,7 @@ use super::{
 use crate::{
     backlog::until_stored,
     error::{Error, Result},
+    keys::blocking,
     query::Leavers,
     sequencer::RawWrite,
     service::{
@@ -250,13 +251,6 @@ impl ConsentHost for ClusterConsent {
     ) -> tagma_delivery::Result<()> {
         Ok(self.write(rows, position).await?)
     }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T> + Send + 'static,
-) -> Result<T> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
 }
 
 fn loads_of<'a>(catalog: &'a Catalog, table: &'a Name) -> impl Iterator<Item = &'a LoadInfo> {

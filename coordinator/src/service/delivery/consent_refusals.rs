@@ -35,18 +35,15 @@ fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
         .any(|one| table.is_none_or(|table| one.table == *table)))
 }
 
-/// Makes the refusals in bound columns durable before rows of a table, or of any, are removed.
+/// Makes the refusals in a table's bound columns durable before its rows are removed.
 ///
 /// # Errors
 /// Those of reading and storing. The rows must then stay.
-pub(in crate::service) async fn record_refusals(
-    context: &Context,
-    table: Option<&Name>,
-) -> Result<()> {
-    if has_binding(&context.catalog(), table)? {
+pub(in crate::service) async fn record_refusals(context: &Context, table: &Name) -> Result<()> {
+    if has_binding(&context.catalog(), Some(table))? {
         LeaderEngine::get(context)
             .await?
-            .record_column_refusals()
+            .record_column_refusals(Some(table))
             .await?;
     }
     Ok(())
@@ -56,7 +53,7 @@ pub(in crate::service) async fn record_refusals(
 pub(super) async fn record_new_refusals(context: &Context, table: &Name) {
     let context = context.clone();
     let table = table.clone();
-    let recording = tokio::spawn(async move { record_refusals(&context, Some(&table)).await });
+    let recording = tokio::spawn(async move { record_refusals(&context, &table).await });
     let _unfinished = timeout(RECORDING_TIMEOUT, recording).await;
 }
 
@@ -80,7 +77,7 @@ impl IngestService {
         {
             let engine = LeaderEngine::get(context).await?;
             if load.undone.is_none() {
-                engine.record_column_refusals().await?;
+                engine.record_column_refusals(Some(&load.table)).await?;
             }
             let rows = load_rows(&catalog, load);
             kept = engine.refusals_of_load(&load.table, &rows).await?;

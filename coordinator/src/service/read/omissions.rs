@@ -1,4 +1,5 @@
-//! Whom an export omits for its purpose. Any coordinator can tell, because it reads only tables.
+//! Whom an export omits for its purpose. Any coordinator can estimate it from the tables, but only
+//! the leader has the record of consent by which sends are judged.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use tagma_core::{
     message,
     outbound::DeliveryPurpose,
     schema::{ColumnType, TableKind},
-    segment::{Bound, ExpressionInput, Predicate},
+    segment::{Bound, Expr, ExpressionInput, Predicate},
     sql_text::{quoted, string_literal},
 };
 use tagma_delivery::{ControlGroup, consent::ConsentColumn};
@@ -21,8 +22,9 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
+    keys::blocking,
     lists::{HeldPeople, ListPeople},
-    service::Context,
+    service::{Context, delivery::LeaderEngine},
 };
 
 /// What an export is for.
@@ -58,10 +60,18 @@ impl ExportUse {
         })
     }
 
+    /// Whether refusals of messages apply, so that only the leader can call [`Self::omitted`].
+    pub(crate) fn needs_leader(self) -> bool {
+        matches!(
+            self.purpose,
+            Some(DeliveryPurpose::Marketing | DeliveryPurpose::Service)
+        )
+    }
+
     /// The people to omit now, whatever the caller may see. `None`: no use is stated.
     ///
     /// # Errors
-    /// Those of reading. The export must then fail.
+    /// NotLeader; those of reading. The export must then fail.
     #[tagma_macros::boxed]
     pub(crate) async fn omitted(self, context: &Context) -> Result<Option<PeopleList>> {
         let catalog = context.catalog();
@@ -78,6 +88,11 @@ impl ExportUse {
             Some(DeliveryPurpose::Operations) | None => {}
         }
         let mut people = matching_any(context, &conditions).await?;
+        if self.needs_leader() {
+            let is_marketing = self.purpose == Some(DeliveryPurpose::Marketing);
+            let skipped = skipped_by_sends(context, is_marketing).await?;
+            people = PeopleList::new(people.iter().chain(skipped.iter()));
+        }
         if self.third_party {
             let unshared = refusing(context, Purpose::Sharing, None).await?;
             people = PeopleList::new(people.iter().chain(unshared.iter()));
@@ -118,6 +133,23 @@ pub(in crate::service) async fn count_among(
     Ok(counted.counts.last().copied().unwrap_or(0))
 }
 
+/// The people whom a send would skip as refusing, with their aliases. The record has only hashes of
+/// addresses and accounts, so those of all people are compared with it.
+#[tagma_macros::boxed]
+async fn skipped_by_sends(context: &Context, is_marketing: bool) -> Result<PeopleList> {
+    let engine = LeaderEngine::get(context).await?;
+    let context = &context.acting_for(Arc::default());
+    let read = ReadRequest {
+        at_least: Some(context.catalog().applied),
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(context, &read).await?;
+    let all = matching(context, &point, &Expr::All, None).await?;
+    let people = engine.refusing_anywhere(&all, is_marketing).await?;
+    let map = context.directory.snapshot();
+    blocking(move || Ok(with_merged(map.forest(), &people))).await
+}
+
 /// The people who match any of the conditions now, with their aliases.
 #[tagma_macros::boxed]
 async fn matching_any(context: &Context, conditions: &[String]) -> Result<PeopleList> {
@@ -134,8 +166,7 @@ async fn matching_any(context: &Context, conditions: &[String]) -> Result<People
     let people = matching(context, &point, &expr, None).await?;
     context.directory.reached_soon(point.index).await?;
     let map = context.directory.snapshot();
-    let merged = tokio::task::spawn_blocking(move || with_merged(map.forest(), &people)).await;
-    merged.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+    blocking(move || Ok(with_merged(map.forest(), &people))).await
 }
 
 /// The condition that the record of consent has such a row; `None` if there is no record yet.

@@ -134,10 +134,13 @@ pub(crate) async fn store(
 /// # Errors
 /// Those of the sequencer.
 pub(crate) async fn move_cutoffs(context: &Context) -> Result<()> {
-    if context.catalog().due_cutoffs(&[], now_micros()).is_empty() {
+    let due = context.catalog().due_cutoffs(&[], now_micros());
+    if due.is_empty() {
         return Ok(());
     }
-    crate::service::delivery::record_refusals(context, None).await?;
+    for (table, _) in &due {
+        crate::service::delivery::record_refusals(context, table).await?;
+    }
     let request = RequestId(format!("expire-{}", tagma_store::Nonce::random()));
     let moved = context.sequencer.define(ApplyDocuments::default(), request);
     moved.await.map(drop)

@@ -133,6 +133,7 @@ impl ConsentBook {
         self.assign(hash, said, || channel.holder(address));
         if let Some(international) = channel.international_hash(address) {
             self.set(international, said, None);
+            self.assign(international, said, || channel.holder(address));
         }
     }
 
@@ -236,6 +237,16 @@ impl ConsentBook {
         }
         let lacks_opt_in = channel.document.require_opt_in && !self.has_opted_in(person.address);
         lacks_opt_in.then_some(reason::NO_OPT_IN)
+    }
+
+    /// Whether any address may have opted out or complained.
+    pub(super) fn has_refusals(&self, channel: &OpenChannel) -> bool {
+        let is_out = |state: &State| state.0 == Consent::OptedOut;
+        let is_complaint = |one: &Suppression| one.cause == SuppressionCause::Complaint;
+        let has_opt_out = self.choices.values().values().any(is_out);
+        has_opt_out
+            || self.suppressions.values().values().any(is_complaint)
+            || (!self.account_opt_outs.is_empty() && channel.client.account().is_some())
     }
 
     /// Whether an address has opted in, even if it has opted out since.
@@ -487,8 +498,15 @@ impl Engine {
         let aliases = self.aliases_of(&people).await?;
         let book = self.consent(channel.name()).await?;
         let people = people.iter().zip(&aliases);
-        Ok(people
-            .map(|(person, aliases)| book.identify(channel, person, aliases).0)
-            .collect())
+        let found = people.map(|(person, aliases)| book.identify(channel, person, aliases).0);
+        let found = Vec::from_iter(found);
+        // An address can refuse before its person is loaded, or without being an identifier.
+        let now = self.host.now();
+        for person in &found {
+            for key in person.other_addresses.iter().chain([&person.address]) {
+                book.record.assign_if_unowned(*key, person.oneid, now);
+            }
+        }
+        Ok(found)
     }
 }

@@ -4,8 +4,9 @@ use tagma_core::OneId;
 
 use super::{ConsentBook, Identity, OpenChannel, check_request_size};
 use crate::{
-    Consent, ConsentCounts, Engine, Result,
+    Consent, ConsentCounts, Engine, READ_PEOPLE_MAX, Result,
     consent::{Choice, Lift, Scope, Source, Statement, StatementView},
+    reason,
     storage::AddressHash,
 };
 
@@ -170,6 +171,41 @@ impl Engine {
         book.save(&*self.host).await?;
         self.host.archive_consent().await?;
         Ok(counts)
+    }
+
+    /// Those of `people` whom a send on any channel would skip as opted out.
+    pub(crate) async fn opted_out_anywhere(
+        &self,
+        people: &[OneId],
+        is_marketing: bool,
+    ) -> Result<Vec<OneId>> {
+        let mut found = Vec::new();
+        for view in self.list_channels()? {
+            let name = view.document.name.as_str();
+            let book = self.consent(name).await?;
+            let searched = async {
+                let channel = self.open_channel(name)?;
+                if !book.has_refusals(&channel) {
+                    return Ok(());
+                }
+                for chunk in people.chunks(READ_PEOPLE_MAX) {
+                    for person in self.identities("", &channel, chunk).await? {
+                        let skipped = book.forbids(&channel, &person, is_marketing);
+                        if skipped == Some(reason::OPTED_OUT) {
+                            found.push(person.oneid);
+                        }
+                    }
+                }
+                Ok(())
+            };
+            let searched: Result<()> = searched.await;
+            match searched {
+                // A channel whose address column is gone, for example, sends to no person.
+                Err(error) if error.is_permanent() => {}
+                result => result?,
+            }
+        }
+        Ok(found)
     }
 
     /// What an address has said on a channel, oldest first.

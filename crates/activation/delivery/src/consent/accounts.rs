@@ -41,7 +41,7 @@ impl ConsentColumn {
         // A list of opt-outs whose newest version counts no longer has the person, unless Tagma
         // itself may have removed the row.
         if current.is_none() && self.latest_row && self.blank_agrees && !expires {
-            return !any(&|one| one.has_undone_refusal(self));
+            return !any(&|one| one.has_kept_refusal(self));
         }
         if any(&|one| one.refusals(Some(self)).next().is_some()) {
             return false;
@@ -67,6 +67,28 @@ impl Engine {
         columns.retain(|column| column.medium.covers(medium));
         let mut found = HashSet::new();
         for column in &columns {
+            for chunk in people.chunks(READ_PEOPLE_MAX) {
+                let (_, standings) = self.standings(column, chunk).await?;
+                let refusing = chunk.iter().zip(standings).filter(|one| !one.1.agrees);
+                found.extend(refusing.map(|(person, _)| *person));
+            }
+        }
+        Ok(found)
+    }
+
+    /// Those of `people` whom a send would skip as refusing, in any medium. Unlike the table of
+    /// consent, it also finds refusals that have not been assigned to their people.
+    #[tagma_macros::boxed]
+    pub async fn refusing_anywhere(
+        &self,
+        people: &[OneId],
+        is_marketing: bool,
+    ) -> Result<Vec<OneId>> {
+        let mut found = self.opted_out_anywhere(people, is_marketing).await?;
+        if !is_marketing {
+            return Ok(found);
+        }
+        for column in &ConsentColumn::bound(&self.host.node().catalog())? {
             for chunk in people.chunks(READ_PEOPLE_MAX) {
                 let (_, standings) = self.standings(column, chunk).await?;
                 let refusing = chunk.iter().zip(standings).filter(|one| !one.1.agrees);
@@ -144,8 +166,8 @@ impl Engine {
         Ok(all)
     }
 
-    /// Gives the refusals that an undo has kept to the people who were created since, so that the
-    /// table of consent shows them. `checked` is the number of OneIDs of each shard that are done.
+    /// Gives the refusals that an undo or a restore has kept to the people who were created since,
+    /// for the table of consent. `checked` is the number of OneIDs of each shard that are done.
     pub(super) async fn assign_kept_refusals(
         &self,
         checked: &mut BTreeMap<ShardId, u32>,
@@ -156,7 +178,7 @@ impl Engine {
         }
         for column in &ConsentColumn::bound(&self.host.node().catalog())? {
             let record = self.consent_record(&column.scope()).await?;
-            if record.keys(|one| one.has_undone_refusal(column)).is_empty() {
+            if record.keys(|one| one.has_kept_refusal(column)).is_empty() {
                 continue;
             }
             for (&shard, &size) in &sizes {
@@ -212,6 +234,14 @@ impl Engine {
             found.extend((count > 0).then_some((column, count)));
         }
         Ok(found)
+    }
+
+    /// The number of accounts that have a refusal in effect in a column.
+    #[tagma_macros::boxed]
+    pub async fn refusing_accounts(&self, column: &ConsentColumn) -> Result<usize> {
+        let record = self.consent_record(&column.scope()).await?;
+        let refuses = |one: &History| one.refusals(Some(column)).next().is_some();
+        Ok(record.keys(refuses).len())
     }
 
     /// The number of accounts that have a refusal in effect which came with a load into `table`.
@@ -280,7 +310,7 @@ impl Engine {
         load: &LoadRows,
     ) -> Result<u64> {
         let statement = self.lift_statement(lift)?;
-        self.record_column_refusals().await?;
+        self.record_column_refusals(Some(table)).await?;
         let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
         columns.retain(|column| column.table == *table);
         let is_loaded = |one: &Statement| load.contains(one);

@@ -48,9 +48,10 @@ impl History {
         holding.map(|(_, statement)| statement)
     }
 
-    /// Whether a refusal is in effect whose load was undone.
-    pub(super) fn has_undone_refusal(&self, column: &ConsentColumn) -> bool {
-        self.refusals(Some(column)).any(|one| one.is_undone)
+    /// Whether a refusal is in effect whose row an undo or a restore has removed.
+    pub(super) fn has_kept_refusal(&self, column: &ConsentColumn) -> bool {
+        self.refusals(Some(column))
+            .any(|one| one.is_undone || one.is_rolled_back)
     }
 
     /// The sources of an address's refusals that are in effect.

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tagma_core::{LogIndex, OneId, catalog::CONSENT_LEVEL};
 use tokio::sync::OnceCell;
 
-use super::{History, sweep::Progress};
+use super::{History, Source, Statement, sweep::Progress};
 use crate::{
     Engine, ErasedPeople, Host, Result,
     storage::{AddressHash, KeyLog},
@@ -53,12 +53,37 @@ impl Record {
                 .by_person
                 .extend(history.person.map(|one| (one, *key)));
         }
-        Ok(Arc::new(Self {
+        let record = Self {
             log,
             index: Mutex::new(index),
             progress: Mutex::new(Progress::stored(host, scope)),
             marked_undos: Mutex::default(),
-        }))
+        };
+        record.mark_rolled_back(host.now());
+        Ok(Arc::new(record))
+    }
+
+    /// A restore rolls back the sweep's progress with the rows, but keeps the statements. Those
+    /// beyond the progress must be marked before the next sweep passes their arrival numbers.
+    fn mark_rolled_back(&self, now: i64) {
+        let progress = *self.progress.lock();
+        let is_due = |one: &Statement| {
+            one.source == Source::Column && progress.is_none_or(|swept| !swept.covers(one))
+        };
+        for key in self.keys(|one| one.statements.iter().any(is_due)) {
+            self.change(key, None, now, |history| {
+                for statement in &mut history.statements {
+                    statement.is_rolled_back |= is_due(statement);
+                }
+            });
+        }
+    }
+
+    /// Assigns a key's history to a person, if it has one that belongs to no person.
+    pub(crate) fn assign_if_unowned(&self, key: AddressHash, person: OneId, now: i64) {
+        if self.read(key, |one| one.person.is_none()) == Some(true) {
+            self.change(key, Some(person), now, |_| ());
+        }
     }
 
     /// A function of a key's history, if it has one.
@@ -126,7 +151,8 @@ impl Record {
         self.log.save(host).await
     }
 
-    /// Removes the histories of erased people. Returns whether it wrote.
+    /// Removes the histories of erased people, and the free text of the histories without a person,
+    /// which can be theirs too. Returns whether it wrote.
     pub(crate) async fn remove_erased(
         &self,
         host: &dyn Host,
@@ -139,6 +165,14 @@ impl Record {
             }
             !is_erased
         });
+        let has_reason = |one: &Statement| !one.reason.is_empty();
+        for key in self.keys(|one| one.person.is_none() && one.statements.iter().any(has_reason)) {
+            self.change(key, None, host.now(), |history| {
+                for statement in &mut history.statements {
+                    statement.reason = Box::default();
+                }
+            });
+        }
         if host.feature_level() < CONSENT_LEVEL {
             return Ok(false);
         }

@@ -142,6 +142,9 @@ pub(crate) struct Statement {
     pub(super) day_end: i64,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_undone: bool,
+    /// Whether a restore may have removed its row.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_rolled_back: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_lifted: bool,
     #[serde(skip_serializing_if = "is_default")]

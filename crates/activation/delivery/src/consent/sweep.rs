@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    LogIndex, OneId,
+    LogIndex, OneId, RowSeq,
     catalog::{CONSENT_LEVEL, Expected, RecordChange},
+    schema::Name,
 };
 
 use super::{Choice, ConsentColumn, ConsentRow, Record, Statement, TableVersion};
@@ -35,6 +36,11 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn stored(host: &dyn Host, scope: &str) -> Option<Self> {
         codec::from_record(&host.record(&format!("{PROGRESS_PREFIX}{scope}"))?).ok()
+    }
+
+    /// Whether the row of a statement had arrived when the sweep began.
+    pub(super) fn covers(self, statement: &Statement) -> bool {
+        RowSeq(statement.seq).index() <= self.index
     }
 
     fn current(host: &dyn Host, column: &ConsentColumn) -> Option<Self> {
@@ -199,13 +205,15 @@ impl Recorder<'_> {
 }
 
 impl Engine {
-    /// Records the refusals of all rows that bound columns have got, and makes them durable. Call
-    /// it before rows are removed.
+    /// Records the refusals in the bound columns of a table, or of all tables, and makes them
+    /// durable. Call it before rows are removed.
     #[tagma_macros::boxed]
-    pub async fn record_column_refusals(&self) -> Result<()> {
+    pub async fn record_column_refusals(&self, table: Option<&Name>) -> Result<()> {
         let _sweeping = self.consent_records.sweeping.lock().await;
         let mut result = Ok(());
-        for column in &ConsentColumn::bound(&self.host.node().catalog())? {
+        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        columns.retain(|column| table.is_none_or(|table| column.table == *table));
+        for column in &columns {
             let swept = async {
                 let record = self.consent_record(&column.scope()).await?;
                 let recorder = Recorder {

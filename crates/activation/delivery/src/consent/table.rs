@@ -48,7 +48,7 @@ pub(crate) async fn run(engine: Arc<Engine>) {
     loop {
         sleep(pause).await;
         let started = Instant::now();
-        let mut recorded = engine.record_column_refusals().await;
+        let mut recorded = engine.record_column_refusals(None).await;
         if recorded.is_ok() {
             recorded = engine.assign_kept_refusals(&mut checked).await;
         }

@@ -56,7 +56,7 @@ fn load(cluster: &Cluster, rows: &[(u32, u64, &str, i128)]) -> LoadRows {
 }
 
 async fn undo(cluster: &Cluster, load: &LoadRows) {
-    cluster.engine().record_column_refusals().await.unwrap();
+    cluster.engine().record_column_refusals(None).await.unwrap();
     cluster.people().consent.undo(load);
 }
 
@@ -186,6 +186,51 @@ async fn choices_outlive_their_rows_and_a_restore() {
     assert_eq!(published(&cluster).await, [0, 1]);
     cluster.people().consent.rows.clear();
     assert_eq!(reached(&cluster).await, [address(2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_does_not_end_a_refusal_with_latest_row() {
+    let cluster = bound_cluster(2).await;
+    let engine = cluster.engine();
+    let catalog = cluster.state().node.catalog.clone();
+    let mut column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+    column.latest_row = true;
+    engine.set_consent_column(&column, true).await.unwrap();
+    let backup = cluster.people().consent.clone();
+    load(&cluster, &[(0, 10, "no", 1)]);
+    // The sweep of another table does not read this one.
+    let other = Name::new("other").unwrap();
+    engine.record_column_refusals(Some(&other)).await.unwrap();
+    assert_eq!(engine.refusing_accounts(&column).await.unwrap(), 0);
+    assert_eq!(published(&cluster).await, [0]);
+    assert_eq!(engine.refusing_accounts(&column).await.unwrap(), 1);
+
+    cluster.people().consent = backup;
+    let progress = "consent-table/members.marketing";
+    cluster.state().node.catalog.records.remove(progress);
+    cluster.restart();
+    assert_eq!(reached(&cluster).await, [address(1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn refusals_without_a_person_are_found_for_exports_and_lose_their_reasons_in_an_erasure() {
+    let cluster = slow_cluster(2).await;
+    let engine = cluster.engine();
+    let addresses = [1, 7].map(address);
+    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
+    opt_out.await.unwrap();
+    let lift = engine.lift_opt_outs(LIFT, "main", &addresses[..1], &[]);
+    assert_eq!(lift.await.unwrap().recorded, 1);
+    let erasure = cluster.people().erase(1);
+    crate::erasure::purge(&cluster, erasure, false).await;
+    let history = engine.address_history("main", &addresses[0]).await.unwrap();
+    assert!(history.iter().all(|one| one.reason.is_empty()));
+
+    cluster.people().add([7]);
+    let people = [0, 7].map(oneid);
+    let refusing = engine.refusing_anywhere(&people, true).await.unwrap();
+    assert_eq!(refusing, [oneid(7)]);
+    assert_eq!(published(&cluster).await, [7]);
 }
 
 #[tokio::test(start_paused = true)]
