@@ -27,11 +27,12 @@ impl Runner {
         for chunk in oneids(&people).chunks(READ_PEOPLE_MAX) {
             let removed = host.removed_oneids(chunk, self.run.started_at).await?;
             for (oneid, former) in removed {
-                for index in self.roster.members_of(oneid, &former) {
-                    let member = &self.roster.members()[index];
-                    if member.is_active() && omitted.insert(oneid) {
-                        unfinished.entry(index).or_insert(oneid);
-                    }
+                let mut entries = self.roster.members_of(oneid, &former).into_iter();
+                let active = entries.find(|index| self.roster.members()[*index].is_active());
+                if let Some(index) = active
+                    && omitted.insert(oneid)
+                {
+                    unfinished.entry(index).or_insert(oneid);
                 }
                 let entries = self.roster.members_of(oneid, &former).into_iter();
                 let entered_at = entries.map(|index| self.roster.members()[index].entered_at);

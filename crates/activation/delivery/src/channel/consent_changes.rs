@@ -188,13 +188,13 @@ impl Engine {
                 if !book.has_refusals(&channel) {
                     return Ok(());
                 }
+                let is_opted_out = |person: &Identity| {
+                    book.forbids(&channel, person, is_marketing) == Some(reason::OPTED_OUT)
+                };
                 for chunk in people.chunks(READ_PEOPLE_MAX) {
-                    for person in self.identities("", &channel, chunk).await? {
-                        let skipped = book.forbids(&channel, &person, is_marketing);
-                        if skipped == Some(reason::OPTED_OUT) {
-                            found.push(person.oneid);
-                        }
-                    }
+                    let mut skipped = self.identities("", &channel, chunk).await?;
+                    skipped.retain(is_opted_out);
+                    found.extend(skipped.iter().map(|person| person.oneid));
                 }
                 Ok(())
             };

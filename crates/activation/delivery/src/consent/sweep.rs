@@ -192,12 +192,12 @@ impl Recorder<'_> {
         for (account, rows) in by_account {
             let own = rows.iter().rfind(|row| row.accounts[0] == account);
             let person = own.map(|row| row.origin);
+            let rows = rows.iter();
+            let statements = rows.filter_map(|row| Statement::of_row(row, self.column, zone));
             self.record
                 .change(AddressHash::from(account), person, now, |history| {
-                    for row in &rows {
-                        if let Some(statement) = Statement::of_row(row, self.column, zone) {
-                            history.add_row(&statement);
-                        }
+                    for statement in statements {
+                        history.add_row(&statement);
                     }
                 });
         }

@@ -165,11 +165,11 @@ impl Engine {
             let oneids = Vec::from_iter(entries.iter().map(|entry| entry.oneid));
             let people = self.visible_people(viewer, &oneids).await?;
             for ((position, entry), person) in (from as u32..).zip(entries).zip(people) {
+                if person.is_none() && entry.outcome.may_arrive() {
+                    spending.omitted_messages += 1;
+                    all.omitted.push((position, entry.time));
+                }
                 let Some(person) = person else {
-                    if entry.outcome.may_arrive() {
-                        spending.omitted_messages += 1;
-                        all.omitted.push((position, entry.time));
-                    }
                     continue;
                 };
                 if entry.outcome.may_arrive() {
