@@ -1,1 +1,1 @@
-var e={columns:`_columns_1gsyn_2`,message:`_message_1gsyn_13`,placeholder:`_placeholder_1gsyn_20`,outcomes:`_outcomes_1gsyn_26`,interval:`_interval_1gsyn_35`};export{e as t};
+var e={columns:`_columns_1rums_2`,message:`_message_1rums_13`,placeholder:`_placeholder_1rums_20`,outcomes:`_outcomes_1rums_26`,interval:`_interval_1rums_35`,money:`_money_1rums_46`};export{e as t};
