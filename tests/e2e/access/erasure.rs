@@ -158,8 +158,13 @@ fn an_officer_exports_and_erases_people_and_gets_a_receipt() -> Result<()> {
     let facts = ["state", "overdue", "reference"].map(|key| &receipt[key]);
     assert_eq!(json!(facts), json!(["completed", false, "T-1"]));
     assert!(receipt["bytes_rewritten"].as_u64() > Some(0));
-    let copies = json!(["segment complainer", "members", "orders", null, null, null]);
-    assert_eq!(each(&receipt["copies"], "name"), copies);
+    let mut copies = vec![
+        json!("segment complainer"),
+        json!("members"),
+        json!("orders"),
+    ];
+    copies.resize(7, json!(null));
+    assert_eq!(each(&receipt["copies"], "name"), json!(copies));
     assert_eq!(privacy(&officer, "list")?["erasures"], json!([receipt]));
     assert_eq!(privacy(&officer, "list --open")?["erasures"], json!([]));
     fails(&officer, "not_found", "show 0123")?;
