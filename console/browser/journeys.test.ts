@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
@@ -78,7 +78,8 @@ async function prepareShop(name: string) {
   await api(ChannelService).saveChannel({ json: files[1]?.text });
   await api(CouponService).createCouponPool({ name, title: name });
   onTestFinished(async () => {
-    await api(CouponService).deleteCouponPool({ pool: name });
+    // The sends of an ended campaign end in the background.
+    await vi.waitFor(() => api(CouponService).deleteCouponPool({ pool: name }), 15_000);
     await api(ChannelService).deleteChannel({ name });
     await cli("table", "delete", name);
     await rm(directory, { recursive: true });

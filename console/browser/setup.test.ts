@@ -100,6 +100,8 @@ test.each(languages)("the zone, a template and a trigger (%s)", async (language)
 
   const files = [{ name: "s.yaml", text: "{segment: from_file, expr: total_spend > 0}" }];
   await clientOf(server, CatalogService).apply({ files });
+  const json = JSON.stringify({ channel: "sandbox", kind: "sandbox", address: "会员名单.姓名" });
+  await clientOf(server, ChannelService).saveChannel({ json });
   const audiences = [
     ["greet", language === "zh" ? "新客" : "New customers", "layer_new"],
     ["from_file", "from_file", "from_file_trigger"],

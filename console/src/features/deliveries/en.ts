@@ -50,7 +50,7 @@ export const en = {
   "sync.last": "Last sync",
   "sync.added": "Added",
   "sync.removed": "Removed",
-  "sync.omitted": "Omitted: {reason}",
+  "sync.omitted": "Omitted: {{reason}}",
   "sync.held": "Removals to confirm",
   inbox: "Sandbox inbox",
   "inbox.title": "Inbox of {{title}}",

@@ -51,7 +51,7 @@ export const zh: Translation<typeof en> = {
   "sync.last": "上次同步",
   "sync.added": "上次新增",
   "sync.removed": "上次移除",
-  "sync.omitted": "未同步：{reason}",
+  "sync.omitted": "未同步：{{reason}}",
   "sync.held": "待确认移除",
   inbox: "沙盒收件箱",
   "inbox.title": "收件箱 · {{title}}",
