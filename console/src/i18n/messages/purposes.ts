@@ -26,7 +26,8 @@ export default {
     "其中 {people:number} 人拒绝营销。将用途设为“营销”即可排除；如另有用途，请指定该用途",
   export_includes_unshared:
     "其中 {people:number} 人拒绝共享数据。如提供给第三方，请标记为第三方导出；否则请指定用途",
-  unknown_delivery_purpose: "用途必须是 marketing（营销）、service（服务）或 operations（内部业务）",
+  unknown_delivery_purpose:
+    "用途必须是 marketing（营销）、service（服务）或 operations（内部业务）",
   because_unreachable: "此人已取消关注，或已删除该员工",
   why_no_task: "未生成跟进任务：{cause}",
   why_no_tag: "未设置该步骤的标签：{cause}",
