@@ -17,7 +17,10 @@ use tagma_delivery::{
     spec::{DeliverySpec, Goal},
 };
 
-use super::audience::{counted, late_sources, placeholder_date, recurring_dates};
+use super::{
+    audience::{counted, late_sources, placeholder_date, recurring_dates},
+    omissions::{ExportUse, refusing_marketing},
+};
 use crate::{
     error::{Error, Result},
     lists::ListPeople,
@@ -27,9 +30,8 @@ use crate::{
             LeaderEngine, consent_warnings, input_changes::Dependencies, program::purchase_goal,
         },
         read::{
-            omissions::{ExportUse, count_among, refusing_marketing},
             point::{ReadPoint, ReadRequest},
-            refusals::refusing_set,
+            refusals::{count_among, refusing_set},
         },
     },
 };

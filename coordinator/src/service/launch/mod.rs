@@ -3,9 +3,11 @@
 
 mod audience;
 mod check;
+mod omissions;
 mod running;
 
 pub(in crate::service) use self::check::refusers_warning;
 pub(crate) use self::check::{Launch, check_launch, enforce_audience_check, enforce_launch_check};
+pub(crate) use self::omissions::ExportUse;
+pub(in crate::service) use self::omissions::refusing_marketing;
 pub(crate) use self::running::{campaign_warnings, delivery_warnings};
-pub(crate) use super::read::omissions::ExportUse;

@@ -8,7 +8,6 @@ pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
 mod notice_limits;
-pub(super) mod omissions;
 pub(super) mod order_notices;
 pub(super) mod order_queries;
 mod person_identifiers;

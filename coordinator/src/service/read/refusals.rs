@@ -9,7 +9,7 @@ use tagma_core::{
     id::PeopleList,
     job::{ShardPlan, SqlRowScope},
     message,
-    segment::{Expr, Predicate, RowPlan},
+    segment::{Bound, Expr, Predicate, RowPlan},
 };
 use tagma_identity::forest::Forest;
 
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     error::{Error, Result},
-    lists::ListPeople,
+    lists::{HeldPeople, ListPeople},
     query::people_of,
     service::Context,
 };
@@ -170,7 +170,7 @@ async fn recorded(
 }
 
 /// The people who match `expr`, among the `candidates` if there are any.
-pub(super) async fn matching(
+pub(in crate::service) async fn matching(
     context: &Context,
     point: &ReadPoint,
     expr: &Expr,
@@ -213,4 +213,27 @@ fn segment_error(purpose: Purpose, error: Error) -> Error {
         purpose
     );
     Error::new(ErrorKind::Conflict, message)
+}
+
+/// How many members of a set, which may name `held` people, are among `people`.
+///
+/// # Errors
+/// Those of counting.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn count_among(
+    context: &Context,
+    point: &ReadPoint,
+    set: &Bound,
+    held: &[HeldPeople],
+    people: &ListPeople,
+) -> Result<u64> {
+    if people.iter().next().is_none() {
+        return Ok(0);
+    }
+    let parts = set.predicates.iter().cloned().chain([people.predicate()]);
+    let both = set.asking(vec![Predicate::And(parts.collect())]);
+    let held = [held, people.held.as_slice()].concat();
+    let question = selections::question_naming(context, point, &both, &held).await?;
+    let counted = context.router.count(&question).await?;
+    Ok(counted.counts.last().copied().unwrap_or(0))
 }

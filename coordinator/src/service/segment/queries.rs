@@ -23,9 +23,8 @@ use crate::{
         Context,
         identity::lookup::{IdentityService, PersonName},
         read::{
-            omissions::count_among,
             point::{ReadPoint, ReadRequest},
-            refusals::excluding,
+            refusals::{count_among, excluding},
             selections,
         },
     },

@@ -26,9 +26,10 @@ use crate::{
     service::{
         Context,
         authn::{AuditTrail, Caller, Identity},
+        launch::{ExportUse, refusing_marketing},
         read::{
-            omissions::{ExportUse, count_among, refusing_marketing},
             point::{ReadPoint, ReadRequest},
+            refusals::count_among,
         },
         segment::queries::{MembersQuery, SegmentService},
         tag::purge::has_values_of_former_holders,

@@ -10,21 +10,22 @@ use tagma_core::{
     message,
     outbound::DeliveryPurpose,
     schema::{ColumnType, TableKind},
-    segment::{Bound, Expr, ExpressionInput, Predicate},
+    segment::{Expr, ExpressionInput},
     sql_text::{quoted, string_literal},
 };
 use tagma_delivery::{ControlGroup, consent::ConsentColumn};
 
-use super::{
-    point::{ReadPoint, ReadRequest},
-    refusals::{matching, refusing, with_merged},
-    selections,
-};
 use crate::{
     error::{Error, Result},
     keys::blocking,
-    lists::{HeldPeople, ListPeople},
-    service::{Context, delivery::LeaderEngine},
+    service::{
+        Context,
+        delivery::LeaderEngine,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            refusals::{matching, refusing, with_merged},
+        },
+    },
 };
 
 /// What an export is for.
@@ -108,29 +109,6 @@ impl ExportUse {
 pub(in crate::service) async fn refusing_marketing(context: &Context) -> Result<PeopleList> {
     let conditions = marketing_refusals(&context.catalog())?;
     matching_any(context, &conditions).await
-}
-
-/// How many members of a set, which may name `held` people, are among `people`.
-///
-/// # Errors
-/// Those of counting.
-#[tagma_macros::boxed]
-pub(in crate::service) async fn count_among(
-    context: &Context,
-    point: &ReadPoint,
-    set: &Bound,
-    held: &[HeldPeople],
-    people: &ListPeople,
-) -> Result<u64> {
-    if people.iter().next().is_none() {
-        return Ok(0);
-    }
-    let parts = set.predicates.iter().cloned().chain([people.predicate()]);
-    let both = set.asking(vec![Predicate::And(parts.collect())]);
-    let held = [held, people.held.as_slice()].concat();
-    let question = selections::question_naming(context, point, &both, &held).await?;
-    let counted = context.router.count(&question).await?;
-    Ok(counted.counts.last().copied().unwrap_or(0))
 }
 
 /// The people whom a send would skip as refusing, with their aliases. The record has only hashes of
