@@ -48,7 +48,8 @@ test.each(languages)("a list keeps an opt-out, which a reason lifts (%s)", async
   const other = await oneidIn("city <> '上海'");
   const person = { channel, oneid: BigInt(refuser) };
   const optOut = { channel, status: "opted_out", source: "staff", oneids: [person.oneid] };
-  await channels.setConsent(optOut);
+  // A merged person has several addresses, and the list names only this one.
+  await channels.setConsent({ ...optOut, oneids: [], addresses: [refuser] });
 
   const tab = await open({ language, path: withFragment(paths.channels(), { consent: channel }) });
   const { page } = tab;
