@@ -19,6 +19,28 @@ pub(crate) async fn open_store(place: StorePlace, bucket: &BucketArgs) -> Result
     Ok(store)
 }
 
+/// Opens the store of a coordinator. A new cluster needs one that it can purge. An existing cluster
+/// starts anyway, with the probe's warning.
+///
+/// # Errors
+/// Where it cannot be used.
+pub(crate) async fn open_cluster_store(
+    place: StorePlace,
+    bucket: &BucketArgs,
+) -> Result<Store, Failure> {
+    let store = open_store(place.clone(), bucket).await?;
+    if store.denies_deletes() {
+        let markers = store.list("cluster").await;
+        if markers.map_err(|error| unfit(&place, &error))?.is_empty() {
+            return Err(Failure::invalid(format!(
+                "cannot use the store `{place}`: it does not allow deletes, so erasures could not \
+                 be purged: grant permission to delete objects"
+            )));
+        }
+    }
+    Ok(store)
+}
+
 /// Opens a store to read what is there.
 ///
 /// # Errors

@@ -26,6 +26,8 @@ pub(crate) enum Fault {
     SlowDown,
     /// 403 `AccessDenied`, not carried out.
     Denied,
+    /// 400 `PublicEndpointForbidden`, as OSS responds to new accounts; not carried out.
+    PublicEndpoint,
     /// 409 `ConditionalRequestConflict`, not carried out: somebody else is at the key.
     Conflict,
     /// The answer's body is cut after so many bytes, and the connection with it.

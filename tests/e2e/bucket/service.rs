@@ -43,6 +43,10 @@ impl Service {
             Fault::Error => Ok(failed()),
             Fault::SlowDown => Ok(reply::error(StatusCode::SERVICE_UNAVAILABLE, "SlowDown")),
             Fault::Denied => Ok(reply::error(StatusCode::FORBIDDEN, "AccessDenied")),
+            Fault::PublicEndpoint => {
+                let code = "PublicEndpointForbidden";
+                Ok(reply::error(StatusCode::BAD_REQUEST, code))
+            }
             Fault::Conflict => {
                 let code = "ConditionalRequestConflict";
                 Ok(reply::error(StatusCode::CONFLICT, code))

@@ -81,6 +81,29 @@ async fn a_bucket_that_is_missing_is_named_with_what_to_do() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_forbidden_public_endpoint_names_the_internal_one() -> Result<()> {
+    let site = Site::with("oss://tagma/folder", Dialect::Oss, LONG)?;
+    for method in [Method::HEAD, Method::GET, Method::PUT] {
+        site.faults().always(&method, Fault::PublicEndpoint);
+    }
+    let message = site.store.probe().await.expect_err("public").to_string();
+    assert!(message.contains("-internal.aliyuncs.com"), "{message}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn only_a_lasting_denial_of_deletes_is_reported() -> Result<()> {
+    let site = Site::new()?;
+    site.faults().next(&Method::POST, [Fault::Denied]);
+    site.store.probe().await?;
+    assert!(!site.store.denies_deletes());
+    site.faults().always(&Method::POST, Fault::Denied);
+    site.store.probe().await?;
+    assert!(site.store.denies_deletes());
+    Ok(())
+}
+
+#[tokio::test]
 async fn credentials_that_are_wrong_are_said_to_be_and_never_shown() -> Result<()> {
     let server = BucketServer::start("tagma")?;
     for (id, secret) in [("NOBODY", "no-key"), (crate::bucket::ACCESS_KEY, "no-key")] {

@@ -70,7 +70,7 @@ pub enum Error {
     #[error(
         "{store} ignores create-only puts, so acknowledged data could be overwritten: use a \
          volume or bucket that supports conditional puts (use oss://, cos:// or obs:// for an \
-         OSS, COS or OBS bucket, with versioning disabled)"
+         OSS, COS or OBS bucket, with versioning disabled; OBS may not support them at all)"
     )]
     NotCreateOnly {
         /// What the store calls itself.

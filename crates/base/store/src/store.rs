@@ -370,6 +370,11 @@ impl Store {
         self.probes.probe(&self.inner).await
     }
 
+    /// Whether [`Store::probe`] was not allowed to delete its object.
+    pub fn denies_deletes(&self) -> bool {
+        self.probes.denies_deletes()
+    }
+
     /// Whether [`Store::probe`] found that the bucket has versioning or soft delete.
     pub fn keeps_versions(&self) -> bool {
         self.probes.keeps_versions()

@@ -14,6 +14,7 @@ use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
 use super::connector::PinningConnector;
 use super::create_only::Bucket;
+use super::marker_paging::MarkerPaging;
 use super::options::{BucketOptions, Credentials, Patience};
 use super::url::{BucketUrl, Provider, aws_endpoint};
 use super::{encryption, native};
@@ -44,24 +45,27 @@ pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn O
     };
     let address = address(url, options, &base).map_err(wrong)?;
     check_credentials(url.provider, &base).map_err(wrong)?;
-    let client = |headers: HeaderMap| -> Result<PrefixStore<AmazonS3>> {
-        let built = address
+    let builder = |headers: HeaderMap| {
+        address
             .apply(base.clone(), url, options)
             .with_http_connector(PinningConnector)
             .with_client_options(client_options(options, headers))
-            .build();
-        let built = built.map_err(|error| wrong(error.to_string()))?;
-        Ok(PrefixStore::new(
-            built,
-            ObjectPath::from(url.prefix.as_str()),
-        ))
     };
+    let build = |builder: AmazonS3Builder| builder.build().map_err(|e| wrong(e.to_string()));
+    let prefixed =
+        |client: AmazonS3| PrefixStore::new(client, ObjectPath::from(url.prefix.as_str()));
     let (name, value) = url.provider.forbidding_header();
-    let encrypting = (!headers.is_empty()).then(|| client(headers.clone()));
-    let encrypting = encrypting.transpose()?;
+    let encrypting = (!headers.is_empty()).then(|| build(builder(headers.clone())));
+    let encrypting = encrypting.transpose()?.map(prefixed);
     headers.insert(name, HeaderValue::from_static(value));
-    let forbidding = client(headers)?;
-    let plain = client(HeaderMap::new())?;
+    let forbidding = build(builder(headers))?;
+    let paging = MarkerPaging {
+        credentials: Arc::clone(forbidding.credentials()),
+        region: address.region.clone(),
+    };
+    let forbidding = prefixed(forbidding);
+    let plain = builder(HeaderMap::new()).with_http_connector(paging);
+    let plain = prefixed(build(plain)?);
     let bucket = Bucket::new(url, options, Arc::new(plain), Some(forbidding), encrypting);
     Ok(Arc::new(bucket))
 }

@@ -127,15 +127,6 @@ impl ObjectStore for Bucket {
         self.plain.list(prefix)
     }
 
-    fn list_with_offset(
-        &self,
-        prefix: Option<&Path>,
-        offset: &Path,
-    ) -> BoxStream<'static, Result<ObjectMeta>> {
-        self.meter.request("list", prefix);
-        self.plain.list_with_offset(prefix, offset)
-    }
-
     async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
         self.meter.request("list", prefix);
         self.plain.list_with_delimiter(prefix).await

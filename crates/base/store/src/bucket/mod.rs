@@ -14,6 +14,7 @@ mod connector;
 mod create_only;
 mod download;
 mod encryption;
+mod marker_paging;
 mod meter;
 mod native;
 mod options;

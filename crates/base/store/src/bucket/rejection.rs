@@ -8,12 +8,17 @@ use std::error::Error as StdError;
 use object_store::Error;
 
 /// Replies that no repetition changes, by what their text holds, and what to do about them.
-const ADVICE: [(&str, &str); 8] = [
+const ADVICE: [(&str, &str); 9] = [
     (
         "169.254.169.254",
         "no credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and \
          AWS_SESSION_TOKEN), or on AWS attach an IAM role to the machine; for gs:// set \
          GOOGLE_APPLICATION_CREDENTIALS, and for az:// AZURE_STORAGE_ACCOUNT_KEY",
+    ),
+    (
+        "PublicEndpointForbidden",
+        "this Alibaba Cloud account cannot use the public endpoint: from a machine in the bucket's \
+         region, use --s3-endpoint https://s3.oss-REGION-internal.aliyuncs.com",
     ),
     ("NoSuchBucket", NO_BUCKET),
     ("status code: 404", NO_BUCKET),

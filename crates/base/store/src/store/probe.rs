@@ -12,7 +12,7 @@ use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutResult};
 use tagma_core::ErrorKind;
 
 use super::create::is_taken;
-use crate::bucket::{self, BucketOptions, BucketUrl, advice};
+use crate::bucket::{self, BucketOptions, BucketUrl, Provider, advice};
 use crate::error::{Error, Result};
 use crate::object::Nonce;
 
@@ -35,6 +35,7 @@ pub(super) struct Probes {
     /// How the probe at start reaches a bucket.
     bucket: Option<(BucketUrl, BucketOptions)>,
     keeps_versions: AtomicBool,
+    denies_deletes: AtomicBool,
     /// 0 if the last write has succeeded; otherwise 1 plus the health checks since one started.
     write_age: AtomicU64,
 }
@@ -52,12 +53,15 @@ impl Probes {
     /// See [`super::Store::probe`].
     pub(super) async fn probe(&self, store: &Arc<dyn ObjectStore>) -> Result<()> {
         let Some((url, options)) = &self.bucket else {
-            return probe(store.as_ref()).await.map(drop);
+            return self.examine_and_delete(store.as_ref()).await.map(drop);
         };
+        if let Some(caveat) = caveat(url.provider) {
+            tracing::warn!(store = %url, "{caveat}");
+        }
         let client = bucket::open(url, options)?;
         let mut retries = DENIED_RETRIES;
         let has_version = loop {
-            match probe(client.as_ref()).await {
+            match self.examine_and_delete(client.as_ref()).await {
                 Err(Error::Refused { .. }) if retries > 0 => retries -= 1,
                 result => break result?,
             }
@@ -71,6 +75,30 @@ impl Probes {
             );
         }
         Ok(())
+    }
+
+    /// Returns whether the store gave the object a version ID.
+    async fn examine_and_delete(&self, store: &dyn ObjectStore) -> Result<bool> {
+        let key = format!("probe/{}", Nonce::random());
+        let location = ObjectPath::from(key.as_str());
+        let outcome = examine(store, &location, &key).await;
+        let retries = if outcome.is_ok() { DENIED_RETRIES } else { 0 };
+        if let Err(error) = delete(store, &location, retries).await
+            && outcome.is_ok()
+        {
+            self.denies_deletes.store(is_denied(&error), Relaxed);
+            tracing::warn!(
+                key,
+                %error,
+                "failed to delete the probe object: unless the store allows deletes, erasures \
+                 cannot be purged and old objects are never removed"
+            );
+        }
+        outcome
+    }
+
+    pub(super) fn denies_deletes(&self) -> bool {
+        self.denies_deletes.load(Relaxed)
     }
 
     pub(super) fn keeps_versions(&self) -> bool {
@@ -112,24 +140,46 @@ impl Probes {
     }
 }
 
-/// Returns whether the store gave the object a version ID.
-async fn probe(store: &dyn ObjectStore) -> Result<bool> {
-    let key = format!("probe/{}", Nonce::random());
-    let location = ObjectPath::from(key.as_str());
-    let outcome = examine(store, &location, &key).await;
-    if let Err(error) = store.delete(&location).await
-        && !matches!(error, object_store::Error::NotFound { .. })
-    {
-        tracing::warn!(key, %error, "failed to delete the probe object");
+/// What a provider's documentation leaves in doubt.
+fn caveat(provider: Provider) -> Option<&'static str> {
+    match provider {
+        Provider::Obs => Some(
+            "Huawei does not document create-only puts for OBS, so the startup check may reject \
+             the bucket, now or later: prefer another store",
+        ),
+        Provider::Cos => Some(
+            "a listing of COS can omit objects that were just written: after the last node has \
+             stopped, wait some minutes before you recover a cluster from this bucket",
+        ),
+        _ => None,
     }
-    outcome
+}
+
+/// Deletes an object if it exists, with `retries` after a denial.
+async fn delete(
+    store: &dyn ObjectStore,
+    location: &ObjectPath,
+    mut retries: usize,
+) -> object_store::Result<()> {
+    loop {
+        match store.delete(location).await {
+            Err(object_store::Error::NotFound { .. }) => return Ok(()),
+            Err(error) if retries > 0 && is_denied(&error) => retries -= 1,
+            outcome => return outcome,
+        }
+    }
+}
+
+/// A bulk delete reports a denial in the body of a successful response.
+fn is_denied(error: &object_store::Error) -> bool {
+    advice(error).is_some() || error.to_string().contains("AccessDenied")
 }
 
 async fn examine(store: &dyn ObjectStore, location: &ObjectPath, key: &str) -> Result<bool> {
     let failed = |doing, error| refused(store, doing, key, error);
     // Without the right to list, a bucket says "forbidden" of an object that is not there, and no
-    // put without an answer could ever be judged.
-    match store.head(location).await {
+    // put without an answer could ever be judged. Only a GET's rejection has an error code.
+    match store.get(location).await {
         Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
         Err(error) => return Err(failed("look for", error)),
     }

@@ -32,7 +32,7 @@ use crate::{
     },
     console::Console,
     output::DataDirectory,
-    stores::{failed, open_store},
+    stores::{failed, open_cluster_store},
 };
 
 /// Run one coordinator of a cluster
@@ -253,7 +253,7 @@ async fn start_coordinator(
     pools: Pools,
 ) -> Result<Coordinator, Failure> {
     let key = args.load_key(data)?;
-    let store = open_store(args.store.clone(), &args.bucket).await?;
+    let store = open_cluster_store(args.store.clone(), &args.bucket).await?;
     let mut settings = Settings {
         cluster: args.cluster.clone(),
         node: args.id.unwrap_or(0),

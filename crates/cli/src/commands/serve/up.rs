@@ -30,7 +30,7 @@ use crate::{
     args::{BucketArgs, StorePlace, parse_store, parse_zone},
     console::Console,
     output::DataDirectory,
-    stores::{failed, open_store},
+    stores::{failed, open_cluster_store},
 };
 
 /// Run a coordinator and a worker in one process
@@ -174,7 +174,7 @@ async fn start_up(
 ) -> Result<(Coordinator, WorkerHandle), Failure> {
     let within = || StorePlace::Directory(data.path().join("objects"));
     let place = args.store.clone().unwrap_or_else(within);
-    let store = open_store(place, &args.bucket).await?;
+    let store = open_cluster_store(place, &args.bucket).await?;
     let cached_store = args.cache.attach(store.clone(), data.path())?;
     let key = key::of_single(args.key.as_deref(), data.path())?;
     let mut settings = tagma_coordinator::Settings {
