@@ -1,6 +1,15 @@
 // Chinese texts for the message IDs of connectors.
 export default {
   contacts_unlicensed: "有 {count:number} 名员工没有企业微信互通许可，其客户未更新",
+  contact_tags_unknown:
+    "有 {count:number} 个标签（如“{example}”）未导入：企业微信未向此应用提供其名称。请用企业标签代替规则组标签",
+  contact_tags_ambiguous:
+    "不同标签组中有同名标签，在 tags 字段中无法区分。请为数据表添加文本字段 grouped_tags，下次同步会自动填入",
+  contacts_without_unionid:
+    "所有联系人都没有 UnionID，无法与会员归并。请绑定本企业的微信开放平台账号（企业微信中为“微信开发者ID”）",
+  contact_callbacks_missing:
+    "新增了 {count:number} 个联系人，但未收到任何回调。请检查回调地址；企业微信还需勾选“外部联系人变更回调”",
+  contacts_unassigned_unknown: "无法从企业微信获取离职员工的客户，这些客户将视为已流失：{error}",
   contact_deletions_held:
     "{stored:number} 个联系人中有 {rows:number} 个已不在列表中，暂未删除。请检查应用的可见范围，或确认删除",
   contact_table_differs: "数据表“{table}”已存在，且字段或主键不符。请换一个表名，连接器会自动建表",

@@ -58,6 +58,12 @@ pub struct ContactRecord {
     pub description: String,
     /// The names of their tags, sorted and separated by commas.
     pub tags: String,
+    /// The same tags as `GROUP/NAME`. In WeCom, a name is unique only within its group.
+    pub grouped_tags: String,
+    /// The first mobile number that staff have noted.
+    pub mobile: String,
+    /// The further ones, separated by commas.
+    pub other_mobiles: String,
     /// The parameter of the QR code or link by which the person came.
     pub channel_code: String,
     /// The service's code for how the person came.
@@ -71,6 +77,11 @@ impl ContactRecord {
     pub fn is_transferred(&self) -> bool {
         self.add_way == "202"
     }
+
+    /// Whether a colleague shared the customer with this staff member.
+    pub fn is_shared(&self) -> bool {
+        self.add_way == "201"
+    }
 }
 
 /// The position in a listing. A call that fails leaves it usable.
@@ -83,18 +94,51 @@ pub struct Listing {
     pub is_complete: bool,
     /// The staff whose customers the service has withheld for lack of a licence.
     pub unlicensed: BTreeSet<String>,
+    /// The IDs of the contacts' tags that the service's list of tags lacks.
+    pub unknown_tags: BTreeSet<String>,
 }
 
-/// The names of the tags that are imported, by ID.
+/// The names of an account's tags.
 #[derive(Debug, Default)]
-pub struct TagNames(BTreeMap<String, String>);
+pub struct TagNames {
+    /// By ID.
+    imported: BTreeMap<String, TagName>,
+    /// The IDs of the other tags.
+    excluded: BTreeSet<String>,
+}
+
+#[derive(Debug)]
+struct TagName {
+    plain: String,
+    grouped: String,
+}
 
 impl TagNames {
+    /// Whether two tags differ only in their group.
+    pub fn has_equal_names(&self) -> bool {
+        let names = BTreeSet::from_iter(self.imported.values().map(|name| &name.plain));
+        names.len() < self.imported.len()
+    }
+
+    pub(crate) fn is_known(&self, id: &str) -> bool {
+        self.imported.contains_key(id) || self.excluded.contains(id)
+    }
+
     pub(crate) fn join<'a>(&self, ids: impl Iterator<Item = &'a Value>) -> String {
-        let names = ids
-            .filter_map(|id| self.0.get(&text(id)))
-            .map(String::as_str);
-        Vec::from_iter(BTreeSet::from_iter(names)).join(",")
+        self.join_by(ids, |name| name.plain.as_str())
+    }
+
+    pub(crate) fn join_grouped<'a>(&self, ids: impl Iterator<Item = &'a Value>) -> String {
+        self.join_by(ids, |name| name.grouped.as_str())
+    }
+
+    fn join_by<'a>(
+        &self,
+        ids: impl Iterator<Item = &'a Value>,
+        spelling: fn(&TagName) -> &str,
+    ) -> String {
+        let names = ids.filter_map(|id| self.imported.get(&text(id)));
+        Vec::from_iter(BTreeSet::from_iter(names.map(spelling))).join(",")
     }
 }
 
@@ -138,6 +182,10 @@ pub(crate) trait Protocol: Sync {
         id: &str,
         tags: &TagNames,
     ) -> Result<Vec<ContactRecord>, ChannelError>;
+
+    async fn unassigned(&self, _api: &Api) -> Result<Vec<ContactRecord>, ChannelError> {
+        Ok(Vec::new())
+    }
 
     fn acknowledge(
         &self,
@@ -224,12 +272,17 @@ impl ContactSource {
     /// The tags, without the excluded ones and those whose name or group is in `own`.
     pub async fn tag_names(&self, own: &BTreeSet<String>) -> Result<TagNames, ChannelError> {
         let is_excluded = |name: &String| own.contains(name) || self.excluded.contains(name);
-        let mut tags = self.protocol.tags(&self.api).await?;
-        tags.retain(|[_, group, name]| !is_excluded(group) && !is_excluded(name));
-        let names = tags
-            .into_iter()
-            .map(|[id, _, name]| (id, name.replace(',', "，")));
-        Ok(TagNames(names.collect()))
+        let mut names = TagNames::default();
+        for [id, group, name] in self.protocol.tags(&self.api).await? {
+            if is_excluded(&group) || is_excluded(&name) {
+                names.excluded.insert(id);
+                continue;
+            }
+            let plain = name.replace(',', "，");
+            let grouped = format!("{}/{plain}", group.replace(',', "，"));
+            names.imported.insert(id, TagName { plain, grouped });
+        }
+        Ok(names)
     }
 
     /// The next page, which may be empty although more follow.
@@ -248,6 +301,17 @@ impl ContactSource {
         tags: &TagNames,
     ) -> Result<Vec<ContactRecord>, ChannelError> {
         self.protocol.records(&self.api, id, tags).await
+    }
+
+    /// The `id` and `staff` of each customer whose staff member has resigned, and who waits for a
+    /// successor. No other call returns these pairs.
+    pub async fn unassigned(&self) -> Result<Vec<ContactRecord>, ChannelError> {
+        self.protocol.unassigned(&self.api).await
+    }
+
+    /// Whether the settings have the token and the key of callbacks.
+    pub fn has_callbacks(&self) -> bool {
+        self.envelope.is_some()
     }
 
     /// Verifies and decodes a request from the service. A bad signature is `Invalid`.

@@ -12,7 +12,7 @@ use tagma_channels::contact_source::ContactRecord;
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{
     LogIndex,
-    schema::{DELETED_COLUMN, Name},
+    schema::{ColumnType, DELETED_COLUMN, Name},
     sql_text::{quoted, string_literal},
     time::MICROS_PER_SECOND,
 };
@@ -27,7 +27,7 @@ use tokio::sync::Mutex;
 
 use crate::{
     Changes, Layout, Store, Visitor,
-    layout::{TextColumn, events_table},
+    layout::{TextColumn, events_table, is_optional},
 };
 
 /// The producer of one table.
@@ -196,14 +196,17 @@ impl ClusterStore {
         )
     }
 
-    fn records(&self, batch: &RecordBatch) -> Result<Vec<ContactRecord>, ArrowError> {
+    fn records(
+        batch: &RecordBatch,
+        columns: &[TextColumn],
+    ) -> Result<Vec<ContactRecord>, ArrowError> {
         let times = cast(batch.column(0), &DataType::Int64)?;
         let times = times.as_primitive::<Int64Type>().iter();
         let mut records = Vec::from_iter(times.map(|time| ContactRecord {
             added_at: time.unwrap_or_default(),
             ..ContactRecord::default()
         }));
-        for ((_, field), column) in self.layout.columns.iter().zip(&batch.columns()[1..]) {
+        for ((_, field), column) in columns.iter().zip(&batch.columns()[1..]) {
             let texts = cast(column, &DataType::Utf8)?;
             for (record, text) in records.iter_mut().zip(texts.as_string::<i32>()) {
                 field(record).push_str(text.unwrap_or_default());
@@ -243,10 +246,19 @@ impl Store for ClusterStore {
         Ok(*since.insert(time))
     }
 
+    fn has_column(&self, name: &str) -> bool {
+        let catalog = self.host.catalog();
+        let table = catalog.table_at(self.table.as_str(), catalog.applied);
+        let column = table.and_then(|table| table.column(name));
+        column.is_some_and(|column| column.column_type == ColumnType::Text)
+    }
+
     async fn read(&self, id: Option<&str>, visit: &mut Visitor<'_>) -> Result<(), Failure> {
         let index = self.host.catalog().applied;
-        let columns = Vec::from_iter(self.layout.columns.iter().map(|one| one.0[0])).join(", ");
-        let mut sql = format!("SELECT added_at, {columns} FROM {}", quoted(&self.table));
+        let mut columns = self.layout.columns.to_vec();
+        columns.retain(|one| !is_optional(one.0[0]) || self.has_column(one.0[0]));
+        let names = Vec::from_iter(columns.iter().map(|one| one.0[0])).join(", ");
+        let mut sql = format!("SELECT added_at, {names} FROM {}", quoted(&self.table));
         if let Some(id) = id {
             let Some(condition) = self.condition(id, index).await? else {
                 return Ok(());
@@ -267,7 +279,7 @@ impl Store for ClusterStore {
         while let Some(response) = responses.next().await? {
             if !response.rows_ipc.is_empty() {
                 let batch = tagma_cells::from_ipc(response.rows_ipc);
-                let records = batch.and_then(|batch| self.records(&batch));
+                let records = batch.and_then(|batch| Self::records(&batch, &columns));
                 let records = records
                     .map_err(|error| Failure::internal("cannot read the contacts", error))?;
                 records.into_iter().for_each(&mut *visit);

@@ -30,6 +30,25 @@ const NOTES: TextColumn = (["description", "描述", "Description"], |row| {
     &mut row.description
 });
 
+pub(crate) const GROUPED_TAGS: TextColumn = (
+    ["grouped_tags", "标签（含分组）", "Tags with groups"],
+    |row| &mut row.grouped_tags,
+);
+const MOBILE: TextColumn = (["mobile", "备注手机号", "Noted mobile"], |row| {
+    &mut row.mobile
+});
+const OTHER_MOBILES: TextColumn = (
+    ["other_mobiles", "其他备注手机号", "Other noted mobiles"],
+    |row| &mut row.other_mobiles,
+);
+
+/// The columns that a table of version 0.4 lacks. They are filled if the table has them.
+pub(crate) const OPTIONAL_COLUMNS: [TextColumn; 3] = [GROUPED_TAGS, MOBILE, OTHER_MOBILES];
+
+pub(crate) fn is_optional(column: &str) -> bool {
+    OPTIONAL_COLUMNS.iter().any(|one| one.0[0] == column)
+}
+
 /// What a kind of connector defines.
 pub struct Layout {
     /// The identifier type of the first column.
@@ -58,6 +77,9 @@ static WECOM: Layout = Layout {
         NAME,
         REMARK,
         NOTES,
+        GROUPED_TAGS,
+        MOBILE,
+        OTHER_MOBILES,
     ],
     event_columns: 4,
     events: [
@@ -113,7 +135,7 @@ impl Layout {
         let mut columns = wanted["columns"].as_object().into_iter().flatten();
         let has_columns = columns.all(|(name, kind)| {
             let own = existing.column(name).map(|own| own.column_type.to_string());
-            own.as_deref() == kind.as_str()
+            own.as_deref() == kind.as_str() || is_optional(name)
         });
         let has_key = existing.kind == TableKind::Keyed && json!(existing.key) == wanted["key"];
         if has_columns && has_key && !existing.has_table_keys() {
@@ -161,7 +183,7 @@ impl Layout {
             for &([name, zh, en], _) in columns {
                 document["columns"][name] = json!("text");
                 document["column_display"][name] = json!({"zh": zh, "en": en});
-                if matches!(name, "name" | "remark" | "description") {
+                if matches!(name, "name" | "remark" | "description") || name.contains("mobile") {
                     document["sensitivity"][name] = json!("sensitive");
                 }
             }

@@ -23,6 +23,9 @@ pub trait Store: Send + Sync {
     /// Creates the tables if needed, and returns the time of the first call for them.
     async fn prepare(&self) -> Result<i64, Failure>;
 
+    /// Whether the table of contacts has a text column with this name.
+    fn has_column(&self, name: &str) -> bool;
+
     /// Reads the contacts with this ID, or all of them, including every finished write.
     async fn read(&self, id: Option<&str>, visit: &mut Visitor<'_>) -> Result<(), Failure>;
 

@@ -4,7 +4,7 @@
 //! The next listing makes up for lost ones.
 
 use std::{
-    collections::{BTreeSet, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     hash::{BuildHasher, RandomState},
     num::NonZeroU64,
     sync::Arc,
@@ -16,17 +16,47 @@ use tagma_channels::{
     contact_source::{ContactNotice, ContactRecord, ContactSource, Listing, TagNames},
 };
 use tagma_client::Failure;
-use tagma_core::{ErrorKind, ToMessage, message};
+use tagma_core::{ErrorKind, Message, ToMessage, message, time::MICROS_PER_SECOND};
 use tagma_load::{connector::ContactRun, is_unusual_deletion};
 use tokio::sync::{Mutex, Semaphore};
 
-use crate::{Changes, ContactEvent, Store};
+use crate::{
+    Changes, ContactEvent, Store,
+    changes::is_arrival,
+    layout::{GROUPED_TAGS, OPTIONAL_COLUMNS},
+};
 
 const ROWS_PER_WRITE: usize = 2_000;
 /// A listing fails after this many consecutive failed calls.
 const ATTEMPTS: u32 = 6;
 const CONCURRENT_REFRESHES: usize = 8;
 const WAITING_CALLBACKS_MAX: usize = 1_000;
+/// How long callbacks reuse the list of unassigned customers, which can have many pages.
+const UNASSIGNED_CACHE: i64 = 60 * MICROS_PER_SECOND;
+
+/// Contacts by their person's ID.
+type People = BTreeMap<String, Vec<ContactRecord>>;
+
+/// What a complete listing has found.
+#[derive(Default)]
+struct Listed {
+    listing: Listing,
+    /// The new contacts. Their events depend on their person's other pairs, so they are written
+    /// after all others.
+    arrivals: People,
+    has_contacts: bool,
+    has_unionid: bool,
+}
+
+/// The customers of resigned staff, whose rows stay until they have a successor.
+#[derive(Default)]
+struct Unassigned {
+    /// The hashed key of each pair.
+    keys: HashSet<u64>,
+    expires_at: i64,
+    /// Why the app may not read the list.
+    problem: Option<Message>,
+}
 
 /// For the hash of each stored key, in ascending order: the hash of its row, and its `added_at`. A
 /// hash table would need up to three times as much memory while it grows.
@@ -54,6 +84,7 @@ pub struct ContactSync {
     callbacks: Semaphore,
     /// The staff whose customers the last listing has withheld.
     unlicensed: Mutex<BTreeSet<String>>,
+    unassigned: Mutex<Arc<Unassigned>>,
     /// The tags for callbacks, after the time at which they expire.
     tags: Mutex<(i64, Arc<TagNames>)>,
 }
@@ -72,6 +103,7 @@ impl ContactSync {
             refreshed: Mutex::default(),
             tags: Mutex::default(),
             unlicensed: Mutex::default(),
+            unassigned: Mutex::default(),
             person_locks: Default::default(),
             callbacks: Semaphore::new(WAITING_CALLBACKS_MAX),
         }
@@ -96,7 +128,7 @@ impl ContactSync {
             }
         };
         self.tags.lock().await.0 = 0;
-        self.refreshed.lock().await.clear();
+        let had_callbacks = !std::mem::take(&mut *self.refreshed.lock().await).is_empty();
         let mut unseen = Fingerprints::default();
         let mut add = |old: ContactRecord| {
             let row = (self.row_hash(&old), old.added_at);
@@ -106,28 +138,40 @@ impl ContactSync {
         unseen.0.sort_unstable();
         unseen.0.dedup_by_key(|one| one.0);
         let stored = unseen.0.len() as u64;
-        let unlicensed = self.write_listed(&mut unseen, &tags, since).await?;
+        let listed = self.write_listed(&mut unseen, &tags, since).await?;
+        let had_callbacks = had_callbacks || !self.refreshed.lock().await.is_empty();
+        let mut run = ContactRun {
+            warnings: self.warnings(&listed, &tags, had_callbacks),
+            ..ContactRun::default()
+        };
+        let unlicensed = listed.listing.unlicensed;
         self.unlicensed.lock().await.clone_from(&unlicensed);
         let mut missing = Vec::new();
+        // The hashed IDs of the people who have a row that stays, although it is not listed.
+        let mut kept = HashSet::new();
         if unseen.0.iter().any(|one| one.1.is_some()) {
+            let unassigned = loop {
+                let result = self.unassigned(false).await;
+                if let Some(list) = self.or_pause(result, &mut failures).await? {
+                    break list;
+                }
+            };
+            run.warnings.extend(unassigned.problem.clone());
             let mut add = |old: ContactRecord| {
-                if unseen.remove(self.key(&old)).is_some() && !unlicensed.contains(&old.staff) {
+                let key = self.key(&old);
+                if unseen.remove(key).is_none() {
+                    return;
+                }
+                if unlicensed.contains(&old.staff) || unassigned.keys.contains(&key) {
+                    kept.insert(self.hasher.hash_one(&old.id));
+                } else {
                     missing.push(old);
                 }
             };
             self.store.read(None, &mut add).await?;
         }
-        let mut run = ContactRun::default();
-        if !unlicensed.is_empty() {
-            run.warnings.push(message!(
-                "contacts_unlicensed",
-                "the customers of {count} staff members are not updated, because they have no \
-                 WeCom licence",
-                count = unlicensed.len()
-            ));
-        }
         if allows_deletions || !is_unusual_deletion(missing.len() as u64, stored) {
-            self.delete_missing(missing, &tags, since).await?;
+            self.delete_missing(missing, &kept, &tags, since).await?;
         } else {
             run.held_deletions = missing.len() as u64;
             run.warnings.push(message!(
@@ -139,6 +183,88 @@ impl ContactSync {
             ));
         }
         Ok(run)
+    }
+
+    /// What the set-up in the service or the table lacks.
+    fn warnings(&self, listed: &Listed, tags: &TagNames, had_callbacks: bool) -> Vec<Message> {
+        let mut warnings = Vec::new();
+        let listing = &listed.listing;
+        if !listing.unlicensed.is_empty() {
+            warnings.push(message!(
+                "contacts_unlicensed",
+                "the customers of {count} staff members are not updated, because they have no \
+                 WeCom licence",
+                count = listing.unlicensed.len()
+            ));
+        }
+        if let Some(example) = listing.unknown_tags.first() {
+            warnings.push(message!(
+                "contact_tags_unknown",
+                "{count} tags, such as `{example}`, are not imported, because WeCom does not name \
+                 them to this app: replace the tags of rule groups with the corporation's tags",
+                count = listing.unknown_tags.len(),
+                example
+            ));
+        }
+        if tags.has_equal_names() && !self.store.has_column(GROUPED_TAGS.0[0]) {
+            warnings.push(message!(
+                "contact_tags_ambiguous",
+                "tags of different groups have the same name in `tags`: add the text column \
+                 `grouped_tags` to the table, and the next run fills it"
+            ));
+        }
+        if listed.has_contacts && !listed.has_unionid {
+            warnings.push(message!(
+                "contacts_without_unionid",
+                "no contact has a unionid, so none is joined with a member: bind the account to \
+                 your company's WeChat Open Platform account (in WeCom: 微信开发者ID)"
+            ));
+        }
+        if self.source.has_callbacks() && !had_callbacks && !listed.arrivals.is_empty() {
+            warnings.push(message!(
+                "contact_callbacks_missing",
+                "no callback has reported the {count} new contacts: check the callback URL, and \
+                 in WeCom select the event 外部联系人变更回调",
+                count = listed.arrivals.len()
+            ));
+        }
+        warnings
+    }
+
+    /// Empties the fields that the table has no column for, so that equal rows compare as equal.
+    fn fit_to_table(&self, contacts: &mut [ContactRecord]) {
+        for ([name, ..], field) in OPTIONAL_COLUMNS {
+            if !self.store.has_column(name) {
+                contacts.iter_mut().for_each(|one| field(one).clear());
+            }
+        }
+    }
+
+    /// An app that may not read the list gets an empty one.
+    async fn unassigned(&self, may_reuse: bool) -> Result<Arc<Unassigned>, ChannelError> {
+        let mut cached = self.unassigned.lock().await;
+        let now = self.store.now();
+        if may_reuse && now < cached.expires_at {
+            return Ok(Arc::clone(&cached));
+        }
+        let mut list = Unassigned {
+            expires_at: now + UNASSIGNED_CACHE,
+            ..Unassigned::default()
+        };
+        match self.source.unassigned().await {
+            Ok(pairs) => list.keys.extend(pairs.iter().map(|one| self.key(one))),
+            Err(ChannelError::Fatal(error)) => {
+                list.problem = Some(message!(
+                    "contacts_unassigned_unknown",
+                    "the customers of resigned staff count as removed, because WeCom does not \
+                     list them: {error}",
+                    error
+                ));
+            }
+            Err(error) => return Err(error),
+        }
+        *cached = Arc::new(list);
+        Ok(Arc::clone(&cached))
     }
 
     fn key(&self, contact: &ContactRecord) -> u64 {
@@ -167,51 +293,85 @@ impl ContactSync {
         }
     }
 
-    /// Removes the listed contacts from `unseen`. Returns the staff who could not be listed.
+    /// Writes the listed contacts that have changed, and removes all listed ones from `unseen`.
     async fn write_listed(
         &self,
         unseen: &mut Fingerprints,
         tags: &TagNames,
         since: i64,
-    ) -> Result<BTreeSet<String>, Failure> {
-        let mut listing = Listing::default();
+    ) -> Result<Listed, Failure> {
+        let mut listed = Listed::default();
         let mut changes = Changes::default();
         let mut failures = 0;
-        while !listing.is_complete {
-            let page = self.source.page(&mut listing, tags).await;
-            for contact in self
+        while !listed.listing.is_complete {
+            let page = self.source.page(&mut listed.listing, tags).await;
+            let mut page = self
                 .or_pause(page, &mut failures)
                 .await?
-                .unwrap_or_default()
-            {
+                .unwrap_or_default();
+            self.fit_to_table(&mut page);
+            for contact in page {
+                listed.has_contacts = true;
+                listed.has_unionid |= !contact.unionid.is_empty();
                 let (hash, added_at) = unseen.remove(self.key(&contact)).unzip();
-                if hash != Some(self.row_hash(&contact)) {
-                    changes.put(contact, added_at, since);
+                if is_arrival(&contact, added_at, since) {
+                    let pairs = listed.arrivals.entry(contact.id.clone()).or_default();
+                    pairs.push(contact);
+                } else if hash != Some(self.row_hash(&contact)) {
+                    changes.written.push(contact);
                 }
             }
-            if listing.is_complete || changes.written.len() >= ROWS_PER_WRITE {
+            if listed.listing.is_complete || changes.written.len() >= ROWS_PER_WRITE {
                 self.write_unrefreshed(std::mem::take(&mut changes)).await?;
             }
         }
-        Ok(listing.unlicensed)
+        if !listed.arrivals.is_empty() {
+            self.write_arrivals(&listed.arrivals, since).await?;
+        }
+        Ok(listed)
+    }
+
+    async fn write_arrivals(&self, arrivals: &People, since: i64) -> Result<(), Failure> {
+        let mut stored = People::new();
+        let mut add = |old: ContactRecord| {
+            if arrivals.contains_key(&old.id) {
+                stored.entry(old.id.clone()).or_default().push(old);
+            }
+        };
+        self.store.read(None, &mut add).await?;
+        let mut changes = Changes::default();
+        for (id, pairs) in arrivals {
+            changes.put(pairs, &stored.remove(id).unwrap_or_default(), since);
+            if changes.written.len() >= ROWS_PER_WRITE {
+                self.write_unrefreshed(std::mem::take(&mut changes)).await?;
+            }
+        }
+        self.write_unrefreshed(changes).await
     }
 
     /// Pages can shift during a listing, so the service confirms each deletion.
     async fn delete_missing(
         &self,
-        mut missing: Vec<ContactRecord>,
+        missing: Vec<ContactRecord>,
+        kept: &HashSet<u64>,
         tags: &TagNames,
         since: i64,
     ) -> Result<(), Failure> {
+        let mut people = People::new();
+        for old in missing {
+            people.entry(old.id.clone()).or_default().push(old);
+        }
         let mut changes = Changes::default();
         let mut failures = 0;
-        while let Some(old) = missing.pop() {
-            let current = self.source.records(&old.id, tags).await;
-            match self.or_pause(current, &mut failures).await? {
-                Some(current) => changes.remove(old, &current, since, self.store.now()),
-                None => missing.push(old),
-            }
-            if missing.is_empty() || changes.deleted.len() >= ROWS_PER_WRITE {
+        while let Some((id, stored)) = people.pop_first() {
+            let current = self.source.records(&id, tags).await;
+            let Some(current) = self.or_pause(current, &mut failures).await? else {
+                people.insert(id, stored);
+                continue;
+            };
+            let keeps_others = kept.contains(&self.hasher.hash_one(&id));
+            changes.remove(stored, &current, keeps_others, since, self.store.now());
+            if people.is_empty() || changes.deleted.len() >= ROWS_PER_WRITE {
                 self.write_unrefreshed(std::mem::take(&mut changes)).await?;
             }
         }
@@ -278,24 +438,25 @@ impl ContactSync {
             .lock()
             .await;
         let tags = self.tag_names(own_tags).await?;
-        let current = self.source.records(id, &tags).await.map_err(failure)?;
+        let mut current = self.source.records(id, &tags).await.map_err(failure)?;
+        self.fit_to_table(&mut current);
         self.refreshed.lock().await.insert(hash);
         let mut stored: Vec<ContactRecord> = Vec::new();
         self.store
             .read(Some(id), &mut |old| stored.push(old))
             .await?;
         let mut changes = Changes::default();
-        for contact in &current {
-            let old = stored.iter().find(|old| old.staff == contact.staff);
-            if old != Some(contact) {
-                changes.put(contact.clone(), old.map(|old| old.added_at), since);
-            }
-        }
+        changes.put(&current, &stored, since);
+        let rows = stored.len();
         let unlicensed = self.unlicensed.lock().await.clone();
         stored.retain(|old| !unlicensed.contains(&old.staff));
-        for old in stored {
-            changes.remove(old, &current, since, self.store.now());
+        let is_missing = |old: &ContactRecord| current.iter().all(|one| one.staff != old.staff);
+        if stored.iter().any(is_missing) {
+            let unassigned = self.unassigned(true).await.map_err(failure)?;
+            stored.retain(|old| !unassigned.keys.contains(&self.key(old)));
         }
+        let keeps_others = stored.len() < rows;
+        changes.remove(stored, &current, keeps_others, since, self.store.now());
         self.store.write(changes).await
     }
 

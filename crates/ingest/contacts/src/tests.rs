@@ -30,6 +30,8 @@ const DAY: i64 = 86_400;
 struct Tables {
     contacts: Mutex<BTreeMap<(String, String), ContactRecord>>,
     events: Mutex<BTreeMap<(String, String), &'static str>>,
+    /// Whether the table of contacts lacks the optional columns.
+    is_from_0_4: Mutex<bool>,
 }
 
 #[async_trait::async_trait]
@@ -42,6 +44,10 @@ impl Store for Tables {
 
     async fn prepare(&self) -> Result<i64, Failure> {
         Ok(self.now())
+    }
+
+    fn has_column(&self, _name: &str) -> bool {
+        !*self.is_from_0_4.lock()
     }
 
     async fn read(&self, id: Option<&str>, visit: &mut Visitor<'_>) -> Result<(), Failure> {
@@ -147,6 +153,38 @@ impl Account {
         rows.values()
             .map(|row| json!([row.staff, row.id, row.tags, row.remark, row.channel_code]))
             .collect()
+    }
+
+    /// Runs the connector, and returns the text of its warnings.
+    async fn warnings(&self) -> String {
+        let run = self.sync.run(&self.own_tags, false).await.unwrap();
+        Vec::from_iter(run.warnings.into_iter().map(|one| one.text)).join("\n")
+    }
+
+    /// Lets the connector notice the changes of these customers, by callbacks or by a run.
+    async fn notice(&mut self, by_callback: bool, ids: &[&str]) {
+        if !by_callback {
+            self.listed().await;
+            return;
+        }
+        for &id in ids {
+            let fields = [("Event", "change_external_contact"), ("ExternalUserID", id)];
+            self.report(1, START, &fields);
+        }
+        self.deliver(0).await;
+    }
+
+    /// Each event as `ID ACTION`, sorted.
+    fn events(&self) -> Vec<String> {
+        let events = self.tables.events.lock();
+        let mut all = Vec::from_iter(events.iter().map(|((id, _), name)| format!("{id} {name}")));
+        all.sort();
+        all
+    }
+
+    fn row(&self, staff: &str, id: &str) -> Option<ContactRecord> {
+        let key = (staff.to_owned(), id.to_owned());
+        self.tables.contacts.lock().get(&key).cloned()
     }
 
     async fn check_history(mut self) {
@@ -332,4 +370,121 @@ async fn a_failed_or_incomplete_listing_deletes_no_contact() {
     assert!(account.tables.events.lock().is_empty());
     account.sync.run(&account.own_tags, true).await.unwrap();
     assert_eq!(count(), 1);
+}
+
+#[tokio::test]
+async fn only_the_first_and_the_last_pair_add_and_remove_a_person() {
+    for by_callback in [true, false] {
+        let server = corporation();
+        let mut account = Account::new("wecom", &server.url());
+        account.listed().await;
+        for (staff, id, delay, add_way) in [
+            ("a", "c0", 1, 201),
+            ("a", "c1", 1, 1),
+            ("a", "new", 2, 1),
+            ("z", "new", 1, 1),
+            // The colleague is outside the app's scope.
+            ("a", "shared", 1, 201),
+        ] {
+            add_pair(&mut server.state(), staff, id, START + delay, add_way);
+        }
+        account
+            .notice(by_callback, &["c0", "c1", "new", "shared"])
+            .await;
+        let is_gone =
+            |pair: &(String, String)| pair.1 == "new" || (pair.0 == "a" && pair.1 == "c0");
+        server.state().pairs.retain(|pair, _| !is_gone(pair));
+        account.notice(by_callback, &["c0", "new"]).await;
+        let expected = [
+            "c0 staff_added",
+            "c0 staff_removed",
+            "c1 staff_added",
+            "new added",
+            "new removed",
+            "new staff_added",
+            "new staff_removed",
+            "shared staff_added",
+        ];
+        assert_eq!(account.events(), expected, "{by_callback}");
+    }
+}
+
+#[tokio::test]
+async fn the_customers_of_resigned_staff_stay_until_they_have_a_successor() {
+    for by_callback in [true, false] {
+        let server = corporation();
+        let mut account = Account::new("wecom", &server.url());
+        account.listed().await;
+        server.state().resign("s0");
+        account.notice(by_callback, &["c0", "c120", "c240"]).await;
+        assert_eq!(account.tables.contacts.lock().len(), 250);
+        assert!(account.events().is_empty());
+
+        server.state().unassigned.retain(|pair| pair.1 == "c240");
+        add_pair(&mut server.state(), "s1", "c0", START + DAY, 202);
+        account.listed().await;
+        assert_eq!(account.events(), ["c0 transferred", "c120 removed"]);
+        assert!(account.row("s0", "c0").is_none() && account.row("s0", "c240").is_some());
+
+        let refusal = Response::json(&json!({"errcode": 48002}));
+        server.inject("get_unassigned_list", Fault::Respond(refusal));
+        assert!(account.warnings().await.contains("resigned staff"));
+    }
+}
+
+#[tokio::test]
+async fn tags_keep_their_groups_and_an_older_table_gets_a_warning() {
+    let server = corporation();
+    let pair = ("s0".to_owned(), "c0".to_owned());
+    {
+        let mut state = server.state();
+        for (id, group) in [("keen", "意向"), ("rich", "消费力")] {
+            state
+                .tags
+                .insert(id.to_owned(), (group.to_owned(), "高".to_owned()));
+        }
+        let ids = ["keen", "synced", "of_rule_group"].map(str::to_owned);
+        state.pairs.insert(pair.clone(), ids.into());
+        state.details.get_mut(&pair).unwrap()["remark_mobiles"] = json!(["139", "138", "137"]);
+    }
+    let account = Account::new("wecom", &server.url());
+    let stored = || {
+        let row = account.row("s0", "c0").unwrap();
+        [row.tags, row.grouped_tags, row.mobile, row.other_mobiles]
+    };
+    *account.tables.is_from_0_4.lock() = true;
+    assert!(account.warnings().await.contains("`grouped_tags`"));
+    assert_eq!(stored(), ["高", "", "", ""]);
+
+    *account.tables.is_from_0_4.lock() = false;
+    let warnings = account.warnings().await;
+    assert!(warnings.starts_with("1 tags, such as `of_rule_group`"));
+    assert_eq!(warnings.lines().count(), 1, "{warnings}");
+    assert_eq!(stored(), ["高", "意向/高", "139", "138,137"]);
+}
+
+#[tokio::test]
+async fn a_run_warns_of_missing_callbacks_and_unionids() {
+    let server = corporation();
+    let mut account = Account::new("wecom", &server.url());
+    assert_eq!(account.warnings().await, "");
+    add_pair(&mut server.state(), "s0", "unreported", START, 1);
+    assert!(account.warnings().await.starts_with("no callback"));
+    add_pair(&mut server.state(), "s0", "lost", START, 1);
+    account.notice(true, &["c0"]).await;
+    assert_eq!(account.warnings().await, "");
+
+    let server = Server::start(Wecom::default());
+    server.state().add_contacts("ann", &[]);
+    let entry =
+        json!({"external_contact": {"external_userid": "c"}, "follow_info": {"userid": "ann"}});
+    let page = Response::json(&json!({"external_contact_list": [entry]}));
+    server.inject("get_by_user", Fault::Respond(page));
+    let account = Account::new("wecom", &server.url());
+    assert!(
+        account
+            .warnings()
+            .await
+            .starts_with("no contact has a unionid")
+    );
 }

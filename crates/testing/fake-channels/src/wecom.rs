@@ -1,4 +1,4 @@
-//! A double of WeCom: customer tags, group messages, messages to staff and the contact listing.
+//! A double of WeCom: customer tags, group and welcome messages, messages to staff and contacts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +42,12 @@ pub struct Wecom {
     pub tasks: Vec<GroupMessage>,
     /// The recipient and text of each message that reached a staff member.
     pub staff_messages: Vec<(String, String)>,
+    /// The pairs of a resigned staff member and a customer who has no successor yet.
+    pub unassigned: BTreeSet<(String, String)>,
+    /// The customer of each welcome code, and when it was issued, in seconds since 1970.
+    welcome_codes: BTreeMap<String, (String, u64)>,
+    /// The request of the welcome message that each customer has received.
+    pub welcomes: BTreeMap<String, Value>,
     /// The visitor of each unused sign-in code. A visitor who is not in `staff` is an outsider.
     pub sign_in_codes: BTreeMap<String, String>,
     /// The issued tokens.
@@ -74,6 +80,22 @@ impl Wecom {
                 .entry((staff.to_owned(), (*customer).to_owned()))
                 .or_default();
         }
+    }
+
+    /// Removes a staff member, whose customers then wait for a successor.
+    pub fn resign(&mut self, staff: &str) {
+        self.staff.remove(staff);
+        let pairs = self.pairs.keys().filter(|pair| pair.0 == staff);
+        self.unassigned.extend(pairs.cloned());
+        self.pairs.retain(|pair, _| pair.0 != staff);
+    }
+
+    /// The `WelcomeCode` for the callback about a new customer.
+    pub fn issue_welcome_code(&mut self, customer: &str) -> String {
+        let code = format!("welcome{}", self.welcome_codes.len());
+        let issued = (customer.to_owned(), self.quotas.now());
+        self.welcome_codes.insert(code.clone(), issued);
+        code
     }
 
     /// The pairs that have the tag `id`, each as `staff/customer`.
@@ -130,6 +152,8 @@ impl Wecom {
                 let groups: Vec<_> = names.into_iter().map(|name| self.tag_group(name)).collect();
                 Ok(json!({"tag_group": groups}))
             }
+            ("POST", "/get_unassigned_list") => self.list_unassigned(&body),
+            ("POST", "/send_welcome_msg") => self.welcome(body),
             ("POST", "/add_corp_tag") => self.add_tag(&body),
             ("POST", "/mark_tag") => self.mark_tag(&body),
             ("POST", "/add_msg_template") => self.add_task(body),
@@ -186,6 +210,25 @@ impl Wecom {
             json!({"external_contact": customer_info(&pair.1), "follow_info": info})
         });
         page(body, "external_contact_list", 100, entries.collect())
+    }
+
+    /// These pages have two entries, so that clients must follow them.
+    fn list_unassigned(&self, body: &Value) -> Coded {
+        let pairs = self.unassigned.iter();
+        let entries =
+            pairs.map(|(staff, id)| json!({"handover_userid": staff, "external_userid": id}));
+        let position = json!({"cursor": body["cursor"], "limit": 2});
+        page(&position, "info", 2, entries.collect())
+    }
+
+    fn welcome(&mut self, body: Value) -> Coded {
+        let issued = self.welcome_codes.get(text(&body["welcome_code"]));
+        let (customer, time) = issued.cloned().ok_or(41050)?;
+        require(self.quotas.now() <= time + 20, 41050)?;
+        require(!self.welcomes.contains_key(&customer), 41051)?;
+        require(text(&body["text"]["content"]).len() <= 4_000, 45002)?;
+        self.welcomes.insert(customer, body);
+        Ok(json!({}))
     }
 
     fn follow_info(&self, pair: &(String, String)) -> Value {

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use serde_json::{Value, json};
 
 use super::{
-    app::{NOT_A_CONTACT, WECOM, next_cursor},
+    app::{NOT_A_CONTACT, WECOM, list_all, next_cursor},
     contacts,
 };
 use crate::{
@@ -56,6 +56,8 @@ fn reachability(event: &XmlFields) -> Option<CallbackEvent> {
 /// A listing has the IDs of tags in `tag_id`, and one customer's details have them in `tags`.
 fn record(customer: &Value, pair: &Value, tags: &TagNames) -> Option<ContactRecord> {
     let ids = items(&pair["tags"]).iter().map(|tag| &tag["tag_id"]);
+    let ids = ids.chain(items(&pair["tag_id"]));
+    let mut mobiles = items(&pair["remark_mobiles"]).iter().map(text);
     Some(ContactRecord {
         id: opaque_id(customer["external_userid"].as_str()?)?,
         staff: pair["userid"].as_str()?.to_owned(),
@@ -63,7 +65,10 @@ fn record(customer: &Value, pair: &Value, tags: &TagNames) -> Option<ContactReco
         name: text(&customer["name"]),
         remark: text(&pair["remark"]),
         description: text(&pair["description"]),
-        tags: tags.join(ids.chain(items(&pair["tag_id"]))),
+        tags: tags.join(ids.clone()),
+        grouped_tags: tags.join_grouped(ids),
+        mobile: mobiles.next().unwrap_or_default(),
+        other_mobiles: Vec::from_iter(mobiles).join(","),
         channel_code: text(&pair["state"]),
         add_way: text(&pair["add_way"]),
         added_at: time(&text(&pair["createtime"])).unwrap_or_default(),
@@ -107,6 +112,11 @@ impl Protocol for Customers {
         let unlicensed = items(&page["fail_info"]["unlicensed_userid_list"]);
         listing.unlicensed.extend(unlicensed.iter().map(text));
         let entries = items(&page["external_contact_list"]).iter();
+        let ids = entries
+            .clone()
+            .flat_map(|one| items(&one["follow_info"]["tag_id"]));
+        let unknown = ids.map(text).filter(|id| !tags.is_known(id));
+        listing.unknown_tags.extend(unknown);
         Ok(entries
             .filter_map(|one| record(&one["external_contact"], &one["follow_info"], tags))
             .collect())
@@ -147,6 +157,16 @@ impl Protocol for Customers {
         Err(ChannelError::retry(
             "WeCom's list of a customer's staff does not end",
         ))
+    }
+
+    async fn unassigned(&self, api: &Api) -> Result<Vec<ContactRecord>, ChannelError> {
+        let path = "externalcontact/get_unassigned_list";
+        let entries = list_all(api, path, json!({"page_size": 1_000}), "info").await?;
+        Ok(Vec::from_iter(entries.iter().map(|entry| ContactRecord {
+            id: text(&entry["external_userid"]),
+            staff: text(&entry["handover_userid"]),
+            ..ContactRecord::default()
+        })))
     }
 
     fn acknowledge(
