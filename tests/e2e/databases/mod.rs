@@ -1,4 +1,4 @@
-//! Loads from real PostgreSQL, PgBouncer and MariaDB servers, and real PostgreSQL clients.
+//! Loads from real PostgreSQL, PgBouncer, MySQL and MariaDB servers, and real PostgreSQL clients.
 
 mod bulk_clients;
 mod changes;
@@ -15,6 +15,7 @@ mod programs;
 mod random_changes;
 mod server;
 mod shop;
+mod stock_mysql;
 
 pub(crate) use self::mariadb::MariaDb;
 pub(crate) use self::server::Postgres;

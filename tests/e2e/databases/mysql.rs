@@ -95,6 +95,8 @@ fn check_errors(database: &MariaDb, loader: &Loader<'_>) -> Result<()> {
     }
     let delete = "DELETE FROM members ORDER BY phone RETURNING phone";
     ensure!(loader.load(&url, delete, &[]).is_err());
+    let unguarded = format!("{url}?session-setup=off");
+    ensure!(loader.load(&unguarded, delete, &[]).is_err());
     ensure!(database.run("SELECT count(*) FROM members")? == "5\n");
     let cases = [
         ("password=guess", "Access denied"),

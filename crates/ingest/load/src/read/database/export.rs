@@ -8,13 +8,21 @@ use std::{
 use tagma_client::{Failure, Progress};
 use tagma_core::{ErrorKind, schema::ColumnType};
 
-use super::{Address, Query, address::Driver, mysql, postgres};
+use super::{
+    Address, Query,
+    address::Driver,
+    mysql, postgres,
+    sorter::{KeyedLine, LineSorter},
+};
 
 /// NULL in the file, as distinct from the empty string.
 pub(crate) const NULL: &str = "\u{1}N";
 
 /// The maximum number of digits of a decimal.
 pub(super) const PRECISION_MAX: u8 = 38;
+
+/// Sorted rows are written without waiting for anything, so other tasks get a turn after so many.
+const ROWS_PER_TURN: u64 = 4_096;
 
 /// The columns of an exported result, and where it ends.
 #[derive(Debug)]
@@ -43,6 +51,7 @@ pub(super) struct Output<'a> {
     file: BufWriter<&'a mut File>,
     progress: &'a Progress,
     lines: u64,
+    sorter: LineSorter,
 }
 
 impl Output<'_> {
@@ -56,6 +65,26 @@ impl Output<'_> {
         self.lines += 1;
         self.progress.advance(bytes.len() as u64);
         self.file.write_all(bytes).map_err(unwritable)
+    }
+
+    /// Adds a row that is written at the end, in the order of the keys.
+    pub(super) fn write_sorted(&mut self, line: KeyedLine) -> Result<(), Failure> {
+        self.lines += 1;
+        self.progress.advance(line.text.len() as u64);
+        self.sorter.push(line).map_err(unwritable)
+    }
+
+    async fn finish(&mut self) -> io::Result<()> {
+        let mut sorted = self.sorter.finish()?;
+        let mut rows = 0_u64;
+        while let Some(text) = sorted.next_text()? {
+            self.file.write_all(&text)?;
+            rows += 1;
+            if rows.is_multiple_of(ROWS_PER_TURN) {
+                tokio::task::yield_now().await;
+            }
+        }
+        self.file.flush()
     }
 }
 
@@ -79,6 +108,7 @@ pub(crate) async fn fetch(
         file,
         progress,
         lines: 0,
+        sorter: LineSorter::new(),
     };
     let fetched = match &address.driver {
         Driver::Postgres(server) => Box::pin(postgres::export(server, query, &mut output)).await,
@@ -90,6 +120,6 @@ pub(crate) async fn fetch(
         }
         other => other,
     })?;
-    output.file.flush().map_err(unwritable)?;
+    output.finish().await.map_err(unwritable)?;
     Ok(fetched)
 }

@@ -1,7 +1,7 @@
 //! Exports the result of a PostgreSQL or MySQL query as a CSV file, which is loaded like any other.
 //!
 //! Owns how a database is reached and how its values are written. Equal rows give equal text,
-//! because the text identifies the load. Every query runs in a read-only transaction.
+//! because the text identifies the load. By default, queries run in a read-only transaction.
 
 mod address;
 pub(crate) mod catalog;
@@ -10,6 +10,7 @@ mod mysql;
 mod postgres;
 mod query;
 mod settings;
+mod sorter;
 mod table_name;
 mod trust;
 

@@ -79,6 +79,11 @@ impl ResultColumn {
         format!("q.`{}`", self.name.replace('`', "``"))
     }
 
+    /// The expression that returns its values.
+    pub(super) fn selected(&self) -> String {
+        self.conversion().unwrap_or_else(|| self.reference())
+    }
+
     /// The expression that is selected in its place, if it needs one.
     pub(super) fn conversion(&self) -> Option<String> {
         let column = self.reference();

@@ -56,6 +56,8 @@ pub(in crate::read::database) struct Connector {
     requires_tls: bool,
     timeout: Duration,
     pub(super) timezone: Option<String>,
+    /// `false`: the server only speaks MySQL's protocol, and may lack its session statements.
+    pub(super) sets_up_session: bool,
 }
 
 impl Connector {
@@ -94,6 +96,7 @@ impl Connector {
             requires_tls: mode.map_or(secrets.ca.is_some(), |mode| mode != "PREFERRED"),
             timeout: settings.take_timeout("connect-timeout")?,
             timezone: settings.take("timezone"),
+            sets_up_session: settings.take_one_of("session-setup", &["on", "off"])? != Some("off"),
         })
     }
 
@@ -150,15 +153,28 @@ fn with_system_roots(tls: SslOpts) -> SslOpts {
         .with_root_certs(roots.iter().map(|root| root.to_vec().into()).collect())
 }
 
+/// The failure of a statement that `session-setup=off` omits.
+pub(super) fn setup_failed(statement: &str, error: Error) -> Failure {
+    match error {
+        Error::Server(server) if !TRANSIENT.contains(&server.code) => Failure::invalid(format!(
+            "{}: if the server does not support `{statement}`, add `session-setup=off` to the URL",
+            server.message
+        )),
+        other => failed(other),
+    }
+}
+
 pub(super) fn failed(error: Error) -> Failure {
     let first: &(dyn std::error::Error + 'static) = &error;
     let cause = successors(Some(first), |&error| error.source()).last();
     let cause = cause.unwrap_or(first).to_string();
     if let Some(reason) = untrusted(&error) {
         return Failure::invalid(format!(
-            "{reason}: add `ssl-ca=FILE` to the URL with the server's CA. `ssl-mode=VERIFY_CA` \
-             skips the host name check, `ssl-mode=REQUIRED` encrypts without verification, and \
-             `ssl-mode=DISABLED` turns TLS off"
+            "{reason}. The certificate that MySQL generates has no host name: add \
+             `ssl-mode=VERIFY_CA&ssl-ca=FILE` to the URL, with the server's ca.pem, or \
+             `ssl-mode=REQUIRED` to encrypt without verification. For a certificate with the \
+             host's name, `ssl-ca=FILE` is enough. A connector has the secret `tls_ca` in place \
+             of `ssl-ca`"
         ));
     }
     match error {

@@ -15,8 +15,6 @@ use crate::read::database::{Cursor, Query, Reread, Selection, Survey};
 /// The selected rows, in terms of the derived table `q`.
 pub(super) struct Page {
     pub(super) condition: String,
-    /// The expression that orders the rows.
-    pub(super) key: String,
     pub(super) survey: Survey,
 }
 
@@ -40,7 +38,6 @@ pub(super) async fn select_page(
     };
     Ok(Page {
         condition,
-        key: key(column),
         survey: finder.survey,
     })
 }

@@ -3,6 +3,7 @@
 mod columns;
 mod connect;
 mod cursor;
+mod order;
 mod session;
 
 pub(super) use self::connect::{Connector, read_environment};

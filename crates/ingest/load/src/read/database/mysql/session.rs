@@ -3,14 +3,16 @@
 use mysql_async::{Conn, Value, prelude::Queryable};
 use sqlparser::{dialect::MySqlDialect, keywords::Keyword};
 use tagma_client::Failure;
-use tagma_core::schema::ColumnType;
 
 use super::{
     columns::{ResultColumn, write_text},
-    connect::{Connector, failed},
-    cursor::{Page, select_page},
+    connect::{Connector, failed, setup_failed},
+    cursor::select_page,
+    order::RowOrder,
 };
-use crate::read::database::{Fetched, Query, export::Output, query::not_a_select};
+use crate::read::database::{
+    Fetched, Query, export::Output, query::not_a_select, sorter::KeyedLine,
+};
 
 /// The session's time zone is left to the query, which may call `CURDATE()`.
 const BEGIN: [&str; 4] = [
@@ -20,6 +22,9 @@ const BEGIN: [&str; 4] = [
     "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY",
     "START TRANSACTION WITH CONSISTENT SNAPSHOT",
 ];
+
+/// A limit that no result reaches.
+const ALL_ROWS: &str = "LIMIT 9223372036854775807";
 
 pub(in crate::read::database) async fn export(
     connector: &Connector,
@@ -31,8 +36,12 @@ pub(in crate::read::database) async fn export(
         None => query.clone(),
     };
     let mut connection = connector.connect().await?;
-    for statement in BEGIN {
-        connection.query_drop(statement).await.map_err(failed)?;
+    let is_set_up = connector.sets_up_session;
+    if is_set_up {
+        for statement in BEGIN {
+            let done = connection.query_drop(statement).await;
+            done.map_err(|error| setup_failed(statement, error))?;
+        }
     }
     if let Some(zone) = &connector.timezone {
         let set = format!("SET time_zone = _utf8mb4 X'{}'", hex::encode(zone));
@@ -45,12 +54,26 @@ pub(in crate::read::database) async fn export(
     let columns: Vec<ResultColumn> = statement.columns().iter().map(ResultColumn::new).collect();
     let names: Vec<String> = columns.iter().map(|column| column.name.clone()).collect();
     let mut page = None;
+    let mut cursor_position = None;
     if let Some(cursor) = &query.cursor {
-        let column = &columns[cursor.position(&names)?];
-        page = Some(select_page(&mut connection, query, cursor, column).await?);
+        let position = cursor.position(&names)?;
+        page = Some(select_page(&mut connection, query, cursor, &columns[position]).await?);
+        cursor_position = Some(position);
     }
-    let select = select(query, &columns, page.as_ref());
-    copy(&mut connection, select, &columns, output).await?;
+    let has_own_order = page.is_none() && query.has_clause(Keyword::ORDER, &MySqlDialect {});
+    let order = (!has_own_order).then(|| RowOrder::new(&columns, cursor_position, is_set_up));
+    let mut select = match &order {
+        Some(order) => select_from(&query.relation(), &columns, &order.expressions),
+        None => select_in_own_order(query, &columns, is_set_up),
+    };
+    if let Some(page) = &page {
+        select += &format!(" WHERE {}", page.condition);
+    }
+    if !is_set_up {
+        // It overrides the server's `sql_select_limit`.
+        select += &format!(" {ALL_ROWS}");
+    }
+    copy(&mut connection, select, &columns, order.as_ref(), output).await?;
     connection.disconnect().await.map_err(failed)?;
     Ok(Fetched {
         names,
@@ -60,72 +83,65 @@ pub(in crate::read::database) async fn export(
     })
 }
 
-/// The statement that returns the rows, converted and ordered.
-fn select(query: &Query, columns: &[ResultColumn], page: Option<&Page>) -> String {
+/// The statement that returns the converted columns, followed by `expressions`.
+fn select_from(relation: &str, columns: &[ResultColumn], expressions: &[String]) -> String {
+    let mut list: Vec<String> = columns.iter().map(ResultColumn::selected).collect();
+    list.extend_from_slice(expressions);
+    format!("SELECT {} FROM {relation} AS q", list.join(", "))
+}
+
+/// The statement for a query with `ORDER BY`. Outside a read-only transaction, the query is always
+/// a derived table, which no `DELETE` can be.
+fn select_in_own_order(query: &Query, columns: &[ResultColumn], is_read_only: bool) -> String {
     let has = |clause| query.has_clause(clause, &MySqlDialect {});
-    let value = |column: &ResultColumn| column.conversion().unwrap_or_else(|| column.reference());
-    let values: Vec<String> = columns.iter().map(value).collect();
-    let list = values.join(", ");
-    let start = format!("SELECT {list} FROM {} AS q", query.relation());
-    if page.is_none() && has(Keyword::ORDER) {
-        return if columns.iter().all(|column| column.conversion().is_none()) {
-            query.text.clone()
-        } else if has(Keyword::LIMIT) || has(Keyword::FETCH) {
-            start
-        } else {
-            // MariaDB ignores the order of a derived table that has no limit.
-            let (text, all) = (&query.text, i64::MAX);
-            format!("SELECT {list} FROM (\n{text}\nLIMIT {all}) AS q")
-        };
-    }
-    // Sorting by the values would leave ties: collations ignore case, and long strings are cut.
-    let bytes = columns.iter().zip(&values).map(|(column, value)| {
-        let is_float = column.column_type == ColumnType::Float;
-        let widened = if is_float { " + 0e0" } else { "" };
-        format!("IFNULL(HEX(CAST({value}{widened} AS BINARY)), 'n')")
-    });
-    let hash = format!(
-        "SHA2(CONCAT_WS(',', {}), 256)",
-        bytes.collect::<Vec<_>>().join(", ")
-    );
-    match page {
-        Some(Page { condition, key, .. }) => {
-            format!("{start} WHERE {condition} ORDER BY {key}, {hash}")
-        }
-        None if columns[0].is_exact_number() => format!("{start} ORDER BY 1, {hash}"),
-        None => format!("{start} ORDER BY {hash}"),
+    if is_read_only && columns.iter().all(|column| column.conversion().is_none()) {
+        query.text.clone()
+    } else if has(Keyword::LIMIT) || has(Keyword::FETCH) {
+        select_from(&query.relation(), columns, &[])
+    } else {
+        // MariaDB ignores the order of a derived table that has no limit.
+        select_from(&format!("(\n{}\n{ALL_ROWS})", query.text), columns, &[])
     }
 }
 
+/// Writes the rows, in the server's order if there is no `order`.
 async fn copy(
     connection: &mut Conn,
     select: String,
     columns: &[ResultColumn],
+    order: Option<&RowOrder>,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    let unformatted = |error: std::io::Error| Failure::internal("cannot format a value", error);
     let mut line = Vec::new();
     for column in columns {
         write_text(column.name.as_bytes(), &mut line);
         line.push(b',');
     }
-    end_line(&mut line, output)?;
+    end_line(&mut line);
+    output.write(&line)?;
     let mut rows = connection.exec_iter(select, ()).await.map_err(failed)?;
     while let Some(row) = rows.next().await.map_err(failed)? {
+        line.clear();
         for (position, column) in columns.iter().enumerate() {
             let written = column.write(row.as_ref(position).unwrap_or(&Value::NULL), &mut line);
-            written.map_err(|error| Failure::internal("cannot format a value", error))?;
+            written.map_err(unformatted)?;
             line.push(b',');
         }
-        end_line(&mut line, output)?;
+        end_line(&mut line);
+        match order {
+            Some(order) => output.write_sorted(KeyedLine {
+                key: order.key(columns, &row).map_err(unformatted)?,
+                text: line.clone(),
+            })?,
+            None => output.write(&line)?,
+        }
     }
     Ok(())
 }
 
-/// Writes and clears a line that ends with a comma.
-fn end_line(line: &mut Vec<u8>, output: &mut Output<'_>) -> Result<(), Failure> {
+/// Replaces the last comma of a line with its end.
+fn end_line(line: &mut Vec<u8>) {
     line.pop();
     line.push(b'\n');
-    output.write(line)?;
-    line.clear();
-    Ok(())
 }
