@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::{Config, SnapshotPolicy};
+use tagma_archive::Head;
 use tagma_core::catalog::{Catalog, FEATURE_LEVEL};
 use tagma_proto::channel::Connector;
 
@@ -59,6 +60,9 @@ pub struct RaftSettings {
     pub feature_level: u32,
     /// Whether an upgrade keeps the previous feature level until it is finalized.
     pub holds_feature_level: bool,
+    /// The end of the archive when the node started. If it is set, the node acts as the leader
+    /// only in terms that were approved after a comparison with the archive.
+    pub archive_head: Option<Head>,
     /// Opens connections to the other coordinators.
     pub connector: Connector,
 }
@@ -86,6 +90,7 @@ impl RaftSettings {
             incarnation: 0,
             feature_level: FEATURE_LEVEL,
             holds_feature_level: false,
+            archive_head: None,
             connector: Connector::default(),
         }
     }
@@ -99,8 +104,8 @@ impl RaftSettings {
 
     /// openraft's configuration. Besides the figures: a node asks whether it would be elected
     /// before it disturbs a leader (pre-vote); a restarted leader has to be elected again; a
-    /// leader without quorum falls silent long enough for another to be elected; a log that went
-    /// back is never accepted.
+    /// leader without quorum falls silent long enough for another to be elected; a follower whose
+    /// disk went back to a snapshot is brought up to date.
     pub(super) fn config(&self) -> Result<Arc<Config>> {
         let election_max = millis(self.election_max);
         let config = Config {
@@ -116,7 +121,7 @@ impl RaftSettings {
             quorum_loss_probe_interval: Some(2 * election_max),
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),
-            allow_log_reversion: Some(false),
+            allow_log_reversion: Some(true),
             backoff: BACKOFF.into(),
             ..Config::default()
         };

@@ -42,6 +42,8 @@ pub(super) struct Inner {
     pub(super) raft: Raft,
     pub(super) published: Arc<Published>,
     pub(super) leadership: watch::Receiver<Leadership>,
+    /// The last term in which this node may act as the leader; `None`: it needs no approval.
+    pub(super) approved: watch::Sender<Option<Term>>,
     pub(super) peers: Box<dyn Peers>,
     pub(super) heard: Arc<LeaderHeard>,
     /// What this node reports about itself.
@@ -214,6 +216,10 @@ impl RaftNode {
     /// Why this node takes no part any more; `None`: it does, as far as it knows.
     pub fn retired(&self) -> Option<&str> {
         self.inner.retired.get().map(String::as_str)
+    }
+
+    pub(super) fn approved(&self) -> &watch::Sender<Option<Term>> {
+        &self.inner.approved
     }
 
     pub(super) fn raft(&self) -> &Raft {

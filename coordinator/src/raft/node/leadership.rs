@@ -22,7 +22,8 @@ pub struct Leadership {
     /// Whether this node leads in `term`.
     pub is_leader: bool,
     /// The first entry of `term`, once it has been applied here. A leader acts on the catalog only
-    /// from then on: before, entries of earlier terms may still be missing.
+    /// from then on: before, entries of earlier terms may still be missing. On the leader it is
+    /// also `None` until the term is approved.
     pub first_index_of_term: Option<LogIndex>,
     /// Why the consensus has stopped, if it has: the process should end.
     pub stopped: Option<String>,
@@ -70,6 +71,7 @@ pub(super) async fn follow(
     raft: Raft,
     published: Arc<Published>,
     addresses: BTreeMap<u64, String>,
+    mut approved: watch::Receiver<Option<Term>>,
     leadership: watch::Sender<Leadership>,
 ) {
     let mut metrics = raft.metrics();
@@ -77,7 +79,11 @@ pub(super) async fn follow(
     drop((raft, published));
     loop {
         let at = *position.borrow_and_update();
-        let now = Leadership::new(&metrics.borrow_and_update(), at, &addresses);
+        let mut now = Leadership::new(&metrics.borrow_and_update(), at, &addresses);
+        let approved_term = *approved.borrow_and_update();
+        if now.is_leader && approved_term.is_some_and(|term| term != now.term) {
+            now.first_index_of_term = None;
+        }
         leadership.send_if_modified(|known| {
             let changed = *known != now;
             *known = now;
@@ -86,6 +92,7 @@ pub(super) async fn follow(
         let alive = tokio::select! {
             changed = metrics.changed() => changed.is_ok(),
             changed = position.changed() => changed.is_ok(),
+            changed = approved.changed() => changed.is_ok(),
         };
         if !alive {
             leadership.send_modify(|known| {

@@ -17,6 +17,7 @@ mod scrub;
 #[cfg(test)]
 mod simulated;
 mod start;
+mod term_check;
 
 pub use self::handle::RaftNode;
 pub use self::leadership::Leadership;

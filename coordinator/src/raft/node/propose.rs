@@ -230,9 +230,14 @@ impl RaftNode {
             return Err(ProposeError::TooLarge { bytes });
         }
         let deadline = Instant::now() + self.settings().propose_timeout;
+        timeout_at(deadline, self.await_approval())
+            .await
+            .map_err(|_| ProposeError::Busy)?;
+        // The node may have been elected since, without having noticed.
+        let required_term = bound_to.or(*self.approved().borrow());
         let (responder, result) = ProgressResponder::complete_only();
         let mut request = self.raft().write(command).responder(responder);
-        if let Some(Term(term)) = bound_to {
+        if let Some(Term(term)) = required_term {
             request = request.with_leader(CommittedLeaderId::new(term));
         }
         timeout_at(deadline, request)

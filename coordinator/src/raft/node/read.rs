@@ -26,7 +26,11 @@ impl RaftNode {
         }
         let time = self.settings().propose_timeout;
         let index = if self.leadership().borrow().is_leader {
-            within(time, "confirming leadership", self.own_read_index()).await?
+            let confirmed = async {
+                self.await_approval().await;
+                self.own_read_index().await
+            };
+            within(time, "confirming leadership", confirmed).await?
         } else {
             within(
                 time,
@@ -37,6 +41,13 @@ impl RaftNode {
         };
         within(time, "applying up to the read index", self.reach(index)).await?;
         Ok(index)
+    }
+
+    /// As [`Self::read_index`], but only on the leader, and also in a term that is not approved.
+    pub(crate) async fn confirm_leadership(&self) -> Result<()> {
+        let confirmed = async { self.reach(self.own_read_index().await?).await };
+        let time = self.settings().propose_timeout;
+        within(time, "confirming leadership", confirmed).await
     }
 
     async fn own_read_index(&self) -> Result<LogIndex> {

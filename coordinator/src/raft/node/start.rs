@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use tagma_core::error::chain;
+use tagma_core::{Term, error::chain};
 use tokio::sync::watch;
 
 use super::begin::begin;
@@ -107,7 +107,9 @@ impl<T: Transport> Parts<T> {
     pub(super) fn node(self, raft: Raft, runtime: RaftRuntime, log: Option<LogStore>) -> RaftNode {
         let (sender, leadership) = watch::channel(Leadership::default());
         let addresses = self.settings.members.clone();
-        let following = follow(raft.clone(), self.published.clone(), addresses, sender);
+        let (approved, approvals) = watch::channel(self.settings.archive_head.map(|_| Term(0)));
+        let published = self.published.clone();
+        let following = follow(raft.clone(), published, addresses, approvals, sender);
         runtime.handle().spawn(following);
         let node_id = self.node_id();
         let own = Introduction {
@@ -126,6 +128,7 @@ impl<T: Transport> Parts<T> {
             raft,
             published: self.published,
             leadership,
+            approved,
             heard: Arc::default(),
             told: self.told,
             silences: self.silences,

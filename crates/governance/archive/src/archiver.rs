@@ -14,7 +14,7 @@ use tagma_store::Store;
 use tokio::sync::{Mutex, watch};
 
 use crate::{
-    LogEntry, Result,
+    Head, LogEntry, Result,
     fence::check_fence,
     log::{PREFIX, Span, encode},
     objects::{CONCURRENCY, create, create_catalog, delete},
@@ -71,7 +71,7 @@ impl Archiver {
     /// Archives every entry that was applied before the call.
     ///
     /// # Errors
-    /// Conflict if the cluster is fenced; those of the store.
+    /// Conflict if the cluster is fenced, or its log is behind the archive; those of the store.
     #[tagma_macros::boxed]
     pub async fn sync(&self, host: &dyn Host) -> Result<()> {
         let wanted = host.catalog().applied;
@@ -117,7 +117,12 @@ impl Archiver {
     }
 
     async fn write(&self, host: &dyn Host, tail: &mut Tail) -> Result<()> {
-        let catalog = host.catalog();
+        let mut catalog = host.catalog();
+        if self.archived().is_none_or(|last| last.term != catalog.term) {
+            let head = Head::read(host.store(), catalog.cluster_id()).await?;
+            catalog = host.catalog();
+            head.check(&catalog)?;
+        }
         let cluster = catalog.cluster_id();
         let mut span = Span {
             after: None,

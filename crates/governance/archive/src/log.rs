@@ -113,7 +113,7 @@ pub fn apply(catalog: &mut Catalog, entries: &[LogEntry]) -> Result<()> {
 }
 
 /// Ascending by their last index.
-async fn spans(store: &Store, cluster: &str) -> Result<Vec<Span>> {
+pub(crate) async fn spans(store: &Store, cluster: &str) -> Result<Vec<Span>> {
     let listed = store.list(&prefix(cluster)).await?.into_iter();
     Ok(listed
         .filter_map(|(key, _)| Span::parse(&key, cluster))
@@ -182,7 +182,11 @@ async fn read_listed(store: &Store, cluster: &str) -> Result<Option<Catalog>> {
     Ok(Some(catalog))
 }
 
-async fn read_entries(store: &Store, cluster: &str, span: Span) -> Result<Vec<LogEntry>> {
+pub(crate) async fn read_entries(
+    store: &Store,
+    cluster: &str,
+    span: Span,
+) -> Result<Vec<LogEntry>> {
     let key = span.key(cluster);
     let entries = decode(&content(store, &key).await?, span.after.unwrap_or_default());
     entries.ok_or_else(|| Error::new(ErrorKind::Corrupt, format!("`{key}` is truncated")))

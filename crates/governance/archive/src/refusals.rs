@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 
 use crate::{
     Error, Host, Result,
-    objects::{create_catalog, delete, key_part, read_catalog},
+    objects::{create, create_catalog, delete, key_part, read_catalog},
     read,
 };
 
@@ -57,6 +57,20 @@ fn mirror_prefix(catalog: &Catalog) -> String {
     let cluster = catalog.cluster.as_ref();
     let fingerprint = cluster.map_or("none", |cluster| &cluster.key_fingerprint);
     format!("refusals/{fingerprint}")
+}
+
+fn replaced_key(catalog: &Catalog) -> String {
+    let cluster = key_part(catalog.cluster_id());
+    format!("{}/replaced-{cluster}", mirror_prefix(catalog))
+}
+
+/// Records in a mirror that a recovery has replaced the cluster of `catalog`, whose copy there
+/// therefore lacks the refusals that follow.
+///
+/// # Errors
+/// Those of the store.
+pub async fn mark_replaced(mirror: &Store, catalog: &Catalog) -> Result<()> {
+    create(mirror, &replaced_key(catalog), b"").await
 }
 
 async fn copy(from: &Store, from_key: &str, to: &Store, to_key: &str) -> Result<()> {
@@ -144,7 +158,8 @@ pub struct RefusalCopy {
     pub store: Store,
     /// What precedes the objects' keys there.
     pub prefix: String,
-    /// Whether the cluster wrote each change there before it acknowledged the request.
+    /// Whether the cluster wrote each change there before it acknowledged the request, and no
+    /// recovery has replaced it.
     pub is_current: bool,
 }
 
@@ -157,18 +172,19 @@ impl RefusalCopy {
     #[tagma_macros::boxed]
     pub async fn find(store: &Store, owner: Option<&str>, backup: &Catalog) -> Result<Vec<Self>> {
         let mut newest = BTreeMap::new();
-        for (key, _) in store.list(&mirror_prefix(backup)).await? {
+        let listed = BTreeMap::from_iter(store.list(&mirror_prefix(backup)).await?);
+        for key in listed.keys() {
             if let Some((cluster, _)) = key.rsplit_once('/')
                 && cluster.split('/').count() == 3
             {
                 newest.insert(format!("{cluster}/objects/"), key.clone());
             }
         }
-        let current = |catalog, prefix| Self {
+        let current = |catalog: Catalog, prefix| Self {
+            is_current: !listed.contains_key(&replaced_key(&catalog)),
             catalog,
             store: store.clone(),
             prefix,
-            is_current: true,
         };
         let mut found = Vec::new();
         for (prefix, key) in newest {

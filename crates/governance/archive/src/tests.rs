@@ -13,8 +13,9 @@ use tagma_store::Store;
 use tempfile::TempDir;
 
 use crate::{
-    Archiver, Fence, Host, LogEntry, Result, apply, fence, fences, log, objects, prune, read,
-    refusals::{Mirror, RefusalCopy, carry_over},
+    Archiver, Fence, Head, Host, Locations, LogEntry, Result, apply, fence, fences, liveness, log,
+    objects, prune, read,
+    refusals::{Mirror, RefusalCopy, carry_over, mark_replaced},
 };
 
 #[derive(Clone)]
@@ -223,6 +224,101 @@ async fn a_restore_holds_sending_unless_one_copy_has_all_refusals() -> Result<()
         .delete(&format!("refusals/f/a/objects/{key}"))
         .await?;
     restore("second", true).await.map(drop)
+}
+
+#[tokio::test]
+async fn an_old_log_of_any_length_or_term_does_not_replace_the_archive() -> Result<()> {
+    let mut node = Node::new();
+    let old = node.clone();
+    let archiver = Archiver::default();
+    for _ in 0..2 {
+        node.commit(Command::Barrier);
+        archiver.sync(&node).await?;
+    }
+    let head = Head::read(&node.store, "a").await?;
+    assert_eq!(head, Head::of(&node.catalog));
+
+    let mut elected = old.clone();
+    elected.catalog.pass(LogIndex(9), Term(9));
+    let mut diverged = old.clone();
+    diverged.catalog.stamp += 10;
+    diverged.commit(Command::Barrier);
+    diverged.commit(Command::Barrier);
+    assert_eq!(diverged.catalog.applied, head.index);
+    for stale in [old, elected, diverged] {
+        let written = Archiver::default().rewrite(&stale).await;
+        let error = written.expect_err("behind");
+        assert!(error.to_string().contains("tagma cluster recover"));
+        node.check(2).await?;
+    }
+    node.commit(Command::Barrier);
+    node.commit(Command::AdvanceFloor { to: LogIndex(4) });
+    head.check(&node.catalog)
+}
+
+#[tokio::test]
+async fn a_log_has_the_head_although_the_clock_went_back() -> Result<()> {
+    let mut node = Node::new();
+    let archiver = Archiver::default();
+    archiver.sync(&node).await?;
+    let entry = Entry {
+        stamp: -5,
+        request: None,
+        command: Command::Barrier,
+    };
+    node.log.push(LogEntry {
+        index: LogIndex(2),
+        term: Term(1),
+        command: codec::encode_entry(&entry).into(),
+    });
+    apply(&mut node.catalog, &node.log)?;
+    archiver.sync(&node).await?;
+    Head::read(&node.store, "a").await?.check(&node.catalog)
+}
+
+#[tokio::test]
+async fn a_cluster_that_responds_to_the_probe_is_alive() -> Result<()> {
+    let node = Node::new();
+    let store = &node.store;
+    let leader = async {
+        while !liveness::is_probed(store, "a").await? {
+            tokio::task::yield_now().await;
+        }
+        liveness::respond(store, "a").await
+    };
+    let (is_alive, responded) = futures::future::join(liveness::is_alive(store, "a"), leader).await;
+    assert!(is_alive?);
+    responded
+}
+
+#[tokio::test]
+async fn locations_are_unknown_until_they_are_written() -> Result<()> {
+    let node = Node::new();
+    assert_eq!(Locations::read(&node.store).await?, Locations::default());
+    let locations = Locations {
+        store: Some("s3://a/b".to_owned()),
+        mirror: None,
+    };
+    locations.write(&node.store).await?;
+    assert_eq!(Locations::read(&node.store).await?, locations);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_mirror_of_a_replaced_cluster_is_incomplete_without_its_successor() -> Result<()> {
+    let node = Node::new();
+    let outside = Node::new();
+    let is_held = async || -> Result<bool> {
+        let mut catalog = node.catalog.clone();
+        let copies = RefusalCopy::find(&outside.store, None, &catalog).await?;
+        carry_over(&mut catalog, &copies, &node.store).await?;
+        Ok(catalog.provenance().lacks_refusals)
+    };
+    Mirror::new(outside.store.clone()).sync(&node).await?;
+    assert!(!is_held().await?);
+    mark_replaced(&outside.store, &node.catalog).await?;
+    assert!(is_held().await?);
+    Ok(())
 }
 
 #[test]
