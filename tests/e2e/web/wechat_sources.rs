@@ -286,6 +286,41 @@ async fn only_a_new_contact_is_welcomed_and_an_erased_one_stays_out() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_journey_greets_a_new_contact_once_with_the_code_of_the_callback() -> Result<()> {
+    let mut brand = Brand::start().await?;
+    let channel = json!({
+        "channel": "greeting", "kind": "wecom_welcome", "address": "wecom_friends.external_userid",
+        "settings": {"corp_id": wecom::CORP_ID, "endpoint": brand.wecom.url()},
+    });
+    let request = json!({"json": channel.to_string(), "secrets": {"secret": wecom::SECRET}});
+    let save = "/api/tagma.delivery.v1.ChannelService/SaveChannel";
+    brand.browser.call(save, request).await?;
+    let journey = WELCOME.replacen("channel: sandbox", "channel: greeting", 1);
+    brand.run_on("apply -f", "welcome.yaml", &journey)?;
+    brand.run("campaign start welcome --yes")?;
+    brand.add_contact("new", 0);
+    let code = brand.wecom.state().issue_welcome_code("new");
+    let (path, body) = brand.sealed(
+        "wecom",
+        &[
+            ("Event", "change_external_contact"),
+            ("ChangeType", "add_external_contact"),
+            ("UserID", "ann"),
+            ("ExternalUserID", "new"),
+            ("WelcomeCode", code.as_str()),
+        ],
+    );
+    for _ in 0..2 {
+        brand.post(&path, body.clone()).await?.fails(200, "")?;
+        brand.expect(&["delivery_outcomes WHERE outcome = 'accepted'"], 1)?;
+    }
+    assert_eq!(brand.wecom.count("/externalcontact/send_welcome_msg"), 1);
+    let greeting = brand.wecom.state().welcomes["new"].to_string();
+    assert!(greeting.contains("专属顾问"), "{greeting}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_a_signed_callback_is_stored_forwarded_and_applied_to_channels() -> Result<()> {
     let mut brand = Brand::start().await?;
     let (path, body) = brand.follow("fan");

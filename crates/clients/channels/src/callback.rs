@@ -96,6 +96,13 @@ pub enum CallbackEvent {
         /// When it happened, in seconds since the Unix epoch. `None`: the service does not say.
         time_seconds: Option<i64>,
     },
+    /// A new customer may be greeted. See [`crate::Channel::keep_welcome_code`].
+    Welcome {
+        /// The normalized address.
+        address: String,
+        /// What the service requires with the greeting.
+        code: String,
+    },
     /// An address does not exist. At least one field is present.
     HardBounce {
         /// The normalized address. `None`: the address to which `message` was sent.

@@ -112,6 +112,10 @@ pub trait Channel: Send + Sync {
         Ok(())
     }
 
+    /// Keeps the code that allows one welcome message to `address`, if the channel sends those.
+    /// `now_us` is on the clock of [`Batch::time_us`].
+    fn keep_welcome_code(&self, _address: &str, _code: &str, _now_us: i64) {}
+
     /// The WeCom app that can show the chat sidebar, if this channel has one.
     fn wecom_app(&self) -> Option<&crate::WecomApp> {
         None

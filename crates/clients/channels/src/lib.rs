@@ -72,3 +72,4 @@ pub use token_store::{GrantId, Grants, StoredSecrets, TokenStore};
 pub use variables::VariableLimit;
 pub use wecom::sidebar::{PageSignature, WecomApp};
 pub use wecom::tags::DEFAULT_TAG_GROUP;
+pub use wecom::welcome::WELCOME_KIND;

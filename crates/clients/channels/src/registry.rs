@@ -22,6 +22,7 @@ static KINDS: &[&KindInfo] = &[
     &presets::TWILIO_SMS,
     &jpush::KIND,
     &wecom::message::KIND,
+    &wecom::welcome::KIND,
     &wecom::staff::KIND,
     &wechat::mass::KIND,
     &wechat::template::OFFICIAL_ACCOUNT,

@@ -3,7 +3,7 @@
 //!
 //! That is no refusal: it concerns no other channel, and ends when the person returns.
 
-use tagma_channels::{CallbackEvent, Medium};
+use tagma_channels::{CallbackEvent, Medium, WELCOME_KIND};
 use tagma_core::{OneId, outbound::PURPOSES_LEVEL, time::MICROS_PER_SECOND};
 use tokio::sync::OnceCell;
 
@@ -84,7 +84,23 @@ impl Engine {
         }))
     }
 
-    /// Stores the changes of reachability among the events of an account, and returns the others.
+    /// Gives a new customer's code to the welcome channels of an account.
+    fn offer_welcome(&self, account: &str, address: &str, code: &str) -> Result<()> {
+        let views = self.list_channels()?;
+        let welcoming = views
+            .iter()
+            .filter(|view| view.document.kind == WELCOME_KIND);
+        // The deliveries of a channel that cannot be opened report that.
+        let open = welcoming.filter_map(|view| self.open_channel(view.document.name.as_str()).ok());
+        for channel in open.filter(|one| one.client.account().as_deref() == Some(account)) {
+            channel
+                .client
+                .keep_welcome_code(address, code, self.host.now());
+        }
+        Ok(())
+    }
+
+    /// Handles the events of an account that say who can be reached, and returns the others.
     pub(crate) async fn record_reachability(
         &self,
         account: &str,
@@ -93,6 +109,10 @@ impl Engine {
         let host = &*self.host;
         let mut others = Vec::new();
         for event in events {
+            if let CallbackEvent::Welcome { address, code } = event {
+                self.offer_welcome(account, address, code)?;
+                continue;
+            }
             let CallbackEvent::Reachability {
                 address,
                 staff,

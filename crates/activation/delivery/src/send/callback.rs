@@ -46,7 +46,9 @@ impl Report {
                 (Some(target), address, Some(status), notice)
             }
             CallbackEvent::OptOut { address } => (None, Some(address), None, Some(Notice::OptOut)),
-            CallbackEvent::Reachability { .. } => (None, None, None, None),
+            CallbackEvent::Reachability { .. } | CallbackEvent::Welcome { .. } => {
+                (None, None, None, None)
+            }
             CallbackEvent::HardBounce { address, message } => (
                 message.map(ReceiptTarget::Message),
                 address,

@@ -174,6 +174,9 @@ impl ChannelDocument {
         if self.medium.is_some() {
             Error::require_level("`medium`", PURPOSES_LEVEL, level)?;
         }
+        if self.kind == tagma_channels::WELCOME_KIND {
+            Error::require_level(&self.kind, PURPOSES_LEVEL, level)?;
+        }
         if self.kind_info()?.has_request_template() {
             Error::require_level(
                 &self.kind,

@@ -52,6 +52,7 @@ pub(super) static WECOM: Vendor = Vendor {
         (45033, 1, "there are too many concurrent calls"),
         (6000, 1, "another call is changing the same customer"),
         (41063, 10, "the task is still being distributed to staff"),
+        (41096, 1, "another app is sending a welcome message"),
     ],
     fatal_codes: &[
         (
@@ -70,7 +71,8 @@ pub(super) static WECOM: Vendor = Vendor {
         ),
         (
             60020,
-            "add the coordinators' public IP addresses to the app's trusted IPs",
+            "add the coordinators' public IP addresses to the app's trusted IPs, which WeCom \
+             offers once the app has a trusted domain or a callback URL",
         ),
         (40068, "the tag was deleted: create a new sync"),
         (

@@ -14,8 +14,8 @@ use super::{
     contacts, results,
 };
 use crate::{
-    AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, ContactPage, Escape,
-    FieldInfo, KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
+    AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, ContactPage, Content,
+    Escape, FieldInfo, KindInfo, Limits, Medium, Message, Mode, Rate, Sent, Status,
     settings::Settings,
     wechat::{
         api::{Api, CodedReply, items, opaque_id},
@@ -54,6 +54,18 @@ pub(crate) static KIND: KindInfo = KindInfo {
     open,
 };
 
+/// WeCom's limits on each of its calls.
+pub(super) const RATES: [Rate; 2] = [
+    Rate {
+        calls: 10_000,
+        per: Duration::from_secs(60),
+    },
+    Rate {
+        calls: 150_000,
+        per: Duration::from_secs(3_600),
+    },
+];
+
 struct GroupMessages {
     api: Api,
     envelope: Option<Envelope>,
@@ -68,10 +80,9 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
 }
 
 fn task(messages: &[Message]) -> Result<Value, ChannelError> {
-    let invalid = |problem: &str| Err(ChannelError::Invalid(problem.into()));
     // With a sender and no list, WeCom would address all of the sender's customers.
     let Some(Message { content, staff, .. }) = messages.first() else {
-        return invalid("a batch must not be empty");
+        return Err(ChannelError::Invalid("a batch must not be empty".into()));
     };
     let customers: Vec<_> = messages.iter().map(|message| &message.address).collect();
     let mut task = json!({
@@ -79,11 +90,16 @@ fn task(messages: &[Message]) -> Result<Value, ChannelError> {
         "external_userid": customers,
         // Otherwise staff could add customers who opted out or are held out.
         "allow_select": false,
-        "text": {"content": content.text("text")},
     });
     if let Some(staff) = staff {
         task["sender"] = staff.as_str().into();
     }
+    with_content(task, content)
+}
+
+/// A request with the text and the link card of `content` added.
+pub(super) fn with_content(mut request: Value, content: &Content) -> Result<Value, ChannelError> {
+    request["text"] = json!({"content": content.text("text")});
     match (content.text("url"), content.text("title")) {
         ("", _) => {}
         // A title that is rendered from a tag can be empty for one person.
@@ -93,14 +109,18 @@ fn task(messages: &[Message]) -> Result<Value, ChannelError> {
                 "the `title` is empty",
             ));
         }
-        (_, "") => return invalid("content with a `url` needs a `title`"),
+        (_, "") => {
+            return Err(ChannelError::Invalid(
+                "content with a `url` needs a `title`".into(),
+            ));
+        }
         (url, title) => {
             let (description, image) = (content.text("description"), content.text("image_url"));
             let link = json!({"title": title, "url": url, "desc": description, "picurl": image});
-            task["attachments"] = json!([{"msgtype": "link", "link": link}]);
+            request["attachments"] = json!([{"msgtype": "link", "link": link}]);
         }
     }
-    Ok(task)
+    Ok(request)
 }
 
 impl GroupMessages {
@@ -137,16 +157,7 @@ impl Channel for GroupMessages {
     fn limits(&self) -> Limits {
         Limits {
             people_per_call: 10_000,
-            rates: vec![
-                Rate {
-                    calls: 10_000,
-                    per: Duration::from_secs(60),
-                },
-                Rate {
-                    calls: 150_000,
-                    per: Duration::from_secs(3_600),
-                },
-            ],
+            rates: RATES.to_vec(),
             same_content: true,
             can_look_up: true,
             ..Limits::default()

@@ -8,3 +8,4 @@ pub(crate) mod sidebar;
 pub(crate) mod source;
 pub(crate) mod staff;
 pub(crate) mod tags;
+pub(crate) mod welcome;

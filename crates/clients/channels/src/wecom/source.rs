@@ -34,8 +34,17 @@ pub(super) fn acknowledge(
         let echo = envelope.unseal(request, &request.parameter("echostr").unwrap_or_default())?;
         return Ok(envelope::reply(String::from_utf8_lossy(&echo), Vec::new()));
     }
-    let event = reachability(&envelope.event(request)?);
-    Ok(envelope::reply("", event.into_iter().collect()))
+    let event = envelope.event(request)?;
+    let events = welcome(&event).into_iter().chain(reachability(&event));
+    Ok(envelope::reply("", events.collect()))
+}
+
+fn welcome(event: &XmlFields) -> Option<CallbackEvent> {
+    let code = Some(event.text("WelcomeCode")).filter(|code| !code.is_empty())?;
+    Some(CallbackEvent::Welcome {
+        address: opaque_id(event.text("ExternalUserID"))?,
+        code: code.to_owned(),
+    })
 }
 
 fn reachability(event: &XmlFields) -> Option<CallbackEvent> {

@@ -98,6 +98,10 @@ impl Channel for RealClient {
             .await
     }
 
+    fn keep_welcome_code(&self, address: &str, code: &str, now_us: i64) {
+        self.client.keep_welcome_code(address, code, now_us);
+    }
+
     fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
         self.client.callback(request)
     }

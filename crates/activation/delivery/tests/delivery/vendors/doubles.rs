@@ -61,7 +61,9 @@ pub(super) fn document<S: Service>(kind: &str, server: &Server<S>) -> Json {
         "wecom_staff" => {
             json!({"corp_id": wecom::CORP_ID, "secret": "env:WECOM", "agent_id": wecom::AGENT_ID})
         }
-        "wecom_message" | "wecom_tags" => json!({"corp_id": wecom::CORP_ID, "secret": "env:WECOM"}),
+        "wecom_message" | "wecom_tags" | "wecom_welcome" => {
+            json!({"corp_id": wecom::CORP_ID, "secret": "env:WECOM"})
+        }
         _ => json!({"app_id": wechat::APP_ID, "secret": "env:WECHAT"}),
     };
     settings["endpoint"] = server.url().into();

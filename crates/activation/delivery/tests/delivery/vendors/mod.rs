@@ -7,3 +7,4 @@ mod month;
 mod tag_values;
 mod tasks;
 mod tokens;
+mod welcome;

@@ -185,7 +185,9 @@ fn every_kind_with_a_service_has_a_month() {
         .filter(|one| !one.is_simulated())
     {
         let quoted = format!("\"{}\"", kind.name);
-        assert!(include_str!("month.rs").contains(&quoted), "{quoted}");
+        // A welcome message follows a callback, so it cannot be sent to a day's audience.
+        let tests = [include_str!("month.rs"), include_str!("welcome.rs")];
+        assert!(tests.iter().any(|text| text.contains(&quoted)), "{quoted}");
     }
 }
 
