@@ -17,6 +17,7 @@ use std::{
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, HeaderValue, Request, Response};
 use parking_lot::Mutex;
+use tagma_auth::McpRequest;
 use tagma_core::ErrorKind;
 use tagma_proto::{
     channel::{GrpcChannel, Routes},
@@ -34,6 +35,9 @@ use crate::{
 /// Header that marks a relayed request, which is never relayed again. Its value is the client's
 /// address, or `1` if that is not known.
 pub(super) const RELAYED: &str = "tagma-relayed";
+
+/// Header that stands for [`McpRequest`] in a relayed request. The relay removes a client's own.
+pub(super) const RELAYED_MCP: &str = "tagma-relayed-mcp";
 
 /// The calls that a sick coordinator still serves. They need neither its store nor its disk, and
 /// workers make the second one without a token.
@@ -90,6 +94,11 @@ impl Relay {
         let marker = client.and_then(|client| HeaderValue::try_from(client.to_string()).ok());
         let marker = marker.unwrap_or(HeaderValue::from_static("1"));
         request.headers_mut().insert(RELAYED, marker);
+        request.headers_mut().remove(RELAYED_MCP);
+        if request.extensions().get::<McpRequest>().is_some() {
+            let marker = HeaderValue::from_static("1");
+            request.headers_mut().insert(RELAYED_MCP, marker);
+        }
         let response = match self.channel(address) {
             Some(channel) => call(channel, request).await,
             None => None,

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION, request::Parts};
 use tagma_audit::Category;
+use tagma_auth::McpRequest;
 use tagma_core::{ErrorKind, ErrorReason, message};
 use tagma_proto::{
     channel::HIDE_IDENTIFIERS,
@@ -22,7 +23,11 @@ use tonic::{Code, Status, body::Body, service::Routes};
 use tower::{Service, ServiceExt, layer::layer_fn};
 
 use super::{
-    super::{convert::status, forward::FORWARDED, relay::RELAYED},
+    super::{
+        convert::status,
+        forward::FORWARDED,
+        relay::{RELAYED, RELAYED_MCP},
+    },
     audit_volume::RejectionLimit,
     body::{GuardedBody, SlowQueryTimer},
     client_address::client_address,
@@ -196,6 +201,10 @@ impl Guard {
         if is_internal && is_worker {
             return Ok(Arc::default());
         }
+        // The node that forwards a request has checked its audience.
+        let accepts_mcp_token = is_forwarded
+            || request.extensions.get::<McpRequest>().is_some()
+            || (relayed.is_some() && request.headers.contains_key(RELAYED_MCP));
         let address = client_address(request, is_forwarded, relayed, &access.trusted_proxies);
         let trail = (!is_forwarded).then(|| AuditTrail {
             access: Arc::clone(access),
@@ -206,13 +215,17 @@ impl Guard {
         let Requirement::Needs(permissions) = rule.requirement else {
             return Ok(Arc::new(Caller::new(Identity::Anonymous, address, trail)));
         };
-        let identified = if rule.action() == WORKS_WITHOUT_LEADER {
-            self.identify(access, authorization.as_ref()).await
-        } else {
-            self.context.has_current_accounts().await?;
-            let header = authorization.as_ref();
-            self.sign_ins.identify(access, header, is_forwarded).await
-        };
+        let text = authorization.as_ref().and_then(|value| value.to_str().ok());
+        let identified =
+            if !accepts_mcp_token && let Err(error) = access.authenticator.reject_mcp_token(text) {
+                Err(error)
+            } else if rule.action() == WORKS_WITHOUT_LEADER {
+                self.identify(access, authorization.as_ref()).await
+            } else {
+                self.context.has_current_accounts().await?;
+                let header = authorization.as_ref();
+                self.sign_ins.identify(access, header, is_forwarded).await
+            };
         let (identity, mut verdict) = match identified {
             Ok(identity) => (with_job_rights(identity, is_marked(request)), Ok(())),
             Err(error) if error.reason() == Some(ErrorReason::CredentialsMissing) => {

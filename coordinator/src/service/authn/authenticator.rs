@@ -21,6 +21,10 @@ use crate::{clock::now_micros, error::Result, raft::RaftNode};
 const UNKNOWN_TOKEN: AuthError =
     AuthError::Invalid("the token is not valid for this cluster: log in, or use another token");
 
+const MCP_TOKEN: AuthError = AuthError::Invalid(
+    "this OIDC token is valid only at /mcp: log in, or use a token for the API's audience",
+);
+
 /// An authenticated caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Principal {
@@ -84,6 +88,17 @@ impl Authenticator {
     /// The settings of the OIDC provider, if there is one.
     pub(crate) fn oidc(&self) -> Option<&OidcSettings> {
         self.oidc.as_ref().map(OidcVerifier::settings)
+    }
+
+    /// Checks the `authorization` header of a request that does not come from `/mcp`.
+    ///
+    /// # Errors
+    /// Unauthenticated for an OIDC token that was issued only for `/mcp`.
+    pub(crate) fn reject_mcp_token(&self, authorization: Option<&str>) -> Result<()> {
+        match (&self.oidc, bearer_token(authorization)) {
+            (Some(oidc), Ok(token)) if oidc.is_only_for_mcp(token) => Err(MCP_TOKEN.into()),
+            _ => Ok(()),
+        }
     }
 
     /// Authenticates the value of an `authorization` header.

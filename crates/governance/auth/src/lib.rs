@@ -25,8 +25,8 @@ pub use self::api_token::ApiToken;
 pub use self::error::AuthError;
 pub use self::header::{basic_credentials, bearer_token};
 pub use self::oidc::{
-    OidcAttempt, OidcClient, OidcClientSettings, OidcIdentity, OidcRule, OidcSettings, OidcTokens,
-    OidcVerifier, ScopeTemplate,
+    McpRequest, OidcAttempt, OidcClient, OidcClientSettings, OidcIdentity, OidcRule, OidcSettings,
+    OidcTokens, OidcVerifier, ScopeTemplate,
 };
 pub use self::password::{LoginAttempt, Password, Passwords};
 pub use self::token_file::TokenFile;

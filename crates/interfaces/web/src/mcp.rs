@@ -59,12 +59,13 @@ fn resource_origin(settings: &Settings, host: &Authority) -> String {
 
 /// `backend` must not have the token of a cookie. The body is read only for a known caller.
 pub(crate) async fn respond(
-    backend: Backend,
+    mut backend: Backend,
     settings: &Settings,
     host: &Authority,
     head: &Parts,
     body: Body,
 ) -> Result<Response> {
+    backend.is_mcp = true;
     if settings.has_authentication {
         let caller: Result<WhoAmIResponse> = backend.unary(WHO_AM_I, WhoAmIRequest {}).await;
         if let Err(error) = &caller

@@ -1,6 +1,7 @@
 //! The MCP server, over HTTP and on standard input.
 
 mod assistant;
+mod audience;
 mod grants;
 mod sdk;
 mod shoppers;

@@ -96,6 +96,9 @@ pub(super) struct AuthArgs {
     /// Request only --oidc-scopes, and do not send prompt=consent with offline_access
     #[arg(long)]
     oidc_exact_scopes: bool,
+    /// Scopes that AI assistants request for /mcp [default: openid and --oidc-scopes]
+    #[arg(long, value_name = "SCOPE,…", value_delimiter = ',')]
+    oidc_mcp_scopes: Vec<String>,
 }
 
 impl AuthArgs {
@@ -152,6 +155,9 @@ impl AuthArgs {
                 .filter(|scope| !["", "openid"].contains(&scope.as_str()))
                 .cloned(),
         );
+        if !self.oidc_mcp_scopes.is_empty() {
+            scopes.clone_from(&self.oidc_mcp_scopes);
+        }
         let url = self.oidc_issuer.clone()?;
         Some(tagma_web::TokenIssuer { url, scopes })
     }

@@ -13,7 +13,7 @@ mod verifier;
 pub use self::client::{OidcAttempt, OidcClient, OidcClientSettings, OidcTokens};
 pub use self::row_scope::ScopeTemplate;
 pub use self::settings::{OidcRule, OidcSettings};
-pub use self::verifier::{OidcIdentity, OidcVerifier};
+pub use self::verifier::{McpRequest, OidcIdentity, OidcVerifier};
 
 #[cfg(test)]
 mod tests;

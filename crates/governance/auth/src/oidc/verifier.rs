@@ -42,6 +42,10 @@ pub struct OidcIdentity {
     pub expires_at: i64,
 }
 
+/// Marks a call that `/mcp` makes. It is an extension of the request, which no client can set.
+#[derive(Debug, Clone, Copy)]
+pub struct McpRequest;
+
 /// Verifies the tokens of one provider.
 pub struct OidcVerifier {
     settings: OidcSettings,
@@ -74,6 +78,26 @@ impl OidcVerifier {
     #[tagma_macros::boxed]
     pub async fn verify(&self, token: &str) -> Result<OidcIdentity, AuthError> {
         self.verify_at(token, Instant::now()).await
+    }
+
+    /// Whether the URL of `/mcp` is the only accepted audience that a token names. The token is not
+    /// verified, so the result may only restrict it.
+    pub fn is_only_for_mcp(&self, token: &str) -> bool {
+        let audiences = self.settings.audiences();
+        let Some((resource, others)) = audiences.split_last() else {
+            return false;
+        };
+        if !resource.ends_with("/mcp") || token.len() > TOKEN_BYTES_MAX {
+            return false;
+        }
+        let payload = token.split('.').nth(1).unwrap_or_default();
+        let payload = URL_SAFE_NO_PAD.decode(payload).unwrap_or_default();
+        let claims: Value = serde_json::from_slice(&payload).unwrap_or_default();
+        let names = |audience: &str| match &claims["aud"] {
+            Value::Array(all) => all.iter().any(|one| one.as_str() == Some(audience)),
+            one => one.as_str() == Some(audience),
+        };
+        names(resource) && !others.iter().copied().any(names)
     }
 
     /// `now` only determines the age of what is cached.

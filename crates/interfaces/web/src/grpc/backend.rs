@@ -14,7 +14,7 @@ use http::{
 use http_body::Frame;
 use http_body_util::StreamBody;
 use prost::Message;
-use tagma_auth::FORWARDED_FOR;
+use tagma_auth::{FORWARDED_FOR, McpRequest};
 use tagma_core::ErrorKind;
 use tagma_proto::channel::{ChannelError, GrpcChannel, REQUEST_ID, TRACEPARENT};
 use tagma_transport::ObservedRoutes;
@@ -41,6 +41,8 @@ pub(crate) struct Backend {
     headers: HeaderMap,
     peer: Option<SocketAddr>,
     deadline: Option<Instant>,
+    /// Whether the request is for `/mcp`, whose own tokens the routes then accept.
+    pub(crate) is_mcp: bool,
 }
 
 /// The response of a call. Dropping it cancels the call.
@@ -76,6 +78,7 @@ impl Backend {
             headers,
             peer,
             deadline: timeout.and_then(|ms| Instant::now().checked_add(Duration::from_millis(ms))),
+            is_mcp: false,
         })
     }
 
@@ -135,6 +138,9 @@ impl Backend {
             local_addr: None,
             remote_addr: self.peer,
         });
+        if self.is_mcp {
+            request.extensions_mut().insert(McpRequest);
+        }
         request
     }
 
