@@ -128,9 +128,11 @@ impl ResultSet {
         let columns = Arc::clone(&self.columns);
         let mut writer = CopyWriter::start(&mut link.wire.output, options, columns, zone)?;
         let mut sent = 0;
-        while let Some(rows) = link.wait(self.take(STEP_ROWS as usize).boxed()).await? {
-            sent += rows.num_rows();
-            writer.write(&mut link.wire.output, &rows)?;
+        while link.wait(self.has_rows().boxed()).await? {
+            let count = self.batch.num_rows().min(STEP_ROWS as usize);
+            let written = writer.write(&mut link.wire.output, &self.batch.slice(0, count))?;
+            self.skip(written);
+            sent += written;
             link.wire.write_if_full().await?;
         }
         writer.finish(&mut link.wire.output);
@@ -139,9 +141,23 @@ impl ResultSet {
 
     /// The next rows; `None` at the end. Dropping the future loses nothing.
     async fn take(&mut self, rows_max: usize) -> Result<Option<RecordBatch>> {
+        if !self.has_rows().await? {
+            return Ok(None);
+        }
+        let rows = self.batch.slice(0, rows_max.min(self.batch.num_rows()));
+        self.skip(rows.num_rows());
+        Ok(Some(rows))
+    }
+
+    fn skip(&mut self, rows: usize) {
+        self.batch = self.batch.slice(rows, self.batch.num_rows() - rows);
+    }
+
+    /// Waits until the current batch has rows, or the query has ended.
+    async fn has_rows(&mut self) -> Result<bool> {
         while self.batch.num_rows() == 0 {
             let Some(source) = &mut self.source else {
-                return Ok(None);
+                return Ok(false);
             };
             let failed = || Error::new(code::INTERNAL_ERROR, "the query has already failed");
             match source.parts.recv().await.ok_or_else(failed)?? {
@@ -149,11 +165,7 @@ impl ResultSet {
                 None => self.source = None,
             }
         }
-        let total = self.batch.num_rows();
-        let count = rows_max.min(total);
-        let rows = self.batch.slice(0, count);
-        self.batch = self.batch.slice(count, total - count);
-        Ok(Some(rows))
+        Ok(true)
     }
 }
 

@@ -12,6 +12,12 @@ use crate::error::{Error, Result, code};
 /// The signature, the flags and the length of the header's extension.
 const BINARY_HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
 
+/// No further row is appended to this much unsent output.
+const STEP_BYTES: usize = 1024 * 1024;
+
+/// The maximum size of a row of NULLs. A row is one message, so it is encoded as a whole.
+const NULL_ROW_BYTES_MAX: usize = 4 * 1024 * 1024;
+
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum CopyFormat {
     #[default]
@@ -118,6 +124,14 @@ impl<'a> CopyWriter<'a> {
         columns: Columns,
         zone: Zone,
     ) -> Result<Self> {
+        let null_bytes_max = NULL_ROW_BYTES_MAX / columns.len().max(1);
+        if options.null().len() > null_bytes_max {
+            let message = format!(
+                "with {} columns, the text of NULL can have at most {null_bytes_max} bytes",
+                columns.len()
+            );
+            return Err(Error::new(code::LIMIT_EXCEEDED, message));
+        }
         let mut is_forced =
             vec![options.force_quote.as_ref().is_some_and(Vec::is_empty); columns.len()];
         for name in options.force_quote.iter().flatten() {
@@ -153,8 +167,9 @@ impl<'a> CopyWriter<'a> {
         Ok(writer)
     }
 
-    /// Appends the rows. After an error, `out` is unchanged.
-    pub(crate) fn write(&mut self, out: &mut Vec<u8>, batch: &RecordBatch) -> Result<()> {
+    /// Appends the first rows, until `out` is full, and returns their number: at least one, if
+    /// there are any. After an error, `out` is unchanged.
+    pub(crate) fn write(&mut self, out: &mut Vec<u8>, batch: &RecordBatch) -> Result<usize> {
         let is_binary = self.options.format == CopyFormat::Binary;
         let mut writers = Vec::with_capacity(self.columns.len());
         for (array, column) in batch.columns().iter().zip(&*self.columns) {
@@ -178,8 +193,11 @@ impl<'a> CopyWriter<'a> {
                 self.write_line(out, &writers, row, &mut buffer);
             }
             end_message(out, start);
+            if out.len() >= STEP_BYTES {
+                return Ok(row + 1);
+            }
         }
-        Ok(())
+        Ok(batch.num_rows())
     }
 
     /// Writes the binary trailer, and `CopyDone`.
@@ -299,5 +317,26 @@ mod tests {
         assert_eq!(copied("BINARY", &[]), [first(&[255, 255])]);
         let rows = copied("(FORMAT \"binary\")", &[Some("x")]);
         assert_eq!(rows, [first(b"\0\x01\0\0\0\x01x"), vec![255, 255]]);
+    }
+
+    #[test]
+    fn a_long_text_for_null_is_written_in_steps_or_rejected() {
+        let options = CopyOptions {
+            null: Some("x".repeat(200_000)),
+            ..CopyOptions::default()
+        };
+        let step = |columns: usize| -> Result<(usize, usize)> {
+            let nulls: ArrayRef = Arc::new(StringArray::new_null(500));
+            let named = (0..columns).map(|number| (format!("c{number}"), Arc::clone(&nulls)));
+            let batch = RecordBatch::try_from_iter(named)?;
+            let columns = Column::all_of(batch.schema_ref())?;
+            let mut out = Vec::new();
+            let mut writer = CopyWriter::start(&mut out, &options, columns, Zone::UTC)?;
+            let rows = writer.write(&mut out, &batch)?;
+            Ok((rows, out.len() / 100_000))
+        };
+        assert_eq!(step(1), Ok((6, 12)));
+        assert_eq!(step(10), Ok((1, 20)));
+        assert_eq!(step(100).expect_err("20 MB").code, code::LIMIT_EXCEEDED);
     }
 }
