@@ -13,9 +13,9 @@ pub mod rpc;
 mod status;
 
 pub use self::status::{
-    RemoteError, code_of, detail_of, diagnostic_from_wire, diagnostic_to_wire, from_status,
-    http_status_of, kind_of, message_detail, messages_to_wire, standard_details, to_status,
-    trailer_message,
+    RemoteError, bounded_message, code_of, detail_of, diagnostic_from_wire, diagnostic_to_wire,
+    from_status, http_status_of, kind_of, message_detail, messages_to_wire, standard_details,
+    to_status, trailer_message,
 };
 
 /// Serialized `FileDescriptorSet` of every proto, for reflection.

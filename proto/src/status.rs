@@ -18,6 +18,9 @@ const DETAIL_TYPE_URL: &str = "type.googleapis.com/tagma.common.v1.ErrorDetail";
 /// drop a response whose trailers, with their names and the other fields, exceed 16 KiB.
 const TRAILER_BYTES_MAX: usize = 15_600;
 
+/// Maximum size of an error's message in any protocol. Messages quote input, of any length.
+const ERROR_BYTES_MAX: usize = 64 * 1024;
+
 /// Maximum encoded size of an error's diagnostic. A larger one is omitted.
 const DIAGNOSTIC_BYTES_MAX: usize = 3 * 1024;
 
@@ -166,11 +169,21 @@ pub fn to_status(error: &RemoteError) -> Status {
         diagnostic: diagnostic.filter(fits),
     };
     let code = code_of(error.kind);
-    Status::with_details(code, error.message.clone(), detail.encode_to_vec().into())
+    let message = bounded_message(error.message.clone());
+    Status::with_details(code, message, detail.encode_to_vec().into())
 }
 
-/// A message that fits in the trailers beside `detail`. A longer one loses its middle, because its
-/// end usually says what to do. `is_repeated`: the details have the standard form, with a copy.
+/// An error's message, without its middle if it exceeds 64 KiB. [`to_status`] applies it to every
+/// error of a call, and an interface applies it to the errors that it raises itself.
+pub fn bounded_message(message: String) -> String {
+    if message.len() <= ERROR_BYTES_MAX {
+        return message;
+    }
+    without_middle(&message, &char::len_utf8, ERROR_BYTES_MAX)
+}
+
+/// A message that fits in the trailers beside `detail`. A longer one loses its middle.
+/// `is_repeated`: the details have the standard form, with a copy.
 pub fn trailer_message(message: &str, detail: &ErrorDetail, is_repeated: bool) -> String {
     // Sizes are in thirds of a byte, because base64 sends three bytes of the details as four.
     let repeated = if is_repeated { 4 } else { 0 };
@@ -180,10 +193,15 @@ pub fn trailer_message(message: &str, detail: &ErrorDetail, is_repeated: bool) -
     if fitting_bytes(message.chars(), &size, available) == message.len() {
         return message.to_owned();
     }
+    without_middle(message, &size, available)
+}
+
+/// The start and the end, which usually says what to do, of a message that exceeds `available`.
+fn without_middle(message: &str, size: &dyn Fn(char) -> usize, available: usize) -> String {
     let omission: usize = OMISSION.chars().map(size).sum();
     let quarter = available.saturating_sub(omission) / 4;
-    let head = fitting_bytes(message.chars(), &size, 3 * quarter);
-    let tail = message.len() - fitting_bytes(message.chars().rev(), &size, quarter);
+    let head = fitting_bytes(message.chars(), size, 3 * quarter);
+    let tail = message.len() - fitting_bytes(message.chars().rev(), size, quarter);
     format!("{}{OMISSION}{}", &message[..head], &message[tail..])
 }
 
@@ -336,7 +354,8 @@ mod tests {
                 diagnostic: Some(Box::new(Diagnostic::new("unknown").with("name", name))),
             };
             let whole = to_status(&error);
-            assert_eq!(whole.message(), error.message);
+            let is_whole = error.message.len() <= 64 * 1024;
+            assert_eq!(whole.message() == error.message, is_whole);
             let detail = detail_of(&whole).expect("a detail");
             for is_standard in [false, true] {
                 let message = trailer_message(whole.message(), &detail, is_standard);
@@ -392,5 +411,16 @@ mod tests {
     fn a_message_that_is_too_large_has_not_expired() {
         let bare = from_status(&Status::out_of_range("message length too large"));
         assert_eq!(bare.kind, ErrorKind::Invalid);
+    }
+
+    #[test]
+    fn no_error_echoes_megabytes_of_input() {
+        let mut error = from_status(&Status::invalid_argument(""));
+        error.message = format!("`{}` is no date: fix it", "表".repeat(1 << 20));
+        let message = from_status(&to_status(&error)).message;
+        assert!(message.len() <= 64 * 1024);
+        assert!(message.starts_with("`表") && message.ends_with("表` is no date: fix it"));
+        assert!(message.contains("表 [...] 表"));
+        assert_eq!(bounded_message(message.clone()), message);
     }
 }

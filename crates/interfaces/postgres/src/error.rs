@@ -4,7 +4,7 @@ use std::io;
 
 use arrow::error::ArrowError;
 use tagma_core::{Diagnostic, ErrorKind, ErrorReason};
-use tagma_proto::RemoteError;
+use tagma_proto::{RemoteError, bounded_message};
 
 /// SQLSTATE codes, named as in PostgreSQL's list.
 pub(crate) mod code {
@@ -67,7 +67,7 @@ impl Error {
     pub(crate) fn new(code: &'static str, message: impl Into<String>) -> Self {
         Self {
             code,
-            message: message.into(),
+            message: bounded_message(message.into()),
             is_fatal: false,
             routine: None,
         }

@@ -40,7 +40,7 @@ impl Error {
         };
         Self {
             kind,
-            message: message.into(),
+            message: tagma_proto::bounded_message(message.into()),
             detail: Box::new(detail),
             status: None,
         }
