@@ -106,6 +106,19 @@ fn ordinary_queries_are_read() {
 }
 
 #[test]
+fn a_repeated_list_of_literals_counts_once() {
+    let union = |shift: usize| {
+        let branches = (0..6).map(|branch| {
+            let skus = Vec::from_iter((0..2_000).map(|n| format!("'s{}'", n + branch * shift)));
+            format!("SELECT a FROM t WHERE sku IN ({})", skus.join(", "))
+        });
+        Vec::from_iter(branches).join(" UNION ALL ")
+    };
+    assert_eq!(refusal(&union(0)), None);
+    refused_with(&union(1), "tokens, the maximum is");
+}
+
+#[test]
 fn size_and_nesting_are_bounded() {
     let long_chain = |terms: usize, word: &str| {
         let terms: Vec<String> = (0..terms).map(|n| format!("a = {n}")).collect();

@@ -1,5 +1,7 @@
 //! Limits that hold before the parser runs.
 
+use std::collections::BTreeSet;
+
 use sqlparser::dialect::GenericDialect;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
@@ -38,10 +40,7 @@ pub(super) fn tokens(
                 reason: e.to_string(),
             })?,
     };
-    let count = tokens
-        .iter()
-        .filter(|t| !matches!(t.token, Token::Whitespace(_)))
-        .count();
+    let count = count_tokens(&tokens);
     if count > SEGMENT_NODES_MAX {
         return Err(Error::TooMany {
             count,
@@ -51,6 +50,43 @@ pub(super) fn tokens(
     check_nesting(&tokens)?;
     check_types(&tokens)?;
     Ok(tokens)
+}
+
+/// The number of tokens. An `IN` list of literals counts without its commas, and once however often
+/// it occurs, because the SQL of a business event repeats the event's conditions.
+fn count_tokens(tokens: &[TokenWithSpan]) -> usize {
+    let mut tokens = Vec::from_iter(tokens.iter().map(|token| &token.token));
+    tokens.retain(|token| !matches!(token, Token::Whitespace(_)));
+    let mut lists = BTreeSet::new();
+    let mut count = 0;
+    let mut rest = tokens.as_slice();
+    while let [first, others @ ..] = rest {
+        count += 1;
+        rest = others;
+        if matches!(first, Token::Word(word) if word.keyword == Keyword::IN)
+            && let [Token::LParen, items @ ..] = others
+        {
+            let listed = items.chunks(2).take_while(|pair| is_list_item(pair));
+            let (list, after) = items.split_at(2 * listed.count());
+            count += 1;
+            if lists.insert(list) {
+                count += list.len() / 2;
+            }
+            rest = after;
+        }
+    }
+    count
+}
+
+/// Whether `pair` is a literal and a comma.
+fn is_list_item(pair: &[&Token]) -> bool {
+    matches!(
+        pair,
+        [
+            Token::SingleQuotedString(_) | Token::Number(..),
+            Token::Comma
+        ]
+    )
 }
 
 fn check_nesting(tokens: &[TokenWithSpan]) -> Result<(), Error> {
