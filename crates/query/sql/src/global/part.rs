@@ -7,6 +7,7 @@ use datafusion::common::DataFusionError;
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_plan::execute_stream;
+use datafusion::prelude::SessionContext;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
@@ -15,12 +16,14 @@ use super::error::Error;
 use super::gather::PartRef;
 use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, physical, physical_for_sorted, uncorrected};
-use super::plan_cache::{SessionPlan, plan_in_session, shared_plan};
+use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
-use crate::session::{SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack};
+use crate::session::{
+    SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, running_session,
+};
 use crate::tag_run::ShardAt;
 
 /// Rows of a part over one shard.
@@ -65,26 +68,16 @@ pub async fn answer_part(
     let question = question.clone();
     let shard = shard.clone();
     let planning = on_deep_stack(async move {
-        let SessionPlan {
-            mut context,
-            is_cached,
-            query,
-        } = plan_in_session(&runtime, &question, &session, &stop).await?;
-        let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
-        let mut found = query.and_then(|own| find_in_query(own, &part).map_err(Error::planning));
-        let is_missing = !matches!(found, Ok(Some(_)));
-        if is_missing && is_cached {
-            context = build_session(&runtime, &session, &stop).map_err(Error::planning)?;
-        }
-        if is_missing
-            && let Some(plan) = uncorrected(&context, &question).await
-            && let Ok(Some(earlier)) = find(plan, &part)
-        {
-            found = Ok(Some(earlier));
-        }
-        let found = found?.ok_or(Error::OtherVersion)?;
+        let cached = shared
+            .as_deref()
+            .and_then(|shared| cached_part(shared, &part, &runtime, &session, &stop));
+        let found = match cached {
+            Some(found) => found,
+            None => planned_part(&question, &part, &runtime, &session, &stop).await?,
+        };
+        let context = found.context;
         let plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
-        let plan = if has_order {
+        let plan = if found.has_order {
             physical_for_sorted(&context, plan, &stop).await
         } else {
             physical(&context, plan, &stop).await
@@ -92,7 +85,7 @@ pub async fn answer_part(
         let plan = plan.map_err(Error::planning)?;
         let task = context.task_ctx();
         // Any other plan may contain functions of this session.
-        if let Some(shared) = shared.filter(|_| is_cached && !is_missing) {
+        if let Some(shared) = shared.filter(|_| found.is_cached) {
             let batch_rows = task.session_config().batch_size();
             let added = shared.parts.add(&part, &plan, batch_rows, &question);
             added.map_err(Error::planning)?;
@@ -101,6 +94,66 @@ pub async fn answer_part(
     });
     let rows = planning.await.map_err(|_| crate::BrokenOff)??;
     Ok(part_rows(rows))
+}
+
+/// The plan of a part, and the session in which it runs.
+struct FoundPart {
+    context: SessionContext,
+    plan: LogicalPlan,
+    /// Whether its query names an order.
+    has_order: bool,
+    /// Whether it comes from the cached plan.
+    is_cached: bool,
+}
+
+fn cached_part(
+    shared: &SharedPlan,
+    part: &PartRef,
+    runtime: &SqlRuntime,
+    session: &SessionSpec,
+    stop: &Stop,
+) -> Option<FoundPart> {
+    let context = running_session(runtime, session, stop).ok()?;
+    let plan = shared.part(part, &context)?;
+    Some(FoundPart {
+        context,
+        plan,
+        has_order: shared.has_order(),
+        is_cached: true,
+    })
+}
+
+/// Finds `part` in the plan of the whole question.
+async fn planned_part(
+    question: &Question,
+    part: &PartRef,
+    runtime: &SqlRuntime,
+    session: &SessionSpec,
+    stop: &Stop,
+) -> Result<FoundPart, Error> {
+    let SessionPlan {
+        mut context,
+        is_cached,
+        query,
+    } = plan_in_session(runtime, question, session, stop).await?;
+    let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
+    let mut found = query.and_then(|own| find_in_query(own, part).map_err(Error::planning));
+    let is_missing = !matches!(found, Ok(Some(_)));
+    if is_missing && is_cached {
+        context = build_session(runtime, session, stop).map_err(Error::planning)?;
+    }
+    if is_missing
+        && let Some(plan) = uncorrected(&context, question).await
+        && let Ok(Some(earlier)) = find(plan, part)
+    {
+        found = Ok(Some(earlier));
+    }
+    Ok(FoundPart {
+        context,
+        plan: found?.ok_or(Error::OtherVersion)?.plan,
+        has_order,
+        is_cached: is_cached && !is_missing,
+    })
 }
 
 fn part_rows(rows: SendableRecordBatchStream) -> PartRows {

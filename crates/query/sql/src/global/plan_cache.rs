@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
@@ -21,9 +21,13 @@ use tagma_core::time::local_date;
 use tokio::sync::Mutex as AsyncMutex;
 
 use super::error::Error;
+use super::gather::PartRef;
+use super::ordered::is_sorted;
 use super::part_plans::PartPlans;
 use super::plan::{PlannedQuery, planned};
 use super::query::Question;
+use super::scalars::answered;
+use super::split::{Part, Splitter};
 use crate::session::{
     NOW_NAMES, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
     is_shareable_scalar, running_session,
@@ -73,12 +77,39 @@ pub(super) struct SharedPlan {
     query: PlannedQuery,
     /// The instant that it was planned for.
     as_of: AsOf,
+    /// The parts of a query without scalar subqueries, by number and without tables. A `UNION` can
+    /// have a part for each branch, so splitting it again for each would take quadratic time.
+    split: OnceLock<Vec<Part>>,
     pub(super) parts: PartPlans,
 }
 
 impl SharedPlan {
     fn is_for_another_instant(&self, question: &Question) -> bool {
         self.query.reads_instant && self.as_of != question.as_of
+    }
+
+    /// Whether the query names an order.
+    pub(super) fn has_order(&self) -> bool {
+        is_sorted(&self.query.plan)
+    }
+
+    /// The plan of `wanted` over the tables of `context`; `None` if it must be found in the whole
+    /// plan. It needs a deep stack.
+    pub(super) fn part(&self, wanted: &PartRef, context: &SessionContext) -> Option<LogicalPlan> {
+        if wanted.query != 0 || wanted.scalars.is_some() {
+            return None;
+        }
+        let split = || detached_parts(&self.query.plan, context).unwrap_or_default();
+        let part = self.split.get_or_init(split).get(wanted.number as usize)?;
+        if part.name.checksum != wanted.checksum {
+            return None;
+        }
+        bound(&part.plan, &|scan| session_source(context, scan)).ok()
+    }
+
+    #[cfg(test)]
+    pub(super) fn split_parts(&self) -> usize {
+        self.split.get().map_or(0, Vec::len)
     }
 }
 
@@ -216,6 +247,7 @@ pub(super) async fn plan_in_session(
             Some(query) => Slot::Planned(Arc::new(SharedPlan {
                 query,
                 as_of: question.as_of,
+                split: OnceLock::new(),
                 parts: PartPlans::default(),
             })),
             None => Slot::Unshared,
@@ -280,6 +312,22 @@ fn detached(query: &PlannedQuery) -> Result<Option<PlannedQuery>> {
     with_sources(query, &schema_source).map(Some)
 }
 
+/// The parts of a cached `plan`, which is split over the tables of `context`.
+fn detached_parts(plan: &LogicalPlan, context: &SessionContext) -> Result<Vec<Part>> {
+    let plan = bound(plan, &|scan| session_source(context, scan))?;
+    let mut splitter = Splitter {
+        query: 0,
+        scalars: None,
+        gather: None,
+        parts: Vec::new(),
+    };
+    splitter.rest(answered(plan, None)?)?;
+    for part in &mut splitter.parts {
+        part.plan = bound(&part.plan, &schema_source)?;
+    }
+    Ok(splitter.parts)
+}
+
 fn is_shareable(part: &Expr) -> bool {
     match part {
         Expr::ScalarFunction(call) => is_shareable_scalar(&call.func),
@@ -308,23 +356,26 @@ fn session_source(context: &SessionContext, scan: &TableScan) -> Result<Source> 
     }
 }
 
-/// A copy of `query` in which each scan has the table that `source` returns for it.
+/// A copy of `plan` in which each scan has the table that `source` returns for it.
+fn bound(plan: &LogicalPlan, source: &dyn Fn(&TableScan) -> Result<Source>) -> Result<LogicalPlan> {
+    let bound = plan
+        .clone()
+        .transform_up_with_subqueries(|node| match node {
+            LogicalPlan::TableScan(mut scan) => {
+                scan.source = source(&scan)?;
+                Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
+            }
+            other => Ok(Transformed::no(other)),
+        });
+    Ok(bound?.data)
+}
+
+/// [`bound`] for all plans of `query`.
 fn with_sources(
     query: &PlannedQuery,
     source: &dyn Fn(&TableScan) -> Result<Source>,
 ) -> Result<PlannedQuery> {
-    let bind = |plan: &LogicalPlan| -> Result<LogicalPlan> {
-        let bound = plan
-            .clone()
-            .transform_up_with_subqueries(|node| match node {
-                LogicalPlan::TableScan(mut scan) => {
-                    scan.source = source(&scan)?;
-                    Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
-                }
-                other => Ok(Transformed::no(other)),
-            });
-        Ok(bound?.data)
-    };
+    let bind = |plan: &LogicalPlan| bound(plan, source);
     Ok(PlannedQuery {
         plan: bind(&query.plan)?,
         combined: query.combined.iter().map(bind).collect::<Result<_>>()?,

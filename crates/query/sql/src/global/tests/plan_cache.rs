@@ -9,7 +9,7 @@ use tagma_core::time::Zone;
 use super::cluster::{asked_of, texts};
 use crate::global::Question;
 use crate::global::plan::TABLE_AGGREGATE_RULES;
-use crate::global::plan_cache::plan_in_session;
+use crate::global::plan_cache::{plan_in_session, shared_plan};
 use crate::session::{Stop, on_deep_stack, running_session};
 use crate::test_world::{DAY, MARCH, World, block_on, name, row, table, zone};
 
@@ -124,4 +124,21 @@ fn a_cached_plan_reads_the_current_rows_and_clock() {
             assert_eq!(texts(&rows.expect("rows")), [[count]], "{sql}, {hour}");
         }
     }
+}
+
+#[test]
+fn a_union_is_split_once_for_all_of_its_parts() {
+    const BRANCHES: usize = 12;
+    let rows = (0..3).map(|person| row(person, u64::from(person) + 1, "pay"));
+    let three = World::events(&Vec::from_iter(rows));
+    let one = World::events(&[row(0, 1, "pay")]);
+    let branches = (0..BRANCHES)
+        .map(|number| format!("SELECT count(*) AS n FROM events WHERE kind <> 'other{number}'"));
+    let asked = question(&Vec::from_iter(branches).join(" UNION ALL "), MARCH);
+    for (world, count) in [(&three, "3"), (&one, "1")] {
+        let rows = asked_of(&three.runtime, asked.clone(), vec![world.shard_at()]);
+        assert_eq!(texts(&rows.expect("rows")), [[count]; BRANCHES]);
+    }
+    let shared = block_on(shared_plan(&three.runtime, &asked)).expect("cached");
+    assert_eq!(shared.split_parts(), BRANCHES);
 }
