@@ -44,9 +44,6 @@ impl Service {
                 "each published tag must have exactly one manifest",
             ));
         }
-        let permit = self.gates.tag_runs.acquire().await;
-        let _permit = permit.expect("the semaphore is never closed");
-        let snapshot = self.admit(&run.address, run.shard).await?;
         // Replicas run no job.
         let owned = self
             .owned
@@ -54,6 +51,8 @@ impl Service {
             .into_iter()
             .filter(|shard| shard.unflushed_limit().is_owner())
             .count();
+        let permit = self.gates.tag_runs.acquire(run.job, owned).await;
+        let snapshot = self.admit(&run.address, run.shard).await?;
         let job = JobOf {
             job: run.job,
             epoch: run.shard.1,
@@ -61,7 +60,7 @@ impl Service {
             spec,
             manifests: run.tag_manifests,
             format: SectionFormat::at_level(run.feature_level),
-            local_shards: owned.min(self.gates.tag_runs_max),
+            local_shards: permit.shares,
         };
         let names = BTreeSet::from_iter(job.spec.tags.iter().map(|tag| tag.name.clone()));
         let pack = exec::run_tags(&self.threads, &self.store, &self.tags, &snapshot, job).await?;

@@ -27,6 +27,10 @@ const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
 /// the CPUs between such queries and those of other users.
 const EXTRA_AD_HOC_THREADS: usize = 6;
 
+/// Batch work is divided by the number of CPUs. The other threads serve sends and further runs
+/// while a runaway tag keeps those busy.
+const BATCH_THREADS_PER_CPU: usize = 2;
+
 /// Batches that are computed before somebody takes them.
 const AHEAD: usize = 2;
 
@@ -42,6 +46,7 @@ pub struct SqlThreads {
 }
 
 struct ThreadPools {
+    cpus: usize,
     serving: ThreadPool,
     batch: ThreadPool,
     ad_hoc: ThreadPool,
@@ -100,8 +105,9 @@ impl SqlThreads {
         let threads = threads.max(1);
         let ad_hoc = threads + EXTRA_AD_HOC_THREADS;
         let pools = Arc::new(ThreadPools {
+            cpus: threads,
             serving: ThreadPool::start("tagma-serving", threads, || ())?,
-            batch: ThreadPool::start("tagma-sql", threads, || ())?,
+            batch: ThreadPool::start("tagma-sql", BATCH_THREADS_PER_CPU * threads, || ())?,
             ad_hoc: ThreadPool::start("tagma-ad-hoc", ad_hoc, lower_priority)?,
         });
         pools.serving.runtime().spawn(sql.clone().balance());
@@ -129,9 +135,12 @@ impl SqlThreads {
         &self.sql
     }
 
-    /// The number of threads.
+    /// The number of threads among which one piece of work should be divided.
     pub fn threads(&self) -> usize {
-        self.runtime().metrics().num_workers()
+        match self.sql.workload() {
+            Workload::Batch => self.pools.cpus,
+            Workload::Serving | Workload::AdHoc => self.runtime().metrics().num_workers(),
+        }
     }
 
     /// Runs `work` here; dropping the future cancels it.
@@ -269,5 +278,24 @@ mod tests {
             let all = taken.try_collect::<Vec<i32>>().await;
             assert!(matches!(all, Err(Error::TimedOut(_))), "{all:?}");
         });
+    }
+
+    #[test]
+    fn batch_work_runs_beside_a_job_that_never_yields() {
+        let world = World::new();
+        let threads = SqlThreads::new(world.runtime.clone(), 1).expect("threads");
+        assert_eq!(threads.threads(), 1);
+        let (started, has_started) = oneshot::channel();
+        let (release, released) = std::sync::mpsc::channel();
+        let runaway = threads.run(async move {
+            started.send(()).expect("awaited");
+            released.recv_timeout(Duration::from_secs(60))
+        });
+        let other = async {
+            has_started.await.expect("started");
+            threads.run(async move { release.send(()) }).await
+        };
+        let ended = block_on(futures::future::join(runaway, other));
+        assert_eq!(ended, (Ok(Ok(())), Ok(Ok(()))));
     }
 }
