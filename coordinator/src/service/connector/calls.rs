@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use tagma_channels::SecretValues;
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, Message, ToMessage,
-    catalog::{BUSINESS_EVENTS_LEVEL, Command, RecordChange},
+    catalog::{Command, RecordChange},
     message,
     schema::Name,
 };
@@ -87,10 +87,8 @@ pub(crate) async fn save(
 ) -> Result<LogIndex> {
     let new = ConnectorDocument::from_json(&secrets::with_stored_settings(json, entered));
     let new = new.map_err(|error| Error::new(error.kind(), error.to_message()))?;
-    if new.contact_settings().is_some() {
-        // A new cluster is still raising its level.
-        context.reaches(BUSINESS_EVENTS_LEVEL).await;
-    }
+    // A new cluster is still raising its level.
+    context.reaches(new.kind.level).await;
     let (catalog, name) = (context.catalog(), &new.name);
     let known = StoredConnector::all(&catalog)?;
     let old = known.iter().find(|one| one.document.name == *name);

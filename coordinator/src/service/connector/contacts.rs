@@ -10,7 +10,7 @@ use tagma_channels::{
 use tagma_contacts::{ClusterStore, ContactSync, Layout};
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
-    catalog::{BUSINESS_EVENTS_LEVEL, Catalog},
+    catalog::Catalog,
     message,
     schema::{Name, TableSchema},
 };
@@ -38,7 +38,7 @@ impl JobFactory {
             values,
             ..StoredSecrets::default()
         });
-        let settings = document.contact_settings().cloned().unwrap_or_default();
+        let settings = document.settings();
         ContactSource::open(document.kind(), &settings, &environment)
             .map_err(|error| Error::new(error.kind(), error.to_message()))
     }
@@ -72,14 +72,8 @@ pub(super) fn check(
 ) -> Result<Option<Message>> {
     let invalid =
         |problem: Message| Error::new(ErrorKind::Invalid, problem.about("connector", &new.name));
-    let settings = new.contact_settings().cloned().unwrap_or_default();
+    let settings = new.settings();
     ContactSource::validate(new.kind(), &settings).map_err(|error| invalid(error.to_message()))?;
-    if catalog.level < BUSINESS_EVENTS_LEVEL {
-        return Err(invalid(message!(
-            "contact_connector_level",
-            "this kind of connector needs every node to be upgraded"
-        )));
-    }
     if let Some(other) = others
         .iter()
         .find(|one| one.table == new.table || one.name == new.name)
@@ -178,7 +172,7 @@ pub(crate) async fn receive(
     request: &Callback,
 ) -> Result<CallbackReply> {
     let found = StoredConnector::named(&context.catalog(), name).ok();
-    let found = found.filter(|one| one.document.contact_settings().is_some());
+    let found = found.filter(|one| one.document.has_contacts());
     let connector = found.ok_or_else(|| Error::unknown("connector", name, None))?;
     let sync = JobFactory::installed(context)?
         .open_contacts(&connector)

@@ -89,7 +89,17 @@ pub(super) fn check_change(
 ) -> Result<Option<Message>> {
     let (name, table) = (&new.name, new.table.as_str());
     catalog.check_user_table(&new.table)?;
-    if new.contact_settings().is_some() {
+    if catalog.level < new.kind.level {
+        let problem = message!(
+            "contact_connector_level",
+            "this kind of connector needs every node to be upgraded"
+        );
+        return Err(Error::new(
+            ErrorKind::Invalid,
+            problem.about("connector", name),
+        ));
+    }
+    if new.has_contacts() {
         return contacts::check(catalog, new_tables, new, old, others);
     }
     let staged = new_tables.iter().find(|one| one.name == new.table);
@@ -169,7 +179,7 @@ pub(in crate::service) fn key_changes(
             .as_str()
             .map_or_else(|| value.to_string(), str::to_owned)
     };
-    let changes = ConnectorDocument::KEYS.into_iter().map(|key| KeyChange {
+    let changes = ConnectorDocument::known_keys().map(|key| KeyChange {
         key,
         before: old.get(key).map(text),
         after: new.get(key).map(text),

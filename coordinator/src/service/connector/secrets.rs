@@ -6,7 +6,7 @@ use tagma_core::{
     ErrorKind, ToMessage,
     catalog::{Catalog, STORED_SECRET},
 };
-use tagma_load::connector::ConnectorDocument;
+use tagma_load::connector::{ConnectorDocument, ConnectorKind};
 
 use crate::{
     error::{Error, Result},
@@ -26,7 +26,7 @@ pub(super) fn owner(document: &ConnectorDocument) -> SecretOwner {
         kind: "connector",
         name: document.name.to_string(),
         settings: settings.cloned().unwrap_or_default(),
-        secret_settings: ConnectorDocument::secret_settings(document.kind()).to_vec(),
+        secret_settings: document.kind.secret_settings(),
     }
 }
 
@@ -47,10 +47,11 @@ pub(super) fn with_stored_settings(json: &str, entered: &SecretValues) -> String
         return json.to_owned();
     };
     for (kind, settings) in &mut keys {
-        let names = ConnectorDocument::secret_settings(kind).iter();
-        let names = names.filter(|name| entered.contains_key(**name));
+        let names = ConnectorKind::named(kind).map(ConnectorKind::secret_settings);
+        let names = names.into_iter().flatten();
+        let names = names.filter(|name| entered.contains_key(*name));
         if let Some(settings) = settings.as_object_mut() {
-            settings.extend(names.map(|name| ((*name).to_owned(), STORED_SECRET.into())));
+            settings.extend(names.map(|name| (name.to_owned(), STORED_SECRET.into())));
         }
     }
     Json::Object(keys).to_string()

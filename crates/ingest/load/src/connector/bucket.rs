@@ -15,15 +15,22 @@ use tagma_core::{
     Diagnostic, Message,
     catalog::{Catalog, LoadInfo},
     message,
-    schema::Name,
+    schema::{Name, TableSchema},
 };
 use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
 
 use super::{
-    ConnectorEnvironment, ConnectorJob, ConnectorState, RunRequest, Totals,
+    ConnectorDocument, ConnectorEnvironment, ConnectorJob, ConnectorState, ResetRequest,
+    RunRequest, Totals,
     environment::{invalid_setting, rejected_setting, secret},
     job::state_after,
+    kind::{
+        ConnectorKind, SettingInfo,
+        SettingType::{Choice, Flag, List, Secret, Text},
+        Trigger, deserialize,
+    },
+    source::{Deletions, RunMemory, Source, SourceFuture},
 };
 use crate::{
     Delimiter, Format, LoadEvent, LoadMode, LoadOptions, LoadOutcome, NamedFile, Replacement,
@@ -35,6 +42,30 @@ use crate::{
 
 /// When objects that need no more work were modified, by URL and size.
 pub(super) type SeenObjects = BTreeMap<(String, u64), i64>;
+
+pub(super) static KIND: ConnectorKind = ConnectorKind {
+    name: "bucket",
+    trigger: Trigger::Schedule("*/5 * * * *"),
+    created_table: None,
+    level: 0,
+    settings: &[
+        SettingInfo::new("url", Text)
+            .required()
+            .example("s3://BUCKET/PREFIX/, oss://…, cos://…"),
+        SettingInfo::new("access_key_id", Secret).required(),
+        SettingInfo::new("secret_access_key", Secret).required(),
+        SettingInfo::new("region", Text),
+        SettingInfo::new("endpoint", Text),
+        SettingInfo::new("path_style", Flag),
+        SettingInfo::new("format", Choice(&["csv", "ndjson", "parquet"])).advanced(),
+        SettingInfo::new("encoding", Text).advanced(),
+        SettingInfo::new("delimiter", Text).advanced(),
+        SettingInfo::new("sheet", Text).advanced(),
+        SettingInfo::new("replace", Flag).advanced(),
+        SettingInfo::new("exclude", List).advanced(),
+    ],
+    parse: deserialize::<BucketSource>,
+};
 
 /// The settings under `bucket`.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -52,6 +83,57 @@ pub(super) struct BucketSource {
     sheet: Option<String>,
     exclude: Vec<String>,
     pub(super) replace: bool,
+}
+
+impl Source for BucketSource {
+    fn check(&self, table: &Name, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
+        self.options(table, environment).map(drop)
+    }
+
+    fn deletions(&self, table: &TableSchema, _request: &RunRequest) -> Result<Deletions, Failure> {
+        if self.replace || replaces_part(table) {
+            return Ok(Deletions::Rows);
+        }
+        Ok(Deletions::None)
+    }
+
+    fn location(&self) -> &str {
+        &self.url
+    }
+
+    fn position_name(&self, _document: &ConnectorDocument) -> String {
+        self.url.clone()
+    }
+
+    fn committed(&self, document: &ConnectorDocument, catalog: &Catalog, _name: &str) -> Totals {
+        self.totals(catalog, &document.table)
+    }
+
+    fn read<'a>(
+        &'a self,
+        job: &'a ConnectorJob,
+        memory: &'a mut RunMemory,
+        request: &'a RunRequest,
+    ) -> SourceFuture<'a, Vec<Message>> {
+        Box::pin(async move {
+            job.destination()?;
+            self.run(job, memory.of(), request).await
+        })
+    }
+
+    fn reposition<'a>(
+        &'a self,
+        _job: &'a ConnectorJob,
+        _table: &'a TableSchema,
+        request: &'a ResetRequest,
+    ) -> SourceFuture<'a, RunRequest> {
+        Box::pin(async move {
+            Ok(RunRequest {
+                reloads_after: Some(self.reset_url(request.position.as_deref())?),
+                ..RunRequest::default()
+            })
+        })
+    }
 }
 
 impl BucketSource {

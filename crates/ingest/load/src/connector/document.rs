@@ -1,6 +1,8 @@
 //! The `connector:` document.
 
-use serde::{Deserialize, de::DeserializeOwned};
+use std::sync::Arc;
+
+use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use tagma_client::Failure;
 use tagma_core::{
@@ -13,12 +15,10 @@ use tagma_core::{
 
 use super::{
     ConnectorEnvironment, RunRequest, Totals,
-    bucket::BucketSource,
-    database::DatabaseSource,
-    environment::{SyntaxCheck, invalid_setting, secret},
-    kafka::KafkaSource,
+    environment::{SyntaxCheck, invalid_setting},
+    kind::{ConnectorKind, KINDS, Trigger, unknown_key},
+    source::{Deletions, Source},
 };
-use crate::table::next_file::replaces_part;
 
 const DOCUMENT_BYTES_MAX: usize = 64 << 10;
 
@@ -31,46 +31,27 @@ pub struct ConnectorDocument {
     pub table: Name,
     /// The document as it is stored: as written, apart from the units of some durations.
     pub keys: Map<String, Json>,
-    pub(super) source: SourceSettings,
+    /// The kind of its source.
+    pub kind: &'static ConnectorKind,
+    pub(super) source: Arc<dyn Source>,
     schedule: Option<String>,
     timezone: Option<String>,
 }
 
-#[derive(Debug, Clone)]
-pub(super) enum SourceSettings {
-    Kafka(KafkaSource),
-    Database(DatabaseSource),
-    Bucket(BucketSource),
-    /// Its kind and settings. The server has the clients of these sources.
-    Contacts(&'static str, Map<String, Json>),
-}
-
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct TopLevel {
     connector: Name,
     table: Name,
     schedule: Option<String>,
     timezone: Option<String>,
-    kafka: Option<Json>,
-    database: Option<Json>,
-    bucket: Option<Json>,
-    wecom: Option<Json>,
-    official_account: Option<Json>,
 }
 
 impl ConnectorDocument {
-    /// The keys of a document besides its name.
-    pub const KEYS: [&str; 8] = [
-        "table",
-        "schedule",
-        "timezone",
-        "kafka",
-        "database",
-        "bucket",
-        "wecom",
-        "official_account",
-    ];
+    /// The keys that a document can have besides its name.
+    pub fn known_keys() -> impl Iterator<Item = &'static str> {
+        let kinds = KINDS.iter().map(|kind| kind.name);
+        ["table", "schedule", "timezone"].into_iter().chain(kinds)
+    }
 
     /// Reads and validates a document without using the network or a secret.
     ///
@@ -83,15 +64,23 @@ impl ConnectorDocument {
         let keys = serde_json::from_str(json);
         let keys = keys.map_err(|error| Failure::invalid(format!("invalid JSON: {error}")))?;
         let mut document = Self::from_keys(keys)?;
-        if let SourceSettings::Database(source) = &document.source {
-            source.normalize_durations(&mut document.keys["database"])?;
-        }
-        match (document.is_continuous(), document.schedule(Zone::UTC)?) {
-            (true, Some(_)) => Err(invalid_setting("schedule", "a topic is read continuously")),
-            (false, None) => Err(Failure::invalid(
+        let kind = document.kind;
+        document.source.normalize(&mut document.keys[kind.name])?;
+        match (kind.trigger, document.schedule(Zone::UTC)?) {
+            (Trigger::Stream, Some(_)) => {
+                Err(invalid_setting("schedule", "a topic is read continuously"))
+            }
+            (Trigger::Requests, Some(_)) => Err(invalid_setting(
+                "schedule",
+                "requests are stored when they arrive",
+            )),
+            (Trigger::Schedule(_), None) => Err(Failure::invalid(
                 "the key `schedule` is missing: for example, '*/5 * * * *' is every five minutes",
             )),
-            _ => document.check(&SyntaxCheck).map(|()| document),
+            _ => {
+                document.source.check(&document.table, &SyntaxCheck)?;
+                Ok(document)
+            }
         }
     }
 
@@ -100,99 +89,59 @@ impl ConnectorDocument {
     /// # Errors
     /// Invalid for missing or unknown keys.
     pub fn from_keys(keys: Map<String, Json>) -> Result<Self, Failure> {
+        let known = Vec::from_iter(["connector"].into_iter().chain(Self::known_keys()));
+        if let Some(key) = keys.keys().find(|key| !known.contains(&key.as_str())) {
+            return Err(Failure::invalid(unknown_key(key, &known)));
+        }
         let top: TopLevel = serde_json::from_value(Json::Object(keys.clone()))
             .map_err(|error| Failure::invalid(error.to_string()))?;
-        let sources = [
-            ("kafka", top.kafka),
-            ("database", top.database),
-            ("bucket", top.bucket),
-            ("wecom", top.wecom),
-            ("official_account", top.official_account),
-        ];
-        let mut sources = sources
-            .into_iter()
-            .filter_map(|(kind, keys)| Some((kind, keys?)));
-        let (Some((kind, own)), None) = (sources.next(), sources.next()) else {
-            return Err(Failure::invalid(
-                "exactly one of `kafka`, `database`, `bucket`, `wecom` and `official_account` is \
-                 required",
-            ));
+        let mut sources = KINDS.iter().filter_map(|kind| {
+            let settings = keys.get(kind.name).filter(|own| !own.is_null())?;
+            Some((*kind, settings.clone()))
+        });
+        let (Some((kind, settings)), None) = (sources.next(), sources.next()) else {
+            let names = Vec::from_iter(KINDS.iter().map(|kind| kind.name)).join("`, `");
+            return Err(Failure::invalid(format!(
+                "exactly one of `{names}` is required"
+            )));
         };
-        let source = match kind {
-            "kafka" => SourceSettings::Kafka(settings(kind, own)?),
-            "database" => SourceSettings::Database(settings(kind, own)?),
-            "bucket" => SourceSettings::Bucket(settings(kind, own)?),
-            _ => SourceSettings::Contacts(kind, settings(kind, own)?),
-        };
+        let source = (kind.parse)(kind, numbers_as_text(kind.name, settings)?)?;
         Ok(Self {
             name: top.connector,
             table: top.table,
             keys,
+            kind,
             source,
             schedule: top.schedule,
             timezone: top.timezone,
         })
     }
 
-    /// Checks the source's settings.
-    fn check(&self, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
-        match &self.source {
-            SourceSettings::Kafka(source) => source.config(environment).map(drop),
-            SourceSettings::Database(source) => source.secrets(environment).map(drop),
-            SourceSettings::Bucket(source) => source.options(&self.table, environment).map(drop),
-            SourceSettings::Contacts(kind, settings) => Self::secret_settings(kind)
-                .iter()
-                .try_for_each(|key| match settings.get(*key) {
-                    Some(Json::String(text)) => secret(environment, key, Some(text)).map(drop),
-                    _ => Ok(()),
-                }),
-        }
-    }
-
-    /// The settings of a `wecom` or `official_account` connector.
-    pub fn contact_settings(&self) -> Option<&Map<String, Json>> {
-        match &self.source {
-            SourceSettings::Contacts(_, settings) => Some(settings),
-            _ => None,
-        }
-    }
-
     /// The key of its source, such as `kafka`.
     pub fn kind(&self) -> &'static str {
-        match &self.source {
-            SourceSettings::Kafka(_) => "kafka",
-            SourceSettings::Database(_) => "database",
-            SourceSettings::Bucket(_) => "bucket",
-            SourceSettings::Contacts(kind, _) => kind,
-        }
+        self.kind.name
     }
 
-    /// The names of the settings that are secrets, for a `kind` of source.
-    pub fn secret_settings(kind: &str) -> &'static [&'static str] {
-        match kind {
-            "kafka" | "database" => &["password", "tls_ca", "tls_certificate", "tls_key"],
-            "bucket" => &["access_key_id", "secret_access_key"],
-            "wecom" | "official_account" => &["secret", "callback_token", "callback_key"],
-            _ => &[],
-        }
+    /// The settings of its source.
+    pub fn settings(&self) -> Map<String, Json> {
+        let settings = self.keys.get(self.kind.name).cloned().unwrap_or_default();
+        let settings = numbers_as_text(self.kind.name, settings).unwrap_or_default();
+        settings.as_object().cloned().unwrap_or_default()
+    }
+
+    /// Whether it is a `wecom` or `official_account` connector, which the server runs.
+    pub fn has_contacts(&self) -> bool {
+        self.kind.created_table.is_some()
     }
 
     /// Whether it has no schedule.
     pub fn is_continuous(&self) -> bool {
-        matches!(self.source, SourceSettings::Kafka(_))
+        !matches!(self.kind.trigger, Trigger::Schedule(_))
     }
 
-    /// The topic, the URL, or the ID of the account.
+    /// What it reads, such as a topic, a URL or the ID of an account.
     pub fn location(&self) -> &str {
-        match &self.source {
-            SourceSettings::Kafka(source) => &source.topic,
-            SourceSettings::Database(source) => &source.url,
-            SourceSettings::Bucket(source) => &source.url,
-            SourceSettings::Contacts(_, settings) => {
-                let id = settings.get("corp_id").or(settings.get("app_id"));
-                id.and_then(Json::as_str).unwrap_or_default()
-            }
-        }
+        self.source.location()
     }
 
     /// Whether two connectors continue from the same stored position.
@@ -203,17 +152,12 @@ impl ConnectorDocument {
 
     /// Whether `self` continues from the position of `old`, but with another query or database.
     pub fn changes_source_of(&self, old: &Self) -> bool {
-        match (&self.source, &old.source) {
-            (SourceSettings::Database(new), SourceSettings::Database(before)) => {
-                self.shares_position_with(old) && new.digest() != before.digest()
-            }
-            _ => false,
-        }
+        self.shares_position_with(old) && self.source.rows_digest() != old.source.rows_digest()
     }
 
     /// Whether it has `compare: never`, which release 0.3.0 cannot read.
     pub fn never_compares(&self) -> bool {
-        matches!(&self.source, SourceSettings::Database(source) if source.never_compares())
+        self.source.can_compare() && self.keys[self.kind.name]["compare"] == "never"
     }
 
     /// Checks that its settings, and those of a requested run, suit its `table`.
@@ -221,28 +165,16 @@ impl ConnectorDocument {
     /// # Errors
     /// Invalid, with what to do instead.
     pub fn check_run(&self, table: &TableSchema, request: &RunRequest) -> Result<(), Failure> {
-        let kind = table.kind;
-        let deletes = match &self.source {
-            SourceSettings::Database(source) => {
-                request.compares || source.comparisons(Zone::UTC)?.is_some()
-            }
-            _ if request.compares => {
-                return Err(Failure::invalid(
-                    "only a database connector can compare its source with the table",
-                ));
-            }
-            SourceSettings::Bucket(source) => source.replace || replaces_part(table),
-            SourceSettings::Contacts(..) => true,
-            SourceSettings::Kafka(source) if source.envelope.is_some() => kind == TableKind::Events,
-            SourceSettings::Kafka(_) => false,
-        };
-        if deletes && kind == TableKind::Events {
+        if request.compares && !self.source.can_compare() {
+            return Err(Failure::invalid(
+                "only a database connector can compare its source with the table",
+            ));
+        }
+        let deletions = self.source.deletions(table, request)?;
+        if deletions == Deletions::Rows && table.kind == TableKind::Events {
             return Err(comparison_of_events(&self.table));
         }
-        // A stream of changes holds the loss of a column's values.
-        let has_changes =
-            matches!(&self.source, SourceSettings::Kafka(source) if source.envelope.is_some());
-        if request.allows_deletions && !deletes && !has_changes {
+        if request.allows_deletions && deletions == Deletions::None {
             return Err(Failure::invalid(
                 "there are no deletions to allow: only a comparison or `replace: true` holds any",
             ));
@@ -253,35 +185,13 @@ impl ConnectorDocument {
     /// What it has committed so far.
     pub fn totals(&self, catalog: &Catalog) -> Totals {
         let name = self.position_name(catalog.table_generation(&self.table, catalog.applied));
-        match &self.source {
-            SourceSettings::Kafka(_) => KafkaSource::totals(catalog, &name, &self.table),
-            SourceSettings::Database(_) => {
-                let table = catalog.table_at(self.table.as_str(), catalog.applied);
-                let is_events = table.is_some_and(|table| table.kind == TableKind::Events);
-                DatabaseSource::totals(catalog, &name, &self.name, is_events)
-            }
-            SourceSettings::Bucket(source) => source.totals(catalog, &self.table),
-            SourceSettings::Contacts(..) => {
-                let mut totals = Totals::default();
-                let producers = catalog.producers.values();
-                let own = producers.filter(|one| one.stream_name() == Some(name.as_str()));
-                own.for_each(|producer| totals.add(producer));
-                totals
-            }
-        }
+        self.source.committed(self, catalog, &name)
     }
 
     /// The name under which its position is stored. A table that was deleted and created again has
     /// another `generation`, and is filled from the start.
     pub fn position_name(&self, generation: LogIndex) -> String {
-        let name = match &self.source {
-            SourceSettings::Kafka(source) => source.log_name(),
-            SourceSettings::Database(source) => {
-                format!("connector/{}/{}/{}", self.name, source.cursor, self.table)
-            }
-            SourceSettings::Bucket(source) => source.url.clone(),
-            SourceSettings::Contacts(..) => format!("contacts/{}/{}", self.location(), self.table),
-        };
+        let name = self.source.position_name(self);
         match generation.0 {
             0 => name,
             generation => format!("{name}@{generation}"),
@@ -300,10 +210,8 @@ impl ConnectorDocument {
     /// The schedules of its runs and of its comparisons.
     pub(super) fn schedules(&self, default_zone: Zone) -> Vec<Schedule> {
         let mut all = Vec::from_iter(self.schedule(default_zone).ok().flatten());
-        if let (SourceSettings::Database(source), Ok(zone)) =
-            (&self.source, self.zone(default_zone))
-        {
-            all.extend(source.comparisons(zone).ok().flatten());
+        if let Ok(zone) = self.zone(default_zone) {
+            all.extend(self.source.comparison_schedule(zone));
         }
         all
     }
@@ -325,13 +233,13 @@ pub(super) fn comparison_of_events(table: &Name) -> Failure {
 }
 
 /// Settings are text, but YAML reads an unquoted topic, user name or count as a number.
-fn settings<T: DeserializeOwned>(key: &str, mut keys: Json) -> Result<T, Failure> {
+fn numbers_as_text(key: &str, mut keys: Json) -> Result<Json, Failure> {
     let map = keys.as_object_mut();
     let map = map.ok_or_else(|| invalid_setting(key, "expected a map of settings"))?;
     for value in map.values_mut().filter(|value| value.is_number()) {
         *value = Json::String(value.to_string());
     }
-    serde_json::from_value(keys).map_err(|error| invalid_setting(key, error))
+    Ok(keys)
 }
 
 #[cfg(test)]

@@ -15,8 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     ConnectorDocument, ConnectorEnvironment, ConnectorHost, ConnectorMonitor, ConnectorState,
-    RunRequest, bucket::SeenObjects, database::SeenRows, document::SourceSettings,
-    environment::invalid_setting, monitor::now,
+    RunRequest, environment::invalid_setting, monitor::now, source::RunMemory,
 };
 use crate::{NoProgress, Session};
 
@@ -51,13 +50,6 @@ pub struct ConnectorJob {
     pub stop: CancellationToken,
 }
 
-/// What a job remembers from run to run, to save work.
-#[derive(Default)]
-struct Memory {
-    objects: SeenObjects,
-    rows: Option<SeenRows>,
-}
-
 impl ConnectorJob {
     /// Runs until `stop`, on a thread of its own, because it reads and writes local files.
     pub fn spawn(self) -> JoinHandle<()> {
@@ -85,7 +77,7 @@ impl ConnectorJob {
         self.monitor
             .update(|status| status.state = ConnectorState::Waiting);
         let mut failures = 0;
-        let mut memory = Memory::default();
+        let mut memory = RunMemory::default();
         loop {
             self.monitor.wait(next).await;
             let (started, request) = (now(), self.monitor.status().active);
@@ -137,33 +129,14 @@ impl ConnectorJob {
     /// Returns warnings.
     async fn read_source(
         &self,
-        memory: &mut Memory,
+        memory: &mut RunMemory,
         request: &RunRequest,
     ) -> Result<Vec<Message>, Failure> {
-        let table = self.destination();
-        let mut warnings = match &self.document.source {
-            // It creates its own tables.
-            SourceSettings::Contacts(..) => {
-                let run = self
-                    .host
-                    .sync_contacts(&self.document, request.allows_deletions)
-                    .await?;
-                self.monitor
-                    .update(|status| status.held_deletions = run.held_deletions);
-                return Ok(run.warnings);
-            }
-            SourceSettings::Kafka(source) => {
-                let streaming = source.run(self, table?, request);
-                streaming.await.map(|()| Vec::new())
-            }
-            SourceSettings::Database(source) => {
-                source.run(self, table?, &mut memory.rows, request).await
-            }
-            SourceSettings::Bucket(source) => {
-                table?;
-                source.run(self, &mut memory.objects, request).await
-            }
-        }?;
+        let mut warnings = self.document.source.read(self, memory, request).await?;
+        // Its table may be newer than this job, and has keys per person on purpose.
+        if self.document.kind.created_table.is_some() {
+            return Ok(warnings);
+        }
         let table = self.destination()?;
         if table.kind == TableKind::Keyed && table.key_scope.is_none() {
             let table = table.name.to_string();

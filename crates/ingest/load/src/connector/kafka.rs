@@ -5,15 +5,22 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 use serde::Deserialize;
 use tagma_client::Failure;
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::Catalog,
-    schema::{Name, TableSchema},
+    schema::{Name, TableKind, TableSchema},
 };
 
 use super::{
-    ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus, RunRequest, Totals,
+    ConnectorDocument, ConnectorEnvironment, ConnectorJob, ConnectorState, ConnectorStatus,
+    ResetRequest, RunRequest, Totals,
     environment::{invalid_setting, rejected_setting, secret},
+    kind::{
+        ConnectorKind, SettingInfo,
+        SettingType::{Choice, Flag, List, Secret, Text},
+        Trigger, deserialize,
+    },
     monitor::now,
+    source::{Deletions, RunMemory, Source, SourceFuture},
 };
 use crate::{
     stream::{
@@ -25,6 +32,42 @@ use crate::{
 };
 
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
+pub(super) static KIND: ConnectorKind = ConnectorKind {
+    name: "kafka",
+    trigger: Trigger::Stream,
+    created_table: None,
+    level: 0,
+    settings: &[
+        SettingInfo::new("brokers", List)
+            .required()
+            .example("HOST:9092"),
+        SettingInfo::new("topic", Text).required(),
+        SettingInfo::new("envelope", Choice(&["debezium", "canal"])),
+        SettingInfo::new("tls", Flag),
+        SettingInfo::new(
+            "sasl_mechanism",
+            Choice(&["plain", "scram-sha-256", "scram-sha-512"]),
+        ),
+        SettingInfo::new("username", Text),
+        SettingInfo::new("password", Secret),
+        SettingInfo::new("from", Choice(&["earliest", "latest"]))
+            .advanced()
+            .example("earliest"),
+        SettingInfo::new("cluster", Text).advanced().example("main"),
+        SettingInfo::new("tls_ca", Secret).advanced(),
+        SettingInfo::new("tls_certificate", Secret).advanced(),
+        SettingInfo::new("tls_key", Secret).advanced(),
+        SettingInfo::new("ignore_unknown", Flag).advanced(),
+        SettingInfo::new("source_table", Text)
+            .advanced()
+            .example("shop.orders, orders_*"),
+        SettingInfo::new("skip_deleted", Flag).advanced(),
+        SettingInfo::new("skip_truncates", Flag).advanced(),
+        SettingInfo::new("allow_rewind", Flag).advanced(),
+    ],
+    parse: deserialize::<KafkaSource>,
+};
 
 /// The settings under `kafka`.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -47,6 +90,56 @@ pub(super) struct KafkaSource {
     sasl_mechanism: Option<String>,
     username: Option<String>,
     password: Option<String>,
+}
+
+impl Source for KafkaSource {
+    fn check(&self, _table: &Name, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
+        self.config(environment).map(drop)
+    }
+
+    fn deletions(&self, table: &TableSchema, _request: &RunRequest) -> Result<Deletions, Failure> {
+        Ok(match (&self.envelope, table.kind) {
+            (None, _) => Deletions::None,
+            (Some(_), TableKind::Events) => Deletions::Rows,
+            (Some(_), _) => Deletions::Values,
+        })
+    }
+
+    fn location(&self) -> &str {
+        &self.topic
+    }
+
+    fn position_name(&self, _document: &ConnectorDocument) -> String {
+        self.log_name()
+    }
+
+    fn committed(&self, document: &ConnectorDocument, catalog: &Catalog, name: &str) -> Totals {
+        Self::totals(catalog, name, &document.table)
+    }
+
+    fn read<'a>(
+        &'a self,
+        job: &'a ConnectorJob,
+        _memory: &'a mut RunMemory,
+        request: &'a RunRequest,
+    ) -> SourceFuture<'a, Vec<Message>> {
+        Box::pin(async move {
+            self.run(job, job.destination()?, request).await?;
+            Ok(Vec::new())
+        })
+    }
+
+    fn reposition<'a>(
+        &'a self,
+        job: &'a ConnectorJob,
+        table: &'a TableSchema,
+        request: &'a ResetRequest,
+    ) -> SourceFuture<'a, RunRequest> {
+        Box::pin(async move {
+            job.reset_topic(self, table, request).await?;
+            Ok(RunRequest::default())
+        })
+    }
 }
 
 impl KafkaSource {

@@ -4,19 +4,23 @@
 //! so a [`ConnectorJob`] can be dropped at any time and started again on any node.
 
 mod bucket;
+mod contacts;
 mod database;
 mod document;
 mod environment;
 mod host;
 mod job;
 mod kafka;
+mod kind;
 mod monitor;
 mod reset;
+mod source;
 
 pub use self::database::sample_database;
 pub use self::document::ConnectorDocument;
 pub use self::environment::ConnectorEnvironment;
 pub use self::host::{ConnectorHost, ContactRun, IdentifierMatch};
 pub use self::job::ConnectorJob;
+pub use self::kind::{ConnectorKind, KINDS, SettingInfo, SettingType, Trigger};
 pub use self::monitor::{ConnectorMonitor, ConnectorState, ConnectorStatus, RunRequest, Totals};
 pub use self::reset::ResetRequest;

@@ -11,8 +11,7 @@ use tagma_proto::pb::ingest::v1::{OpenProducerRequest, WriteRequest};
 use tokio::{runtime::Handle, task::JoinHandle};
 
 use super::{
-    ConnectorJob, RunRequest, document::SourceSettings, environment::invalid_setting,
-    job::is_fenced, kafka::KafkaSource,
+    ConnectorJob, RunRequest, environment::invalid_setting, job::is_fenced, kafka::KafkaSource,
 };
 use crate::stream::{Bounds, HostCheck, KafkaLog, LogSource, SourceError};
 
@@ -62,20 +61,11 @@ impl ConnectorJob {
 
     /// Returns what is left for the next run to do.
     async fn reset(&self, request: &ResetRequest) -> Result<RunRequest, Failure> {
-        let (table, mut next) = (self.destination()?, RunRequest::default());
-        match &self.document.source {
-            SourceSettings::Database(source) => source.reset(self, table, request).await?,
-            SourceSettings::Kafka(source) => self.reset_topic(source, table, request).await?,
-            // Each run reads all of the source.
-            SourceSettings::Contacts(..) => {}
-            SourceSettings::Bucket(source) => {
-                next.reloads_after = Some(source.reset_url(request.position.as_deref())?);
-            }
-        }
-        Ok(next)
+        let table = self.destination()?;
+        self.document.source.reposition(self, table, request).await
     }
 
-    async fn reset_topic(
+    pub(super) async fn reset_topic(
         &self,
         source: &KafkaSource,
         table: &TableSchema,

@@ -15,6 +15,7 @@ mod decide;
 mod deletions;
 mod difference;
 mod fingerprint;
+mod kind;
 mod page;
 mod partitions;
 mod position;
@@ -25,6 +26,6 @@ mod sample;
 mod settings;
 mod writer;
 
-pub(super) use self::reread::SeenRows;
+pub(super) use self::kind::KIND;
 pub use self::sample::sample_database;
-pub(super) use self::settings::DatabaseSource;
+use self::{reread::SeenRows, settings::DatabaseSource};
