@@ -29,8 +29,8 @@ export default defineConfig({
           `${/features\/([\w-]+)\/Screen/.exec(facadeModuleId ?? "")?.[1] ?? "[name]"}.js`,
         codeSplitting: {
           groups: [
-            // The libraries that every page needs compress better as one file.
-            { name: "vendor", test: /node_modules/, tags: ["$initial"] },
+            // The libraries that every page needs compress better as one file. It runs first.
+            { name: "vendor", test: /node_modules|app.polyfills/, tags: ["$initial"] },
             // Otherwise every icon is a request of its own.
             { name: "icons", test: /node_modules.lucide-react/ },
           ],

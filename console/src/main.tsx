@@ -1,4 +1,5 @@
 // The console's entry point.
+import "./app/polyfills";
 import "@mantine/core/styles.layer.css";
 import "@mantine/notifications/styles.layer.css";
 import "@mantine/spotlight/styles.layer.css";

@@ -53,6 +53,10 @@ export async function actAsClient(page: Page, employee: string) {
       given.agentid === String(APP.agent_id);
     return { err_msg: `${name}:${isValid ? "ok" : "invalid signature"}` };
   });
+  // As in WeCom for Windows. The console's polyfills replace them.
+  await page.addInitScript(
+    "for (const name of ['toSorted', 'toReversed', 'toSpliced', 'with']) delete Array.prototype[name]",
+  );
   await page.addInitScript(
     "window.WeixinJSBridge = { on() {}, invoke: (name, given, done) => wecom(name, given).then(done) }",
   );

@@ -19,8 +19,12 @@ served_by_leader! {
 
 async fn get(context: &Context, _: pb::GetSidebarRequest) -> Result<pb::GetSidebarResponse> {
     let engine = LeaderEngine::get(context).await.map_err(for_public)?;
+    let verification = engine.sidebar_verification()?;
     let Some(sidebar) = engine.sidebar()? else {
-        return Ok(pb::GetSidebarResponse::default());
+        return Ok(pb::GetSidebarResponse {
+            verification,
+            ..pb::GetSidebarResponse::default()
+        });
     };
     Ok(pb::GetSidebarResponse {
         suspended: engine.is_sidebar_suspended(&sidebar),
@@ -32,6 +36,7 @@ async fn get(context: &Context, _: pb::GetSidebarRequest) -> Result<pb::GetSideb
         }),
         corp_id: sidebar.corp_id,
         agent_id: sidebar.agent_id,
+        verification,
     })
 }
 

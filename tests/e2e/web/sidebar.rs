@@ -60,6 +60,7 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
     let failed = admin.post(SAVE, settings.clone()).await?;
     assert!(failed.text().contains("correct `agent_id`"), "{failed:?}");
     assert_eq!(start(admin).await?, "/wecom?outcome=off");
+    serves_what_wecom_needs_first(admin).await?;
     let revision = save_channel(admin, &wecom.url(), AGENT_ID, revision).await?;
     assert_eq!(
         admin.call(SAVE, settings.clone()).await?["trustedDomain"],
@@ -118,6 +119,20 @@ async fn only_staff_of_the_trusted_app_sign_in() -> Result<()> {
         statuses[0] == 401 && statuses.contains(&429),
         "{statuses:?}"
     );
+    admin.call(SAVE, json!({})).await?;
+    assert_eq!(admin.get("/WW_verify_abc123.txt").await?.status, 404);
+    Ok(())
+}
+
+/// WeCom verifies the domain before the test of the app can pass.
+async fn serves_what_wecom_needs_first(admin: &mut Browser) -> Result<()> {
+    assert_eq!(admin.get("/WW_verify_abc123.txt").await?.text(), "abc123");
+    for (path, allows_bridge) in [("/wecom", true), ("/tags", false)] {
+        let page = admin.get(path).await?;
+        let policy = page.header("content-security-policy");
+        assert!(policy.starts_with("default-src 'self';"), "{policy}");
+        assert_eq!(policy.contains("wxwork:"), allows_bridge, "{policy}");
+    }
     Ok(())
 }
 

@@ -36,13 +36,7 @@ export default function Screen() {
   const t = useT();
   const chat = useQuery({ queryKey: ["wecom chat"], queryFn: readChat, enabled: isInWecom() });
   return (
-    <Box
-      component="main"
-      h="100dvh"
-      p="sm"
-      bg="var(--surface-sunken)"
-      style={{ overflowY: "auto" }}
-    >
+    <Box component="main" h="100vh" p="sm" bg="var(--surface-sunken)" style={{ overflowY: "auto" }}>
       {isInWecom() ? (
         <Loaded query={chat}>
           {({ person, problem = "" }) =>

@@ -24,7 +24,7 @@ function Form({ saved }: { saved: GetSidebarResponse }) {
   const types = useIdentifierTypes().data?.types.map(({ name }) => name) ?? [];
   const [chosen, setChannel] = useState(saved.settings?.channel ?? null);
   const [identifier, setIdentifier] = useState(saved.settings?.identifier ?? "external_userid");
-  const [verification, setVerification] = useState(saved.settings?.verification ?? "");
+  const [verification, setVerification] = useState(saved.verification);
   const [linkedOnly, setLinkedOnly] = useState(saved.settings?.linkedOnly ?? true);
   const channel = (channels?.find(({ name }) => name === chosen) ?? channels?.[0])?.name;
   const save = useWrite(SidebarService.method.saveSidebar);

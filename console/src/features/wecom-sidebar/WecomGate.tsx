@@ -32,7 +32,7 @@ export default function WecomGate({ children }: { children: ReactNode }) {
   }, [isSignedOut, t]);
   if (query.data?.signedIn) return children;
   return (
-    <Center component="main" h="100dvh" p="md">
+    <Center component="main" h="100vh" p="md">
       <ErrorNotice error={query.error} onRetry={query.refetch} />
       {isSignedOut && !isInWecom() && <Notice title={t("outside")} />}
       {isSignedOut && isInWecom() && outcome && (

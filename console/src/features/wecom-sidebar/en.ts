@@ -28,7 +28,7 @@ export const en = {
   "setup.identifier": "Identifier type of external_userid",
   "setup.verification": "Domain verification",
   "setup.verification.note":
-    "The content of the file WW_verify_….txt that WeCom offers. Tagma then serves it.",
+    "The content of the file WW_verify_….txt that WeCom offers. Tagma serves it even if the test fails, so you can set the trusted domain first, then the trusted IPs, and test again.",
   "setup.linkedOnly": "Sign in only users with a linked WeCom account",
   "setup.byName":
     "An employee can sign in as an unlinked staff user who happens to have their account as name. Link your users, then turn this on.",

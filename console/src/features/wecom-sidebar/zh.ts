@@ -28,7 +28,7 @@ export const zh: Translation<typeof en> = {
   "setup.identifier": "external_userid 的标识类型",
   "setup.verification": "域名校验",
   "setup.verification.note":
-    "填写企业微信提供的 WW_verify_….txt 文件的内容，由 Tagma 对外提供该文件。",
+    "填写企业微信提供的 WW_verify_….txt 文件的内容，即使测试未通过，Tagma 也会对外提供该文件：可先设置可信域名，再设置可信 IP，然后重新测试。",
   "setup.linkedOnly": "仅允许已关联企业微信账号的用户登录",
   "setup.byName":
     "未关联的门店顾问用户若恰好与某位员工的账号同名，该员工就能以其身份登录。请先关联用户，再勾选此项。",

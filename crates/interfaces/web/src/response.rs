@@ -45,6 +45,18 @@ pub(crate) fn set(response: &mut Response, name: HeaderName, value: &str) {
     }
 }
 
+/// Lets a page use the bridge of WeCom's client, which can signal the app by loading an address
+/// with a private scheme in a hidden frame. No website has such an address.
+pub(crate) fn with_wecom_bridge(mut response: Response) -> Response {
+    let frames = "frame-src 'self' weixin: weixinping: weixinpreinject: wxwork: wvjbscheme:";
+    set(
+        &mut response,
+        CONTENT_SECURITY_POLICY,
+        &format!("{POLICY}; {frames}"),
+    );
+    response
+}
+
 /// Adds the security and cache headers that the response does not set itself.
 pub(crate) fn with_defaults(mut response: Response) -> Response {
     for (name, value) in &DEFAULT_HEADERS {

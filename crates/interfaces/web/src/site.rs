@@ -113,6 +113,9 @@ impl Site {
             (true, "auth", "oidc/callback") => Ok(browser.finish_oidc().await),
             (true, "auth", "wecom/start") => Ok(browser.start_wecom().await),
             (true, "auth", "wecom/callback") => Ok(browser.finish_wecom().await),
+            (true, "wecom", "") => assets::page(&head.headers)
+                .await
+                .map(response::with_wecom_bridge),
             (true, name, "") if name.starts_with("WW_verify_") => {
                 browser.wecom_verification(name).await
             }

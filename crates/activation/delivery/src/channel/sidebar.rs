@@ -14,6 +14,8 @@ use super::OpenChannel;
 use crate::{Engine, Error, Result, codec};
 
 const KEY: &str = "sidebar/wecom";
+/// The content of the domain verification file, while its settings have not passed the test.
+const UNTESTED_FILE_KEY: &str = "sidebar/verification";
 
 /// What an admin chooses for the sidebar.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -41,6 +43,11 @@ pub struct Sidebar {
     endpoint: Option<String>,
 }
 
+#[derive(Serialize, Deserialize)]
+struct UntestedFile {
+    content: String,
+}
+
 impl Sidebar {
     fn trusted_app<'a>(&self, channel: &'a OpenChannel) -> Result<&'a WecomApp> {
         let app = channel.client.wecom_app().filter(|app| {
@@ -62,6 +69,21 @@ impl Engine {
             .transpose()
     }
 
+    /// The content of the domain verification file that was entered last, or the empty string.
+    pub fn sidebar_verification(&self) -> Result<String> {
+        if let Some(record) = self.host.record(UNTESTED_FILE_KEY) {
+            return Ok(codec::from_record::<UntestedFile>(&record)?.content);
+        }
+        let saved = self.sidebar()?.map(|sidebar| sidebar.settings.verification);
+        Ok(saved.unwrap_or_default())
+    }
+
+    /// The changes that delete those of these records that exist.
+    fn sidebar_deletions(&self, keys: &[&str]) -> Vec<RecordChange> {
+        let stored = keys.iter().filter(|key| self.host.record(key).is_some());
+        Vec::from_iter(stored.map(|&key| RecordChange::delete(key, Expected::Any)))
+    }
+
     /// Whether the sidebar's channel cannot be opened, or names another app.
     pub fn is_sidebar_suspended(&self, sidebar: &Sidebar) -> bool {
         let channel = self.open_channel(&sidebar.settings.channel);
@@ -69,6 +91,9 @@ impl Engine {
     }
 
     /// Tests the channel's app, and saves the settings. Returns the app's trusted domain.
+    ///
+    /// The verification file is saved even if the test fails: the test needs trusted IPs, which
+    /// WeCom offers only once it has verified a domain.
     #[tagma_macros::boxed]
     pub async fn save_sidebar(&self, settings: SidebarSettings) -> Result<String> {
         Error::require_level("sidebar", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
@@ -102,6 +127,14 @@ impl Engine {
                 "the sidebar needs a channel of the kind `wecom_staff`"
             ))
         })?;
+        if !code.is_empty() && *code != self.sidebar_verification()? {
+            let file = UntestedFile {
+                content: code.clone(),
+            };
+            let key = UNTESTED_FILE_KEY.to_owned();
+            let change = codec::put_record(key, Expected::Any, &file, Vec::new());
+            self.host.commit(vec![change]).await?;
+        }
         let domain = app.test_sidebar().await?;
         let sidebar = Sidebar {
             settings,
@@ -109,18 +142,23 @@ impl Engine {
             agent_id: app.agent_id,
             endpoint: app.endpoint.clone(),
         };
-        let change = codec::put_record(KEY.to_owned(), Expected::Any, &sidebar, Vec::new());
-        self.host.commit(vec![change]).await?;
+        let mut changes = self.sidebar_deletions(&[UNTESTED_FILE_KEY]);
+        changes.push(codec::put_record(
+            KEY.to_owned(),
+            Expected::Any,
+            &sidebar,
+            Vec::new(),
+        ));
+        self.host.commit(changes).await?;
         Ok(domain)
     }
 
     /// Turns the sidebar off. Open sessions last until they expire.
     #[tagma_macros::boxed]
     pub async fn delete_sidebar(&self) -> Result<()> {
-        if self.host.record(KEY).is_some() {
-            self.host
-                .commit(vec![RecordChange::delete(KEY.to_owned(), Expected::Any)])
-                .await?;
+        let changes = self.sidebar_deletions(&[KEY, UNTESTED_FILE_KEY]);
+        if !changes.is_empty() {
+            self.host.commit(changes).await?;
         }
         Ok(())
     }
