@@ -56,7 +56,9 @@ pub(crate) fn check(code: i16) -> Result<()> {
             permanent("give the user access to the topic")
         }
         E::InvalidTopicException => permanent("correct the topic setting"),
-        E::MessageTooLarge | E::RecordListTooLarge => permanent("use a smaller batch size"),
+        E::MessageTooLarge | E::RecordListTooLarge => {
+            permanent("raise the topic's max.message.bytes")
+        }
         E::CorruptMessage => permanent("see the broker's log"),
         E::UnknownServerError | E::BrokerNotAvailable => Error::Transient(message),
         _ if error.is_retriable() => Error::Transient(message),

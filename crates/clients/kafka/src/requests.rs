@@ -29,16 +29,27 @@ macro_rules! requests {
     };
 }
 
-// Transactions need ListOffsets 2. Metadata 4 is the first version that can request a topic without
-// creating it, and 10 the first with topic IDs.
+// Transactions need ListOffsets 2.
 requests! {
     ApiVersions: ApiVersionsRequest -> ApiVersionsResponse, 0..=0;
     SaslHandshake: SaslHandshakeRequest -> SaslHandshakeResponse, 1..=1;
     SaslAuthenticate: SaslAuthenticateRequest -> SaslAuthenticateResponse, 0..=1;
-    Metadata: MetadataRequest -> MetadataResponse, 4..=10;
     ListOffsets: ListOffsetsRequest -> ListOffsetsResponse, 2..=3;
     OffsetForLeaderEpoch: OffsetForLeaderEpochRequest -> OffsetForLeaderEpochResponse, 2..=3;
     Produce: ProduceRequest -> ProduceResponse, 3..=7;
+}
+
+impl Request for messages::MetadataRequest {
+    const KEY: ApiKey = ApiKey::Metadata;
+    type Response = messages::MetadataResponse;
+
+    /// Version 4 is the first that can request a topic without creating it, 8 the first with
+    /// authorized operations, and 10 the first with topic IDs.
+    fn versions(&self) -> RangeInclusive<i16> {
+        let has_operations = self.include_topic_authorized_operations;
+        let lowest = if has_operations { 8 } else { 4 };
+        lowest..=10
+    }
 }
 
 impl Request for messages::FetchRequest {

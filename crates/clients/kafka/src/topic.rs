@@ -35,6 +35,15 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Delay before a metadata request is sent to the next broker as well.
 const HEDGE_DELAY: Duration = Duration::from_millis(250);
 
+/// The size of a batch, unless the topic rejects it. Kafka's default limit is about 1 MiB.
+const BATCH_BYTES: usize = 900_000;
+/// An upper bound of what a record adds to its key and value.
+const RECORD_OVERHEAD_BYTES: usize = 32;
+
+/// Bits of a topic's authorized operations.
+const MAY_WRITE: i32 = 1 << 4;
+const MAY_DESCRIBE: i32 = 1 << 8;
+
 const READ_COMMITTED: i8 = 1;
 const ALL_REPLICAS: i16 = -1;
 const CONSUMER: BrokerId = BrokerId(-1);
@@ -192,10 +201,51 @@ impl Topic {
         decoding.await.map_err(Error::malformed)?
     }
 
-    /// Appends at least one message, and waits for all in-sync replicas. After
-    /// [`Error::Transient`], the messages may or may not have been appended.
+    /// Fails if the leader of `partition` reports that the user may not write to the topic. Brokers
+    /// before Kafka 2.3 do not report it.
+    #[tagma_macros::boxed]
+    pub async fn check_write_access(&self, partition: i32) -> Result<()> {
+        let request = self.metadata_request();
+        let request = request.with_include_topic_authorized_operations(true);
+        let response = match self.call_leader(partition, &request, LOOKUP_TIMEOUT).await {
+            Err(Error::Unsupported(_)) => return Ok(()),
+            response => response?,
+        };
+        let topic = first(&response.topics)?;
+        check(topic.error_code)?;
+        // The user has just described the topic, so without that bit the field is not filled in.
+        if topic.topic_authorized_operations & (MAY_DESCRIBE | MAY_WRITE) == MAY_DESCRIBE {
+            let why = "the user may not write to the topic: give it the permission Write";
+            return Err(Error::Permanent(why.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Appends messages in order, in batches that fit the topic's limit, and waits for all in-sync
+    /// replicas. After an error, any number of the first messages may have been appended.
     #[tagma_macros::boxed]
     pub async fn produce(&self, partition: i32, messages: Vec<NewMessage>) -> Result<()> {
+        let too_large = [
+            ResponseError::MessageTooLarge.code(),
+            ResponseError::RecordListTooLarge.code(),
+        ];
+        let mut rest = messages.as_slice();
+        let mut bytes_max = BATCH_BYTES;
+        while !rest.is_empty() {
+            let (batch, later) = rest.split_at(batch_length(rest, bytes_max));
+            let code = self.append(partition, batch.to_vec()).await?;
+            if batch.len() > 1 && too_large.contains(&code) {
+                bytes_max = batch.iter().map(record_bytes).sum::<usize>() / 2;
+                continue;
+            }
+            self.check(partition, code)?;
+            rest = later;
+        }
+        Ok(())
+    }
+
+    /// Sends one batch, and returns the partition's error code.
+    async fn append(&self, partition: i32, messages: Vec<NewMessage>) -> Result<i16> {
         let data = PartitionProduceData::default()
             .with_index(partition)
             .with_records(Some(batches::encode(messages)?));
@@ -209,7 +259,7 @@ impl Topic {
             .with_topic_data(vec![topic]);
         let response = self.call_leader(partition, &request, DATA_TIMEOUT).await?;
         let result = first(&first(&response.responses)?.partition_responses)?;
-        self.check(partition, result.error_code)
+        Ok(result.error_code)
     }
 
     async fn offset(&self, partition: i32, timestamp: i64) -> Result<i64> {
@@ -299,14 +349,18 @@ impl Topic {
         rank: usize,
     ) -> (usize, Result<MetadataResponse>) {
         tokio::time::sleep(HEDGE_DELAY * rank.min(8) as u32).await;
-        let topic = MetadataRequestTopic::default().with_name(Some(self.name.clone()));
-        let request = MetadataRequest::default()
-            .with_topics(Some(vec![topic]))
-            .with_allow_auto_topic_creation(false);
+        let request = self.metadata_request();
         (
             rank,
             self.brokers.call(address, &request, LOOKUP_TIMEOUT).await,
         )
+    }
+
+    fn metadata_request(&self) -> MetadataRequest {
+        let topic = MetadataRequestTopic::default().with_name(Some(self.name.clone()));
+        MetadataRequest::default()
+            .with_topics(Some(vec![topic]))
+            .with_allow_auto_topic_creation(false)
     }
 
     fn update_routes(&self, metadata: &MetadataResponse) -> Result<Vec<i32>> {
@@ -337,6 +391,20 @@ impl Topic {
         numbers.sort_unstable();
         Ok(numbers)
     }
+}
+
+fn record_bytes(message: &NewMessage) -> usize {
+    message.key.len() + message.value.len() + RECORD_OVERHEAD_BYTES
+}
+
+/// How many of the first messages fit into `bytes_max`, and at least one.
+fn batch_length(messages: &[NewMessage], bytes_max: usize) -> usize {
+    let mut bytes = 0;
+    let fitting = messages.iter().take_while(|message| {
+        bytes += record_bytes(message);
+        bytes <= bytes_max
+    });
+    fitting.count().max(1)
 }
 
 fn id_of(topic: &FetchTopic) -> Option<u128> {

@@ -159,12 +159,14 @@ struct Kafka {
 }
 
 impl Kafka {
-    /// Checks that the leader of every partition is reachable.
+    /// Checks that the leader of every partition is reachable, and that the user may write.
     async fn connect(&self) -> Result<(), ChannelError> {
-        for partition in self.topic.partitions().await.map_err(classify)? {
-            self.topic.offsets(partition).await.map_err(classify)?;
+        let partitions = self.topic.partitions().await.map_err(classify)?;
+        for partition in &partitions {
+            self.topic.offsets(*partition).await.map_err(classify)?;
         }
-        Ok(())
+        let access = self.topic.check_write_access(partitions[0]).await;
+        access.map_err(classify)
     }
 
     async fn produce(&self, set: &str, change: &SetChange) -> Result<(), ChannelError> {

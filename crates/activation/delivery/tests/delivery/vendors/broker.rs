@@ -16,9 +16,8 @@ const PRODUCE: i16 = 0;
 const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;
 const API_VERSIONS: i16 = 18;
-/// Keys and versions.
-const APIS: [(i16, i16); 3] = [(PRODUCE, 3), (LIST_OFFSETS, 2), (METADATA, 4)];
 const REQUEST_TIMED_OUT: i16 = 7;
+const MESSAGE_TOO_LARGE: i16 = 10;
 
 #[derive(Default)]
 pub(super) struct Log {
@@ -26,6 +25,10 @@ pub(super) struct Log {
     pub(super) records: Vec<Json>,
     /// How many of the next writes are stored, but reported as timed out.
     pub(super) timeouts: usize,
+    /// The user's authorized operations. With them, the broker has version 8 of Metadata.
+    pub(super) operations: Option<i32>,
+    /// The limit of a batch.
+    pub(super) bytes_max: Option<usize>,
     is_stopped: bool,
 }
 
@@ -70,16 +73,23 @@ fn serve(mut stream: TcpStream, port: u16, log: &Mutex<Log>) -> io::Result<()> {
         let (key, _version, correlation) = (input.get_i16(), input.get_i16(), input.get_i32());
         skip_string(&mut input);
         let mut out = Vec::from(correlation.to_be_bytes());
+        let operations = log.lock().operations;
         match key {
             API_VERSIONS => {
+                let metadata = if operations.is_some() { 8 } else { 4 };
+                let apis = [(PRODUCE, 3), (LIST_OFFSETS, 2), (METADATA, metadata)];
                 out.put_i16(0);
-                out.put_i32(APIS.len() as i32);
-                let fields = APIS
+                out.put_i32(apis.len() as i32);
+                let fields = apis
                     .into_iter()
                     .flat_map(|(key, version)| [key, version, version]);
                 fields.for_each(|field| out.put_i16(field));
             }
-            METADATA => metadata(&mut out, port),
+            METADATA => {
+                let is_requested = input.last() == Some(&1);
+                let reported = operations.map(|bits| if is_requested { bits } else { i32::MIN });
+                metadata(&mut out, port, reported);
+            }
             LIST_OFFSETS => {
                 input.advance(5);
                 out.put_i32(0);
@@ -91,7 +101,7 @@ fn serve(mut stream: TcpStream, port: u16, log: &Mutex<Log>) -> io::Result<()> {
     }
 }
 
-fn metadata(out: &mut Vec<u8>, port: u16) {
+fn metadata(out: &mut Vec<u8>, port: u16, operations: Option<i32>) {
     let put_all = |out: &mut Vec<u8>, all: &[i32]| all.iter().for_each(|one| out.put_i32(*one));
     // No throttling, and one broker, with the ID 1.
     put_all(out, &[0, 1, 1]);
@@ -108,7 +118,15 @@ fn metadata(out: &mut Vec<u8>, port: u16) {
     for partition in 0..2 {
         out.put_i16(0);
         // Its leader, replicas and in-sync replicas.
-        put_all(out, &[partition, 1, 1, 1, 1, 1]);
+        match operations {
+            None => put_all(out, &[partition, 1, 1, 1, 1, 1]),
+            // Also the leader's epoch, and no offline replicas.
+            Some(_) => put_all(out, &[partition, 1, 0, 1, 1, 1, 1, 0]),
+        }
+    }
+    if let Some(bits) = operations {
+        // Those of the topic, and of the cluster.
+        put_all(out, &[bits, i32::MIN]);
     }
 }
 
@@ -117,6 +135,10 @@ fn produce(mut input: &[u8], out: &mut Vec<u8>, log: &mut Log) {
     skip_string(&mut input);
     input.advance(6);
     let partition = partition_of(&mut input);
+    if log.bytes_max.is_some_and(|limit| input.len() > limit) {
+        partition_result(out, partition, MESSAGE_TOO_LARGE);
+        return out.put_i32(0);
+    }
     // The length and the header of the batch.
     input.advance(4 + 57);
     for _ in 0..input.get_i32() {
