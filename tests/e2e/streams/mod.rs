@@ -18,4 +18,5 @@ mod rewinds;
 mod rows;
 #[cfg(feature = "kafka")]
 mod source;
+mod tombstones;
 mod visits;

@@ -89,6 +89,7 @@ export const en = {
   "key.source_table": "Source tables whose changes are read",
   "key.skip_truncates": "Continue after a source table is truncated",
   "key.allow_rewind": "Continue if the topic is recreated or its log truncated",
+  "key.tombstones_delete": "Tombstones delete the rows that their keys name",
   "key.access_key_id": "Access key ID",
   "key.secret_access_key": "Secret access key",
   "key.region": "Region",

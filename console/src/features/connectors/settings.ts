@@ -89,6 +89,7 @@ export const SETTINGS: Record<Kind, { main: Setting[]; more: Setting[] }> = {
       { key: "skip_deleted", type: "flag" },
       { key: "skip_truncates", type: "flag" },
       { key: "allow_rewind", type: "flag" },
+      { key: "tombstones_delete", type: "flag" },
     ],
   },
   bucket: {

@@ -91,6 +91,7 @@ export const zh: Translation<typeof en> = {
   "key.source_table": "要读取变更的源表",
   "key.skip_truncates": "源表被清空后继续读取",
   "key.allow_rewind": "Topic 重建或日志截断后继续读取",
+  "key.tombstones_delete": "墓碑消息删除对应的行",
   "key.access_key_id": "AccessKey ID",
   "key.secret_access_key": "AccessKey Secret",
   "key.region": "地域",

@@ -117,6 +117,12 @@ pub(super) fn check_change(
             Message::new(format!("connector `{name}` {problem}"), *problem.diagnostic),
         ))
     };
+    if new.has_setting("tombstones_delete") && catalog.level < BUSINESS_EVENTS_LEVEL {
+        return conflict(message!(
+            "tombstones_delete_level",
+            "can have `tombstones_delete` only after every node is upgraded"
+        ));
+    }
     if new.never_compares() && catalog.level < BUSINESS_EVENTS_LEVEL {
         return conflict(message!(
             "compare_never_level",

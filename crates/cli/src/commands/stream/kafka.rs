@@ -85,6 +85,9 @@ pub(crate) struct KafkaArgs {
     /// Continue past the first change that has lost a column of its source table
     #[arg(long, requires = "envelope")]
     allow_missing_columns: bool,
+    /// Delete the row that the key of a tombstone (a message without a value) names
+    #[arg(long, conflicts_with = "envelope")]
+    tombstones_delete: bool,
     /// Position to start from if no offset is stored yet
     #[arg(long, value_enum, default_value_t)]
     from: StartFlag,
@@ -184,6 +187,7 @@ pub(crate) async fn run(
         from: args.from.into(),
         skips_deleted: args.skip_deleted,
         allows_rewind: args.allow_rewind,
+        tombstones_delete: args.tombstones_delete,
         changes: args.changes(),
         until_end: args.until_end,
         linger: args.linger,

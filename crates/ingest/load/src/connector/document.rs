@@ -160,6 +160,11 @@ impl ConnectorDocument {
         self.source.can_compare() && self.keys[self.kind.name]["compare"] == "never"
     }
 
+    /// Whether the settings of its kind have this key.
+    pub fn has_setting(&self, key: &str) -> bool {
+        self.keys[self.kind.name].get(key).is_some()
+    }
+
     /// Checks that its settings, and those of a requested run, suit its `table`.
     ///
     /// # Errors

@@ -26,7 +26,7 @@ use crate::{
     stream::{
         ChangeOptions, HostCheck, KafkaConfig, KafkaLog, KafkaSasl, KafkaTls, SaslMechanism,
         StartFrom, StreamOptions, StreamProgress, StreamReport, Streaming, listed_position,
-        stream_with_progress,
+        stream_with_progress, tombstone_obstacle,
     },
     table_zone,
 };
@@ -65,6 +65,7 @@ pub(super) static KIND: ConnectorKind = ConnectorKind {
         SettingInfo::new("skip_deleted", Flag).advanced(),
         SettingInfo::new("skip_truncates", Flag).advanced(),
         SettingInfo::new("allow_rewind", Flag).advanced(),
+        SettingInfo::new("tombstones_delete", Flag).advanced(),
     ],
     parse: deserialize::<KafkaSource>,
 };
@@ -80,6 +81,7 @@ pub(super) struct KafkaSource {
     ignore_unknown: bool,
     skip_deleted: bool,
     allow_rewind: bool,
+    tombstones_delete: bool,
     pub(super) envelope: Option<String>,
     source_table: Option<String>,
     skip_truncates: bool,
@@ -98,6 +100,9 @@ impl Source for KafkaSource {
     }
 
     fn deletions(&self, table: &TableSchema, _request: &RunRequest) -> Result<Deletions, Failure> {
+        if let Some(rule) = tombstone_obstacle(table).filter(|_| self.tombstones_delete) {
+            return Err(invalid_setting("tombstones_delete", rule));
+        }
         Ok(match (&self.envelope, table.kind) {
             (None, _) => Deletions::None,
             (Some(_), TableKind::Events) => Deletions::Rows,
@@ -167,6 +172,10 @@ impl KafkaSource {
             }
             return Ok(None);
         };
+        if self.tombstones_delete {
+            let rule = "it is for plain rows: with `envelope`, the changes delete rows";
+            return Err(invalid_setting("tombstones_delete", rule));
+        }
         let tables = self.source_table.as_deref().map(str::parse).transpose();
         Ok(Some(ChangeOptions {
             envelope: envelope
@@ -258,6 +267,7 @@ impl KafkaSource {
                 from: self.start()?,
                 skips_deleted: self.skip_deleted,
                 allows_rewind: self.allow_rewind,
+                tombstones_delete: self.tombstones_delete,
                 changes: self.changes(request)?,
                 until_end: false,
                 linger: Duration::from_millis(100),

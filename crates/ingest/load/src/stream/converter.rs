@@ -17,6 +17,7 @@ use super::{
     new_columns,
     position::Position,
     rows::RowsBuilder,
+    tombstone::{deleting_entry, is_tombstone, tombstone_obstacle},
     wider_columns,
 };
 use crate::{LoadOptions, declared_table};
@@ -90,14 +91,22 @@ impl Converter {
             }
             return decoded;
         }
-        let is_tombstone = |message: &Message| message.key.is_some() && message.value.is_none();
-        if self.options.table.kind != TableKind::Events && messages.iter().any(is_tombstone) {
-            progress.warn(
-                "a tombstone was skipped, and deletes nothing: send the row's key with \
-                 `\"_deleted\": true` instead",
-            );
-        }
-        let mut entries: Vec<Entry> = messages.into_iter().map(Entry::plain).collect();
+        let table = &self.options.table;
+        let messages = messages.into_iter();
+        let mut entries: Vec<Entry> = if self.options.tombstones_delete {
+            if let Some(reason) = tombstone_obstacle(table) {
+                return (Vec::new(), Some((position.offset, reason.to_owned())));
+            }
+            messages.map(|one| deleting_entry(table, one)).collect()
+        } else {
+            if table.kind != TableKind::Events && messages.as_slice().iter().any(is_tombstone) {
+                progress.warn(
+                    "a tombstone was skipped, and deletes nothing: use --tombstones-delete, or in \
+                     a connector `tombstones_delete: true`",
+                );
+            }
+            messages.map(Entry::plain).collect()
+        };
         self.warn_of_repeats(&entries, progress);
         let table = &self.options.table;
         let has_mark = |entry: &Entry| entry.rows.iter().any(|row| is_flattened(row));

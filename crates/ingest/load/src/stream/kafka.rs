@@ -6,7 +6,10 @@ use tagma_kafka::{Error, KafkaConfig, Topic};
 
 use super::log_source::{Bounds, EpochEnd, FetchLimits, Fetched, LogSource, SourceError};
 
-/// The committed messages of a Kafka topic.
+/// Schema Registry's framing: a zero, and a schema ID of four bytes, which is not zero.
+const FRAME_BYTES: usize = 5;
+
+/// The committed messages of a Kafka topic, without Schema Registry's framing of JSON.
 pub struct KafkaLog(Topic);
 
 impl KafkaLog {
@@ -46,7 +49,23 @@ impl LogSource for KafkaLog {
         offset: i64,
         limits: FetchLimits,
     ) -> Result<Fetched, SourceError> {
-        Ok(self.0.fetch(partition, offset, limits).await?)
+        let mut fetched = self.0.fetch(partition, offset, limits).await?;
+        for message in &mut fetched.messages {
+            let parts = message.key.iter_mut().chain(&mut message.value);
+            parts.for_each(remove_framing);
+        }
+        Ok(fetched)
+    }
+}
+
+/// Only a JSON object or string counts, so that Avro and binary numbers stay as they are.
+fn remove_framing(bytes: &mut Vec<u8>) {
+    let Some(([0, id @ ..], payload)) = bytes.split_at_checked(FRAME_BYTES) else {
+        return;
+    };
+    let is_json = matches!(payload.trim_ascii(), [b'{', .., b'}'] | [b'"', .., b'"']);
+    if is_json && id.iter().any(|byte| *byte != 0) {
+        bytes.drain(..FRAME_BYTES);
     }
 }
 

@@ -10,6 +10,7 @@
 //! | what a partitioned log is | `log_source`; Kafka as one: `kafka` |
 //! | the stored offset, and a log that no longer continues there | `position`, `rewind` |
 //! | messages become plain rows; Debezium and Canal envelopes too | `converter`, `change` |
+//! | a tombstone becomes a deletion | `tombstone` |
 //! | plain rows become typed rows, wrong ones dead letters | `rows` |
 //! | new keys become columns | `new_columns` |
 //! | one partition: open, read, cut, send | `partition` |
@@ -31,6 +32,7 @@ mod rewind;
 mod rows;
 mod run;
 mod send;
+mod tombstone;
 mod wider_columns;
 
 #[cfg(test)]
@@ -50,3 +52,4 @@ pub use self::options::{StartFrom, StreamOptions};
 pub use self::position::listed_position;
 pub use self::report::{PartitionStatus, StreamProgress, StreamReport};
 pub use self::run::{Streaming, stream, stream_with_progress};
+pub(crate) use self::tombstone::tombstone_obstacle;

@@ -33,6 +33,8 @@ pub struct StreamOptions {
     pub skips_deleted: bool,
     /// Whether to continue in a topic that was recreated, or a log that was truncated.
     pub allows_rewind: bool,
+    /// Whether a tombstone deletes the row that its key names. Only without `changes`.
+    pub tombstones_delete: bool,
     /// `None`: each message is a plain row.
     pub changes: Option<ChangeOptions>,
     /// Whether to stop at the ends that partitions have at the start.

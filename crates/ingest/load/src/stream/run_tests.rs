@@ -164,6 +164,7 @@ fn options() -> StreamOptions {
         from: StartFrom::Earliest,
         skips_deleted: false,
         allows_rewind: false,
+        tombstones_delete: false,
         changes: None,
         until_end: false,
         linger: Duration::from_millis(1),
