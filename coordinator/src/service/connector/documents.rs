@@ -19,6 +19,9 @@ use crate::{
     service::{Context, staging::takeover::takeover_warning},
 };
 
+/// The level from which every node can read the setting `tombstones_delete`.
+const TOMBSTONES_LEVEL: u32 = 8;
+
 /// Adds the changes of connectors to `documents`, and returns warnings.
 ///
 /// # Errors
@@ -117,7 +120,7 @@ pub(super) fn check_change(
             Message::new(format!("connector `{name}` {problem}"), *problem.diagnostic),
         ))
     };
-    if new.has_setting("tombstones_delete") && catalog.level < BUSINESS_EVENTS_LEVEL {
+    if new.has_setting("tombstones_delete") && catalog.level < TOMBSTONES_LEVEL {
         return conflict(message!(
             "tombstones_delete_level",
             "can have `tombstones_delete` only after every node is upgraded"
