@@ -28,6 +28,8 @@ pub(crate) enum Fault {
     Denied,
     /// 400 `PublicEndpointForbidden`, as OSS responds to new accounts; not carried out.
     PublicEndpoint,
+    /// A truncated listing of the key `folder/a/a&1`, with a marker and no token, as OBS returns.
+    FirstPage,
     /// 409 `ConditionalRequestConflict`, not carried out: somebody else is at the key.
     Conflict,
     /// The answer's body is cut after so many bytes, and the connection with it.

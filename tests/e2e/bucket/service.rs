@@ -15,6 +15,10 @@ use tokio::sync::Mutex;
 use super::faults::{Dialect, Fault, Faults, Seen};
 use super::reply::{self, Body, Lost};
 
+const FIRST_PAGE: &str = "<ListBucketResult><NextMarker>folder/a/a&amp;1</NextMarker>\
+    <IsTruncated>true</IsTruncated><Contents><Key>folder/a/a&amp;1</Key><Size>1</Size>\
+    <LastModified>2026-03-02T00:00:00.000Z</LastModified></Contents></ListBucketResult>";
+
 /// The service and the layer before it; clones share both.
 #[derive(Clone)]
 pub(super) struct Service {
@@ -47,6 +51,7 @@ impl Service {
                 let code = "PublicEndpointForbidden";
                 Ok(reply::error(StatusCode::BAD_REQUEST, code))
             }
+            Fault::FirstPage => Ok(Response::new(reply::whole(FIRST_PAGE.into()))),
             Fault::Conflict => {
                 let code = "ConditionalRequestConflict";
                 Ok(reply::error(StatusCode::CONFLICT, code))

@@ -62,3 +62,19 @@ async fn a_bucket_under_the_wrong_name_is_refused() -> Result<()> {
     assert!(error.to_string().contains("oss://"), "{error}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_listing_follows_its_marker_or_fails() -> Result<()> {
+    let site = Site::with("obs://tagma/folder", Dialect::Obs, LONG)?;
+    site.create(&Object::new("ours")).await?;
+    site.faults().next(&Method::GET, [Fault::FirstPage]);
+    let listed = site.store.list("").await?;
+    let keys = Vec::from_iter(listed.iter().map(|(key, _)| key.as_str()));
+    assert_eq!(keys, ["a/a&1", "a/b"]);
+
+    site.faults().always(&Method::GET, Fault::FirstPage);
+    let error = site.store.list("").await.expect_err("it never ends");
+    let message = tagma_core::error::chain(&error);
+    assert!(message.contains("the listing is incomplete"), "{message}");
+    Ok(())
+}
