@@ -33,6 +33,7 @@ export function ContactSetup({ kind, document }: { kind: Kind; document: Connect
           {kind === "official_account" && <MenuWarning />}
           <Text>{t("callback")}</Text>
           <CodeBlock>{`${location.origin}/callbacks/connectors/${encodeURIComponent(name)}`}</CodeBlock>
+          {kind === "wecom" && <Text c="dimmed">{t("callback.wecom")}</Text>}
         </>
       ) : (
         <Text c="dimmed">{t("callback.none")}</Text>

@@ -50,6 +50,8 @@ export const en = {
   "menus.note":
     "An account has one callback URL. If another server has it now, let an Official Account connector forward callbacks to that server, with the same token and key.",
   callback: "Enter this callback URL in the service’s admin console, with your public host name:",
+  "callback.wecom":
+    "Select the event for changes of external contacts there, and then enter the app’s trusted IPs. To greet customers automatically, use a channel for WeCom welcome messages in the journey’s first step.",
   "callback.none": "Without a callback token and key, changes arrive only with the next run.",
   welcome: "Create a welcome journey",
   "welcome.title": "Welcome",

@@ -52,6 +52,8 @@ export const zh: Translation<typeof en> = {
   "menus.note":
     "一个公众号只有一个回调地址。如已接入其他服务器，请在公众号连接器中填写转发地址，并沿用原来的 Token 和 EncodingAESKey。",
   callback: "请在对方的管理后台填写此回调地址（域名须可从公网访问）：",
+  "callback.wecom":
+    "请同时勾选“外部联系人变更回调”，再设置应用的可信 IP。要自动发送欢迎语，请在旅程的第一步使用“企业微信欢迎语”渠道。",
   "callback.none": "未填写回调 Token 和 EncodingAESKey，变化要到下次同步才会导入。",
   welcome: "创建欢迎旅程",
   "welcome.title": "加粉欢迎",
