@@ -51,7 +51,7 @@ impl KeyPublisher<'_> {
             let cutoff = catalog.row_cutoffs.get(table);
             // The next checkpoint of an existing map can reuse the objects.
             let has_map = latest.get(table).is_some_and(|one| one.strong_count() > 0);
-            if cutoff.is_some_and(|cutoff| cutoff.removal_us > header.scanned_us) {
+            if cutoff.is_some_and(|cutoff| cutoff.removable().removal_us > header.scanned_us) {
                 outcome = outcome.and(self.rebuild(table).await);
             } else if !has_map && !self.files.is_usable(&catalog, table, header) {
                 self.withdraw(table).await?;

@@ -50,7 +50,7 @@ pub(super) fn there(
     let [_, seq, from, ..] = HIDDEN_COLUMNS;
     let (seqs, froms) = (numbers(&batch, seq)?, numbers(&batch, from)?);
     let (end, last_from) = (RowSeq::end_of(index).0, index.0.cast_signed());
-    let deleted = state.deleted.hidden_at(table);
+    let deleted = state.deleted.rows_hidden_at(table);
     let start = if (LogIndex(1)..=index).contains(&deleted) {
         RowSeq::end_of(deleted).0
     } else {

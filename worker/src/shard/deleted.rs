@@ -15,9 +15,27 @@ use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_sql::columns::{numbers, texts};
 
 /// The indexes of the last deletion steps for one name; 0 if there was none.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Steps {
     hidden: LogIndex,
+    dropped: LogIndex,
+    /// The tables that have left this name, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    moves: Vec<TableMove>,
+    /// The generation after the last move, unless a table was dropped since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    generation: Option<LogIndex>,
+    /// Whether the table has moved to this name after `hidden`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_moved_in: bool,
+}
+
+/// A move of a table to the trash, or back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct TableMove {
+    at: LogIndex,
+    to: Name,
+    /// The last drop under the old name before the move.
     dropped: LogIndex,
 }
 
@@ -35,8 +53,34 @@ impl DeletedTables {
     /// Records a step of the entry at `index`.
     pub fn record(&mut self, index: LogIndex, step: DeletionStep) {
         match step {
-            DeletionStep::Hide(table) => self.0.entry(table).or_default().hidden = index,
-            DeletionStep::Drop(table) => self.0.entry(table).or_default().dropped = index,
+            DeletionStep::Hide(table) => {
+                let steps = self.0.entry(table).or_default();
+                steps.hidden = index;
+                steps.has_moved_in = false;
+            }
+            DeletionStep::Drop(table) => {
+                let steps = self.0.entry(table).or_default();
+                steps.dropped = index;
+                steps.generation = None;
+            }
+            DeletionStep::Move {
+                from,
+                to,
+                generation,
+            } => {
+                let target = self.0.entry(to.clone()).or_default();
+                target.generation = Some(generation);
+                target.has_moved_in = true;
+                let steps = self.0.entry(from).or_default();
+                steps.hidden = index;
+                steps.has_moved_in = false;
+                steps.generation = Some(index);
+                steps.moves.push(TableMove {
+                    at: index,
+                    to,
+                    dropped: steps.dropped,
+                });
+            }
         }
     }
 
@@ -46,10 +90,46 @@ impl DeletedTables {
         self.0.get(table).map(|at| at.hidden).unwrap_or_default()
     }
 
-    /// The index at which the rows under this name were last removed, or 0. This is the generation
-    /// of the table that has the name now. Runs that were flushed earlier are not that table's.
-    pub fn dropped_at(&self, table: &str) -> LogIndex {
-        self.0.get(table).map(|at| at.dropped).unwrap_or_default()
+    /// As [`DeletedTables::hidden_at`], but 0 for a restored table, whose earlier rows count again.
+    pub fn rows_hidden_at(&self, table: &str) -> LogIndex {
+        let steps = self.0.get(table).filter(|steps| !steps.has_moved_in);
+        steps.map(|steps| steps.hidden).unwrap_or_default()
+    }
+
+    /// The generation of the table that has this name now.
+    pub fn generation(&self, table: &str) -> LogIndex {
+        let steps = self.0.get(table);
+        steps.map_or(LogIndex::ZERO, |at| at.generation.unwrap_or(at.dropped))
+    }
+
+    /// The current name of the table that had this one at an index; `None` if it was dropped.
+    pub fn current_name<'a>(&'a self, table: &'a str, index: LogIndex) -> Option<&'a str> {
+        let Some(steps) = self.0.get(table) else {
+            return Some(table);
+        };
+        match steps.moves.iter().find(|one| one.at > index) {
+            Some(next) if next.dropped <= index => self.current_name(next.to.as_str(), next.at),
+            Some(_) => None,
+            None => (steps.dropped <= index).then_some(table),
+        }
+    }
+
+    /// As [`DeletedTables::current_name`], as a [`Name`].
+    pub fn renamed(&self, table: &Name, index: LogIndex) -> Option<Name> {
+        Name::new(self.current_name(table.as_str(), index)?).ok()
+    }
+
+    /// The table of rows that arrive under a name. A merge may have read them before it moved.
+    pub fn destination(&self, table: Name, rows: &[RecordBatch]) -> Name {
+        let [_, seq, ..] = HIDDEN_COLUMNS;
+        let first = rows.iter().find_map(|batch| {
+            let seqs = numbers(batch, seq).ok()?;
+            seqs.values().first().copied()
+        });
+        let has_moves = self.0.get(&table).is_some_and(|at| !at.moves.is_empty());
+        let first = first.filter(|_| has_moves);
+        let moved = first.and_then(|seq| self.renamed(&table, RowSeq(seq).index()));
+        moved.unwrap_or(table)
     }
 
     /// Whether a table was deleted after one index, up to another.

@@ -18,7 +18,7 @@ use tagma_store::{Nonce, ObjectBuilder, ObjectKind, crash_point};
 use super::error::{Error, Result};
 use super::limits::flush_level;
 use super::maintenance::Maintenance;
-use super::manifest::{Checkpoint, Garbage, TableManifest, run_key};
+use super::manifest::{Checkpoint, Garbage, run_key};
 use super::partition;
 use super::rewrite::or_take_back;
 use super::state::{HotRows, ShardState};
@@ -107,7 +107,7 @@ async fn hot_parts(upkeep: &Maintenance, state: &ShardState) -> Result<Vec<Part>
             continue;
         }
         let home = (&upkeep.home, upkeep.cluster_id.as_str());
-        let generation = state.deleted.dropped_at(name.as_str());
+        let generation = state.deleted.generation(name.as_str());
         let schema = upkeep.schemas.of(home, name, generation, &looks).await?;
         let groups = group_by_size(&table.hot, upkeep.limits.run_bytes);
         parts.extend(groups.into_iter().map(|batches| Part {
@@ -208,13 +208,19 @@ fn checkpoint(
     manifest.reread = Arc::clone(&state.reread);
     manifest.deleted = Arc::clone(&state.deleted);
     manifest.hidden = BTreeMap::clone(&state.hidden);
-    let is_dropped = |table: &mut TableManifest| {
-        state.is_dropped_after(table.schema.name.as_str(), base.manifest.flushed)
-    };
-    let dropped = manifest.tables.extract_if(.., is_dropped);
-    let garbage = dropped.flat_map(|table| table.runs);
-    let garbage = garbage.map(|run| Garbage::new(run.key, run.bytes, state.applied));
-    manifest.garbage.extend(garbage);
+    for mut table in std::mem::take(&mut manifest.tables) {
+        let Some(name) = state
+            .deleted
+            .renamed(&table.schema.name, base.manifest.flushed)
+        else {
+            let runs = table.runs.into_iter();
+            let garbage = runs.map(|run| Garbage::new(run.key, run.bytes, state.applied));
+            manifest.garbage.extend(garbage);
+            continue;
+        };
+        table.schema.name = name;
+        manifest.table_mut(&table.schema).runs = table.runs;
+    }
     for run in runs {
         manifest.table_mut(&run.schema).runs.push(run.meta.clone());
     }

@@ -56,6 +56,15 @@ pub fn unexpired_letters(
     hidden: &BTreeMap<Name, HiddenRows>,
     batch: RecordBatch,
 ) -> Result<RecordBatch, ArrowError> {
+    letters_without(hidden, batch, |cutoff| cutoff)
+}
+
+/// The dead letters of `batch` that a `part` of their table's cutoff does not cover.
+fn letters_without(
+    hidden: &BTreeMap<Name, HiddenRows>,
+    batch: RecordBatch,
+    part: fn(&RowCutoff) -> &RowCutoff,
+) -> Result<RecordBatch, ArrowError> {
     if hidden.values().all(|rows| rows.cutoff().is_none()) {
         return Ok(batch);
     }
@@ -63,7 +72,7 @@ pub fn unexpired_letters(
     let (seqs, tables) = (numbers(&batch, seq)?, texts(&batch, "table_name")?);
     let stays = (0..batch.num_rows()).map(|row| {
         let cutoff = hidden.get(tables.value(row)).and_then(HiddenRows::cutoff);
-        cutoff.is_none_or(|cutoff| !cutoff.covers(seqs.value(row), None))
+        cutoff.is_none_or(|cutoff| !part(cutoff).covers(seqs.value(row), None))
     });
     filter_record_batch(&batch, &BooleanArray::from(Vec::from_iter(stays)))
 }
@@ -81,6 +90,7 @@ pub async fn remove_expired(
         let hidden = manifest.hidden.get(&table.schema.name);
         // The manifest learns of a new time column a little later than the cutoff.
         let cutoff = hidden.and_then(HiddenRows::cutoff);
+        let cutoff = cutoff.map(|cutoff| cutoff.removable());
         let Some(cutoff) = cutoff.filter(|cutoff| cutoff.column == table.schema.time) else {
             continue;
         };
@@ -88,7 +98,7 @@ pub async fn remove_expired(
         let removal = removal.or_default();
         let due = removal.due_runs(table, cutoff);
         if !due.is_empty() {
-            let (table, cutoff) = (table.clone(), Arc::clone(cutoff));
+            let (table, cutoff) = (table.clone(), Arc::new(cutoff.clone()));
             return removal.step(upkeep, &table, cutoff, due).await;
         }
     }
@@ -272,7 +282,8 @@ async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result
     let manifest = &upkeep.checkpoint.manifest;
     let (mut moved, mut end) = (LogIndex::ZERO, 0);
     for cutoff in manifest.hidden.values().filter_map(HiddenRows::cutoff) {
-        (moved, end) = (moved.max(cutoff.index), end.max(cutoff.arrived_before));
+        moved = moved.max(cutoff.index);
+        end = end.max(cutoff.removable().arrived_before);
     }
     let Some(table) = table_named(manifest, DEAD_LETTERS).filter(|_| moved > *done) else {
         return Ok(false);
@@ -285,7 +296,7 @@ async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result
         return Ok(false);
     };
     let (schema, hidden) = (table.schema.clone(), Arc::new(manifest.hidden.clone()));
-    let stays = move |batch| unexpired_letters(&hidden, batch);
+    let stays = move |batch| letters_without(&hidden, batch, RowCutoff::removable);
     let mut put = Vec::new();
     let new = rewrite_all(upkeep, &schema, &old, stays, &mut put).await;
     let new = or_take_back(upkeep, &put, new).await?;

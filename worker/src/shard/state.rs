@@ -175,22 +175,37 @@ impl ShardState {
             hidden.or_default().apply(index, change);
         }
         if let Some(step) = section.deletion {
-            if let DeletionStep::Drop(table) = &step {
-                next.tables.remove(table);
-                Arc::make_mut(&mut next.hidden).remove(table);
-            }
-            Arc::make_mut(&mut next.deleted).record(index, step);
+            next.delete(index, step);
         }
         for (name, rows) in section.tables {
             let Some(rows) = rows.without_erased(&next.erased) else {
                 continue;
             };
+            let name = next.deleted.destination(name, &rows.batches);
             let table = next.tables.entry(name).or_default();
             Arc::make_mut(table).hot.push(Arc::new(rows));
         }
         next.unflushed += 1;
         next.applied = index;
         Ok(next)
+    }
+
+    fn delete(&mut self, index: LogIndex, step: DeletionStep) {
+        let hidden = Arc::make_mut(&mut self.hidden);
+        match &step {
+            DeletionStep::Hide(_) => {}
+            DeletionStep::Drop(table) => {
+                self.tables.remove(table);
+                hidden.remove(table);
+            }
+            DeletionStep::Move { from, to, .. } => {
+                let rows = self.tables.remove(from);
+                self.tables.extend(rows.map(|rows| (to.clone(), rows)));
+                let omitted = hidden.remove(from);
+                hidden.extend(omitted.map(|omitted| (to.clone(), omitted)));
+            }
+        }
+        Arc::make_mut(&mut self.deleted).record(index, step);
     }
 
     /// Who is alive from `index` on.
@@ -259,11 +274,6 @@ impl ShardState {
         }
     }
 
-    /// Whether runs of `table` that were flushed up to an index belong to a deleted table.
-    pub fn is_dropped_after(&self, table: &str, flushed: LogIndex) -> bool {
-        self.deleted.dropped_at(table) > flushed
-    }
-
     /// The state after learning that nothing else comes up to `through`.
     pub fn through(&self, through: LogIndex) -> Self {
         Self {
@@ -280,11 +290,12 @@ impl ShardState {
         runs: &BTreeMap<Name, Vec<Arc<RunMeta>>>,
     ) -> Self {
         let mut next = self.clone();
+        let runs = runs.iter().filter_map(|(name, runs)| {
+            Some((self.deleted.renamed(name, flushed)?, runs.as_slice()))
+        });
+        let runs = BTreeMap::from_iter(runs);
         for (name, table) in &mut next.tables {
-            if self.is_dropped_after(name.as_str(), flushed) {
-                continue;
-            }
-            let new = runs.get(name).map_or(&[][..], Vec::as_slice);
+            let new = runs.get(name).copied().unwrap_or_default();
             if new.is_empty() && table.hot.first().is_none_or(|hot| hot.index > flushed) {
                 continue;
             }
@@ -308,11 +319,11 @@ impl ShardState {
             table.runs.clear();
         }
         for table in &manifest.tables {
-            if self.is_dropped_after(table.schema.name.as_str(), manifest.flushed) {
+            let Some(name) = self.deleted.renamed(&table.schema.name, manifest.flushed) else {
                 continue;
-            }
+            };
             let runs = table.runs.iter().cloned().map(Arc::new);
-            let known = next.tables.entry(table.schema.name.clone()).or_default();
+            let known = next.tables.entry(name).or_default();
             Arc::make_mut(known).runs = runs.collect();
         }
         next.people.fold(manifest.cleared);
@@ -334,9 +345,9 @@ impl ShardState {
     /// The state in which `new` stand for the runs of `table` with the keys `old`.
     pub fn with_rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) -> Self {
         let mut next = self.clone();
-        if self.is_dropped_after(table, self.flushed) {
+        let Some(table) = self.deleted.current_name(table, self.flushed) else {
             return next;
-        }
+        };
         if let Some(table) = next.tables.get_mut(table) {
             let table = Arc::make_mut(table);
             table.runs.retain(|run| !old.contains(&run.key));

@@ -79,7 +79,7 @@ impl LastCheck {
         let name = &table.schema.name;
         let hidden = manifest.hidden_rows(name);
         let contents = Contents {
-            generation: manifest.deleted.dropped_at(name.as_str()),
+            generation: manifest.deleted.generation(name.as_str()),
             replaced_before: hidden.replaced_before(manifest.flushed),
             ranking_rule: table.schema.ranking_rule(),
             has_table_keys: table.schema.has_table_keys(),
@@ -111,7 +111,7 @@ pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
     let manifest = &mut upkeep.checkpoint.manifest;
     let mut has_converted = false;
     for table in &mut manifest.tables {
-        let generation = manifest.deleted.dropped_at(table.schema.name.as_str());
+        let generation = manifest.deleted.generation(table.schema.name.as_str());
         if let Some(declared) = upkeep.schemas.known(&table.schema.name, generation)
             && (table.schema.is_converted_by(&declared)
                 || table.schema.has_table_keys() != declared.has_table_keys())

@@ -61,7 +61,9 @@ impl TermLoop<'_> {
     ) -> Result<Defined> {
         documents.chain = self.chain + 1;
         let catalog = self.sequencer.raft.catalog();
-        documents.cutoffs = catalog.due_cutoffs(&documents.tables, crate::clock::now_micros());
+        let purged = Vec::from_iter(documents.cutoffs.iter().map(|(table, _)| table.clone()));
+        let now_us = crate::clock::now_micros();
+        documents.cutoffs = catalog.due_cutoffs(&documents.tables, &purged, now_us);
         row_changes.extend(documents.cutoffs.iter().map(|(table, cutoff)| RowChange {
             cutoff: Some(cutoff.clone()),
             ..RowChange::new(table.clone())

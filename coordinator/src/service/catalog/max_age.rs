@@ -149,7 +149,9 @@ impl CatalogService {
         }
         let (context, index, now_us) = (&self.context, view.whole().applied, now_micros());
         let time = new.column(new.time.as_ref()?.as_str())?;
-        let due = view.whole().due_cutoffs(std::slice::from_ref(new), now_us);
+        let due = view
+            .whole()
+            .due_cutoffs(std::slice::from_ref(new), &[], now_us);
         let (_, cutoff) = due.iter().find(|(table, _)| *table == new.name)?;
         let limit = cutoff.time_limit();
         let limit = limit.filter(|_| context.caller.sees_statistics())?;

@@ -141,10 +141,9 @@ async fn erase_older_versions(context: &Context) -> Result<LogIndex> {
     let catalog = context.catalog();
     let shards = Vec::from_iter(catalog.shards.keys().copied());
     let mut rows = Vec::new();
-    for history in catalog.tables.values() {
-        let Some(table) = history.current().filter(|table| table.has_table_keys()) else {
-            continue;
-        };
+    let tables = catalog.tables_with_trash();
+    let keyed = Vec::from_iter(tables.filter(|table| table.has_table_keys()));
+    for table in keyed {
         let reader = ErasedKeys::new(table, catalog.replaced_before(&table.name, None));
         let reader = context.router.read_keys(&catalog, &shards, reader).await?;
         rows.extend(reader.finish());

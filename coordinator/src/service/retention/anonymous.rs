@@ -59,7 +59,7 @@ impl ExpiryCheck {
     /// Adds the rows and identities of all entries so far. Returns the catalog of the last one.
     async fn catch_up(&mut self, context: &Context) -> Result<Arc<Catalog>> {
         let catalog = context.catalog();
-        let tables = catalog.tables.values().filter_map(|table| table.current());
+        let tables = catalog.tables_with_trash();
         // A message that a person was sent is not an activity of theirs.
         let tables = tables.filter(|table| {
             table.kind.is_of_people()

@@ -134,7 +134,7 @@ pub(crate) async fn store(
 /// # Errors
 /// Those of the sequencer.
 pub(crate) async fn move_cutoffs(context: &Context) -> Result<()> {
-    let due = context.catalog().due_cutoffs(&[], now_micros());
+    let due = context.catalog().due_cutoffs(&[], &[], now_micros());
     if due.is_empty() {
         return Ok(());
     }

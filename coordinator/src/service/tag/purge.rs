@@ -94,6 +94,7 @@ pub(in crate::service) async fn has_values_of_former_holders(
 pub(crate) async fn drop_expired_versions(context: &Context) -> Result<()> {
     let catalog = context.catalog();
     let cutoffs = catalog.row_cutoffs.iter();
+    let cutoffs = cutoffs.map(|(table, cutoff)| (table, cutoff.removable()));
     let cutoffs = Vec::from_iter(cutoffs.filter(|(_, cutoff)| cutoff.max_age.is_some()));
     let is_before = |version: &Published, cutoff: &RowCutoff| {
         RowSeq::end_of(version.source_index).0 <= cutoff.arrived_before

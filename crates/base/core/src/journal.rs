@@ -96,13 +96,22 @@ pub struct ErasedData {
     pub rows: RowSet,
 }
 
-/// One of the two steps in which shards delete a table.
+/// A step in which shards delete or restore a table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeletionStep {
     /// Its rows and dead letters no longer count. The rows stay stored for the identity repair.
     Hide(Name),
     /// Its rows are removed. Later rows under this name belong to a new table.
     Drop(Name),
+    /// Its rows move to the trash, or back. Later rows under the old name belong to a new table.
+    Move {
+        /// The old name.
+        from: Name,
+        /// The new name.
+        to: Name,
+        /// The table's generation under the new name.
+        generation: crate::id::LogIndex,
+    },
 }
 
 /// The rows of a load that is undone, on all shards: in every table but those about people

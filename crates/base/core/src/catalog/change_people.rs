@@ -133,6 +133,10 @@ pub enum PeopleOperation {
     DeleteTable(Box<DeleteTable>),
     /// Identities are repaired after a table was deleted, and its rows are removed.
     DropTable(DropTable),
+    /// A table moves to the trash.
+    TrashTable(Box<DeleteTable>),
+    /// The table with this stored name leaves the trash.
+    RestoreTable(crate::schema::Name),
     /// The contents of a table are replaced.
     Replace(Box<Replacement>),
     /// Some people are as if an undone load had never been.

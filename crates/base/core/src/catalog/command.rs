@@ -548,7 +548,8 @@ pub struct ApplyDocuments {
     /// An approved rollback of a tag to a version, which is committed with its change request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<(Name, TagVersion)>,
-    /// The cutoffs of expired rows that move with this entry. The sequencer sets them.
+    /// The cutoffs of expired rows that move with this entry. The sequencer sets them, and purges
+    /// the hidden rows of the tables that are already listed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cutoffs: Vec<(Name, crate::row_changes::RowCutoff)>,
     /// The journal object with those cutoffs, and the outranked rows of tables whose key scope

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     command::ApplyDocuments,
+    grace_period::{GRACE_PERIOD_LEVEL, GracePeriod},
     history::History,
     outcome::Refusal,
     records::Record,
@@ -33,6 +34,9 @@ pub struct RetentionSettings {
     pub tasks: Option<MaxAge>,
     /// The rows of the outcomes table.
     pub outcomes: Option<MaxAge>,
+    /// The length of the grace period in microseconds. `None`: a day.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub grace_us: Option<i64>,
 }
 
 /// Which anonymous people are erased.
@@ -78,7 +82,14 @@ impl Catalog {
     }
 
     /// The new cutoffs of the tables for which one is due once `defined` are applied.
-    pub fn due_cutoffs(&self, defined: &[TableSchema], now_us: i64) -> Vec<(Name, RowCutoff)> {
+    /// The hidden rows of the `purged` tables become final.
+    pub fn due_cutoffs(
+        &self,
+        defined: &[TableSchema],
+        purged: &[Name],
+        now_us: i64,
+    ) -> Vec<(Name, RowCutoff)> {
+        let period = self.grace_period();
         let defined = &self.with_inheritance(defined);
         let current = self.tables.values().filter_map(History::current);
         let others = current.filter(|table| defined.iter().all(|new| new.name != table.name));
@@ -87,7 +98,14 @@ impl Catalog {
             let max_age = self.max_age_of(table);
             let cutoff = self.row_cutoffs.get(&table.name).unwrap_or(&none);
             let gains_time = cutoff.max_age.is_some() && cutoff.column != table.time;
-            if !gains_time && !cutoff.is_due(max_age, now_us) {
+            let is_purged = purged.contains(&table.name);
+            let grace = GracePeriod {
+                length_us: if is_purged { 0 } else { period.length_us },
+                ..period
+            };
+            let ends_grace = cutoff.grace_left_us(grace) == Some(0);
+            let is_ahead = self.level >= GRACE_PERIOD_LEVEL && cutoff.is_ahead_of(now_us);
+            if !gains_time && !ends_grace && !is_ahead && !cutoff.is_due(max_age, now_us) {
                 continue;
             }
             let default = self.cluster.as_ref().map(|cluster| &cluster.zone);
@@ -98,7 +116,8 @@ impl Catalog {
                 arrived_before: max_age.map_or(0, |age| self.arrived_before(now_us - age.micros())),
                 end_seq: RowSeq::end_of(self.applied).0,
             };
-            due.push((table.name.clone(), cutoff.moved(table, max_age, at)));
+            let moved = cutoff.moved_with_grace(table, max_age, at, grace);
+            due.push((table.name.clone(), moved));
         }
         due
     }
@@ -132,7 +151,7 @@ impl Catalog {
     /// know which of the identity links of expired rows were made by it alone.
     pub(super) fn check_not_expired(&self, number: u64, load: &LoadInfo) -> Result<(), Refusal> {
         let first = load.rows_at.as_ref().and_then(|rows| rows.front());
-        let both = first.zip(self.row_cutoffs.get(&load.table));
+        let both = first.zip(self.row_cutoffs.get(&load.table).map(RowCutoff::removable));
         if !load.finished || both.is_none_or(|((seq, _), cutoff)| *seq >= cutoff.arrived_before) {
             return Ok(());
         }

@@ -222,6 +222,9 @@ impl ChangePeople {
         match self.operation {
             Some(PeopleOperation::Unbind { .. }) => UNBIND_LEVEL,
             Some(PeopleOperation::Erase(_) | PeopleOperation::LiftSuppression) => PRIVACY_LEVEL,
+            Some(PeopleOperation::TrashTable(_) | PeopleOperation::RestoreTable(_)) => {
+                super::GRACE_PERIOD_LEVEL
+            }
             Some(PeopleOperation::Replace(_)) => ROW_CHANGES_LEVEL,
             Some(PeopleOperation::DeleteTable(ref one)) if !one.tags.is_empty() => ANALYSIS_LEVEL,
             Some(PeopleOperation::DeleteTable(_) | PeopleOperation::DropTable(_)) => 2,

@@ -83,6 +83,9 @@ fn deleted_label(catalog: &Catalog, name: &Name, tag: &TagState) -> Label {
     let deletions = catalog.table_deletions.values();
     let read = deletions.filter(|deletion| has_version_before(deletion.undone.index));
     let labels = read.filter_map(|deletion| deletion.tag_labels.get(name).copied());
+    let trashed = catalog.trash.values();
+    let trashed = trashed.filter(|table| has_version_before(table.index));
+    let labels = labels.chain(trashed.filter_map(|table| table.tag_labels.get(name).copied()));
     labels.fold(Label::LOWEST, Label::join)
 }
 

@@ -195,6 +195,9 @@ pub struct Catalog {
     /// Deleted tables by the ID of the deletion. A running one is also in `pending_undos`.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub table_deletions: OrdMap<ProducerId, TableDeletion>,
+    /// The tables that are or were in the trash, by their stored names.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub trash: OrdMap<Name, super::TrashedTable>,
     /// Identifier types that a load created and that no document has declared since. Older versions
     /// do not record them, so `apply` must not depend on this.
     #[serde(default, skip_serializing_if = "OrdSet::is_empty")]

@@ -85,11 +85,17 @@ impl Catalog {
     }
 
     /// Distinguishes tables that had the same name: the index at which the name was last freed
-    /// before `index`, or 0.
+    /// before `index`, or 0. A restored table has its earlier generation again.
     pub fn table_generation(&self, table: &Name, index: LogIndex) -> LogIndex {
         let deletions = self.deletions_of(table);
         let dropped = deletions.filter_map(|(_, deletion)| deletion.undone.settled);
-        dropped.filter(|at| *at <= index).max().unwrap_or_default()
+        let mut changes = Vec::from_iter(dropped.map(|at| (at, at)));
+        for trashed in self.trash.values().filter(|one| one.name == *table) {
+            changes.push((trashed.index, trashed.index));
+            changes.extend(trashed.restored.map(|at| (at, trashed.generation)));
+        }
+        let last = changes.into_iter().filter(|(at, _)| *at <= index).max();
+        last.map(|(_, generation)| generation).unwrap_or_default()
     }
 
     /// The identifier types that go with a pending deletion: those that a load created and that no
@@ -116,7 +122,7 @@ impl Catalog {
     pub(super) fn is_identifier_used(&self, name: &Name, except: Option<ProducerId>) -> bool {
         let pending = self.pending_undos.keys().filter(|id| Some(**id) != except);
         let pending = pending.filter_map(|id| Some(&self.table_deletions.get(id)?.schema));
-        let tables = self.tables.values().filter_map(|table| table.current());
+        let tables = self.tables_with_trash();
         let mut forms = self
             .identifiers
             .values()

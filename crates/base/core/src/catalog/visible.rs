@@ -42,7 +42,7 @@ impl Catalog {
             table_rows, producers, business_events, metrics,
             // Not filtered, although they can name hidden objects. Code that shows them to a caller
             // must filter them, or require a permission.
-            producer_names: _, load_counts: _, table_deletions: _, last_writes: _,
+            producer_names: _, load_counts: _, table_deletions: _, last_writes: _, trash: _,
             views: _, last_changes: _, records: _, outcomes_table: _, input_changes: _,
             requests: _, accounts: _, skipped: _, pins: _, reranked: _, old_load_rows: _,
             // Identifier types and the state of people, which cannot be hidden.

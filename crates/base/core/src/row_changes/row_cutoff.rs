@@ -1,7 +1,10 @@
 //! `RowCutoff`: which rows of a table have expired, at every index (ADR 104).
 
+mod restorable;
+
 use serde::{Deserialize, Serialize};
 
+use self::restorable::Restorable;
 use crate::{
     id::LogIndex,
     schema::{Column, ColumnType, MaxAge, Name, TableKind, TableSchema},
@@ -14,7 +17,8 @@ const STEPS: i64 = 30;
 /// The longest time between two rewrites of a table's runs.
 const REMOVAL_INTERVAL_MAX_US: i64 = 7 * MICROS_PER_DAY;
 
-/// The expired rows of a table. A row that has expired stays expired, whatever the limit becomes.
+/// The expired rows of a table. Those of [`RowCutoff::removable`] stay expired, whatever the limit
+/// becomes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCutoff {
     /// The entry that last moved it. Whatever applies that entry sets it.
@@ -31,6 +35,9 @@ pub struct RowCutoff {
     pub arrived_before: i64,
     /// When shards were last told to remove expired rows from their runs, UTC microseconds.
     pub removal_us: i64,
+    /// `None`: all of these rows are final.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restorable: Option<Box<Restorable>>,
 }
 
 /// Covers the rows with a lower `_seq` and an earlier time. Raising or removing a table's limit
@@ -72,9 +79,7 @@ impl RowCutoff {
     pub fn moved(&self, table: &TableSchema, max_age: Option<MaxAge>, at: CutoffMove) -> Self {
         let mut next = self.clone();
         (next.max_age, next.column) = (max_age, table.time.clone());
-        for limit in &mut next.limits {
-            limit.end_seq = limit.end_seq.min(at.end_seq);
-        }
+        next.close(at.end_seq);
         // Old rows of an events table are in few runs. In other tables, they are in most.
         let interval = match max_age.filter(|_| max_age == self.max_age) {
             Some(age) if table.kind != TableKind::Events => {
@@ -97,6 +102,13 @@ impl RowCutoff {
             next.limits.push(TimeLimit { end_seq, time });
         }
         next
+    }
+
+    /// Ends its time limits for the rows from a `_seq` on.
+    fn close(&mut self, end_seq: i64) {
+        for limit in self.limits.iter_mut().filter(|one| one.end_seq == i64::MAX) {
+            limit.end_seq = end_seq;
+        }
     }
 
     /// Whether a row has expired. `time` is in the column's unit: microseconds, or days for a date.

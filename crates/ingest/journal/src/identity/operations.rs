@@ -10,7 +10,7 @@ use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, OneId, ShardId, Term, ToMessage,
     catalog::{
         Catalog, CreatedPeople, DeleteTable, DropTable, PeopleList, PeopleOperation, ProducerId,
-        Replacement, TableDeletion,
+        Replacement, TableDeletion, TrashedTable,
     },
     journal::{DeletionStep, IDENTITIES, MERGES, Retraction, SectionParts},
     limits::ORIGINS_PER_UNMERGE,
@@ -46,6 +46,10 @@ pub enum PeopleChange {
     DeleteTable(DeleteTable),
     /// The rows of a deleted table are removed.
     DropTable(DropTable),
+    /// A table moves to the trash.
+    TrashTable(DeleteTable),
+    /// The table with this stored name leaves the trash.
+    RestoreTable(Name),
     /// The contents of a table are replaced.
     Replace(Replacement),
     /// People are erased.
@@ -66,7 +70,8 @@ impl PeopleChange {
     pub fn table<'a>(&'a self, catalog: &'a Catalog) -> Option<&'a Name> {
         match self {
             Self::Retract(load) => Some(&catalog.producers.get(load)?.load.as_ref()?.table),
-            Self::DeleteTable(delete) => Some(&delete.table),
+            Self::DeleteTable(delete) | Self::TrashTable(delete) => Some(&delete.table),
+            Self::RestoreTable(stored) => Some(&catalog.trash.get(stored)?.name),
             Self::Replace(planned) => Some(&planned.table),
             _ => None,
         }
@@ -131,6 +136,8 @@ pub fn build_change(
         PeopleChange::Replace(planned) => replace(catalog, planned, outranked)?,
         PeopleChange::DeleteTable(delete) => delete_table(catalog, delete, place.1)?,
         PeopleChange::DropTable(step) => drop_table(catalog, step)?,
+        PeopleChange::TrashTable(delete) => trash_table(catalog, delete, place.1)?,
+        PeopleChange::RestoreTable(stored) => restore_table(catalog, stored)?,
         PeopleChange::Erase {
             erasure,
             split_through,
@@ -337,13 +344,40 @@ fn drop_table(catalog: &Catalog, step: &DropTable) -> Result<Parts> {
         let message = "the deletion of the table has already finished";
         return Err(Error::new(ErrorKind::Conflict, message));
     };
+    let operation = PeopleOperation::DropTable(step.clone());
+    let step = DeletionStep::Drop(deletion.schema.name.clone());
+    Ok(on_every_shard(catalog, operation, step))
+}
+
+fn trash_table(catalog: &Catalog, delete: &DeleteTable, chain: u64) -> Result<Parts> {
+    catalog.check_deletable(delete)?;
+    let step = DeletionStep::Move {
+        from: delete.table.clone(),
+        to: TrashedTable::stored_name(chain),
+        generation: LogIndex::ZERO,
+    };
+    let operation = PeopleOperation::TrashTable(Box::new(delete.clone()));
+    Ok(on_every_shard(catalog, operation, step))
+}
+
+fn restore_table(catalog: &Catalog, stored: &Name) -> Result<Parts> {
+    let table = catalog.check_restorable(stored)?;
+    let step = DeletionStep::Move {
+        from: stored.clone(),
+        to: table.name.clone(),
+        generation: table.generation,
+    };
+    let operation = PeopleOperation::RestoreTable(stored.clone());
+    Ok(on_every_shard(catalog, operation, step))
+}
+
+fn on_every_shard(catalog: &Catalog, operation: PeopleOperation, step: DeletionStep) -> Parts {
     let section = SectionParts {
-        deletion: Some(DeletionStep::Drop(deletion.schema.name.clone())),
+        deletion: Some(step),
         ..SectionParts::default()
     };
     let sections = catalog.shards.keys().map(|shard| (*shard, section.clone()));
-    let operation = PeopleOperation::DropTable(step.clone());
-    Ok((Layer::default(), operation, sections.collect()))
+    (Layer::default(), operation, sections.collect())
 }
 
 /// While people are settled or resolved anew, nobody is given back: rows would have to go two ways

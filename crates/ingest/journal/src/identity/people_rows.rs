@@ -43,7 +43,7 @@ impl PeopleContext {
             let forms = HashedForm::all_of(plain, &catalog.identifiers);
             (!forms.is_empty()).then(|| (plain.name.to_string(), forms))
         });
-        let tables = catalog.tables.values().filter_map(|table| table.current());
+        let tables = catalog.tables_with_trash();
         let children = tables.filter(|table| table.parent_key().is_some());
         Self {
             children: children.map(|table| table.name.clone()).collect(),

@@ -25,6 +25,9 @@ impl Catalog {
     /// NotFound; Conflict if definitions have changed, or a load of the table is incomplete.
     pub fn check_deletable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
         let table = &delete.table;
+        if self.trashed_table(table).is_some() {
+            return Ok(());
+        }
         self.check_removable_table(table)?;
         if self.tables.get(table).and_then(History::current).is_none() {
             return Err(Refusal::new(
@@ -94,7 +97,8 @@ impl Catalog {
 
     pub(super) fn delete_table(&mut self, index: LogIndex, id: ProducerId, delete: &DeleteTable) {
         let table = &delete.table;
-        let Some(schema) = self.tables.get(table).and_then(History::current) else {
+        let current = self.tables.get(table).and_then(History::current).cloned();
+        let Some(schema) = current.or_else(|| self.end_trashed(table)) else {
             return;
         };
         let undone = Undone {
@@ -102,7 +106,7 @@ impl Catalog {
             ..Undone::default()
         };
         let deletion = TableDeletion {
-            schema: schema.clone(),
+            schema,
             rows: self.rows_of(table).rows,
             undone,
             tag_labels: delete.tag_labels.clone(),
@@ -110,19 +114,11 @@ impl Catalog {
             old_load_rows: self.old_load_rows.remove(table).unwrap_or_default(),
         };
         self.table_deletions.insert(id, deletion);
-        // Earlier definitions go too: the rows will not be readable at any index.
-        let mut history = History::default();
-        history.set(index, None);
-        self.tables.insert(table.clone(), history);
-        self.drop_last_change(DefinitionKind::Table, table);
-        for tag in &delete.tags {
-            self.end_tag(index, tag);
-        }
+        self.end_table(index, delete);
         self.table_rows.remove(table);
         self.last_writes.remove(table);
         self.tables_with_deletions.remove(table);
         self.row_cutoffs.remove(table);
-        self.load_quality.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
         for load in loads {
             // The deletion repairs the identities of all of them in one pass.
@@ -131,8 +127,22 @@ impl Catalog {
         }
         // Only the entry that stands for removed dumps can be left.
         self.replacements.remove(table);
-        self.fence_replay();
         self.pending_undos.insert(id, index);
+    }
+
+    /// Removes the definition of a table that is deleted or moves to the trash.
+    pub(in crate::catalog) fn end_table(&mut self, index: LogIndex, delete: &DeleteTable) {
+        let table = &delete.table;
+        // Earlier definitions go too: the rows will not be readable at any index.
+        let mut history = History::default();
+        history.set(index, None);
+        self.tables.insert(table.clone(), history);
+        self.drop_last_change(DefinitionKind::Table, table);
+        for tag in &delete.tags {
+            self.end_tag(index, tag);
+        }
+        self.load_quality.remove(table);
+        self.fence_replay();
         self.defined = index;
     }
 
@@ -148,7 +158,8 @@ impl Catalog {
     }
 
     /// Rejects a table name whose deletion is still running.
-    pub(super) fn check_name_is_free(&self, table: &Name) -> Result<(), Refusal> {
+    pub(in crate::catalog) fn check_name_is_free(&self, table: &Name) -> Result<(), Refusal> {
+        self.check_not_trashed(table)?;
         let mut deletions = self.deletions_of(table);
         if deletions.all(|(_, deletion)| deletion.undone.settled.is_some()) {
             return Ok(());
@@ -167,14 +178,17 @@ impl Catalog {
         documents: &ApplyDocuments,
     ) -> Result<(), Refusal> {
         let is_later = |index| documents.checked.is_some_and(|checked| checked < index);
-        let mut deletions = self.table_deletions.values();
-        match deletions.find(|deletion| is_later(deletion.undone.index)) {
+        let trashed = self.trash.values().map(|one| (one.index, &one.name));
+        let deletions = self.table_deletions.values();
+        let deletions = deletions.filter(|one| !self.trash.contains_key(&one.schema.name));
+        let deleted = deletions.map(|one| (one.undone.index, &one.schema.name));
+        match deleted.chain(trashed).find(|(index, _)| is_later(*index)) {
             None => Ok(()),
-            Some(deletion) => Err(conflict(message!(
+            Some((_, name)) => Err(conflict(message!(
                 "definitions_changed",
                 "table `{name}` was deleted while these documents were being validated: apply them \
                  again",
-                name = deletion.schema.name
+                name
             ))),
         }
     }

@@ -139,6 +139,7 @@ impl Catalog {
             );
             return refuse(ErrorKind::Conflict, message);
         }
+        self.check_not_trashed(&load.table)?;
         self.check_not_expired(number, load)?;
         Ok(load)
     }
@@ -167,7 +168,10 @@ impl Catalog {
         match operation {
             Some(PeopleOperation::Retract { load }) => self.undoable(*load).map(|_| ()),
             Some(PeopleOperation::Settle { load, .. }) => self.check_pending(*load),
-            Some(PeopleOperation::DeleteTable(delete)) => self.check_deletable(delete),
+            Some(PeopleOperation::DeleteTable(delete) | PeopleOperation::TrashTable(delete)) => {
+                self.check_deletable(delete)
+            }
+            Some(PeopleOperation::RestoreTable(table)) => self.check_restorable(table).map(|_| ()),
             Some(PeopleOperation::DropTable(step)) => self.check_pending(step.deletion),
             Some(PeopleOperation::Replace(planned)) => self.check_replacement(planned),
             _ => Ok(()),
@@ -191,6 +195,10 @@ impl Catalog {
                 self.delete_table(index, TableDeletion::id(change.chain), delete);
             }
             Some(PeopleOperation::DropTable(step)) => self.drop_table(index, step),
+            Some(PeopleOperation::TrashTable(delete)) => {
+                self.trash_table(index, change.chain, delete);
+            }
+            Some(PeopleOperation::RestoreTable(table)) => self.restore_table(index, table),
             Some(PeopleOperation::Replace(planned)) => self.replace_table(index, planned),
             Some(PeopleOperation::Retract { load }) => self.retract(index, *load),
             Some(PeopleOperation::Settle { load, people }) => {
