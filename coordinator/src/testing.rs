@@ -165,6 +165,7 @@ pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
             Document::Channel(_)
             | Document::Campaign(_)
             | Document::Policy(_)
+            | Document::Slot(_)
             | Document::Message(_)
             | Document::Export(_)
             | Document::Connector(_) => panic!("not a definition"),

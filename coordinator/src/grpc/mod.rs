@@ -48,6 +48,7 @@ mod scheduled_export;
 mod segment;
 mod shard_client;
 mod sidebar;
+mod slot;
 mod sql;
 mod table_description;
 mod tag;

@@ -80,6 +80,7 @@ fn client_services(context: &Context, port: Port, slow_query: Option<Duration>) 
     let routes = super::policy::add_service(routes, context);
     let routes = super::connector::add_service(routes, context);
     let routes = super::scheduled_export::add_service(routes, context);
+    let routes = super::slot::add_service(routes, context);
     let routes = super::manual_tag::add_service(routes, context);
     let routes = super::affinity::add_service(routes, context);
     let routes = super::event_analysis::add_service(routes, context);

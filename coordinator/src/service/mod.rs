@@ -30,6 +30,7 @@ pub(crate) mod project;
 mod read;
 pub(crate) mod retention;
 mod segment;
+pub(crate) mod slots;
 pub(crate) mod snapshots;
 mod staging;
 mod tag;

@@ -23,7 +23,7 @@ const GROUPS: [(&str, &str); 9] = [
     ),
     (
         "Messaging",
-        "deliver delivery campaign channel consent coupon message task",
+        "deliver delivery campaign channel consent coupon message slot task",
     ),
     ("Privacy and access", "privacy max-age user token audit"),
     ("Cluster", "coordinator worker cluster backup bench"),

@@ -9,7 +9,7 @@ use tagma_delivery::{campaign::CampaignSpec, spec::DeliverySpec};
 use tagma_proto::pb::{
     access::v1 as access, catalog::v1 as catalog, cluster::v1 as cluster, delivery::v1 as delivery,
     export::v1 as export, identity::v1 as identity, ingest::v1 as ingest, privacy::v1 as privacy,
-    profile::v1 as profile, segment::v1 as segment, tag::v1 as tag,
+    profile::v1 as profile, segment::v1 as segment, slot::v1 as slot, tag::v1 as tag,
 };
 
 use crate::service::Caller;
@@ -126,6 +126,7 @@ fn note_input(caller: &Caller, message: &dyn Any) {
         ingest::DeleteConnectorRequest => name;
         export::ControlScheduledExportRequest => name action;
         export::DeleteScheduledExportRequest => name keep_files;
+        slot::DeleteSlotRequest => name;
         tag::SetManualValueRequest => tag remove;
         tag::SetManualValueResponse => people log_index;
     }

@@ -408,7 +408,7 @@ fn may_not_define(campaign: &str) -> Error {
     Error::new(ErrorKind::PermissionDenied, message)
 }
 
-pub(super) fn read_only(kind: &str, name: &str) -> Error {
+pub(in crate::service) fn read_only(kind: &str, name: &str) -> Error {
     let message = format!(
         "{kind} `{name}` is maintained in a repository: change its file, or save a copy under \
          another name"

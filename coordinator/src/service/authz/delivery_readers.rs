@@ -1,5 +1,5 @@
 //! Active deliveries and campaigns as readers of definitions: plans name them, and what they read
-//! cannot be deleted. Neither can what a scheduled export names.
+//! cannot be deleted. Neither can what a scheduled export names or a slot reads.
 
 use std::collections::BTreeSet;
 
@@ -16,6 +16,7 @@ use tagma_delivery::{
     channel, list_specs,
 };
 use tagma_exports::Export;
+use tagma_slots::SavedSlot;
 
 use crate::{
     error::{Error, Result},
@@ -46,6 +47,8 @@ impl Context {
         let exports = Export::all(&catalog)?;
         let defined = Vec::from_iter(exports.iter().filter_map(Export::definition));
         refuse_exported(&defined, kind, name)?;
+        self.refuse_read_by_slots(&SavedSlot::all(&catalog)?, kind, name)
+            .await?;
         refuse_read(&self.delivery_readers(&catalog).await?, kind, name)
     }
 
@@ -203,11 +206,11 @@ fn refuse_read(readers: &[DeliveryReader], kind: &str, name: &Name) -> Result<()
     Err(Error::new(ErrorKind::Conflict, message))
 }
 
-fn key(kind: &str, name: &Name) -> String {
+pub(super) fn key(kind: &str, name: &Name) -> String {
     format!("{kind} {name}")
 }
 
-fn object_key(catalog: &Catalog, object: &DataObject) -> Option<String> {
+pub(super) fn object_key(catalog: &Catalog, object: &DataObject) -> Option<String> {
     let defined = |one: DefinitionRef| key(one.kind.document(), &one.name);
     match object {
         DataObject::Table(name) => Some(defined(catalog.relation(name))),

@@ -16,9 +16,11 @@ mod messages;
 mod outcomes;
 mod ownership;
 mod removals;
+mod slots;
 mod tiles;
 mod uploads;
 mod view;
 
+pub(in crate::service) use self::deliveries::read_only;
 pub(in crate::service) use self::tiles::TileAccess;
 pub(in crate::service) use self::view::View;

@@ -21,6 +21,7 @@ use tagma_delivery::{
     channel,
     spec::ChannelDocument,
 };
+use tagma_slots::SlotDocument;
 
 use super::{
     campaign_checks::{authorize_running_edit, check_campaigns},
@@ -30,7 +31,7 @@ use super::{
 use crate::{
     error::Result,
     service::{
-        Context, connector, snapshots,
+        Context, connector, slots, snapshots,
         staging::{staged::StagedCatalog, takeover::takeover_warning},
     },
 };
@@ -69,13 +70,17 @@ pub(super) struct DeliveryDocuments {
     pub(super) connectors: Vec<OpaqueDocument>,
     pub(super) exports: Vec<ExportDefinition>,
     pub(super) messages: Vec<OpaqueDocument>,
+    pub(super) slots: Vec<SlotDocument>,
     /// Staged by [`super::policy`].
     pub(super) policies: Vec<TagPolicy>,
 }
 
 impl DeliveryDocuments {
     pub(super) fn is_empty(&self) -> bool {
-        self.channels.is_empty() && self.campaigns.is_empty() && self.messages.is_empty()
+        self.channels.is_empty()
+            && self.campaigns.is_empty()
+            && self.messages.is_empty()
+            && self.slots.is_empty()
     }
 
     /// Adds the changes of records to `documents`, which must already name what pruning removes.
@@ -100,6 +105,7 @@ impl DeliveryDocuments {
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
         let exports = snapshots::stage(context, &self.exports, documents, prunes);
         warnings.extend(exports.await?);
+        warnings.extend(slots::stage(context, &self.slots, documents, prunes).await?);
         if self.is_empty() && !prunes {
             return Ok(warnings);
         }
@@ -254,6 +260,9 @@ pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result
         }
         if planned.change.change == ChangeKind::Changed && kind == "export" {
             planned.keys = snapshots::key_changes(before, &preview.after, name)?;
+        }
+        if planned.change.change == ChangeKind::Changed && kind == "slot" {
+            planned.keys = slots::key_changes(before, &preview.after, name)?;
         }
         if planned.change.change == ChangeKind::Changed && kind == "message" {
             planned.keys = message_documents::key_changes(before, &preview.after, name)?;

@@ -15,6 +15,7 @@ use tagma_core::{
 };
 use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
 use tagma_identity::NORMALIZE_VERSION;
+use tagma_slots::SlotDocument;
 
 use super::{
     delivery_documents::DeliveryDocuments, policy::TagOperation, segment_draft::SegmentDraft,
@@ -260,6 +261,7 @@ fn add(
                 .push(TagPolicy::from_json(&policy.json).map_err(invalid)?);
         }
         Document::Message(message) => deliveries.messages.push(message),
+        Document::Slot(slot) => deliveries.slots.push(SlotDocument::from_json(&slot.json)?),
         Document::Connector(connector) => deliveries.connectors.push(connector),
         Document::Export(export) => deliveries.exports.push(*export),
         Document::Channel(channel) => {
@@ -292,7 +294,13 @@ fn refuse_double_records(deliveries: &DeliveryDocuments) -> Result<()> {
     let messages = messages.map(|one| ("message", one.name.as_str()));
     let exports = deliveries.exports.iter();
     let exports = exports.map(|one| ("export", one.name.as_str()));
-    let mut all = channels.chain(campaigns).chain(messages).chain(exports);
+    let slots = deliveries.slots.iter();
+    let slots = slots.map(|one| ("slot", one.name.as_str()));
+    let mut all = channels
+        .chain(campaigns)
+        .chain(messages)
+        .chain(exports)
+        .chain(slots);
     let mut seen = BTreeSet::new();
     let Some((kind, name)) = all.find(|one| !seen.insert(*one)) else {
         return Ok(());

@@ -2,6 +2,8 @@
 //!
 //! A hash of the current OneID decides, so the group is not stored, and new people join it too.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     OneId,
@@ -42,27 +44,32 @@ impl ControlGroup {
         ((self.percent * 10.0).round() as u32).max(1)
     }
 
-    pub(crate) fn contains(&self, person: OneId) -> bool {
+    /// Whether a person is in the group.
+    pub fn contains(&self, person: OneId) -> bool {
         lot(self.seed(), person) < *bucket_lots(self.thousandths(), 1_000).start()
     }
 
     /// The segment expression of its people.
     pub fn expr(&self) -> String {
-        let mut buckets = Vec::new();
-        let mut start = 0_u32;
-        let fits =
-            |start: u32, width: u32| 1_000_u32.is_multiple_of(width) && start.is_multiple_of(width);
-        while let Some(width) = (1..=self.thousandths() - start).rfind(|&one| fits(start, one)) {
-            buckets.push(format!(
-                "bucket({}, {}, {})",
-                start / width,
-                1_000 / width,
-                self.seed()
-            ));
-            start += width;
-        }
-        format!("({})", buckets.join(" OR "))
+        bucket_expr(self.seed(), 0..self.thousandths())
     }
+}
+
+/// The segment expression of the people whose lot is in a range of thousandths, which is not empty.
+pub fn bucket_expr(seed: u32, thousandths: Range<u32>) -> String {
+    let mut buckets = Vec::new();
+    let mut start = thousandths.start;
+    let fits =
+        |start: u32, width: u32| 1_000_u32.is_multiple_of(width) && start.is_multiple_of(width);
+    while let Some(width) = (1..=thousandths.end - start).rfind(|&one| fits(start, one)) {
+        buckets.push(format!(
+            "bucket({}, {}, {seed})",
+            start / width,
+            1_000 / width
+        ));
+        start += width;
+    }
+    format!("({})", buckets.join(" OR "))
 }
 
 impl Engine {

@@ -58,7 +58,7 @@ impl Error {
 
     /// A document cannot be parsed. Names the key instead of the position, because users write
     /// YAML and never see `json`.
-    pub(crate) fn invalid_document(kind: &str, json: &str, error: &serde_json::Error) -> Self {
+    pub fn invalid_document(kind: &str, json: &str, error: &serde_json::Error) -> Self {
         let text = error.to_string();
         let problem = text
             .rsplit_once(" at line ")

@@ -48,7 +48,7 @@ pub mod visibility;
 pub use self::approval::{
     Approval, ApprovalCause, Decision, Review, nothing_to_review, own_request,
 };
-pub use self::control_group::ControlGroup;
+pub use self::control_group::{ControlGroup, bucket_expr};
 pub use self::delivery::{
     RunnableDelivery, find_single_delivery, list_runnable, list_specs, mark_later_sends,
     mark_restore_time,

@@ -17,13 +17,14 @@ const LITERAL_BYTES_MIN: usize = 5;
 const NAMES_LEVEL: u32 = 8;
 
 /// The kinds of records whose bodies contain expressions that users wrote.
-const RECORD_KINDS: [&str; 6] = [
+const RECORD_KINDS: [&str; 7] = [
     "campaign",
     "change",
     "connector",
     "delivery",
     "message",
     "report-goal",
+    "slot",
 ];
 
 /// The kind of a [`RemainingCopy`].

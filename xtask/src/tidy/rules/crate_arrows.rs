@@ -43,6 +43,7 @@ const ARROWS: &[(&str, &str)] = &[
     ("lookalike", "insight macros ml host core"),
     ("predictions", "macros ml host core"),
     ("exports", "macros store host core"),
+    ("slots", "channels delivery core"),
     ("partner", "identity insight macros host core"),
     ("manual-tags", "macros host core"),
     ("mapping", "core"),
@@ -61,12 +62,12 @@ const ARROWS: &[(&str, &str)] = &[
         "coordinator",
         "audit auth cache cells channels client delivery host identity insight journal load \
          lookalike macros manual-tags mapping predictions partner ml privacy proto exports \
-         integrity archive contacts sql store tag-health core",
+         integrity archive contacts slots sql store tag-health core",
     ),
     (
         "cli",
         "coordinator worker cells client delivery demo load mcp postgres proto sql store \
-         transport web core",
+         slots transport web core",
     ),
     ("tests", "proto store transport core"),
     ("segment-tests", "engine proto sql store tests core"),

@@ -35,6 +35,7 @@ const AREAS: &[&str] = &[
     "connector",
     "launch",
     "snapshots",
+    "slots",
     "catalog",
     "events",
     "access",

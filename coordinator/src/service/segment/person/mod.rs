@@ -2,6 +2,7 @@
 
 mod contacts;
 mod contains;
+pub(crate) mod decide;
 mod event_reader;
 mod lookup;
 mod memberships;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use futures::FutureExt;
 use tagma_core::{
-    ErrorKind, Message, OneId, ToMessage,
+    ErrorKind, Message, OneId, ToMessage, Value,
     limits::LOOKUP_BYTES_MAX,
     message,
-    schema::TagKind,
+    schema::{Name, TagKind},
     segment::{Bound, Expr, Predicate, TagSlot, Warning},
 };
 use tokio::sync::OnceCell;
@@ -108,6 +108,19 @@ impl PersonSetQuery {
             .iter()
             .map(|slot| self.bound.tags[*slot].kind)
             .collect()
+    }
+
+    /// A person's value of one of the tags whose values are returned; null for any other tag.
+    pub(super) fn value(&self, results: &PersonResults, tag: &Name) -> Value {
+        let mut values = self.slots.iter().zip(&results.values);
+        let found = values.find(|(slot, _)| self.bound.tags[**slot].name == *tag);
+        let Some((slot, Some(text))) = found else {
+            return Value::Null;
+        };
+        match results.ambiguous_sets.iter().find(|(own, _)| own == slot) {
+            Some((_, strings)) => Value::Set(strings.clone()),
+            None => tagma_slots::tag_value(self.bound.tags[*slot].kind, text),
+        }
     }
 
     /// Replaces the text of each set by a JSON array.

@@ -38,6 +38,8 @@ pub(super) enum PlanSubject {
     Templates,
     /// The tags and segments of a template, or all of them.
     Profile(Option<Name>),
+    /// The conditions and tags of the slots with these names and revisions.
+    Slots(Vec<(Name, LogIndex)>),
 }
 
 /// A plan, with what each request that uses it must note.

@@ -33,7 +33,8 @@ pub struct Estimate {
 
 impl Estimate {
     /// The estimate of a positive multiple.
-    pub(super) fn times(self, factor: f64) -> Self {
+    #[must_use]
+    pub fn times(self, factor: f64) -> Self {
         Self {
             value: self.value * factor,
             low: self.low * factor,
@@ -100,14 +101,25 @@ impl Metric {
 
 /// One person of a group.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Unit {
+pub struct Unit {
     /// The number of draws that decided the group.
-    pub(super) draws: u32,
+    pub draws: u32,
     /// Equal for people who share a draw.
-    pub(super) cluster: OneId,
-    pub(super) converted: bool,
-    pub(super) clicked: bool,
-    pub(super) revenue: f64,
+    pub cluster: OneId,
+    /// Whether the person reached the goal.
+    pub converted: bool,
+    /// Whether the person clicked.
+    pub clicked: bool,
+    /// The sum of the goal's value.
+    pub revenue: f64,
+}
+
+/// The mean of the treated minus that of the held-out, with its 95% interval. `None` if either
+/// group is empty, or if neither has any revenue.
+pub fn added_per_person(treated: &[Unit], held_out: &[Unit], metric: Metric) -> Option<Estimate> {
+    let baseline = Sample::new(held_out.to_vec());
+    let difference = Sample::new(treated.to_vec()).minus(&baseline, metric, Z_95)?;
+    Some(difference.estimate)
 }
 
 /// The people of one group.

@@ -20,7 +20,7 @@ mod uplift;
 mod variants;
 mod winner;
 
-pub use self::estimate::{Estimate, Metric};
+pub use self::estimate::{Estimate, Metric, Unit, added_per_person};
 pub use self::model::{
     ChannelResult, ComparedStep, Comparison, ComparisonArm, DayResult, PeopleNumber, Report,
     ReportOptions, ReportRow, Verdict,

@@ -8,17 +8,19 @@ use std::{sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    OneId,
+    ErrorKind, OneId,
     catalog::{Expected, Record, RecordChange},
 };
 
-use crate::{Engine, Host, OutcomeRow, Result, codec};
+use crate::{Engine, Error, Host, OutcomeRow, Result, codec};
 
 pub(crate) const PREFIX: &str = "outbox/";
 const RECORD_ROWS_MAX: usize = 50_000;
 const WRITE_RECORDS_MAX: usize = 256;
 /// A write with this many rows gets no further record. A row takes several hundred bytes in it.
 const WRITE_ROWS: usize = RECORD_ROWS_MAX / 2;
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
+const FLUSH_POLL: Duration = Duration::from_millis(5);
 
 /// Rows that differ only in their person.
 #[derive(Serialize, Deserialize)]
@@ -79,6 +81,29 @@ impl Engine {
             }
         }
         stage(&*self.host, groups).await
+    }
+
+    /// Commits rows to the outbox, and waits until they are in the outcomes table.
+    #[tagma_macros::boxed]
+    pub async fn add_outcomes(&self, rows: &[OutcomeRow]) -> Result<()> {
+        self.host.commit(self.stage_outcomes(rows).await?).await?;
+        self.flush_outcomes().await
+    }
+
+    /// Waits until the rows that are in the outbox now are in the outcomes table.
+    #[tagma_macros::boxed]
+    pub async fn flush_outcomes(&self) -> Result<()> {
+        let waiting = self.host.records(PREFIX);
+        let deadline = tokio::time::Instant::now() + FLUSH_TIMEOUT;
+        while waiting.iter().any(|one| self.host.record(&one.0).is_some()) {
+            if tokio::time::Instant::now() > deadline {
+                let message = "outcome rows cannot be written now: try again";
+                return Err(Error::new(ErrorKind::Unavailable, message));
+            }
+            self.outbox_wake.notify_one();
+            tokio::time::sleep(FLUSH_POLL).await;
+        }
+        Ok(())
     }
 }
 

@@ -94,6 +94,7 @@ impl OutcomeLabels {
                 continue;
             };
             label.is_active = activity.is_active;
+            label.fixed = label.fixed.join(activity.declared);
             if state.is_none() && activity.inputs.has_unknown(catalog) {
                 label.fixed = label.fixed.join(lineage.highest_label());
             }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
 use tagma_core::{
     access::Label,
     catalog::Catalog,
-    schema::Name,
+    schema::{Name, Sensitivity},
     segment::{Expr, lists, references},
 };
 
@@ -19,6 +20,25 @@ use crate::{
 };
 
 const RUN_PREFIX: &str = "campaign-state/";
+
+/// The start of the keys of slots' records.
+pub const SLOT_PREFIX: &str = "slot/";
+
+/// The `campaign` of a slot's outcome rows. No campaign can have this name.
+pub fn slot_source(slot: &str) -> String {
+    format!("slot:{slot}")
+}
+
+/// The part of a slot's record that decides its label. `tagma-slots` defines the whole body.
+#[derive(Deserialize)]
+struct SlotBody {
+    document: SlotKeys,
+}
+
+#[derive(Deserialize)]
+struct SlotKeys {
+    sensitivity: Sensitivity,
+}
 
 /// The document of a campaign or delivery.
 #[derive(Debug, Clone, Copy)]
@@ -63,6 +83,8 @@ pub(super) struct Activity {
     pub(super) started_at: i64,
     pub(super) is_active: bool,
     pub(super) inputs: SourceInputs,
+    /// Its lowest label, whatever it reads.
+    pub(super) declared: Label,
 }
 
 /// The sources that have no stored label, or that were active when it was stored.
@@ -85,6 +107,7 @@ pub(super) fn changing(
             started_at: run.started_at,
             is_active: run.state != CampaignState::Ended,
             inputs: describe(SourceSpec::Campaign(&run.live_spec()), &run.author),
+            declared: Label::LOWEST,
         });
         found.push((source, activity));
     }
@@ -103,9 +126,22 @@ pub(super) fn changing(
                 started_at: header.created_at,
                 is_active: !active.is_empty(),
                 inputs: describe(SourceSpec::Delivery(&header.spec), &header.author),
+                declared: Label::LOWEST,
             })
         });
         found.push((source, activity));
+    }
+    for (name, record) in catalog.records_under(SLOT_PREFIX) {
+        let activity = from_record::<SlotBody>(record).map(|slot| Activity {
+            started_at: 0,
+            is_active: true,
+            inputs: SourceInputs {
+                exprs: Vec::new(),
+                limit: Some(Label::LOWEST),
+            },
+            declared: Label::of(slot.document.sensitivity),
+        });
+        found.push((Source::Campaign(slot_source(name)), activity));
     }
     found
 }

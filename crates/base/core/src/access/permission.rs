@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::catalog::{BUSINESS_EVENTS_LEVEL, GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL};
+use crate::catalog::{
+    BUSINESS_EVENTS_LEVEL, GOVERNANCE_LEVEL, PRIVACY_LEVEL, RECORDS_LEVEL, SLOTS_LEVEL,
+};
 
 /// One kind of action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -64,11 +66,13 @@ pub enum Permission {
     Upload,
     /// Give a send, sync, task or export a purpose other than marketing.
     SendService,
+    /// Get the offers of slots, and record their impressions and clicks.
+    Decide,
 }
 
 impl Permission {
     /// All permissions, in declaration order.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 28] = [
         Self::Browse,
         Self::Count,
         Self::Lookup,
@@ -96,6 +100,7 @@ impl Permission {
         Self::Privacy,
         Self::Upload,
         Self::SendService,
+        Self::Decide,
     ];
 
     /// The stable name in the API and on the command line.
@@ -128,6 +133,7 @@ impl Permission {
             Self::Privacy => "privacy",
             Self::Upload => "upload",
             Self::SendService => "send_service",
+            Self::Decide => "decide",
         }
     }
 
@@ -150,6 +156,7 @@ impl Permission {
                 | Self::DefineSegments
                 | Self::Deliver
                 | Self::SendService
+                | Self::Decide
                 | Self::Tasks
                 | Self::SetTags
         )
@@ -161,7 +168,7 @@ impl Permission {
         match self {
             Self::Deliver | Self::ManageChannels => &[Self::Export],
             Self::SendService => &[Self::Deliver, Self::Export, Self::Define],
-            Self::Tasks => &[Self::Lookup],
+            Self::Tasks | Self::Decide => &[Self::Lookup],
             Self::ManagePolicy | Self::Approve => &[Self::Define],
             Self::SetTags => &[
                 Self::Lookup,
@@ -188,6 +195,7 @@ impl Permission {
             | Self::ManageConnectors => GOVERNANCE_LEVEL,
             Self::Privacy => PRIVACY_LEVEL,
             Self::Upload | Self::SendService => BUSINESS_EVENTS_LEVEL,
+            Self::Decide => SLOTS_LEVEL,
             _ => 0,
         }
     }

@@ -25,11 +25,13 @@ pub enum Role {
     Auditor,
     /// A write key: it sends events and reads nothing, so an app can contain it.
     Collector,
+    /// An app's server: it gets the offers of slots, and reads nothing else.
+    Decider,
 }
 
 impl Role {
     /// All roles, in declaration order.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Admin,
         Self::Engineer,
         Self::Marketer,
@@ -37,6 +39,7 @@ impl Role {
         Self::Service,
         Self::Auditor,
         Self::Collector,
+        Self::Decider,
     ];
 
     /// The stable name in the API and on the command line.
@@ -49,6 +52,7 @@ impl Role {
             Self::Service => "service",
             Self::Auditor => "auditor",
             Self::Collector => "collector",
+            Self::Decider => "decider",
         }
     }
 
@@ -60,8 +64,8 @@ impl Role {
     /// The permissions that come with the role.
     pub fn permissions(self) -> &'static [Permission] {
         use Permission::{
-            Approve, Audit, Browse, Collect, Count, Define, DefineSegments, DefineTags, Deliver,
-            EditIdentity, Export, ListMembers, Load, Lookup, Reveal, SetTags, Sql, Tasks,
+            Approve, Audit, Browse, Collect, Count, Decide, Define, DefineSegments, DefineTags,
+            Deliver, EditIdentity, Export, ListMembers, Load, Lookup, Reveal, SetTags, Sql, Tasks,
         };
         match self {
             Self::Admin => &Permission::ALL,
@@ -104,9 +108,11 @@ impl Role {
                 Load,
                 Deliver,
                 Collect,
+                Decide,
             ],
             Self::Auditor => &[Browse, Audit],
             Self::Collector => &[Collect],
+            Self::Decider => &[Decide],
         }
     }
 
@@ -115,9 +121,12 @@ impl Role {
         match self {
             Self::Admin => Sensitivity::Restricted,
             Self::Engineer => Sensitivity::Sensitive,
-            Self::Marketer | Self::Staff | Self::Service | Self::Auditor | Self::Collector => {
-                Sensitivity::Internal
-            }
+            Self::Marketer
+            | Self::Staff
+            | Self::Service
+            | Self::Auditor
+            | Self::Collector
+            | Self::Decider => Sensitivity::Internal,
         }
     }
 }

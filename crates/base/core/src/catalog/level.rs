@@ -35,6 +35,9 @@ pub const NEXT_FILE_LEVEL: u32 = 8;
 /// The level from which a tag can have a concept, and an event be a consumption, visit or booking.
 pub const CONCEPTS_LEVEL: u32 = 8;
 
+/// The level of slots, the permission `decide` and the role `decider`.
+pub const SLOTS_LEVEL: u32 = 8;
+
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
@@ -207,13 +210,15 @@ impl AccountChange {
             Self::DeleteUser { .. } | Self::RevokeToken { .. } => None,
             Self::Oidc(_) => return GUARDS_LEVEL,
         };
-        if grant.is_some_and(|one| one.role == Role::Collector) {
-            return GOVERNANCE_LEVEL;
-        }
+        let of_role = match grant.map(|one| one.role) {
+            Some(Role::Collector) => GOVERNANCE_LEVEL,
+            Some(Role::Decider) => SLOTS_LEVEL,
+            _ => 2,
+        };
         let named = grant
             .into_iter()
             .flat_map(|one| one.permit.union(&one.deny));
-        named.fold(2, |level, permission| level.max(permission.level()))
+        named.fold(of_role, |level, permission| level.max(permission.level()))
     }
 }
 

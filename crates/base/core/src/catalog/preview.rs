@@ -121,7 +121,7 @@ impl Catalog {
             "metric" => current(self.metrics.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
             // The catalog does not interpret their records.
-            "channel" | "campaign" | "policy" | "connector" | "message" | "export" => None,
+            "channel" | "campaign" | "policy" | "connector" | "message" | "export" | "slot" => None,
             _ => current(self.segments.get(name)).map(Definition::said),
         };
         let mut said = said.unwrap_or_default();

@@ -192,16 +192,17 @@ impl RecordChange {
     pub fn document(&self) -> Option<(&str, Name)> {
         match self.key.split_once('/')? {
             (
-                kind @ ("channel" | "campaign" | "policy" | "connector" | "message" | "export"),
+                kind @ ("channel" | "campaign" | "policy" | "connector" | "message" | "export"
+                | "slot"),
                 name,
             ) => Some((kind, Name::new(name).ok()?)),
             _ => None,
         }
     }
 
-    /// Whether it concerns a channel or a campaign, the first of which creates the outcomes table.
+    /// Whether it concerns a channel, campaign or slot. The first one creates the outcomes table.
     pub fn is_delivery_document(&self) -> bool {
-        matches!(self.document(), Some(("channel" | "campaign", _)))
+        matches!(self.document(), Some(("channel" | "campaign" | "slot", _)))
     }
 
     /// The feature level from which it may be proposed.
@@ -234,6 +235,8 @@ impl RecordChange {
             Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
             // Older versions would keep these after their table is deleted.
             Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
+            // Older versions would not create the outcomes table.
+            Some(("slot", _)) => super::SLOTS_LEVEL,
             // Older versions send to these addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.

@@ -402,6 +402,7 @@ mod tests {
             Document::Channel(_)
             | Document::Campaign(_)
             | Document::Policy(_)
+            | Document::Slot(_)
             | Document::Message(_)
             | Document::Connector(_) => Said::new(),
         }

@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// The key that a document is known by; exactly one of them is there.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 15] = [
     "identifier",
     "table",
     "tag",
@@ -40,6 +40,7 @@ const KINDS: [&str; 14] = [
     "export",
     "business_event",
     "metric",
+    "slot",
 ];
 
 /// One declaration.
@@ -73,6 +74,8 @@ pub enum Document {
     BusinessEvent(Box<BusinessEvent>),
     /// A metric.
     Metric(Box<Metric>),
+    /// A slot.
+    Slot(OpaqueDocument),
 }
 
 impl Document {
@@ -93,6 +96,7 @@ impl Document {
             Self::Export(_) => KINDS[11],
             Self::BusinessEvent(_) => KINDS[12],
             Self::Metric(_) => KINDS[13],
+            Self::Slot(_) => KINDS[14],
         }
     }
 
@@ -112,6 +116,7 @@ impl Document {
             | Self::Campaign(document)
             | Self::Policy(document)
             | Self::Connector(document)
+            | Self::Slot(document)
             | Self::Message(document) => &document.name,
         }
     }
@@ -256,6 +261,7 @@ fn read(kind: &str, mut fields: Fields<'_>, tables: &[TableSchema]) -> Option<Do
         "policy" => return opaque("policy", fields).map(Document::Policy),
         "connector" => return opaque("connector", fields).map(Document::Connector),
         "message" => return opaque("message", fields).map(Document::Message),
+        "slot" => return opaque("slot", fields).map(Document::Slot),
         "identifier" => identifier(&mut fields).map(Document::Identifier),
         "table" => table(&mut fields, tables).map(Document::Table),
         "tag" => tag(&mut fields, tables).map(Document::Tag),

@@ -12,6 +12,7 @@ mod program;
 pub(crate) mod report;
 mod response;
 pub(crate) mod review;
+mod slot;
 mod spec;
 pub(crate) mod trial;
 mod verb;

@@ -32,6 +32,8 @@ pub(crate) enum DeliveryCommand {
     #[command(subcommand)]
     Message(super::message::MessageVerb),
     #[command(subcommand)]
+    Slot(super::slot::SlotVerb),
+    #[command(subcommand)]
     Task(campaign::TaskVerb),
 }
 
@@ -96,6 +98,7 @@ pub(crate) async fn run(
         DeliveryCommand::Campaign(verb) => campaign::run(verb, connection, console).await,
         DeliveryCommand::Message(verb) => super::message::run(verb, connection, console).await,
         DeliveryCommand::Coupon(verb) => super::coupon::run(verb, connection, console).await,
+        DeliveryCommand::Slot(verb) => super::slot::run(verb, connection, console).await,
         DeliveryCommand::Task(verb) => campaign::run_task(verb, connection, console).await,
     }
 }

@@ -18,6 +18,7 @@ use tagma_core::{
 };
 use tagma_delivery::{campaign::CampaignSpec, library::MessageDocument, spec::ChannelDocument};
 use tagma_load::connector::ConnectorDocument;
+use tagma_slots::SlotDocument;
 use tagma_sql::{analyse::sql_named_tags, guard::check_text, sql_warnings};
 
 /// Where local times lie of which no document says the zone: the cluster's is not known here.
@@ -58,6 +59,9 @@ pub(super) fn cross_check(documents: &[(String, Document)]) -> Findings {
                 .map_err(|error| error.to_string()),
             Document::Campaign(campaign) => read_campaign(&campaign.json, &defined, &mut found),
             Document::Message(message) => MessageDocument::from_json(&message.json)
+                .map(|_| Vec::new())
+                .map_err(|error| error.to_string()),
+            Document::Slot(slot) => SlotDocument::from_json(&slot.json)
                 .map(|_| Vec::new())
                 .map_err(|error| error.to_string()),
             Document::Connector(connector) => ConnectorDocument::from_json(&connector.json)
@@ -169,6 +173,7 @@ fn expressions(document: &Document) -> Vec<(String, &Expr, Option<&str>)> {
         | Document::View(_)
         | Document::Policy(_)
         | Document::Connector(_)
+        | Document::Slot(_)
         | Document::Message(_)
         | Document::Export(_)
         | Document::Channel(_)
@@ -246,6 +251,7 @@ impl<'d> Defined<'d> {
                 | Document::Template(_)
                 | Document::Policy(_)
                 | Document::Connector(_)
+                | Document::Slot(_)
                 | Document::Message(_)
                 | Document::Export(_)
                 | Document::View(_)

@@ -108,16 +108,25 @@ impl ContentTemplate {
         kind: &KindInfo,
         content: &Map<String, serde_json::Value>,
     ) -> Result<Self, ChannelError> {
-        settings::validate("content field", kind.content, content)?;
+        Self::compile_fields(kind.content, kind.name == "email", content)
+    }
+
+    /// As [`Self::compile`], for content with the fields `infos`.
+    pub fn compile_fields(
+        infos: &[FieldInfo],
+        is_email: bool,
+        content: &Map<String, serde_json::Value>,
+    ) -> Result<Self, ChannelError> {
+        settings::validate("content field", infos, content)?;
         let mut engine = jinja::engine();
         engine.add_filter(query_values::FILTER, query_values::encode);
         let (mut fields, mut variables, mut tokens) = (Vec::new(), BTreeMap::new(), 0);
-        for (name, source, info) in sources(kind, content)? {
+        for (name, source, info) in sources(infos, content)? {
             let template = jinja::template_name(fields.len(), info.escape);
             let scan = limited_scan(&name, &source, tokens)?;
             tokens += scan.tokens;
             variables.extend(scan.variables);
-            let rewritten = if kind.name == "email" {
+            let rewritten = if is_email {
                 query_values::with_encoding(&scan.rewritten)
             } else {
                 scan.rewritten
@@ -390,11 +399,11 @@ fn tag_names(variables: &BTreeMap<String, Variable>) -> Vec<String> {
 
 /// The name, source and description of each field and of each entry of a map field.
 fn sources(
-    kind: &KindInfo,
+    infos: &[FieldInfo],
     content: &Map<String, serde_json::Value>,
 ) -> Result<Vec<(String, String, FieldInfo)>, ChannelError> {
     let mut sources = Vec::new();
-    for info in kind.content {
+    for info in infos {
         let Some(value) = content
             .get(info.name)
             .filter(|value| !settings::is_blank(value))

@@ -1,8 +1,8 @@
 //! The built-in table of delivery outcomes: its name, its columns and its one writer.
 //!
 //! Earlier releases allowed every valid name for a table, so no name can be reserved. The table
-//! gets the first free one when the first channel or campaign is stored. Every coordinator derives
-//! the schema from this code, so changing the schema needs a new kind of log entry.
+//! gets the first free one when the first channel, campaign or slot is stored. Every coordinator
+//! derives the schema from this code, so changing the schema needs a new kind of log entry.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use crate::{
 const WRITER: &str = "outcomes";
 
 /// The keys of the records that make the table necessary start with one of these.
-const KEY_PREFIXES: [&str; 2] = ["campaign/", "channel/"];
+const KEY_PREFIXES: [&str; 3] = ["campaign/", "channel/", "slot/"];
 
 const COLUMNS: [(&str, ColumnType); 12] = [
     ("ts", ColumnType::Timestamp),
@@ -129,7 +129,7 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Invalid, message))
     }
 
-    /// Creates the table if a channel or campaign exists and the table does not.
+    /// Creates the table if a channel, campaign or slot exists and the table does not.
     pub(super) fn create_outcomes_table(&mut self, index: LogIndex) {
         let has_records = |prefix: &&str| {
             let mut from_prefix = self.records.range((*prefix).to_owned()..);

@@ -1,0 +1,248 @@
+//! The decisions of several slots for one person, from one request to the person's shard.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use futures::FutureExt;
+use parking_lot::Mutex;
+use tagma_audit::Lookup;
+use tagma_core::{
+    LogIndex, OneId,
+    catalog::{Catalog, Purpose},
+    id::PeopleList,
+    schema::Name,
+    segment::Expr,
+};
+use tagma_delivery::{ControlGroup, reason, visibility::slot_source};
+use tagma_slots::{Decision, PersonFacts, SavedSlot, Slot, SlotDocument};
+
+use super::{
+    memberships::{charge, check, resolve_names},
+    person_sets::{PersonResults, PersonSetQuery},
+    plan_cache::{PersonPlan, PlanCache, PlanSubject},
+};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        identity::lookup::PersonName,
+        read::{
+            point::{ReadPoint, ReadRequest},
+            refusals::refusing,
+        },
+    },
+};
+
+/// Maximum number of slots in one request.
+pub(crate) const SLOTS_MAX: usize = 20;
+
+/// A slot, compiled for one state of the definitions.
+pub(crate) struct PreparedSlot {
+    pub(crate) slot: Slot,
+    /// `None` for a draft.
+    pub(in crate::service) revision: Option<LogIndex>,
+    /// Whether something that it reads is above its sensitivity. It then gives only its default.
+    pub(in crate::service) is_blocked: bool,
+}
+
+/// The saved slots that were compiled since the definitions last changed.
+#[derive(Default)]
+struct SlotCache(Mutex<(LogIndex, Vec<Arc<PreparedSlot>>)>);
+
+impl SlotCache {
+    fn get(&self, defined: LogIndex, name: &str) -> Option<Arc<PreparedSlot>> {
+        let (version, slots) = &*self.0.lock();
+        let found = slots.iter().find(|one| one.name().as_str() == name);
+        found.filter(|_| *version == defined).cloned()
+    }
+
+    fn insert(&self, defined: LogIndex, slot: &Arc<PreparedSlot>) {
+        let (version, slots) = &mut *self.0.lock();
+        if *version < defined {
+            *version = defined;
+            slots.clear();
+        }
+        if *version == defined && slots.iter().all(|one| one.name() != slot.name()) {
+            slots.push(Arc::clone(slot));
+        }
+    }
+}
+
+impl PreparedSlot {
+    /// Compiles a document under a whole catalog.
+    ///
+    /// # Errors
+    /// Those of [`Slot::new`].
+    #[tagma_macros::boxed]
+    pub(in crate::service) async fn new(
+        context: &Context,
+        catalog: &Catalog,
+        document: SlotDocument,
+        revision: Option<LogIndex>,
+    ) -> Result<Arc<Self>> {
+        let is_blocked = context.exceeds_sensitivity(&document, catalog).await;
+        Ok(Arc::new(Self {
+            slot: Slot::new(document, catalog)?,
+            revision,
+            is_blocked,
+        }))
+    }
+
+    /// The saved slots with these names.
+    ///
+    /// # Errors
+    /// Invalid for none or too many; NotFound, also for one above the caller's clearance.
+    pub(crate) async fn saved(context: &Context, names: &[String]) -> Result<Vec<Arc<Self>>> {
+        check(names.len(), 1, SLOTS_MAX, "slots")?;
+        context.in_touch()?;
+        let catalog = context.catalog();
+        let cache = context.state::<SlotCache>();
+        let mut slots = Vec::with_capacity(names.len());
+        for name in names {
+            let mut found = cache.get(catalog.defined, &name.to_lowercase());
+            if found.is_none()
+                && let Some(saved) = SavedSlot::find(&catalog, name)?
+            {
+                let slot =
+                    Self::new(context, &catalog, saved.document, Some(saved.revision)).await?;
+                cache.insert(catalog.defined, &slot);
+                found = Some(slot);
+            }
+            let found = found.filter(|one| context.is_cleared_for(&one.slot.document));
+            slots.push(found.ok_or_else(|| Error::unknown("slot", name, None))?);
+        }
+        Ok(slots)
+    }
+
+    fn name(&self) -> &Name {
+        &self.slot.document.name
+    }
+}
+
+/// The decisions for one person.
+pub(crate) struct Decisions {
+    /// `None`: no person in the caller's row scope has the name.
+    pub(crate) oneid: Option<OneId>,
+    /// In the order of the slots.
+    pub(crate) decisions: Vec<Decision>,
+    pub(crate) index: LogIndex,
+}
+
+/// Decides each slot for a person, who is unknown if `person` is empty.
+///
+/// # Errors
+/// Invalid for a malformed `person`; NotFound for an unknown identifier type; PermissionDenied
+/// beyond the daily budget; those of reading from the workers.
+pub(crate) async fn decide(
+    context: &Context,
+    person: &str,
+    slots: &[Arc<PreparedSlot>],
+) -> Result<Decisions> {
+    let name = (!person.is_empty()).then(|| PersonName::parse(person));
+    let names = Vec::from_iter(name.transpose()?);
+    // The tags and the outcomes table that were applied with a slot must be readable.
+    let served = *context.served.watch().borrow();
+    let newest = slots.iter().filter_map(|one| one.revision).max();
+    let read = ReadRequest {
+        at_least: newest.filter(|revision| *revision > served),
+        ..ReadRequest::default()
+    };
+    let (point, plans) = PlanCache::resolve(context, &read).await?;
+    let _permit = context.gates.counts.enter().await?;
+    let key = |one: &Arc<PreparedSlot>| Some((one.name().clone(), one.revision?));
+    let keys: Option<Vec<_>> = slots.iter().map(key).collect();
+    let prepare = prepare(context, &point, slots).boxed();
+    let plan = match keys.map(PlanSubject::Slots) {
+        Some(subject) => plans.plan(context, &point, subject, prepare).await?,
+        None => Arc::new(prepare.await?),
+    };
+    let resolved = resolve_names(context, &names, &point).await?;
+    let oneids: Vec<OneId> = resolved.iter().flatten().flatten().copied().collect();
+    let mut found = plan.sets.ask(context, &point, &oneids).await?;
+    charge(context, &names, &resolved, &found).await?;
+    let sources = slots.iter().map(|one| slot_source(one.name().as_str()));
+    context.caller.record_lookup(Lookup {
+        people: &Vec::from_iter(found.keys().copied()),
+        tags: &[],
+        segments: &Vec::from_iter(sources),
+    });
+    let defaults = |reason| Vec::from_iter(slots.iter().map(|one| one.slot.default_for(reason)));
+    let Some((oneid, results)) = found.pop_first() else {
+        return Ok(Decisions {
+            oneid: None,
+            decisions: defaults("unknown_person"),
+            index: point.index,
+        });
+    };
+    let among = PeopleList::new([oneid]);
+    let refusals = refusing(context, Purpose::Personalization, Some(&among)).await?;
+    let decisions = if refusals.is_empty() {
+        decide_each(&point, &plan.sets, slots, oneid, &results)?
+    } else {
+        defaults(reason::PERSONALIZATION_REFUSED)
+    };
+    Ok(Decisions {
+        oneid: Some(oneid),
+        decisions,
+        index: point.index,
+    })
+}
+
+fn decide_each(
+    point: &ReadPoint,
+    sets: &PersonSetQuery,
+    slots: &[Arc<PreparedSlot>],
+    oneid: OneId,
+    results: &PersonResults,
+) -> Result<Vec<Decision>> {
+    let control = ControlGroup::of(&point.catalog)?;
+    let value = |tag: &Name| sets.value(results, tag);
+    let mut rest = results.holds.as_slice();
+    let mut decisions = Vec::with_capacity(slots.len());
+    for prepared in slots {
+        let slot = &prepared.slot;
+        let (holds, later) = rest.split_at(slot.conditions().len());
+        rest = later;
+        let facts = PersonFacts {
+            oneid,
+            holds,
+            value: &value,
+        };
+        decisions.push(if prepared.is_blocked {
+            slot.default_for(Decision::AUDIENCE_ERROR)
+        } else {
+            slot.decide(&facts, control.as_ref(), point.as_of.0)
+        });
+    }
+    Ok(decisions)
+}
+
+async fn prepare(
+    context: &Context,
+    point: &ReadPoint,
+    slots: &[Arc<PreparedSlot>],
+) -> Result<PersonPlan> {
+    let mut conditions = Vec::new();
+    let mut names = BTreeSet::new();
+    for prepared in slots {
+        conditions.extend_from_slice(prepared.slot.conditions());
+        names.extend(prepared.slot.tags().map(Name::to_string));
+    }
+    let mut named = point.bind_saved(&[&Expr::All])?;
+    let mut tags = Vec::new();
+    for name in names {
+        // A tag that is missing at this index has no values, and fails only its own offers.
+        let positions = point.add_tags(&mut named, &[name]).unwrap_or_default();
+        tags.extend(
+            positions
+                .iter()
+                .map(|&one| named.tags[one as usize].clone()),
+        );
+    }
+    let sets = PersonSetQuery::new(context, point, &conditions, &tags).await?;
+    let used_tags = sets.tags().iter().map(|tag| tag.name.clone());
+    Ok(PersonPlan {
+        used_tags: Some(Arc::new(used_tags.collect())),
+        query: None,
+        sets,
+    })
+}

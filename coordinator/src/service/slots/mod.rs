@@ -1,0 +1,11 @@
+//! Slots: their documents, counts, impressions and reports. `segment::person::decide` has the
+//! decisions, and `tagma_slots` the rules.
+
+mod counts;
+mod documents;
+mod outcomes;
+
+pub(crate) use self::counts::{CountedSet, count};
+pub(crate) use self::documents::{delete, draft, list, save};
+pub(in crate::service) use self::documents::{key_changes, stage};
+pub(crate) use self::outcomes::{record, report, token_key};

@@ -1,0 +1,1 @@
+//! Tests with people and rows in memory.

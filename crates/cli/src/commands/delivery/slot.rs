@@ -1,0 +1,254 @@
+//! `tagma slot`: the offers that people see in an app.
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+use tagma_client::{Connection, Failure};
+use tagma_core::{ErrorKind, Message};
+use tagma_proto::pb::{
+    delivery::v1::{Estimate, PeopleNumber},
+    slot::v1::{
+        DeleteSlotRequest, ExplainSlotsRequest, GetSlotReportRequest, ListSlotsRequest, OfferCount,
+        OfferReport, PreviewSlotRequest, SlotExplanation,
+    },
+};
+
+use crate::{args::parse_person, console::Console, output::Grid};
+
+/// Inspect slots, which choose an offer for each person; define them with `tagma apply`
+#[derive(Debug, Subcommand)]
+pub(crate) enum SlotVerb {
+    /// List the slots
+    List,
+    /// Count the people who get each offer, and those who lose it to a higher one
+    Show {
+        /// Slot name
+        name: String,
+        /// Print the slot's document instead
+        #[arg(long)]
+        yaml: bool,
+    },
+    /// Show what a person would see, and why; nothing is recorded
+    Decide {
+        /// Person: TYPE:VALUE or oneid:N
+        #[arg(value_parser = parse_person)]
+        person: String,
+        /// Slot names [default: the first 20]
+        names: Vec<String>,
+    },
+    /// Show each offer's reach, clicks and conversions, and its effect against the hold-out
+    Report {
+        /// Slot name
+        name: String,
+    },
+    /// Delete a slot; its impressions and clicks stay
+    Delete {
+        /// Slot name
+        name: String,
+    },
+}
+
+/// Runs one of the verbs.
+pub(super) async fn run(
+    verb: &SlotVerb,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    match verb {
+        SlotVerb::List => list(connection, console).await,
+        SlotVerb::Show { name, yaml: true } => print_document(name, connection, console).await,
+        SlotVerb::Show { name, yaml: false } => show(name, connection, console).await,
+        SlotVerb::Decide { person, names } => decide(person, names, connection, console).await,
+        SlotVerb::Report { name } => report(name, connection, console).await,
+        SlotVerb::Delete { name } => {
+            let request = DeleteSlotRequest { name: name.clone() };
+            connection.delete_slot(request).await?;
+            console.note(&format!("deleted slot {name}"));
+            console.json(&json!({"slot": name})).map(drop)
+        }
+    }
+}
+
+/// Prints the keys `columns` of JSON objects as a table.
+fn print_rows(rows: &[Value], columns: &[&str], console: &mut Console) -> Result<(), Failure> {
+    let headings = Vec::from_iter(columns.iter().map(|key| key.replace('_', " ")));
+    let mut grid = Grid::new(&Vec::from_iter(headings.iter().map(String::as_str)));
+    for row in rows {
+        grid.row(columns.iter().map(|key| cell(&row[*key])));
+    }
+    console.grid(&grid)
+}
+
+fn cell(value: &Value) -> String {
+    let number = |value: &Value| format!("{:.2}", value.as_f64().unwrap_or_default());
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Object(keys) if keys.contains_key("count") => value["count"].to_string(),
+        Value::Object(_) => {
+            let [value, low, high] = ["value", "low", "high"].map(|key| number(&value[key]));
+            format!("{value} ({low} to {high})")
+        }
+        _ if value.is_f64() => number(value),
+        _ => value.to_string(),
+    }
+}
+
+fn people(number: Option<&PeopleNumber>) -> Value {
+    number.map_or(
+        Value::Null,
+        |one| json!({"count": one.count, "expr": one.expr}),
+    )
+}
+
+async fn list(connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let slots = connection.list_slots(ListSlotsRequest {}).await?.slots;
+    let slots = slots.iter();
+    let rows = slots.map(|one| json!({"slot": one.name, "title": one.title, "origin": one.origin}));
+    let rows = Vec::from_iter(rows);
+    if console.json(&json!({"slots": rows}))? {
+        return Ok(());
+    }
+    print_rows(&rows, &["slot", "title", "origin"], console)
+}
+
+async fn print_document(
+    name: &str,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let slots = connection.list_slots(ListSlotsRequest {}).await?.slots;
+    let Some(slot) = slots.iter().find(|one| one.name == name.to_lowercase()) else {
+        return Err(Failure::local(
+            ErrorKind::NotFound,
+            Message::unknown("slot", &name),
+        ));
+    };
+    if console.json(&json!({"slot": slot.name, "yaml": slot.yaml}))? {
+        return Ok(());
+    }
+    slot.yaml.lines().try_for_each(|line| console.line(line))
+}
+
+fn offer_counts(offer: &OfferCount) -> Value {
+    json!({
+        "offer": offer.name,
+        "active": offer.active,
+        "eligible": people(offer.eligible.as_ref()),
+        "lost": people(offer.lost.as_ref()),
+        "people": people(offer.people.as_ref()),
+    })
+}
+
+async fn show(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let request = PreviewSlotRequest {
+        name: name.to_owned(),
+        json: String::new(),
+    };
+    let counts = connection.preview_slot(request).await?;
+    let offers = Vec::from_iter(counts.offers.iter().map(offer_counts));
+    let all = json!({
+        "slot": name,
+        "offers": offers,
+        "default": people(counts.default_people.as_ref()),
+        "held_out": people(counts.held_out.as_ref()),
+        "refusing": counts.refusing,
+        "total": counts.total,
+    });
+    if console.json(&all)? {
+        return Ok(());
+    }
+    print_rows(
+        &offers,
+        &["offer", "active", "eligible", "lost", "people"],
+        console,
+    )?;
+    console.line(&format!(
+        "{} of {} people get the default: {} are held out, and {} refuse personalization",
+        cell(&all["default"]),
+        counts.total,
+        cell(&all["held_out"]),
+        counts.refusing
+    ))
+}
+
+fn explanation(slot: &SlotExplanation) -> Value {
+    let decision = slot.decision.clone().unwrap_or_default();
+    let offers = slot.offers.iter();
+    let offers = offers.map(|one| json!({"offer": one.name, "status": one.status}));
+    let offers = Vec::from_iter(offers);
+    json!({
+        "slot": decision.slot,
+        "offer": (!decision.offer.is_empty()).then_some(&decision.offer),
+        "content": decision.content,
+        "reason": slot.reason,
+        "probability": slot.probability,
+        "offers": offers,
+    })
+}
+
+async fn decide(
+    person: &str,
+    names: &[String],
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let request = ExplainSlotsRequest {
+        person: person.to_owned(),
+        slots: names.to_vec(),
+        json: String::new(),
+    };
+    let explained = connection.explain_slots(request).await?;
+    let slots = Vec::from_iter(explained.slots.iter().map(explanation));
+    let oneid = (explained.oneid != 0).then_some(explained.oneid);
+    if console.json(&json!({"oneid": oneid, "slots": slots}))? {
+        return Ok(());
+    }
+    for (slot, json) in explained.slots.iter().zip(&slots) {
+        let default = format!("the default ({})", slot.reason);
+        let shown = json["offer"].as_str().unwrap_or(&default);
+        console.line(&format!(
+            "{}: {shown} {}",
+            cell(&json["slot"]),
+            json["content"]
+        ))?;
+        for offer in &slot.offers {
+            console.line(&format!("  {}: {}", offer.name, offer.status))?;
+        }
+    }
+    Ok(())
+}
+
+fn offer_results(offer: &OfferReport) -> Value {
+    let estimate = |one: &Estimate| json!({"value": one.value, "low": one.low, "high": one.high});
+    json!({
+        "offer": offer.name,
+        "reach": people(offer.reach.as_ref()),
+        "impressions": offer.impressions,
+        "clicked": people(offer.clicked.as_ref()),
+        "clicks": offer.clicks,
+        "converted": offer.converted,
+        "revenue": offer.revenue,
+        "compared": offer.compared,
+        "held_out": offer.held_out,
+        "verdict": offer.verdict,
+        "added_conversion_rate": offer.added_conversion_rate.as_ref().map(estimate),
+        "added_revenue": offer.added_revenue.as_ref().map(estimate),
+    })
+}
+
+async fn report(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+    let request = GetSlotReportRequest {
+        name: name.to_owned(),
+        since_unix_us: None,
+    };
+    let report = connection.get_slot_report(request).await?;
+    let mut rows = Vec::from_iter(report.offers.iter().map(offer_results));
+    let mut total = offer_results(&report.total.unwrap_or_default());
+    if console.json(&json!({"slot": name, "offers": rows, "total": total}))? {
+        return Ok(());
+    }
+    total["offer"] = "(all)".into();
+    rows.push(total);
+    let columns = "offer reach clicked converted revenue held_out added_revenue verdict";
+    print_rows(&rows, &Vec::from_iter(columns.split(' ')), console)
+}
