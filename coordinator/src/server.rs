@@ -438,6 +438,9 @@ async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> 
     raft.connector = settings.connector.clone();
     raft.snapshot_entries = settings.snapshot_entries;
     raft.kept_entries = settings.snapshot_entries / KEPT_SHARE;
+    if settings.archives {
+        raft.archive_head = Some(tagma_archive::Head::read(store, &settings.cluster).await?);
+    }
     if seat.founds() && !RaftNode::has_state(&raft) {
         raft.beginning = backup::beginning(store).await?;
     }

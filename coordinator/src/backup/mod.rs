@@ -9,13 +9,13 @@ mod recovery;
 pub(crate) mod replay;
 mod restored;
 
-pub use tagma_archive::refusals::RefusalCopy;
+pub use tagma_archive::refusals::{RefusalCopy, mark_replaced};
 pub use tagma_delivery::mark_later_sends;
 
 pub use self::erasure_log::ErasureLog;
 pub use self::objects::packs;
 pub(crate) use self::recovery::FENCE_INTERVAL;
-pub use self::recovery::{Recovered, Recovery};
-pub use self::restored::{Restoring, begin, cluster_of, find, finish, restore_refusals};
+pub use self::recovery::{Recovered, Recovery, StoreOrigin};
+pub use self::restored::{Restoring, begin, cluster_of, find, finish, mark_copy, restore_refusals};
 pub(crate) use self::restored::{beginning, delete_restored_catalog, restored_cluster};
 pub use crate::identity::map_files;

@@ -3,7 +3,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use tagma_archive::{Fence, fence, is_fenced, last_index};
+use tagma_archive::{Fence, Head, Locations, fence, is_fenced, last_index, liveness::is_alive};
 use tagma_core::{
     ErrorKind, LogIndex, ShardId,
     catalog::{Catalog, FEATURE_LEVEL, RECOVERY_LEVEL, apply_record_changes},
@@ -36,6 +36,22 @@ pub struct Recovery {
     pub disk: Option<PathBuf>,
     /// The only cluster that may be replaced; `None`: the store's current one.
     pub cluster: Option<String>,
+    /// Whether the new cluster is held as a copy, even if the store is at its own location.
+    pub holds: bool,
+}
+
+/// How the store of a recovery relates to the one that the old cluster used.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StoreOrigin {
+    /// It is at the same location.
+    Same {
+        /// The location of the old cluster's mirror.
+        mirror: Option<String>,
+    },
+    /// It is a copy of the store at this location.
+    CopyOf(String),
+    /// The old cluster has not recorded its location.
+    Unknown,
 }
 
 /// The result of a recovery.
@@ -55,7 +71,8 @@ impl Recovery {
     /// The state that would be recovered; `None` if the recovery is done. Changes nothing.
     ///
     /// # Errors
-    /// NotFound without an archive, Invalid for another key or cluster, or Corrupt.
+    /// NotFound without an archive, Invalid for another key or cluster, Conflict if the named
+    /// cluster's successor is lost too, or Corrupt.
     #[tagma_macros::boxed]
     pub async fn plan(&self) -> Result<Option<Catalog>> {
         let store = &self.store;
@@ -81,7 +98,15 @@ impl Recovery {
             .ok_or_else(|| Error::new(ErrorKind::NotFound, "it is not the store of a cluster"))?;
         if let Some(named) = self.cluster.as_ref().filter(|named| **named != current) {
             if is_fenced(store, named).await? {
-                return Ok(None);
+                if is_alive(store, &current).await? {
+                    return Ok(None);
+                }
+                let message = format!(
+                    "cluster {named} was already replaced by {current}, which is not running: \
+                     start it, or recover it with --cluster {current} (in the chart, \
+                     recover.cluster)"
+                );
+                return Err(Error::new(ErrorKind::Conflict, message));
             }
             let message = format!("the store belongs to cluster {current}, not to {named}");
             return Err(Error::new(ErrorKind::Invalid, message));
@@ -101,6 +126,37 @@ impl Recovery {
             return Err(Error::new(ErrorKind::Incompatible, message));
         }
         Ok(Some(catalog))
+    }
+
+    /// Compares the store's location with the one that the old cluster has recorded.
+    ///
+    /// # Errors
+    /// Those of the store.
+    pub async fn origin(&self) -> Result<StoreOrigin> {
+        let Locations { store, mirror } = Locations::read(&self.store).await?;
+        Ok(match store {
+            None => StoreOrigin::Unknown,
+            Some(own) if Some(own.as_str()) == self.store.location() => {
+                StoreOrigin::Same { mirror }
+            }
+            Some(original) => StoreOrigin::CopyOf(original),
+        })
+    }
+
+    /// Checks that the cluster that [`Self::plan`] has returned is fenced, or has no leader.
+    ///
+    /// # Errors
+    /// Conflict if it runs; those of the store.
+    pub async fn check_stopped(&self, planned: &Catalog) -> Result<()> {
+        let cluster = planned.cluster_id();
+        if is_fenced(&self.store, cluster).await? || !is_alive(&self.store, cluster).await? {
+            return Ok(());
+        }
+        let message = format!(
+            "cluster {cluster} is still running, and a recovery would end it and lose its last \
+             writes: stop its coordinators first, rehearse on a copy of the store, or pass --force"
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
     }
 
     /// Fences the cluster that [`Self::plan`] has returned, and prepares its successor.
@@ -131,15 +187,22 @@ impl Recovery {
         if recovered.skipped_oneids > 0 {
             replay::require_replay(&mut catalog, &assigned)?;
         }
+        let is_elsewhere = matches!(self.origin().await?, StoreOrigin::CopyOf(_));
         let mut provenance = catalog.provenance();
+        provenance.is_copy |= self.holds || is_elsewhere;
         if catalog.level < RECOVERY_LEVEL {
             // Without an archive, nothing shows how far the disk was behind.
             provenance.lacks_refusals = true;
             provenance.backed_up_at = Some(catalog.stamp);
         } else {
             provenance.sender = Some(catalog.sender_id());
-            // A fenced cluster acknowledges no further refusal.
-            provenance.refusals.insert(cluster, LogIndex(u64::MAX));
+            // A fenced cluster acknowledges no further refusal, but it sees no fence in a copy.
+            let included = if provenance.is_copy {
+                catalog.applied
+            } else {
+                LogIndex(u64::MAX)
+            };
+            provenance.refusals.insert(cluster, included);
         }
         apply_record_changes(
             &mut catalog.records,
@@ -165,14 +228,15 @@ impl Recovery {
             }
             Ok(None) => self.initial_state(cluster).await?,
             Err(error) if error.kind() == ErrorKind::Corrupt => {
-                let last = last_index(store, cluster).await?;
+                let head = Head::read(store, cluster).await?;
                 let message = format!("{error}: pass a current --disk, or restore a backup");
-                let disk = disk.filter(|disk| Some(disk.applied) >= last);
+                let disk = disk.filter(|disk| head.is_in(disk));
                 return disk.ok_or_else(|| Error::new(ErrorKind::Corrupt, message));
             }
             Err(error) => return Err(error),
         };
-        // As in an election, the more recent log has all committed entries of the other.
+        // A disk from an old snapshot can have a later term, and still lack archived entries.
+        let disk = disk.filter(|disk| Head::of(&archived).is_in(disk));
         let position = |catalog: &Catalog| (catalog.term, catalog.applied);
         let disk = disk.filter(|disk| position(disk) > position(&archived));
         Ok(disk.unwrap_or(archived))

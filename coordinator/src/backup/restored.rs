@@ -129,6 +129,18 @@ pub async fn restore_refusals(
     Ok((are_complete, carried.problems))
 }
 
+/// Makes the cluster that starts from `catalog` a copy, which is held until it is promoted.
+///
+/// # Errors
+/// Those of changing a record.
+pub fn mark_copy(catalog: &mut Catalog) -> Result<()> {
+    let mut provenance = catalog.provenance();
+    provenance.is_copy = true;
+    let changes = [provenance.to_change()];
+    apply_record_changes(&mut catalog.records, catalog.applied, &changes)?;
+    Ok(())
+}
+
 /// Notes that every object is there that `catalog` names: from now on a cluster may run on the
 /// store, and goes on from there. Returns how many erasures of the store's erasure log it must
 /// repeat first.

@@ -6,7 +6,8 @@ use tagma_core::LogIndex;
 use tagma_proto::pb::cluster::v1::{
     AcceptRestoreRiskRequest, AcceptRestoreRiskResponse, BeginBackupRequest, BeginBackupResponse,
     EndBackupRequest, EndBackupResponse, ExtendBackupRequest, ExtendBackupResponse,
-    ReadObjectRequest, ReadObjectResponse, backup_service_server::BackupService,
+    PromoteClusterRequest, PromoteClusterResponse, ReadObjectRequest, ReadObjectResponse,
+    backup_service_server::BackupService,
 };
 use tonic::{Request, Response, Status};
 
@@ -114,6 +115,17 @@ impl BackupService for Backups {
         let here = |_| async move {
             let was_held = self.service.accept_risk().await.map_err(status)?;
             Ok(AcceptRestoreRiskResponse { was_held })
+        };
+        self.forwarder.led(request, here).await
+    }
+
+    async fn promote_cluster(
+        &self,
+        request: Request<PromoteClusterRequest>,
+    ) -> Result<Response<PromoteClusterResponse>, Status> {
+        let here = |_| async move {
+            let was_copy = self.service.promote().await.map_err(status)?;
+            Ok(PromoteClusterResponse { was_copy })
         };
         self.forwarder.led(request, here).await
     }

@@ -67,6 +67,7 @@ impl Cluster {
             timezone_changeable: now.can_change_zone,
             timezone_chosen: now.is_zone_chosen,
             feature_level: now.feature_level,
+            is_copy: self.service.provenance().is_copy,
             ..StatusResponse::default()
         })
     }
@@ -223,6 +224,7 @@ impl ClusterService for Cluster {
         });
         let nodes = nodes.collect();
         let (leader, leader_address) = now.leader.unwrap_or_default();
+        let provenance = self.service.provenance();
         Ok(Response::new(StatusResponse {
             cluster_id: now.cluster_id,
             applied_log_index: now.applied.0,
@@ -250,6 +252,8 @@ impl ClusterService for Cluster {
             timezone_chosen: now.is_zone_chosen,
             feature_level: now.feature_level,
             pending_feature_level: self.service.pending_level(),
+            is_copy: provenance.is_copy,
+            lacks_refusals: provenance.lacks_refusals,
             replication: u32::try_from(now.replication).unwrap_or(u32::MAX),
             declared_size: (!now.size.is_undeclared()).then(|| cluster_size(now.size)),
             jobs,

@@ -119,6 +119,8 @@ impl RaftSettings {
             max_in_snapshot_log_to_keep: self.kept_entries,
             purge_batch_size: PURGE_BATCH,
             quorum_loss_probe_interval: Some(2 * election_max),
+            // Until `RaftNode::campaign_from` has compared the log with the archive.
+            enable_elect: self.archive_head.is_none_or(|head| head.index.0 == 0),
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),
             allow_log_reversion: Some(true),

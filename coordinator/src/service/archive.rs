@@ -63,9 +63,11 @@ pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>
     }
 }
 
-/// The second location of the erasure log and the refusals.
+/// The second location of the erasure log and the refusals. A copy has none, because a restore of
+/// the original would take its refusals for the latest.
 pub(crate) fn mirror(context: &Context) -> Option<Arc<Mirror>> {
-    context.state::<ArchiveState>().mirror.get().cloned()
+    let mirror = context.state::<ArchiveState>().mirror.get().cloned();
+    mirror.filter(|_| !context.catalog().provenance().is_copy)
 }
 
 /// `None` while the cluster keeps no archive.

@@ -115,11 +115,12 @@ impl Supervisor {
         let connectors = StoredConnector::all(&catalog)?;
         ConnectorMonitors::shared(&self.context).retain(&connectors, catalog.applied);
         self.stop_outdated(&connectors, &catalog);
+        let is_copy = catalog.provenance().is_copy;
         let mut runs = Vec::new();
         let mut result = Ok(());
         for connector in &connectors {
             let name = &connector.document.name;
-            if !connector.is_paused && !self.jobs.contains_key(name) {
+            if !is_copy && !connector.is_paused && !self.jobs.contains_key(name) {
                 let job = self.start(connector, &catalog);
                 self.jobs.insert(name.clone(), job);
             }

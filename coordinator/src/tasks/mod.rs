@@ -28,6 +28,7 @@ mod shared_values;
 mod snapshots;
 mod step_aside;
 mod tag_scheduler;
+mod term_check;
 mod undo;
 mod verify;
 mod watchdog;

@@ -13,7 +13,7 @@ use tracing::warn;
 
 use super::{
     archive::exit_when_fenced, journal_cache::evict_read_journal, placement::observe_workers,
-    step_aside::watch_health,
+    step_aside::watch_health, term_check,
 };
 use crate::service::{Context, NodeHost, archive, log_purge, prepare_tag_graph};
 
@@ -39,6 +39,12 @@ pub(crate) fn spawn_node_tasks(
         .run_until_cancelled_owned(watch_health(context.clone()));
     tasks.spawn(async move {
         health.await;
+    });
+    let terms = stop
+        .clone()
+        .run_until_cancelled_owned(term_check::run(context.clone()));
+    tasks.spawn(async move {
+        terms.await;
     });
     tasks.spawn(follow_key_files(context.clone(), stop.clone()));
     tasks.spawn(follow_definitions(context.clone(), stop.clone()));

@@ -98,10 +98,9 @@ async fn sample_gauges(context: &Context) {
         sample_erasures(context, &mut gauges);
         sample_jobs(context, &mut gauges);
         gauges.set(metrics::ARCHIVE_LAG, archive::lag(context).as_secs_f64());
-        gauges.set(
-            metrics::SENDING_HELD,
-            catalog.provenance().lacks_refusals.into(),
-        );
+        let provenance = catalog.provenance();
+        let is_held = provenance.lacks_refusals || provenance.is_copy;
+        gauges.set(metrics::SENDING_HELD, is_held.into());
         sample_maintenance(context, &mut gauges);
         gauges.finish_sample();
     }

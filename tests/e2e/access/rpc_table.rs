@@ -26,7 +26,7 @@ Affinity | count | Affinity |
 Audit | audit | ListAuditRecords VerifyAuditLog |
 Auth | | WhoAmI | Login Logout ChangePassword
 Backup | backup | | BeginBackup ExtendBackup ReadObject EndBackup
-Backup | backup manage_policy | | AcceptRestoreRisk
+Backup | backup manage_policy | | AcceptRestoreRisk PromoteCluster
 BusinessEvent | browse | ListBusinessEvents ProposeConversions ReviewLoad |
 BusinessEvent | browse count | PreviewBusinessEvent ProposeBusinessEvent |
 BusinessEvent | define | | DeleteBusinessEvent DeleteMetric

@@ -9,7 +9,7 @@ use tagma_tests::harness::{Server, wait_until};
 use super::files;
 use crate::deliveries::shop::{Shop, phone, text};
 
-fn recover(server: &Server, flags: &[&str]) -> Result<Value> {
+pub(super) fn recover(server: &Server, flags: &[&str]) -> Result<Value> {
     let store = format!("--store={}/objects", server.data().display());
     let key = format!("--key={}/identity.key", server.data().display());
     server
@@ -112,7 +112,7 @@ fn a_recovery_adds_lost_shards_again_and_skips_their_oneids() -> Result<()> {
 }
 
 #[test]
-fn only_a_confirmed_recovery_fences_a_running_cluster() -> Result<()> {
+fn only_a_forced_recovery_fences_a_running_cluster() -> Result<()> {
     let (mut server, shop) = Shop::on_server(3)?;
     shop.run("privacy refuse sharing member_no:M1", &[])?;
     let preview = recover(&server, &[])?;
@@ -125,9 +125,15 @@ fn only_a_confirmed_recovery_fences_a_running_cluster() -> Result<()> {
         )
         .is_err()
     );
+    let running = recover(&server, &["--yes"]).err();
+    ensure!(
+        format!("{running:?}").contains("is still running"),
+        "{running:?}"
+    );
     ensure!(!server.data().join("objects/fenced").exists());
 
-    let confirmed = ["--yes", "--cluster", text(&preview["old_cluster_id"])?];
+    let old = text(&preview["old_cluster_id"])?;
+    let confirmed = ["--yes", "--force", "--cluster", old];
     recover(&server, &confirmed)?;
     assert_eq!(server.process().wait()?.code(), Some(1));
     server.relaunch(None)?;

@@ -3,6 +3,7 @@
 mod answers;
 mod broken_off;
 mod bucket;
+pub(crate) mod copies;
 mod damage;
 mod deletion;
 mod elsewhere;

@@ -13,6 +13,7 @@ use tagma_proto::pb::profile::v1::{
 };
 use tagma_tests::harness::{Client, Flags, Server, binary, wait_until};
 
+use super::keyed_orders::{self, EARLY_REFUSERS, LATE_REFUSERS};
 use super::orders::{Orders, PEOPLE, move_tickets};
 use super::site::{Setup, Site};
 use crate::cluster::held_twice;
@@ -83,6 +84,8 @@ fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Res
         shop.apply(PURCHASE)?;
         shop.apply(JOURNEY)?;
         shop.run("campaign start thanks")?;
+        keyed_orders::start(shop)?;
+        keyed_orders::refuse(shop, EARLY_REFUSERS)?;
         shop.load(1)?;
         move_tickets(site)?;
         wait_until("the release has published key files", || {
@@ -125,6 +128,7 @@ fn a_cluster_under_load_rolls_forward_back_and_forward_and_is_finalized() -> Res
 
 fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
     roll(site, shop, &COORDINATORS, None)?;
+    keyed_orders::refuse(shop, LATE_REFUSERS)?;
     let early = shop.client.refused(&["cluster", "finalize"])?;
     ensure!(
         early.kind == "conflict" && early.message.contains("w3"),
@@ -135,12 +139,15 @@ fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
     // As Helm does, which restarts both roles at the same time.
     roll(site, shop, &["c3", "w3", "c2", "w2", "c1", "w1"], Some(old))?;
     roll(site, shop, &WORKERS, None)?;
+    // The release leads again, and must know the refusals that the new version has recorded.
+    keyed_orders::buy(site, shop, "during", 1)?;
     roll(site, shop, &COORDINATORS, None)?;
     check_level_is_held(site)?;
     site.runbook("TagmaUpgradeNotFinalized", &[])?;
     wait_for_highest_level(&shop.client)?;
     check_purchases(shop)?;
     check_page(site, true)?;
+    keyed_orders::buy(site, shop, "after", 2)?;
     move_tickets(site)
 }
 

@@ -54,6 +54,8 @@ export default function Screen() {
         <ErrorNotice
           error={isStale ? t("stale", when(atMs)) : status.leader === 0n && noLeader.join(" ")}
         />
+        {status.isCopy && <Alert color="yellow">{t("isCopy")}</Alert>}
+        {status.lacksRefusals && <Alert color="yellow">{t("lacksRefusals")}</Alert>}
         {status.pendingFeatureLevel > 0 && <Alert color="yellow">{t("notFinalized")}</Alert>}
         <Summary status={status} />
         <TimezoneNotice />

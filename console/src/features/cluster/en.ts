@@ -1,6 +1,10 @@
 // English texts of the cluster screen.
 export const en = {
   title: "Cluster",
+  isCopy:
+    "This cluster is a copy. Messages, syncs, exports and connectors are held. If it replaces the original, run “tagma cluster promote”.",
+  lacksRefusals:
+    "Sending is off, because the restore may lack opt-outs. Record them, and then run “tagma backup accept-risk”.",
   notFinalized:
     "The upgrade is not finalized. Run “tagma cluster finalize” to enable the new features. After that, you cannot roll back.",
   "health.ok": "Healthy",

@@ -4,6 +4,9 @@ import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
   title: "集群",
+  isCopy:
+    "此集群是副本，消息、同步、导出和连接器均已暂停。若要以它取代原集群，请运行 tagma cluster promote。",
+  lacksRefusals: "恢复的数据可能缺少退订记录，发送已停用。补录后请运行 tagma backup accept-risk。",
   notFinalized: "升级尚未确认。运行 tagma cluster finalize 可启用新功能，此后无法回滚。",
   "health.ok": "运行正常",
   "health.degraded": "部分异常",

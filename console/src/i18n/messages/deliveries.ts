@@ -14,6 +14,8 @@ export default {
   no_inbox: "渠道“{name}”不是沙盒，没有收件箱",
   in_variant: "版本“{name}”：{error}",
   rejected_in_a_row: "渠道连续拒绝了 {run} 条消息（{reason}）。请检查账号和内容，再继续发送",
+  copy_held:
+    "此集群是副本，消息、同步、导出和连接器均已暂停。若要以它取代原集群，请由管理员运行 tagma cluster promote",
   sending_held:
     "从备份恢复的集群可能缺少退订记录，发送已停用。请使用 --erasures 重新恢复，或由管理员运行 tagma backup accept-risk",
   resume_held:

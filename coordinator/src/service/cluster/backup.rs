@@ -165,6 +165,23 @@ impl BackupService {
         Ok(was_held)
     }
 
+    /// Lets a copy reach outside, and returns whether the cluster was one.
+    ///
+    /// # Errors
+    /// Those of proposing.
+    pub(crate) async fn promote(&self) -> Result<bool> {
+        self.context.leads().await;
+        let mut provenance = self.context.catalog().provenance();
+        let was_copy = std::mem::take(&mut provenance.is_copy);
+        if was_copy {
+            let command = Command::ChangeRecords(vec![provenance.to_change()]);
+            self.context.reaches(command.level()).await;
+            propose_accepted(&self.context.raft, command, None).await?;
+            super::erasure_log::mirror_again(&self.context).await;
+        }
+        Ok(was_copy)
+    }
+
     /// Ends a backup; what was stored for it goes with the next clean-up.
     ///
     /// # Errors

@@ -55,6 +55,12 @@ pub(super) fn written_keys(context: &Context) -> Result<Vec<String>> {
         .collect())
 }
 
+/// Makes the next [`sync`] bring the whole mirror up to date, which a copy has not written.
+pub(super) async fn mirror_again(context: &Context) {
+    let state = context.state::<LogState>();
+    *state.synced.lock().await = None;
+}
+
 /// Makes every erasure and lifted suppression that this node has applied durable in the log and in
 /// its mirror. It reads nothing from the store if there is no new one.
 ///

@@ -10,6 +10,11 @@ use super::status::ClusterService;
 use crate::error::{Error, Result};
 
 impl ClusterService {
+    /// What restricts a restored or recovered cluster.
+    pub(crate) fn provenance(&self) -> tagma_core::catalog::Provenance {
+        self.context.catalog().provenance()
+    }
+
     /// The level that waits for [`Self::finalize_upgrade`], or 0.
     pub(crate) fn pending_level(&self) -> u32 {
         if self.context.raft.is_level_held() {

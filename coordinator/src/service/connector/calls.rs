@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use tagma_channels::SecretValues;
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex, Message, ToMessage,
-    catalog::{Command, RecordChange},
+    catalog::{Command, RecordChange, copy_held},
     message,
     schema::Name,
 };
@@ -68,7 +68,7 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
         status.synced > Some(*time) && erased_at.is_some_and(|erased| erased.0 > *time)
     };
     status.last_error.take_if(is_stale);
-    if connector.is_paused {
+    if connector.is_paused || catalog.provenance().is_copy {
         (status.state, status.next_run, status.backlog) = (ConnectorState::Paused, None, None);
     }
     status
@@ -128,6 +128,9 @@ pub(crate) async fn control(
     match action {
         "pause" | "resume" => {
             commit(context, vec![connector.set_paused(action == "pause")]).await?;
+        }
+        "run" | "compare" if catalog.provenance().is_copy => {
+            return Err(Error::new(ErrorKind::Conflict, copy_held()));
         }
         "run" | "compare" if connector.is_paused => {
             let message = message!(

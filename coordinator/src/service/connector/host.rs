@@ -51,6 +51,10 @@ impl JobFactory {
     }
 
     pub(super) fn installed(context: &Context) -> Result<Arc<Self>> {
+        if context.catalog().provenance().is_copy {
+            let message = tagma_core::catalog::copy_held();
+            return Err(Error::new(ErrorKind::Conflict, message));
+        }
         let factory = context.state::<InstalledFactory>().0.lock().upgrade();
         factory.ok_or_else(|| {
             Error::new(

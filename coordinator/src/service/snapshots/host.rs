@@ -34,7 +34,8 @@ impl tagma_exports::Host for NodeHost {
         let shared = self.context.state::<ExportEnvironment>();
         let environment = shared.0.get().cloned().unwrap_or_default();
         let location = FileLocation::new(&settings, &environment).map_err(failed)?;
-        Ok(Box::new(DestinationFiles(location)))
+        let is_copy = self.context.catalog().provenance().is_copy;
+        Ok(Box::new(DestinationFiles { location, is_copy }))
     }
 
     async fn read(&self, document: &StoredDocument) -> Result<Box<dyn Source>> {
@@ -42,28 +43,45 @@ impl tagma_exports::Host for NodeHost {
     }
 }
 
-struct DestinationFiles(FileLocation);
+struct DestinationFiles {
+    location: FileLocation,
+    is_copy: bool,
+}
+
+impl DestinationFiles {
+    /// A copy of the cluster can define exports, but does not reach their destinations.
+    fn location(&self) -> Result<&FileLocation> {
+        if self.is_copy {
+            let message = tagma_core::catalog::copy_held();
+            return Err(Error::new(ErrorKind::Conflict, message));
+        }
+        Ok(&self.location)
+    }
+}
 
 #[tagma_macros::async_impl]
 impl Files for DestinationFiles {
     async fn write(&self, key: &str, content: Vec<u8>) -> Result<()> {
-        self.0.write(key, content).await.map_err(failed)
+        self.location()?.write(key, content).await.map_err(failed)
     }
 
     async fn list(&self, directory: &str) -> Result<Vec<(String, u64)>> {
-        self.0.list(directory).await.map_err(failed)
+        self.location()?.list(directory).await.map_err(failed)
     }
 
     async fn children(&self, directory: &str) -> Result<Vec<String>> {
-        self.0.children(directory).await.map_err(failed)
+        self.location()?.children(directory).await.map_err(failed)
     }
 
     async fn delete(&self, key: &str) -> Result<()> {
-        self.0.delete(key).await.map_err(failed)
+        self.location()?.delete(key).await.map_err(failed)
     }
 
     async fn remove_empty(&self, directory: &str) -> Result<()> {
-        self.0.remove_empty(directory).await.map_err(failed)
+        self.location()?
+            .remove_empty(directory)
+            .await
+            .map_err(failed)
     }
 }
 

@@ -200,6 +200,9 @@ impl Engine {
         }
         let delivery = self.load_delivery(id)?;
         known.state = Some(delivery.state());
+        if self.is_copy() {
+            return Ok(());
+        }
         let (engine, id) = (|| self.clone(), || id.to_owned());
         if delivery.has_work() && delivery.header.is_sync {
             ensure(&mut known.runner, || {

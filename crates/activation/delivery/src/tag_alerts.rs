@@ -42,6 +42,9 @@ impl Engine {
     /// Returns why messages failed; the next call retries them. Calls must not overlap.
     #[tagma_macros::boxed]
     pub async fn alert_tag_owners(&self, problems: &[TagAlert]) -> Result<Vec<String>> {
+        if self.is_copy() {
+            return Ok(Vec::new());
+        }
         let known = self
             .host
             .record(RECORD)

@@ -45,6 +45,7 @@ pub struct Store {
     inner: Arc<dyn ObjectStore>,
     gather: Duration,
     folder: Option<Arc<PathBuf>>,
+    location: Option<Arc<str>>,
     /// The same store as `inner`, if it is a directory.
     local: Option<DurableLocal>,
     probes: Arc<probe::Probes>,
@@ -67,7 +68,9 @@ impl Store {
             root: root.display().to_string(),
             source,
         })?;
+        let resolved = root.canonicalize().ok();
         Ok(Self {
+            location: resolved.map(|path| path.display().to_string().into()),
             folder: Some(Arc::new(root.to_owned())),
             local: Some(local.clone()),
             ..Self::new(Arc::new(local))
@@ -81,6 +84,7 @@ impl Store {
     pub fn open_bucket(url: &BucketUrl, options: &BucketOptions) -> Result<Self> {
         Ok(Self {
             gather: GATHER_BUCKET,
+            location: Some(url.to_string().into()),
             probes: Arc::new(probe::Probes::of_bucket(url, options)),
             ..Self::new(bucket::open(url, options)?)
         })
@@ -92,6 +96,7 @@ impl Store {
             inner,
             gather: GATHER_LOCAL,
             folder: None,
+            location: None,
             local: None,
             probes: Arc::default(),
             disk_cache: None,
@@ -110,6 +115,11 @@ impl Store {
     /// The disk cache of this handle.
     pub fn disk_cache(&self) -> Option<&DiskCache> {
         self.disk_cache.as_ref()
+    }
+
+    /// The URL of the bucket and prefix, or the real path of the directory.
+    pub fn location(&self) -> Option<&str> {
+        self.location.as_deref()
     }
 
     /// The folder that objects lie in, if it is one.

@@ -280,10 +280,8 @@ impl Engine {
     /// A page of a WeCom channel's contacts.
     #[tagma_macros::boxed]
     pub async fn list_contacts(&self, name: &str, cursor: Option<&str>) -> Result<ContactPage> {
-        Ok(self
-            .open_channel(name)?
-            .client
-            .list_contacts(cursor)
-            .await?)
+        let channel = self.open_channel(name)?;
+        channel.check_hold()?;
+        Ok(channel.client.list_contacts(cursor).await?)
     }
 }

@@ -28,6 +28,9 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn test_channel(&self, name: &str) -> Result<Option<Message>> {
         let revision = self.channel_view(name)?.revision;
+        if self.is_copy() {
+            return Ok(Some(tagma_core::catalog::copy_held()));
+        }
         self.close_channel(name);
         let problem = match self.open_channel(name) {
             Ok(channel) => channel.client.test().await.err().map(|e| e.to_message()),

@@ -33,6 +33,8 @@ pub(crate) struct OpenChannel {
     pub(crate) limits: Limits,
     pub(crate) windows: Vec<Window>,
     pub(crate) state: Arc<ChannelState>,
+    /// Whether it was opened in a copy of the cluster.
+    is_held: bool,
     hash_key: [u8; 32],
     address_rules: Option<Box<dyn AddressRules>>,
 }
@@ -63,6 +65,7 @@ impl Engine {
         let key = documents::key(name);
         let revision = self.host.record(&key).map(|record| record.revision);
         let cached = self.open_channels.lock().get(&key).cloned();
+        let cached = cached.filter(|channel| !channel.is_held || self.is_copy());
         if let Some(channel) = cached.filter(|channel| Some(channel.revision) == revision) {
             return Ok(channel);
         }
@@ -84,6 +87,7 @@ impl Engine {
             kind: document.kind_info()?,
             windows: Window::all(&document.rate, &limits.rates),
             state: self.channel_state(name)?,
+            is_held: self.is_copy(),
             hash_key: self.hash_key(name),
             address_rules: self.host.address_rules(),
             client,
@@ -155,6 +159,17 @@ fn canonical(address: &str) -> Option<String> {
 }
 
 impl OpenChannel {
+    /// Fails in a copy of the cluster. Call it, or [`Self::measure`], for each call of the service.
+    pub(crate) fn check_hold(&self) -> Result<(), ChannelError> {
+        if self.is_held {
+            return Err(ChannelError::Retry {
+                after: None,
+                reason: tagma_core::catalog::copy_held(),
+            });
+        }
+        Ok(())
+    }
+
     pub(crate) fn name(&self) -> &str {
         self.document.name.as_str()
     }
@@ -280,6 +295,7 @@ impl OpenChannel {
         &self,
         call: impl Future<Output = Result<T, ChannelError>>,
     ) -> Result<T, ChannelError> {
+        self.check_hold()?;
         let start = Instant::now();
         let result = call.await;
         let label = match &result {

@@ -50,6 +50,7 @@ struct UntestedFile {
 
 impl Sidebar {
     fn trusted_app<'a>(&self, channel: &'a OpenChannel) -> Result<&'a WecomApp> {
+        channel.check_hold()?;
         let app = channel.client.wecom_app().filter(|app| {
             app.corp_id() == self.corp_id
                 && app.agent_id == self.agent_id
@@ -121,6 +122,7 @@ impl Engine {
         // The test must not pass on a cached token.
         self.close_channel(&settings.channel);
         let channel = self.open_channel(&settings.channel)?;
+        channel.check_hold()?;
         let app = channel.client.wecom_app().ok_or_else(|| {
             Error::invalid(message!(
                 "sidebar_channel",

@@ -2,7 +2,7 @@
 
 use tagma_core::{
     ToMessage,
-    catalog::{Expected, RecordChange},
+    catalog::{Expected, RecordChange, copy_held},
     message,
 };
 
@@ -15,10 +15,18 @@ pub(super) fn replace_header(delivery: &Delivery, header: &Header) -> RecordChan
 }
 
 impl Engine {
-    /// Rejects a start or a resumption that a restore has made unsafe, until an admin accepts the
-    /// risk. `started_at` is the start of the send or campaign that is resumed.
+    /// Whether the cluster is a copy, which calls no service until it is promoted.
+    pub(crate) fn is_copy(&self) -> bool {
+        self.host.node().catalog().provenance().is_copy
+    }
+
+    /// Rejects a start or a resumption in a copy, or one that a restore has made unsafe.
+    /// `started_at` is the start of the send or campaign that is resumed.
     pub(crate) fn check_restore(&self, started_at: Option<i64>) -> Result<()> {
         let provenance = self.host.node().catalog().provenance();
+        if provenance.is_copy {
+            return Err(Error::conflict(copy_held()));
+        }
         if provenance.lacks_refusals {
             return Err(Error::conflict(message!(
                 "sending_held",

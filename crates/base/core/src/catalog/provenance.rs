@@ -8,7 +8,7 @@ use super::{
     records::{Expected, RecordChange},
     state::Catalog,
 };
-use crate::id::LogIndex;
+use crate::{Message, id::LogIndex, message};
 
 /// The key of the record.
 pub const PROVENANCE_KEY: &str = "recovery/provenance";
@@ -26,6 +26,18 @@ pub struct Provenance {
     /// The time of the restored backup, UTC microseconds. Older sends and campaigns could repeat
     /// messages, and are not resumed until an admin accepts the risk.
     pub backed_up_at: Option<i64>,
+    /// Whether the cluster is a copy, which reaches nothing outside until an admin promotes it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_copy: bool,
+}
+
+/// Why a copy rejects an action that reaches outside the cluster.
+pub fn copy_held() -> Message {
+    message!(
+        "copy_held",
+        "this cluster is a copy, so messages, syncs, exports and connectors are held: if it \
+         replaces the original, have an admin run `tagma cluster promote`"
+    )
 }
 
 impl Provenance {

@@ -63,6 +63,10 @@ pub(crate) struct RestoreArgs {
     /// Allow sending from the start, as `tagma backup accept-risk` does
     #[arg(long)]
     accept_risk: bool,
+    /// Restore as a copy, which sends, syncs and exports nothing and runs no connector until
+    /// `tagma cluster promote`
+    #[arg(long)]
+    hold: bool,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -121,6 +125,10 @@ pub(crate) async fn run(args: &RestoreArgs, console: &mut Console) -> Result<(),
         carried.map_err(|error| stores::failed(UNREADABLE_REFUSALS, error.kind(), &error))?;
     for problem in problems {
         console.note(&format!("warning: {UNREADABLE_REFUSALS}: {problem}"));
+    }
+    if args.hold {
+        restored::mark_copy(&mut catalog)
+            .map_err(|error| stores::failed("cannot mark the copy", error.kind(), &error))?;
     }
     let states = Vec::from_iter(copies.iter().map(|copy| &copy.catalog));
     let sent_after_backup = restored::mark_later_sends(&mut catalog, &states)

@@ -4,6 +4,7 @@ mod add_coordinator;
 mod drain;
 mod finalize;
 mod integrity;
+mod promote;
 mod queries;
 mod recover;
 mod remove;

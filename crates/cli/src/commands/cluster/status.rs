@@ -36,6 +36,8 @@ struct Answer {
     feature_level: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     pending_feature_level: Option<u64>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_copy: bool,
     /// Workers that are to hold each shard.
     replication: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -194,6 +196,7 @@ impl From<StatusResponse> for Answer {
             nodes: nodes.collect(),
             shards: shards.collect(),
             feature_level: status.feature_level,
+            is_copy: status.is_copy,
             pending_feature_level: number(status.pending_feature_level.into()),
             replication: status.replication,
             declared_size: status.declared_size.map(Size::from),
@@ -246,6 +249,9 @@ pub(crate) async fn run(connection: &Connection, console: &mut Console) -> Resul
     console.grid(&shards(&answer))?;
     if !answer.jobs.is_empty() {
         console.grid(&jobs(answer.jobs))?;
+    }
+    if answer.is_copy {
+        console.note(&tagma_core::catalog::copy_held().to_string());
     }
     if let Some(level) = answer.pending_feature_level {
         console.note(&format!(

@@ -4,8 +4,8 @@ use clap::Subcommand;
 use tagma_client::{Connection, Failure};
 
 use super::{
-    add_coordinator, drain, finalize, integrity, queries, recover, remove, remove_coordinator,
-    replace_coordinator, replicate, scale, skip, status, timezone,
+    add_coordinator, drain, finalize, integrity, promote, queries, recover, remove,
+    remove_coordinator, replace_coordinator, replicate, scale, skip, status, timezone,
 };
 use crate::console::Console;
 
@@ -25,6 +25,7 @@ pub(crate) enum ClusterVerb {
     Repair(Box<integrity::RepairArgs>),
     Skip(skip::SkipArgs),
     Recover(Box<recover::RecoverArgs>),
+    Promote(promote::PromoteArgs),
     AddCoordinator(add_coordinator::AddArgs),
     RemoveCoordinator(remove_coordinator::RemoveArgs),
     ReplaceCoordinator(replace_coordinator::ReplaceArgs),
@@ -52,6 +53,7 @@ pub(crate) async fn run(
         ClusterVerb::Verify(_) => integrity::verify(line, console).await,
         ClusterVerb::Repair(args) => integrity::repair(args, line, console).await,
         ClusterVerb::Recover(args) => recover::run(args, console).await,
+        ClusterVerb::Promote(_) => promote::run(line, console).await,
         ClusterVerb::Skip(args) => skip::run(args, line, console).await,
         ClusterVerb::AddCoordinator(args) => add_coordinator::run(args, line, console).await,
         ClusterVerb::RemoveCoordinator(args) => remove_coordinator::run(args, line, console).await,
