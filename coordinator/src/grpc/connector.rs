@@ -3,7 +3,9 @@
 use serde_json::Value as Json;
 use tagma_channels::Secret;
 use tagma_core::LogIndex;
-use tagma_load::connector::ResetRequest;
+use tagma_load::connector::{
+    ConnectorKind, KINDS, ResetRequest, SettingInfo, SettingType, Trigger,
+};
 use tagma_proto::pb::ingest::v1::{
     self as pb,
     connector_service_server::{ConnectorService, ConnectorServiceServer},
@@ -32,6 +34,8 @@ served_by_leader! { ConnectorService;
     save_connector(pb::SaveConnectorRequest) => save_connector;
     test_connector(pb::TestConnectorRequest) => test_connector;
     sample_database(pb::SampleDatabaseRequest) => sample_database;
+    list_connector_requests(pb::ListConnectorRequestsRequest) => list_connector_requests;
+    propose_connector_mapping(pb::ProposeConnectorMappingRequest) => propose_connector_mapping;
     control_connector(pb::ControlConnectorRequest) => control_connector;
     delete_connector(pb::DeleteConnectorRequest) => delete_connector;
 }
@@ -42,7 +46,38 @@ async fn list_connectors(
 ) -> Result<pb::ListConnectorsResponse> {
     let stored = StoredConnector::all(&context.catalog())?.into_iter();
     let connectors = stored.map(|one| message(context, one)).collect();
-    Ok(pb::ListConnectorsResponse { connectors })
+    let kinds = KINDS.iter().copied().map(kind_message).collect();
+    Ok(pb::ListConnectorsResponse { connectors, kinds })
+}
+
+async fn list_connector_requests(
+    context: &Context,
+    request: pb::ListConnectorRequestsRequest,
+) -> Result<pb::ListConnectorRequestsResponse> {
+    context.caller.note("name", &request.name);
+    let recent = connector::inbound::recent_requests(context, &request.name)?;
+    let requests = recent.into_iter().map(|one| pb::ConnectorRequest {
+        time_unix_us: one.time,
+        outcome: one.outcome.name().to_owned(),
+        error_detail: one.error.as_ref().and_then(tagma_proto::message_detail),
+        error: one.error.unwrap_or_default().text,
+        body: String::from_utf8_lossy(&one.body).into_owned(),
+    });
+    Ok(pb::ListConnectorRequestsResponse {
+        requests: requests.collect(),
+    })
+}
+
+async fn propose_connector_mapping(
+    context: &Context,
+    request: pb::ProposeConnectorMappingRequest,
+) -> Result<pb::ProposeConnectorMappingResponse> {
+    let proposed = connector::inbound::propose_mapping(context, &request.name, &request.sample);
+    let (tables_yaml, document) = proposed.await?;
+    Ok(pb::ProposeConnectorMappingResponse {
+        tables_yaml,
+        json: document.to_string(),
+    })
 }
 
 async fn save_connector(
@@ -124,5 +159,40 @@ fn message(context: &Context, stored: StoredConnector) -> pb::Connector {
         warning_details,
         compared_unix_us: totals.compared,
         held_deletions: totals.held_deletions + now.held_deletions,
+    }
+}
+
+fn kind_message(kind: &ConnectorKind) -> pb::ConnectorKind {
+    let (trigger, schedule) = match kind.trigger {
+        Trigger::Schedule(schedule) => ("schedule", schedule),
+        Trigger::Stream => ("stream", ""),
+        Trigger::Requests => ("requests", ""),
+    };
+    pb::ConnectorKind {
+        name: kind.name.to_owned(),
+        trigger: trigger.to_owned(),
+        schedule: schedule.to_owned(),
+        created_table: kind.created_table.unwrap_or_default().to_owned(),
+        settings: kind.settings.iter().map(setting_message).collect(),
+    }
+}
+
+fn setting_message(setting: &SettingInfo) -> pb::ConnectorSetting {
+    let (value_type, choices): (&str, &[&str]) = match setting.value {
+        SettingType::Text => ("text", &[]),
+        SettingType::Lines => ("lines", &[]),
+        SettingType::Secret => ("secret", &[]),
+        SettingType::Flag => ("flag", &[]),
+        SettingType::List => ("list", &[]),
+        SettingType::Map => ("map", &[]),
+        SettingType::Choice(choices) => ("choice", choices),
+    };
+    pb::ConnectorSetting {
+        name: setting.name.to_owned(),
+        r#type: value_type.to_owned(),
+        choices: choices.iter().map(|word| (*word).to_owned()).collect(),
+        required: setting.is_required,
+        advanced: setting.is_advanced,
+        example: setting.example.to_owned(),
     }
 }

@@ -7,9 +7,9 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tagma_channels::Environment;
 use tagma_client::Connection;
 use tagma_core::{
-    ErrorKind, LogIndex,
+    ErrorKind,
     catalog::{Catalog, Command, RecordChange},
-    schema::{Name, TableSchema},
+    schema::Name,
 };
 use tagma_load::connector::{ConnectorState, ConnectorStatus};
 use tokio::task::JoinHandle;
@@ -24,32 +24,14 @@ use crate::{
     proposal::propose_accepted,
     service::{
         Context,
-        connector::{self, ConnectorMonitors, JobFactory, OperatorLimits, StoredConnector},
+        connector::{
+            self, ConnectorMonitors, JobFactory, JobInputs, OperatorLimits, StoredConnector,
+            inbound::Inboxes,
+        },
     },
 };
 
 const TICK: Duration = Duration::from_millis(250);
-
-/// A job restarts when any of this changes.
-#[derive(PartialEq)]
-struct JobInputs {
-    revision: LogIndex,
-    table: Option<TableSchema>,
-    generation: LogIndex,
-    zone: String,
-}
-
-impl JobInputs {
-    fn of(connector: &StoredConnector, catalog: &Catalog) -> Self {
-        let table = &connector.document.table;
-        Self {
-            revision: connector.revision,
-            table: catalog.table_at(table.as_str(), catalog.applied).cloned(),
-            generation: catalog.table_generation(table, catalog.applied),
-            zone: catalog.zone_at(catalog.applied).to_owned(),
-        }
-    }
-}
 
 struct RunningJob {
     inputs: JobInputs,
@@ -105,6 +87,7 @@ pub(super) fn job(
 impl Drop for Supervisor {
     fn drop(&mut self) {
         ConnectorMonitors::shared(&self.context).retain(&[], self.context.catalog().applied);
+        Inboxes::shared(&self.context).retain(&[], self.context.catalog().erasures.last);
     }
 }
 
@@ -114,6 +97,7 @@ impl Supervisor {
         let catalog = self.context.catalog();
         let connectors = StoredConnector::all(&catalog)?;
         ConnectorMonitors::shared(&self.context).retain(&connectors, catalog.applied);
+        Inboxes::shared(&self.context).retain(&connectors, catalog.erasures.last);
         self.stop_outdated(&connectors, &catalog);
         let is_copy = catalog.provenance().is_copy;
         let mut runs = Vec::new();

@@ -50,6 +50,8 @@ Cluster | operate | | SetReplication SetTimezone SkipEntry Scale FinalizeUpgrade
 Integrity | operate backup | | VerifyObjects RestoreObject RepairObject
 Connector | load | ListConnectors | ControlConnector
 Connector | manage_connectors | | SaveConnector TestConnector SampleDatabase DeleteConnector
+Connector | manage_connectors | | ProposeConnectorMapping
+Connector | manage_connectors reveal | | ListConnectorRequests
 Coupon | deliver | ListCouponPools | CreateCouponPool AddCoupons SetCouponExpiry ReleaseCoupons
 Coupon | deliver | | SetCouponValue
 Coupon | deliver | | DeleteCouponPool

@@ -5,14 +5,13 @@ use tagma_proto::pb::delivery::v1 as pb;
 
 use crate::{
     error::{Result, for_public},
-    service::{Context, connector::contacts, delivery::LeaderEngine},
+    service::{Context, connector::inbound, delivery::LeaderEngine},
 };
 
 pub(super) async fn receive(
     context: &Context,
     request: pb::ReceiveRequest,
 ) -> Result<pb::ReceiveResponse> {
-    let engine = LeaderEngine::get(context).await.map_err(for_public)?;
     let callback = Callback {
         method: request.method,
         query: request.query,
@@ -20,11 +19,12 @@ pub(super) async fn receive(
         body: request.body.into(),
     };
     let reply = match request.channel.strip_prefix("connectors/") {
-        Some(name) => contacts::receive(context, name, &callback).await,
-        None => engine
-            .receive_callback(&request.channel, &callback)
-            .await
-            .map_err(Into::into),
+        Some(name) => inbound::receive(context, name, callback).await,
+        None => {
+            let engine = LeaderEngine::get(context).await.map_err(for_public)?;
+            let received = engine.receive_callback(&request.channel, &callback).await;
+            received.map_err(Into::into)
+        }
     };
     let reply = reply.map_err(for_public)?;
     Ok(pb::ReceiveResponse {

@@ -164,18 +164,15 @@ fn unavailable(error: impl ToString) -> Error {
 /// Verifies a callback, and gives it to the tables, the account's channels and `forward_url`.
 ///
 /// # Errors
-/// NotFound; Invalid for a wrong signature; Unavailable if the service should repeat it.
+/// Invalid for a wrong signature; Unavailable if the service should repeat it.
 #[tagma_macros::boxed]
-pub(crate) async fn receive(
+pub(super) async fn receive(
     context: &Context,
-    name: &str,
+    connector: &StoredConnector,
     request: &Callback,
 ) -> Result<CallbackReply> {
-    let found = StoredConnector::named(&context.catalog(), name).ok();
-    let found = found.filter(|one| one.document.has_contacts());
-    let connector = found.ok_or_else(|| Error::unknown("connector", name, None))?;
     let sync = JobFactory::installed(context)?
-        .open_contacts(&connector)
+        .open_contacts(connector)
         .map_err(unavailable)?;
     let verified = sync.source.callback(request);
     let (mut reply, notice) =

@@ -11,7 +11,7 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
     segment::nearest,
 };
-use tagma_load::connector::{ConnectorDocument, RunRequest};
+use tagma_load::connector::{ConnectorDocument, RunRequest, Trigger};
 
 use super::{StoredConnector, contacts, secrets};
 use crate::{
@@ -79,7 +79,7 @@ pub(in crate::service) fn stage(
 }
 
 /// Checks a connector against its table, its earlier version and the other connectors. Returns a
-/// warning if a changed query keeps its position.
+/// warning if a changed query keeps its position, or if its table may be declared later.
 ///
 /// # Errors
 /// NotFound for an unknown table; Conflict if it would load rows twice.
@@ -107,6 +107,15 @@ pub(super) fn check_change(
     }
     let staged = new_tables.iter().find(|one| one.name == new.table);
     let Some(schema) = staged.or(catalog.table_at(table, catalog.applied)) else {
+        // The table can be proposed from the first request.
+        if new.kind.trigger == Trigger::Requests && others.iter().all(|one| one.name != *name) {
+            return Ok(Some(message!(
+                "connector_awaits_table",
+                "connector `{name}` rejects every request until table `{table}` is declared",
+                name,
+                table
+            )));
+        }
         let known = catalog.table_names_at(catalog.applied).into_iter();
         let near = nearest(table, known.map(Name::as_str));
         return Err(Error::unknown("table", table, near));

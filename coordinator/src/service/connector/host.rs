@@ -28,6 +28,27 @@ use crate::{
     service::{Context, host::NodeHost, identity::lookup::type_rule},
 };
 
+/// A job restarts when any of this changes.
+#[derive(PartialEq)]
+pub(crate) struct JobInputs {
+    revision: LogIndex,
+    table: Option<TableSchema>,
+    generation: LogIndex,
+    zone: String,
+}
+
+impl JobInputs {
+    pub(crate) fn of(connector: &StoredConnector, catalog: &Catalog) -> Self {
+        let table = &connector.document.table;
+        Self {
+            revision: connector.revision,
+            table: catalog.table_at(table.as_str(), catalog.applied).cloned(),
+            generation: catalog.table_generation(table, catalog.applied),
+            zone: catalog.zone_at(catalog.applied).to_owned(),
+        }
+    }
+}
+
 /// What all jobs of this coordinator share.
 pub(crate) struct JobFactory {
     /// Acts without credentials.

@@ -55,26 +55,34 @@ impl StoredConnector {
     /// # Errors
     /// Corrupt if a record cannot be read.
     pub(crate) fn all(catalog: &Catalog) -> Result<Vec<Self>> {
-        let (records, mut all) = (&catalog.records, Vec::new());
-        for (key, record) in records.range(DOCUMENT.to_owned()..) {
-            let Some(name) = key.strip_prefix(DOCUMENT) else {
-                break;
-            };
-            let corrupt = |error: &dyn std::error::Error| {
-                Error::new(ErrorKind::Corrupt, format!("cannot read `{key}`: {error}"))
-            };
-            let body: Body = serde_json::from_str(&record.body).map_err(|error| corrupt(&error))?;
-            let document = ConnectorDocument::from_keys(body.document);
-            let run = records.get(&format!("{RUN}{name}"));
-            all.push(Self {
-                document: document.map_err(|error| corrupt(&error))?,
-                revision: record.revision,
-                from_repository: body.from_repository,
-                is_paused: records.contains_key(&format!("{PAUSED}{name}")),
-                last_run: run.and_then(|run| serde_json::from_str(&run.body).ok()),
-            });
-        }
-        Ok(all)
+        let records = catalog.records.range(DOCUMENT.to_owned()..);
+        let names = records.map_while(|(key, _)| key.strip_prefix(DOCUMENT));
+        names
+            .filter_map(|name| Self::find(catalog, name).transpose())
+            .collect()
+    }
+
+    /// As [`Self::named`], without reading the other connectors.
+    pub(super) fn find(catalog: &Catalog, name: &str) -> Result<Option<Self>> {
+        let records = &catalog.records;
+        let name = name.to_lowercase();
+        let key = format!("{DOCUMENT}{name}");
+        let Some(record) = records.get(&key) else {
+            return Ok(None);
+        };
+        let corrupt = |error: &dyn std::error::Error| {
+            Error::new(ErrorKind::Corrupt, format!("cannot read `{key}`: {error}"))
+        };
+        let body: Body = serde_json::from_str(&record.body).map_err(|error| corrupt(&error))?;
+        let document = ConnectorDocument::from_keys(body.document);
+        let run = records.get(&format!("{RUN}{name}"));
+        Ok(Some(Self {
+            document: document.map_err(|error| corrupt(&error))?,
+            revision: record.revision,
+            from_repository: body.from_repository,
+            is_paused: records.contains_key(&format!("{PAUSED}{name}")),
+            last_run: run.and_then(|run| serde_json::from_str(&run.body).ok()),
+        }))
     }
 
     pub(super) fn named(catalog: &Catalog, name: &str) -> Result<Self> {

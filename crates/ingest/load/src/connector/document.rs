@@ -14,8 +14,9 @@ use tagma_core::{
 };
 
 use super::{
-    ConnectorEnvironment, RunRequest, Totals,
+    RunRequest, Totals,
     environment::{SyntaxCheck, invalid_setting},
+    inbound::{MappingProposal, Receiver},
     kind::{ConnectorKind, KINDS, Trigger, unknown_key},
     source::{Deletions, Source},
 };
@@ -142,6 +143,25 @@ impl ConnectorDocument {
     /// What it reads, such as a topic, a URL or the ID of an account.
     pub fn location(&self) -> &str {
         self.source.location()
+    }
+
+    pub(super) fn receiver(&self) -> Result<&dyn Receiver, Failure> {
+        self.source.receiver().ok_or_else(|| {
+            Failure::invalid(format!("a `{}` connector maps no requests", self.kind()))
+        })
+    }
+
+    /// Proposes how to store requests like `sample`. `table` is its table, if that exists.
+    ///
+    /// # Errors
+    /// Invalid for a sample without a record, or a kind that maps no requests.
+    pub fn propose_mapping(
+        &self,
+        table: Option<&TableSchema>,
+        sample: &str,
+    ) -> Result<MappingProposal, Failure> {
+        self.receiver()?
+            .propose(self.settings(), &self.table, table, sample)
     }
 
     /// Whether two connectors continue from the same stored position.

@@ -9,6 +9,7 @@ mod database;
 mod document;
 mod environment;
 mod host;
+mod inbound;
 mod job;
 mod kafka;
 mod kind;
@@ -20,6 +21,9 @@ pub use self::database::sample_database;
 pub use self::document::ConnectorDocument;
 pub use self::environment::ConnectorEnvironment;
 pub use self::host::{ConnectorHost, ContactRun, IdentifierMatch};
+pub use self::inbound::{
+    InboundRequest, Inbox, MappingProposal, RecentRequest, RecentRequests, RequestOutcome,
+};
 pub use self::job::ConnectorJob;
 pub use self::kind::{ConnectorKind, KINDS, SettingInfo, SettingType, Trigger};
 pub use self::monitor::{ConnectorMonitor, ConnectorState, ConnectorStatus, RunRequest, Totals};

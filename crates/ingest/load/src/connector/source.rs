@@ -15,6 +15,7 @@ use tagma_core::{
 
 use super::{
     ConnectorDocument, ConnectorEnvironment, ConnectorJob, ResetRequest, RunRequest, Totals,
+    inbound::Receiver,
 };
 
 /// Work that runs on the thread of a job.
@@ -61,6 +62,11 @@ pub(super) trait Source: Debug + Send + Sync {
 
     /// The schedule of those comparisons.
     fn comparison_schedule(&self, _zone: Zone) -> Option<Schedule> {
+        None
+    }
+
+    /// Set if its trigger is requests. Then [`Self::read`] only reports what users must correct.
+    fn receiver(&self) -> Option<&dyn Receiver> {
         None
     }
 

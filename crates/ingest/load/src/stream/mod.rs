@@ -20,6 +20,7 @@
 mod change;
 mod converter;
 mod entry;
+mod json_rows;
 mod kafka;
 mod log_source;
 mod metrics;
@@ -43,6 +44,7 @@ mod run_tests;
 pub use tagma_kafka::{HostCheck, KafkaConfig, KafkaSasl, KafkaTls, SaslMechanism};
 
 pub use self::change::{ChangeOptions, Envelope, SourceTables};
+pub(crate) use self::json_rows::json_write;
 pub use self::kafka::KafkaLog;
 pub use self::log_source::{
     Bounds, EpochEnd, FetchLimits, Fetched, LogSource, Message, SourceError,

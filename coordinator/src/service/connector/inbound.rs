@@ -1,0 +1,164 @@
+//! Requests to connectors: the inbox of each, and what users may see of them.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::Mutex;
+use serde_json::Value as Json;
+use tagma_channels::{Callback, CallbackReply};
+use tagma_client::Failure;
+use tagma_core::{
+    ErrorKind, LogIndex, ToMessage, access::Label, catalog::Catalog, message, schema::Name,
+};
+use tagma_load::connector::{InboundRequest, Inbox, RecentRequest, RecentRequests, Trigger};
+
+use super::{JobFactory, JobInputs, StoredConnector, contacts};
+use crate::{
+    clock::now_micros,
+    error::{Error, Result},
+    service::Context,
+};
+
+const RETRY_MS: u64 = 1_000;
+
+/// The inboxes of the connectors that have had a request.
+#[derive(Default)]
+pub(crate) struct Inboxes(Mutex<BTreeMap<Name, OpenInbox>>);
+
+struct OpenInbox {
+    inputs: JobInputs,
+    inbox: Arc<Inbox>,
+    recent: Arc<RecentRequests>,
+}
+
+impl Inboxes {
+    /// The instance of this coordinator.
+    pub(crate) fn shared(context: &Context) -> Arc<Self> {
+        context.state()
+    }
+
+    /// Keeps only the inboxes of `connectors`, and drops their expired requests.
+    pub(crate) fn retain(&self, connectors: &[StoredConnector], last_erasure: LogIndex) {
+        self.0.lock().retain(|name, open| {
+            open.recent.expire(now_micros(), last_erasure);
+            connectors.iter().any(|one| one.document.name == *name)
+        });
+    }
+
+    fn open(
+        &self,
+        factory: &JobFactory,
+        connector: &StoredConnector,
+        catalog: &Catalog,
+    ) -> Arc<Inbox> {
+        let name = &connector.document.name;
+        let inputs = JobInputs::of(connector, catalog);
+        let mut all = self.0.lock();
+        let recent = match all.get(name) {
+            Some(open) if open.inputs == inputs => return Arc::clone(&open.inbox),
+            Some(open) => Arc::clone(&open.recent),
+            None => Arc::default(),
+        };
+        let inbox = Arc::new(Inbox::new(
+            factory.job(connector, catalog),
+            Arc::clone(&recent),
+        ));
+        let open = OpenInbox {
+            inputs,
+            inbox: Arc::clone(&inbox),
+            recent,
+        };
+        all.insert(name.clone(), open);
+        inbox
+    }
+}
+
+/// Gives an anonymous request to the connector `name`, and returns once it is committed.
+///
+/// # Errors
+/// NotFound; Invalid if the request is at fault; Unavailable or Exhausted if it should be repeated.
+#[tagma_macros::boxed]
+pub(crate) async fn receive(
+    context: &Context,
+    name: &str,
+    callback: Callback,
+) -> Result<CallbackReply> {
+    context.leads().await;
+    let catalog = context.catalog();
+    let connector = match StoredConnector::find(&catalog, name)? {
+        Some(one) if one.document.has_contacts() => {
+            return contacts::receive(context, &one, &callback).await;
+        }
+        Some(one) if one.document.kind.trigger == Trigger::Requests => one,
+        _ => return Err(Error::unknown("connector", name, None)),
+    };
+    if callback.method != "POST" {
+        return Err(Error::new(
+            ErrorKind::Invalid,
+            "this URL accepts only POST requests",
+        ));
+    }
+    let factory = JobFactory::installed(context)?;
+    let inbox = Inboxes::shared(context).open(&factory, &connector, &catalog);
+    let request = InboundRequest {
+        headers: callback.headers,
+        body: callback.body,
+        time: now_micros(),
+    };
+    let mut rows = 0;
+    if !inbox.is_ping(&request) {
+        let received = inbox.receive(request, connector.is_paused).await;
+        rows = received.map_err(|failure| match failure.kind() {
+            ErrorKind::Invalid => error_of(failure),
+            _ => error_of(failure).retry_after_ms(RETRY_MS),
+        })?;
+    }
+    Ok(CallbackReply {
+        content_type: "application/json",
+        body: format!("{{\"rows\":{rows}}}"),
+        events: Vec::new(),
+    })
+}
+
+/// The last requests to a connector, newest first.
+///
+/// # Errors
+/// NotFound; PermissionDenied below the highest clearance, because a body has no labels.
+pub(crate) fn recent_requests(context: &Context, name: &str) -> Result<Vec<RecentRequest>> {
+    let catalog = context.catalog();
+    let connector = StoredConnector::named(&catalog, name)?;
+    if context.caller.label_limit().sensitivity < Label::HIGHEST.sensitivity {
+        let problem = message!(
+            "requests_hidden",
+            "a request can contain any data: you need the highest clearance to read it"
+        );
+        return Err(Error::new(ErrorKind::PermissionDenied, problem));
+    }
+    let inboxes = Inboxes::shared(context);
+    let all = inboxes.0.lock();
+    let open = all.get(&connector.document.name);
+    let listed = open.map(|open| open.recent.list(now_micros(), catalog.erasures.last));
+    Ok(listed.unwrap_or_default())
+}
+
+/// The YAML of the tables that `sample` needs, and the connector's document with its mapping.
+///
+/// # Errors
+/// NotFound; Invalid for an unsuitable sample or kind.
+pub(crate) async fn propose_mapping(
+    context: &Context,
+    name: &str,
+    sample: &str,
+) -> Result<(String, Json)> {
+    let mut document = StoredConnector::named(&context.catalog(), name)?.document;
+    let view = context.view().await;
+    let catalog = view.visible();
+    let table = catalog.table_at(document.table.as_str(), catalog.applied);
+    let proposal = document.propose_mapping(table, sample).map_err(error_of)?;
+    let kind = document.kind().to_owned();
+    document.keys.insert(kind, Json::Object(proposal.settings));
+    Ok((proposal.tables, Json::Object(document.keys)))
+}
+
+fn error_of(failure: Failure) -> Error {
+    Error::new(failure.kind(), failure.to_message())
+}

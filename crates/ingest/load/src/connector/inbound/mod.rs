@@ -1,0 +1,12 @@
+//! What every source that sends HTTP requests shares: admission, group commit and recent requests.
+//!
+//! A kind only verifies a request and converts it to rows, as a [`Receiver`].
+
+mod inbox;
+mod receiver;
+mod recent;
+
+pub use self::inbox::Inbox;
+pub(super) use self::receiver::Receiver;
+pub use self::receiver::{InboundRequest, MappingProposal};
+pub use self::recent::{RecentRequest, RecentRequests, RequestOutcome};
