@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use tagma_core::{ErrorKind, LogIndex};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
-use super::runner::Job;
+use super::{runner::Job, step_aside::healthy_leader};
 use crate::{
     backup::FENCE_INTERVAL,
     service::{Context, archive},
@@ -42,25 +42,40 @@ pub(super) async fn clean_up(job: &Job) {
     }
 }
 
-/// Runs until `stop`, and ends the process with code 1 once the cluster is fenced.
+/// Runs until `stop`, and ends the process with code 1 once the cluster is fenced. A follower
+/// leaves the requests to a healthy leader, and resumes them when that one exits or is replaced.
 pub(super) async fn exit_when_fenced(context: Context, stop: CancellationToken) {
     let cluster = &context.raft.settings().cluster_id;
     let fenced = async {
         // The requests overlap, so that one that hangs does not delay the next.
         let mut requests = FuturesUnordered::new();
+        let mut leadership = context.raft.leadership();
         loop {
-            requests.push(tagma_archive::is_fenced(&context.store, cluster));
-            let next = Instant::now() + FENCE_INTERVAL;
-            while let Ok(Some(found)) = timeout_at(next, requests.next()).await {
-                if found == Ok(true) {
-                    return;
-                }
+            let is_leader = leadership.borrow_and_update().is_leader;
+            if is_leader || healthy_leader(&context.raft).is_none() {
+                requests.push(tagma_archive::is_fenced(&context.store, cluster));
             }
-            sleep_until(next).await;
+            tokio::select! {
+                true = finds_fence(&mut requests) => return,
+                () = sleep(FENCE_INTERVAL) => {}
+                Ok(()) = leadership.changed() => {}
+            }
         }
     };
     if stop.run_until_cancelled(fenced).await.is_some() {
         error!("a recovery has replaced this cluster: terminating the process");
         std::process::exit(1);
     }
+}
+
+/// Waits until one of `requests` has found the fence, or all have ended.
+async fn finds_fence(
+    requests: &mut FuturesUnordered<impl Future<Output = tagma_archive::Result<bool>>>,
+) -> bool {
+    while let Some(found) = requests.next().await {
+        if found == Ok(true) {
+            return true;
+        }
+    }
+    false
 }

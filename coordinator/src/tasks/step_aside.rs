@@ -71,7 +71,7 @@ fn check_disk(context: &Context, applied: LogIndex, committed: LogIndex) -> Resu
 }
 
 /// The address of the leader, if it is healthy.
-fn healthy_leader(raft: &RaftNode) -> Option<String> {
+pub(super) fn healthy_leader(raft: &RaftNode) -> Option<String> {
     let (leader, address) = raft.leadership().borrow().leader.clone()?;
     let is_current = raft.leader_silence()? < REPORT_LIFETIME;
     (is_current && raft.health_of(leader).is_healthy).then_some(address)

@@ -2,6 +2,7 @@
 
 mod clouds;
 mod damage;
+mod idle;
 mod lost_disks;
 mod orders;
 mod proxy;

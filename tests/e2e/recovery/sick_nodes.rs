@@ -15,8 +15,8 @@ use crate::shop::{Expected, check, define, load, run_tags};
 /// The time within which writes must resume.
 const RESUME_LIMIT: Duration = Duration::from_secs(15);
 
-/// Longer than a node takes to be found sick, or to be trusted again.
-const OBSERVATION: Duration = Duration::from_secs(9);
+/// Longer than an idle node takes to be found sick, or to be trusted again.
+const OBSERVATION: Duration = Duration::from_secs(20);
 
 /// For a test in which no role may move, not even because the machine is busy.
 fn long_timeouts<'a>() -> Setup<'a> {

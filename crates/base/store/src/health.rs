@@ -2,7 +2,8 @@
 //!
 //! It counts checks, not time, so a process that is paused or starved is not found sick. A node
 //! stops being healthy well before it is sick, and stops being sick well before it is healthy. When
-//! a fault begins or ends for all nodes, none is therefore sick while another one is healthy.
+//! a fault begins or ends for all nodes, none is therefore sick while another one is healthy. That
+//! includes idle nodes, which send a request for only some of their checks.
 
 use std::time::Duration;
 
@@ -14,6 +15,16 @@ use crate::Store;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Requests overlap, so a store with any lower latency passes every check.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The checks after a response in which a node that reads and writes nothing sends no request.
+pub(crate) const IDLE_CHECKS: u32 = 6;
+
+const STORE_FAULT: &str = "requests to the object store fail or time out";
+
+/// An idle node notices an outage [`IDLE_CHECKS`] later than a busy one, and must be in doubt
+/// before that one is sick.
+const STORE_FAILURES_UNTIL_DOUBT: u32 = 1;
+const STORE_FAILURES_UNTIL_SICK: u32 = IDLE_CHECKS + 4;
 
 const FAILURES_UNTIL_DOUBT: u32 = 2;
 const FAILURES_UNTIL_SICK: u32 = 5;
@@ -75,14 +86,19 @@ impl HealthTracker {
             return self.health.clone();
         };
         self.failures = self.failures.saturating_add(1);
-        if self.failures >= FAILURES_UNTIL_DOUBT {
+        let (until_doubt, until_sick) = if fault == STORE_FAULT {
+            (STORE_FAILURES_UNTIL_DOUBT, STORE_FAILURES_UNTIL_SICK)
+        } else {
+            (FAILURES_UNTIL_DOUBT, FAILURES_UNTIL_SICK)
+        };
+        if self.failures >= until_doubt {
             self.successes = 0;
             self.health.is_healthy = false;
         }
-        if self.failures == FAILURES_UNTIL_SICK {
+        if self.failures == until_sick {
             tracing::warn!(fault, "a health check keeps failing");
         }
-        if self.failures >= FAILURES_UNTIL_SICK {
+        if self.failures >= until_sick {
             self.health.fault = Some(fault);
         }
         self.health.clone()
@@ -93,22 +109,34 @@ impl HealthTracker {
 pub struct StoreMonitor {
     store: Store,
     requests: FuturesUnordered<BoxFuture<'static, bool>>,
+    /// Consecutive checks that have passed.
+    successes: u32,
 }
 
 impl StoreMonitor {
     /// A monitor for `store` and all of its clones.
     pub fn new(store: Store) -> Self {
-        let requests = FuturesUnordered::new();
-        Self { store, requests }
+        Self {
+            store,
+            requests: FuturesUnordered::new(),
+            successes: 0,
+        }
     }
 
-    /// Sends a request, and returns after one second.
+    /// Sends a request, unless the node is idle and the store has responded recently. Returns after
+    /// one second.
     ///
     /// # Errors
     /// The fault, if neither this request nor an earlier one has succeeded in that time.
     #[tagma_macros::boxed]
     pub async fn check(&mut self) -> Result<(), String> {
         let end = Instant::now() + CHECK_INTERVAL;
+        // A recovery is confirmed by requests, and a slow store passes only while they overlap.
+        let is_steady = self.successes >= SUCCESSES_UNTIL_HEALTHY && self.requests.is_empty();
+        if is_steady && self.store.skips_check() {
+            sleep_until(end).await;
+            return Ok(());
+        }
         let store = self.store.clone();
         let request = async move { timeout(REQUEST_TIMEOUT, store.responds()).await == Ok(true) };
         self.requests.push(request.boxed());
@@ -117,9 +145,12 @@ impl StoreMonitor {
             has_responded |= succeeded;
         }
         sleep_until(end).await;
-        has_responded
-            .then_some(())
-            .ok_or_else(|| "requests to the object store fail or time out".to_owned())
+        if !has_responded {
+            self.successes = 0;
+            return Err(STORE_FAULT.to_owned());
+        }
+        self.successes = self.successes.saturating_add(1);
+        Ok(())
     }
 }
 
@@ -127,11 +158,16 @@ impl StoreMonitor {
 mod tests {
     use super::*;
 
-    /// The health after each check, where `x` is a failure: healthy, in doubt or sick.
+    /// The health after each check: healthy, in doubt or sick. `s` is a failure of the store, and
+    /// `x` any other.
     fn history(checks: &str) -> String {
         let mut tracker = HealthTracker::default();
         let states = checks.chars().map(|check| {
-            let health = tracker.observe((check != 'x').then_some(()).ok_or_else(String::new));
+            let health = tracker.observe(match check {
+                's' => Err(STORE_FAULT.to_owned()),
+                'x' => Err(String::new()),
+                _ => Ok(()),
+            });
             match (health.is_healthy, health.fault) {
                 (_, Some(_)) => 'S',
                 (true, None) => 'h',
@@ -155,5 +191,12 @@ mod tests {
         for pair in early.chars().zip(late.chars()) {
             assert!(pair != ('S', 'h') && pair != ('h', 'S'), "{early} {late}");
         }
+    }
+
+    #[test]
+    fn an_idle_node_is_in_doubt_about_the_store_before_a_busy_one_is_sick() {
+        assert_eq!(history("ssssssssss"), "?????????S");
+        let unnoticed = ".".repeat(IDLE_CHECKS as usize + 1);
+        assert_eq!(history(&format!("{unnoticed}sss")), "hhhhhhh???");
     }
 }

@@ -207,6 +207,7 @@ impl Store {
     #[tagma_macros::boxed]
     pub async fn read(&self, key: &str) -> Result<Bytes> {
         let location = object_path(key)?;
+        self.probes.read_started();
         let failed = |source| Error::access("read", key, source);
         self.inner
             .get(&location)
@@ -224,6 +225,7 @@ impl Store {
     #[tagma_macros::boxed]
     pub async fn read_stream(&self, key: &str) -> Result<BoxStream<'static, Result<Bytes>>> {
         let location = object_path(key)?;
+        self.probes.read_started();
         let found = self.inner.get(&location).await;
         let found = found.map_err(|source| Error::access("read", key, source))?;
         let key = key.to_owned();
@@ -242,6 +244,7 @@ impl Store {
         if range.is_empty() {
             return Ok(Bytes::new());
         }
+        self.probes.read_started();
         let bytes = match self.inner.get_range(&location, range.clone()).await {
             Ok(bytes) => bytes,
             Err(source) => return Err(self.explain_range(key, range, source).await),
@@ -288,6 +291,7 @@ impl Store {
     pub async fn head_dated(&self, key: &str) -> Result<(u64, i64)> {
         let location = object_path(key)?;
         let meta = self.inner.head(&location).await;
+        self.probes.head_ended(meta.as_ref().err());
         let meta = meta.map_err(|source| Error::access("examine", key, source))?;
         Ok((meta.size, meta.last_modified.timestamp_micros()))
     }
@@ -388,6 +392,11 @@ impl Store {
     /// Whether [`Store::probe`] found that the bucket has versioning or soft delete.
     pub fn keeps_versions(&self) -> bool {
         self.probes.keeps_versions()
+    }
+
+    /// Counts a health check, and returns whether it needs no request.
+    pub(crate) fn skips_check(&self) -> bool {
+        self.probes.skips_check()
     }
 
     /// One request of the health check.

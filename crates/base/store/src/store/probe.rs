@@ -4,7 +4,7 @@
 //! Owns the objects under `probe/`, which it deletes again.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 
 use bytes::Bytes;
 use object_store::path::Path as ObjectPath;
@@ -14,6 +14,7 @@ use tagma_core::ErrorKind;
 use super::create::is_taken;
 use crate::bucket::{self, BucketOptions, BucketUrl, Provider, advice};
 use crate::error::{Error, Result};
+use crate::health::IDLE_CHECKS;
 use crate::object::Nonce;
 
 /// Maximum retries of a request at start, where the likely cause of a failure is a wrong setting.
@@ -38,6 +39,8 @@ pub(super) struct Probes {
     denies_deletes: AtomicBool,
     /// 0 if the last write has succeeded; otherwise 1 plus the health checks since one started.
     write_age: AtomicU64,
+    /// The further health checks that need no request.
+    idle_checks: AtomicU32,
 }
 
 impl Probes {
@@ -105,6 +108,27 @@ impl Probes {
         self.keeps_versions.load(Relaxed)
     }
 
+    /// Makes the next health check send a request, because the node depends on the store.
+    pub(super) fn read_started(&self) {
+        self.idle_checks.store(0, Relaxed);
+    }
+
+    /// Whether the store has responded to a HEAD request. That also serves as a health check.
+    pub(super) fn head_ended(&self, error: Option<&object_store::Error>) -> bool {
+        let has_responded = matches!(error, None | Some(object_store::Error::NotFound { .. }));
+        if has_responded {
+            self.idle_checks.store(IDLE_CHECKS, Relaxed);
+        }
+        has_responded
+    }
+
+    /// Counts a health check, and returns whether it needs no request.
+    pub(super) fn skips_check(&self) -> bool {
+        let fewer = |checks: u32| checks.checked_sub(1);
+        let is_idle = self.idle_checks.fetch_update(Relaxed, Relaxed, fewer);
+        is_idle.is_ok() && self.write_age.load(Relaxed) == 0
+    }
+
     pub(super) fn write_started(&self) {
         self.write_age.fetch_max(1, Relaxed);
     }
@@ -126,7 +150,7 @@ impl Probes {
         let location = ObjectPath::from(HEALTH_KEY);
         if age.unwrap_or(0) <= CHECKS_UNTIL_WRITE {
             let found = store.head(&location).await;
-            return matches!(found, Ok(_) | Err(object_store::Error::NotFound { .. }));
+            return self.head_ended(found.as_ref().err());
         }
         let error = put(store, &location, Bytes::from_static(b"health"))
             .await
