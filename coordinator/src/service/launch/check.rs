@@ -376,6 +376,10 @@ impl Checker<'_> {
         if let Some(found) = engine.check_variables(&self.context.author(), spec).await? {
             self.add("variables", found);
         }
+        if let Some(found) = engine.check_rate(spec, people) {
+            self.add("rate", found);
+        }
+        self.add("consent", engine.check_callbacks(spec)?);
         if let Some(hours) = &channel.quiet_hours {
             let is_unchosen = hours.timezone.is_none()
                 && self.point.cluster_zone == "UTC"

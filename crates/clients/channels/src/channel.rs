@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tagma_core::id::OneId;
 
-use crate::{Callback, CallbackReply, ChannelError, Content};
+use crate::{Callback, CallbackReply, ChannelError, Content, VariableLimit};
 
 /// A client of one outside service. Every call ends by itself, after a timeout at the latest.
 ///
@@ -32,6 +32,11 @@ pub trait Channel: Send + Sync {
     /// Sends a non-empty batch. An error applies to all of its messages.
     async fn send(&self, _batch: &Batch) -> Result<Sent, ChannelError> {
         Err(ChannelError::unsupported("messages"))
+    }
+
+    /// As [`Self::send`], for a service that queues messages or reports to a URL in the request.
+    async fn send_with(&self, batch: &Batch, _options: &SendOptions) -> Result<Sent, ChannelError> {
+        self.send(batch).await
     }
 
     /// The request for a message, with stand-ins for secrets. Empty: it comes from no template.
@@ -106,8 +111,8 @@ pub trait Channel: Send + Sync {
         Err(ChannelError::unsupported("callbacks"))
     }
 
-    /// Confirms the subscription that a callback announces, if any. Call it after
-    /// [`Self::callback`] has accepted the request, and before responding.
+    /// Checks a signature whose key must be fetched, and confirms the subscription that a callback
+    /// announces, if any. Call it after [`Self::callback`], and before using that result.
     async fn confirm_subscription(&self, _request: &Callback) -> Result<(), ChannelError> {
         Ok(())
     }
@@ -146,6 +151,11 @@ pub struct Limits {
     pub concurrent_calls: usize,
     /// Rate limits, all of which apply.
     pub rates: Vec<Rate>,
+    /// A limit that depends on the sender or the plan. It is not enforced: a launch check warns
+    /// if a send exceeds it on a channel without a `rate`.
+    pub likely_rate: Option<Rate>,
+    /// The limit on the variables of an approved template.
+    pub variables: Option<VariableLimit>,
     /// Whether all messages of a batch must have equal content and the same staff member.
     pub same_content: bool,
     /// How long after the first attempt an identical batch is not delivered twice.
@@ -161,6 +171,8 @@ impl Default for Limits {
             people_per_call: 1_000,
             concurrent_calls: 4,
             rates: Vec::new(),
+            likely_rate: None,
+            variables: None,
             same_content: false,
             repeat_window: None,
             can_look_up: false,
@@ -186,6 +198,15 @@ pub struct Batch {
     pub time_us: i64,
     /// At most [`Limits::people_per_call`] messages, with distinct addresses.
     pub messages: Vec<Message>,
+}
+
+/// What only the caller knows about a send.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SendOptions {
+    /// How long a message may wait in the service's queue. `None`: the service decides.
+    pub valid_for: Option<Duration>,
+    /// The channel's callback URL, without a query. `None`: the server has no public URL.
+    pub callback_url: Option<String>,
 }
 
 /// One message to one person.

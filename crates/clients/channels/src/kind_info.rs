@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
-use crate::{Channel, ChannelError, Medium, Sms, settings::Settings};
+use crate::{Channel, ChannelError, Medium, Sms, callback::URL_TOKEN, settings::Settings};
+
+/// The feature level of the settings for a service's limits, replies and signed callbacks.
+pub(crate) const SERVICE_LIMITS_LEVEL: u32 = 8;
 
 /// A kind of channel.
 #[derive(Debug)]
@@ -45,6 +48,18 @@ impl KindInfo {
 
     fn is_robot(&self) -> bool {
         matches!(self.name, "dingtalk_robot" | "feishu_robot")
+    }
+
+    /// Whether it has callbacks that a channel must turn on with `callback_token`.
+    pub fn has_optional_callbacks(&self) -> bool {
+        let mut names = self.settings.iter().map(|field| field.name);
+        names.any(|name| name == URL_TOKEN.name)
+    }
+
+    /// The fields that are keys of `settings`.
+    pub fn settings_in(&self, settings: &Map<String, Value>) -> Vec<&'static FieldInfo> {
+        let is_set = |field: &&FieldInfo| settings.contains_key(field.name);
+        self.settings.iter().filter(is_set).collect()
     }
 
     /// Whether its calls come from a request template, which needs feature level 7.
@@ -163,6 +178,8 @@ pub struct FieldInfo {
     pub escape: Escape,
     /// Content only: maximum length after rendering, in UTF-8 bytes; of each value in a map.
     pub max_bytes: usize,
+    /// Settings only: the feature level that it needs, if that is later than its kind's; or 0.
+    pub level: u32,
 }
 
 impl FieldInfo {
@@ -190,6 +207,7 @@ impl FieldInfo {
             choices: &[],
             escape: Escape::Line,
             max_bytes: 4_096,
+            level: 0,
         }
     }
 
@@ -222,6 +240,11 @@ impl FieldInfo {
     /// Sets the escaping.
     pub const fn escaped(self, escape: Escape) -> Self {
         Self { escape, ..self }
+    }
+
+    /// Sets the feature level that a setting needs.
+    pub const fn since(self, level: u32) -> Self {
+        Self { level, ..self }
     }
 
     /// Sets the maximum length.

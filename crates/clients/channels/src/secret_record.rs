@@ -16,7 +16,8 @@ use crate::{
 
 /// The settings, of any kind, that decide who receives a secret and how it is protected on the way.
 /// A name that is added here makes the stored secrets of documents that have it unreadable.
-const DESTINATION: [&str; 19] = [
+const DESTINATION: [&str; 20] = [
+    "base64_text",
     "body",
     "brokers",
     "ca_certificate",

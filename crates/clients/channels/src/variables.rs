@@ -1,26 +1,53 @@
 //! The limits that services put on the variables of their approved templates.
 
-use crate::{Content, KindInfo};
+use crate::{Content, FieldInfo, FieldType, kind_info::SERVICE_LIMITS_LEVEL, settings::Settings};
+
+/// The setting that replaces a service's usual limit.
+pub(crate) const VARIABLE_CHARS: FieldInfo = FieldInfo::new(
+    "variable_chars",
+    "Maximum characters of a variable in your account",
+)
+.of_type(FieldType::Integer)
+.since(SERVICE_LIMITS_LEVEL);
 
 /// A service's limit on each variable in the content field `params`. None may be a URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct VariableLimit {
     /// The maximum number of characters.
     pub chars_max: usize,
+    /// Whether `chars_max` is known to apply to this account. Otherwise longer values are sent.
+    pub is_certain: bool,
+    /// A lower maximum that may apply to a variable at the end of a link.
+    pub link_chars_max: Option<usize>,
 }
 
 impl VariableLimit {
-    /// The limit of a kind of channel, if one is known.
-    pub fn of(kind: &KindInfo) -> Option<Self> {
-        (kind.name == "aliyun_sms").then_some(Self { chars_max: 35 })
+    /// This limit, or the one that the channel's settings state.
+    pub(crate) fn unless_set(self, settings: &Settings<'_>) -> Self {
+        let stated = settings
+            .integer(VARIABLE_CHARS.name)
+            .filter(|&chars| chars > 0);
+        stated.map_or(self, |chars| Self {
+            chars_max: chars as usize,
+            is_certain: true,
+            link_chars_max: None,
+        })
     }
 
-    /// The names of the variables that the service would reject.
-    pub fn exceeded_by(self, content: &Content) -> Vec<String> {
-        let unfit = content.object("params").into_iter().filter(|(_, value)| {
-            let text = value.as_str().unwrap_or_default();
-            text.chars().count() > self.chars_max || text.contains("://")
-        });
-        unfit.map(|(name, _)| name).collect()
+    /// Whether a value has more than [`Self::chars_max`] characters.
+    pub fn is_exceeded_by(self, value: &str) -> bool {
+        value.chars().count() > self.chars_max
+    }
+
+    /// Whether the service is certain to reject a value.
+    pub fn rejects(self, value: &str) -> bool {
+        value.contains("://") || (self.is_certain && self.is_exceeded_by(value))
+    }
+
+    /// Whether the service is certain to reject a variable of a message.
+    pub fn rejects_any(self, content: &Content) -> bool {
+        content
+            .entries("params")
+            .any(|(_, value)| self.rejects(value))
     }
 }

@@ -1,5 +1,7 @@
 //! The services behind request templates, told apart by path: a CRM under `/contacts/`, Tencent
 //! Cloud SMS, Twilio, and the robots of DingTalk and Feishu. It verifies no signature.
+//!
+//! The functions make the bodies of their callbacks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +29,27 @@ impl Gateway {
         self.recipients
             .extend(address.filter(|_| !is_rejected).map(str::to_owned));
         !is_rejected
+    }
+
+    fn tencent(&mut self, body: &Value) -> Value {
+        if body["TemplateParamSet"].to_string().contains("://") {
+            let code = "InvalidParameterValue.ProhibitedUseUrlInTemplateParameter";
+            return json!({"Error": {"Code": code}});
+        }
+        let status = if self.accepts(body["PhoneNumberSet"][0].as_str()) {
+            json!({"Code": "Ok", "SerialNo": format!("99:{}", self.recipients.len())})
+        } else {
+            json!({"Code": "InvalidParameterValue.IncorrectPhoneNumber", "SerialNo": ""})
+        };
+        json!({"SendStatusSet": [status]})
+    }
+
+    /// Tencent's receipt for the last message to a mainland `mobile`: `SUCCESS` or `FAIL`.
+    pub fn tencent_receipt(&self, mobile: &str, status: &str) -> String {
+        let index = self.recipients.iter().rposition(|to| to.ends_with(mobile));
+        let sid = format!("99:{}", index.map_or(0, |index| index + 1));
+        json!([{"nationcode": "86", "mobile": mobile, "report_status": status, "sid": sid}])
+            .to_string()
     }
 
     fn contact(&mut self, request: &Request, address: String) -> u16 {
@@ -62,14 +85,34 @@ impl Service for Gateway {
             let is_sent = self.accepts(text.split('"').nth(1));
             Response::json(&json!({"code": if is_sent { 0 } else { 19_024 }}))
         } else if request.header("x-tc-version") == "2021-01-11" {
-            let code = if self.accepts(body["PhoneNumberSet"][0].as_str()) {
-                "Ok"
-            } else {
-                "InvalidParameterValue.IncorrectPhoneNumber"
-            };
-            Response::json(&json!({"Response": {"SendStatusSet": [{"Code": code}]}}))
+            Response::json(&json!({"Response": self.tencent(&body)}))
         } else {
             Response::empty(404)
         }
     }
+}
+
+/// Tencent's callback for a reply from a mainland `mobile`.
+pub fn tencent_reply(mobile: &str, text: &str) -> String {
+    json!({"nationcode": "86", "mobile": mobile, "sign": "S", "text": text}).to_string()
+}
+
+/// Twilio's callback for a reply.
+pub fn twilio_reply(from: &str, text: &str) -> String {
+    form_urlencoded::Serializer::new(String::new())
+        .extend_pairs([("SmsStatus", "received"), ("From", from), ("Body", text)])
+        .finish()
+}
+
+/// The query and the body of Twilio's callback about the message that `sent` has created. `None`
+/// if that request had no `StatusCallback`.
+pub fn twilio_receipt(sent: &Request, status: &str, code: &str) -> Option<(String, String)> {
+    let form = sent.form();
+    let (_, query) = form.get("StatusCallback")?.split_once('?')?;
+    let body = form_urlencoded::Serializer::new(String::new())
+        .append_pair("To", form.get("To")?)
+        .append_pair("MessageStatus", status)
+        .append_pair("ErrorCode", code)
+        .finish();
+    Some((query.to_owned(), body))
 }

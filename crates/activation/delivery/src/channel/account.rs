@@ -19,6 +19,17 @@ use crate::{
     storage::{AddressHash, KeyLog},
 };
 
+/// The settings, of any kind, that name an account.
+const ACCOUNT_SETTINGS: [&str; 7] = [
+    "account",
+    "account_sid",
+    "app_id",
+    "corp_id",
+    "host",
+    "sdk_app_id",
+    "username",
+];
+
 /// What a service has reported about a recipient.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Notice {
@@ -117,7 +128,7 @@ impl AccountOptOuts {
 /// Whether the settings that name an account are equal. Kinds share an account only by a name.
 fn names_same_account(one: &ChannelDocument, other: &ChannelDocument) -> bool {
     let names = |document: &ChannelDocument| {
-        ["account", "app_id", "corp_id", "host", "username"].map(|key| {
+        ACCOUNT_SETTINGS.map(|key| {
             let name = match document.settings.get(key) {
                 Some(Json::String(text)) => text.to_lowercase(),
                 None | Some(Json::Null) => String::new(),

@@ -7,7 +7,7 @@
 use std::{collections::HashSet, time::Duration};
 
 use futures::future::join_all;
-use tagma_channels::{Batch, ChannelError, Limits, Sent, Status};
+use tagma_channels::{Batch, ChannelError, Limits, SendOptions, Sent, Status};
 use tagma_core::{Message, ToMessage, message};
 use tokio_util::sync::CancellationToken;
 
@@ -286,6 +286,19 @@ fn may_call(engine: &Engine, gate: &Gate<'_>) -> bool {
     is_running && quiet_wait(engine, &gate.composer.channel).is_none()
 }
 
+/// A message that still waits at the service when quiet hours begin must not be sent.
+fn send_options(engine: &Engine, channel: &OpenChannel) -> SendOptions {
+    let (now, zone) = (engine.host.now(), engine.host.zone());
+    let hours = channel.document.quiet_hours.as_ref();
+    let start = hours.and_then(|hours| hours.next_start(now, zone));
+    let base = engine.host.public_url();
+    let path = format!("/callbacks/{}", channel.name());
+    SendOptions {
+        valid_for: start.map(|start| Duration::from_micros(start.abs_diff(now))),
+        callback_url: base.map(|base| format!("{}{path}", base.trim_end_matches('/'))),
+    }
+}
+
 impl Outgoing {
     fn release(&self, ledger: &mut Ledger) {
         self.people
@@ -390,7 +403,9 @@ impl Outgoing {
 
     async fn call(&self, engine: &Engine, gate: &Gate<'_>) -> Result<Sent, ChannelError> {
         let channel = &gate.composer.channel;
-        let first = channel.measure(channel.client.send(&self.batch)).await;
+        let options = send_options(engine, channel);
+        let sending = channel.client.send_with(&self.batch, &options);
+        let first = channel.measure(sending).await;
         let (Err(ChannelError::Unknown(_)), Some(window)) = (&first, channel.limits.repeat_window)
         else {
             return first;
@@ -411,7 +426,9 @@ impl Outgoing {
                 break;
             }
             channel.spend(&mut Usage::default(), now, 0, 1);
-            match channel.measure(channel.client.send(&self.batch)).await {
+            let options = send_options(engine, channel);
+            let sending = channel.client.send_with(&self.batch, &options);
+            match channel.measure(sending).await {
                 Ok(sent) => return Ok(without_failures(sent)),
                 Err(ChannelError::Unknown(_)) => {}
                 Err(ChannelError::Retry { after, .. }) if after <= Some(REPEAT_DELAY_MAX) => {

@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use tagma_channels::{Message, VariableLimit};
+use tagma_channels::Message;
 use tagma_core::OneId;
 
 use super::{Composer, PerMessage};
@@ -146,8 +146,8 @@ impl Gate<'_> {
         let rendered = self
             .composer
             .render(variant, person, link.as_deref(), message)?;
-        let limit = VariableLimit::of(channel.kind);
-        if limit.is_some_and(|limit| !limit.exceeded_by(&rendered.content).is_empty()) {
+        let limit = channel.limits.variables;
+        if limit.is_some_and(|limit| limit.rejects_any(&rendered.content)) {
             return Err(reason::TOO_LONG);
         }
         let (caps, recent) = (&channel.document.caps, &channel.state.recent);

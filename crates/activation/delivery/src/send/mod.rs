@@ -11,6 +11,7 @@ mod preview;
 mod receipts;
 mod reserve;
 mod sender;
+mod service_checks;
 mod values;
 mod vetoes;
 mod withdraw;

@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::TryStreamExt;
-use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status, VariableLimit};
+use tagma_channels::{Batch, ChannelError, Content, Message, Mode, Status};
 use tagma_core::{Diagnostic, OneId, ToMessage, Value, message};
 
 use super::{
@@ -23,9 +23,6 @@ use crate::{
     spec::DeliverySpec,
     storage::AddressHash,
 };
-
-/// The members whose messages are checked against the limits of variables.
-const VARIABLE_SAMPLE: usize = 2_000;
 
 const INBOX_DEFAULT: usize = 100;
 const INBOX_MAX: usize = 1_000;
@@ -51,7 +48,7 @@ fn fields_of(content: &Content) -> BTreeMap<String, String> {
 }
 
 /// Renders for display. The link is a dummy, which unsubscribes nobody.
-fn display(
+pub(super) fn display(
     composer: &Composer,
     variant: u8,
     person: &Person,
@@ -89,45 +86,6 @@ impl Engine {
         self.reachability.load(&*self.host, channel).await?;
         drop(self.lock_shared_limits(channel, false).await?);
         self.consent(channel.name()).await
-    }
-
-    /// Warns of the variables that the service would reject for the first members of the audience.
-    /// `None`: the channel has no such limits.
-    #[tagma_macros::boxed]
-    pub async fn check_variables(
-        &self,
-        author: &str,
-        spec: &DeliverySpec,
-    ) -> Result<Option<Vec<tagma_core::Message>>> {
-        let kind = self.channel_view(&spec.channel)?.document.kind_info()?;
-        let Some(limit) = VariableLimit::of(kind) else {
-            return Ok(None);
-        };
-        let composer = Composer::new(&*self.host, "", spec, self.check_spec(spec)?)?;
-        let mut pages = self
-            .host
-            .scan(author, &spec.audience, &composer.fields)
-            .await?;
-        let people = pages.try_next().await?.unwrap_or_default();
-        let mut unfit: BTreeMap<String, u64> = BTreeMap::new();
-        for person in people.iter().take(VARIABLE_SAMPLE) {
-            let variant = composer.variant(person.oneid, &composer.layer(person));
-            let content = display(&composer, variant, person, &PerMessage::default());
-            for name in content.iter().flat_map(|one| limit.exceeded_by(one)) {
-                *unfit.entry(name).or_default() += 1;
-            }
-        }
-        let warnings = unfit.into_iter().map(|(name, people)| {
-            message!(
-                "launch_unfit_variable",
-                "variable `{name}` is a URL or has more than {limit} characters for at least \
-             {people} people, and the service rejects that",
-                name,
-                limit = limit.chars_max,
-                people
-            )
-        });
-        Ok(Some(warnings.collect()))
     }
 
     async fn sample(

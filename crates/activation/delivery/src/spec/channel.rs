@@ -177,6 +177,9 @@ impl ChannelDocument {
         if self.kind == tagma_channels::WELCOME_KIND {
             Error::require_level(&self.kind, PURPOSES_LEVEL, level)?;
         }
+        for field in self.kind_info()?.settings_in(&self.settings) {
+            Error::require_level(field.name, field.level, level)?;
+        }
         if self.kind_info()?.has_request_template() {
             Error::require_level(
                 &self.kind,
@@ -352,10 +355,25 @@ impl QuietHours {
         Some((parse(&self.from)?, parse(&self.to)?)).filter(|(from, to)| from != to)
     }
 
+    /// Their own zone, or else the cluster's.
+    fn zone_or(&self, zone: Zone) -> Zone {
+        let own = self.timezone.as_deref().map(tagma_core::time::zone);
+        own.and_then(|own| own.ok()).unwrap_or(zone)
+    }
+
+    /// When they next begin, at or after `time`. `zone` is the cluster's.
+    pub(crate) fn next_start(&self, time: i64, zone: Zone) -> Option<i64> {
+        let zone = self.zone_or(zone);
+        let (from, _) = self.bounds()?;
+        let local = utc_to_local(time, zone).ok()?;
+        let left = (from - local).rem_euclid(MICROS_PER_DAY);
+        let start = local_to_utc(local + left, zone).ok();
+        Some(start.filter(|&start| start >= time).unwrap_or(time + left))
+    }
+
     /// The end of the quiet hours, if `time` is within them. `zone` is the cluster's.
     pub fn end(&self, time: i64, zone: Zone) -> Option<i64> {
-        let own = self.timezone.as_deref().map(tagma_core::time::zone);
-        let zone = own.and_then(|own| own.ok()).unwrap_or(zone);
+        let zone = self.zone_or(zone);
         let (from, to) = self.bounds()?;
         let local = utc_to_local(time, zone).ok()?;
         let length = (to - from).rem_euclid(MICROS_PER_DAY);
@@ -371,6 +389,22 @@ impl QuietHours {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn quiet_hours_next_begin_in_their_own_zone() {
+        let hours = QuietHours {
+            from: "20:00".to_owned(),
+            to: "08:00".to_owned(),
+            timezone: Some("Asia/Shanghai".to_owned()),
+        };
+        let hour = 3_600 * MICROS_PER_SECOND;
+        let midnight = 20_000 * MICROS_PER_DAY;
+        let utc = tagma_core::time::zone("UTC").unwrap();
+        for (now, start) in [(1, 12), (11, 12), (13, 36)] {
+            let found = hours.next_start(midnight + now * hour, utc);
+            assert_eq!(found, Some(midnight + start * hour));
+        }
+    }
 
     #[test]
     fn flags_are_read_as_people_type_them() {

@@ -1,17 +1,19 @@
 //! The client that fills in a request template for each person.
 
 use async_trait::async_trait;
+use chrono::TimeDelta;
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;
 
 use super::{
+    callbacks::Callbacks,
     request::{Request, RequestTemplate},
     response::ResponseRule,
 };
 use crate::{
-    Batch, Channel, ChannelError, Limits, Member, Message, Secret, Sent, SetChange, SetChanged,
-    Status,
+    Batch, Callback, CallbackReply, Channel, ChannelError, Limits, Member, Message, Secret,
+    SendOptions, Sent, SetChange, SetChanged, Status,
     http::{self, Http, Reply},
     kinds::{clock, phone},
     settings::Settings,
@@ -35,6 +37,9 @@ pub(super) struct Gateway {
     /// If addresses are phone numbers: the calling code of those without one, or empty.
     pub(super) country_code: Option<String>,
     pub(super) limits: Limits,
+    pub(super) callbacks: Option<Callbacks>,
+    /// See [`Channel::account`].
+    pub(super) account: Option<String>,
 }
 
 /// Whether a request has the real secrets.
@@ -66,6 +71,8 @@ impl Gateway {
             secrets: Vec::new(),
             derive: |_, _| Ok(()),
             country_code: None,
+            callbacks: None,
+            account: None,
             limits: Limits {
                 people_per_call: 1,
                 ..Limits::default()
@@ -74,11 +81,18 @@ impl Gateway {
     }
 
     fn variables(&self, id: &str, time_us: i64, secrets: Secrets) -> Value {
+        let utc = clock::from_micros(time_us);
+        let beijing = utc + TimeDelta::hours(8);
+        let time = match self.settings["time_format"].as_str() {
+            Some("beijing") => beijing.format("%Y-%m-%d %H:%M:%S").to_string(),
+            Some("beijing_digits") => beijing.format("%Y%m%d%H%M%S").to_string(),
+            _ => clock::rfc3339(utc),
+        };
         let mut variables = json!({
             "id": id,
             "settings": self.settings,
             "username": self.settings["username"],
-            "time": clock::rfc3339(clock::from_micros(time_us)),
+            "time": time,
             "timestamp": time_us / 1_000_000,
             "timestamp_ms": time_us / 1_000,
             "nonce": hex::encode(rand::random::<[u8; 16]>()),
@@ -144,6 +158,10 @@ impl Channel for Gateway {
         }
     }
 
+    fn account(&self) -> Option<String> {
+        self.account.clone()
+    }
+
     async fn test(&self) -> Result<(), ChannelError> {
         let Some((template, rule)) = &self.test else {
             let reply = self.http.call(self.http.request(Method::HEAD, "")).await;
@@ -157,13 +175,30 @@ impl Channel for Gateway {
     }
 
     async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
+        self.send_with(batch, &SendOptions::default()).await
+    }
+
+    async fn send_with(&self, batch: &Batch, options: &SendOptions) -> Result<Sent, ChannelError> {
         let [message] = &batch.messages[..] else {
             return Err(not_one_person());
         };
-        let request = self.message_request(message, now_us(), Secrets::Real)?;
-        let failure = self.rule.check(&self.call(request).await?)?;
+        let mut request = self.message_request(message, now_us(), Secrets::Real)?;
+        let callbacks = self.callbacks.as_ref();
+        if let Some(callbacks) = callbacks {
+            callbacks.extend_form(&mut request.body, &message.id, options);
+        }
+        let reply = self.call(request).await?;
+        let failure = self.rule.check(&reply)?;
         let status = failure.map_or(Status::Accepted, |reason| Status::Failed(reason.to_owned()));
-        Ok(Sent::all(batch, status, None))
+        let reference = callbacks.and_then(|callbacks| callbacks.reference(&reply.body));
+        Ok(Sent::all(batch, status, reference))
+    }
+
+    fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
+        match &self.callbacks {
+            Some(callbacks) => callbacks.receive(request),
+            None => Err(ChannelError::unsupported("callbacks")),
+        }
     }
 
     fn preview(&self, message: &Message) -> Result<String, ChannelError> {

@@ -8,6 +8,7 @@ use tagma_core::{Message, message};
 use url::{Origin, Url};
 
 use super::{
+    callbacks::{self, Callbacks, Format, ReplyFields},
     client::Gateway,
     pattern::{Pattern, Place, text_of},
     request::{Auth, RequestTemplate},
@@ -16,7 +17,7 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Medium, Mode,
-    kinds::webhook, settings::Settings, sms,
+    kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook, settings::Settings, sms,
 };
 
 const METHODS: &[&str] = &["POST", "PUT", "PATCH", "GET", "DELETE"];
@@ -56,6 +57,14 @@ macro_rules! fields {
             FieldInfo::new("signature", "The algorithm of {{ signature }}").one_of(ALGORITHMS),
             FieldInfo::new("signed_text", "Template of the text that is signed"),
             FieldInfo::new("signature_encoding", "Default: hex").one_of(ENCODINGS),
+            FieldInfo::new("time_format", "The form of {{ time }}; default: rfc3339")
+                .one_of(&["rfc3339", "beijing", "beijing_digits"])
+                .since(SERVICE_LIMITS_LEVEL),
+            FieldInfo::new("base64_text", "Template of the text whose Base64 is {{ base64 }}")
+                .since(SERVICE_LIMITS_LEVEL),
+            FieldInfo::new("body_encoding", "Encodes the whole body, after it is signed")
+                .one_of(&["base64"])
+                .since(SERVICE_LIMITS_LEVEL),
             FieldInfo::new("code_path", "JSON pointer to the response's code; default: the body"),
             FieldInfo::new("success_codes", "Separated by commas; default: any HTTP 2xx"),
             FieldInfo::new("retry_codes", "The codes of a rate limit"),
@@ -72,7 +81,24 @@ pub(crate) static SEND: KindInfo = KindInfo {
     mode: Mode::Send,
     medium: Medium::All,
     address: AddressType::Any,
-    settings: fields![webhook::CONCURRENCY, sms::SMS, sms::SIGN_NAME],
+    settings: fields![
+        webhook::CONCURRENCY,
+        sms::SMS,
+        sms::SIGN_NAME,
+        callbacks::TOKEN,
+        FieldInfo::new(
+            "reply_address",
+            "The callback's field with the sender of a reply"
+        )
+        .since(SERVICE_LIMITS_LEVEL),
+        FieldInfo::new(
+            "reply_text",
+            "The callback's field with the text of a reply"
+        )
+        .since(SERVICE_LIMITS_LEVEL),
+        FieldInfo::new("reply_response", "The body that acknowledges a callback")
+            .since(SERVICE_LIMITS_LEVEL),
+    ],
     content: webhook::CONTENT,
     open: |settings| Ok(Arc::new(open(settings)?)),
 };
@@ -114,11 +140,12 @@ pub(crate) fn validate(kind: &str, values: &Map<String, Value>) -> Result<(), Ch
             }
         }
         rule(&settings)?;
+        ReplyFields::of(&settings)?;
     }
     Ok(())
 }
 
-fn open(settings: &Settings<'_>) -> Result<Gateway, ChannelError> {
+pub(super) fn open(settings: &Settings<'_>) -> Result<Gateway, ChannelError> {
     let request = template(settings, "")?;
     settings.environment.check_url(&request.url.start)?;
     let mut gateway = Gateway::new(settings, request)?;
@@ -129,6 +156,9 @@ fn open(settings: &Settings<'_>) -> Result<Gateway, ChannelError> {
     }
     if settings.optional("test_url").is_some() {
         gateway.test = Some((template(settings, "test_")?, rule(settings)?));
+    }
+    if let Some(fields) = ReplyFields::of(settings)? {
+        gateway.callbacks = Some(Callbacks::new(settings, Format::Custom(fields))?);
     }
     for name in SECRETS {
         gateway
@@ -198,6 +228,12 @@ fn template(settings: &Settings<'_>, prefix: &str) -> Result<RequestTemplate, Ch
     let mut shared = COMMON.to_vec();
     let optional = SECRETS.into_iter().chain(["username", "signature"]);
     shared.extend(optional.filter(|name| settings.optional(name).is_some()));
+    let base64_text = settings.optional("base64_text").map(|text| {
+        let mut known = shared.clone();
+        known.retain(|name| *name != "signature");
+        pattern("base64_text", Place::Signed, &text, &known)
+    });
+    shared.extend(base64_text.as_ref().map(|_| "base64"));
     let is_sync = settings.optional("remove_url").is_some();
     let of_kind = if is_sync { OF_MEMBER } else { OF_MESSAGE };
     let (own, default_method): (&[&str], _) = match prefix {
@@ -236,6 +272,8 @@ fn template(settings: &Settings<'_>, prefix: &str) -> Result<RequestTemplate, Ch
         body: body.transpose()?,
         auth: auth(settings)?,
         signature: signature(settings, &[&shared[..], OF_REQUEST].concat())?,
+        base64_text: base64_text.transpose()?,
+        has_base64_body: settings.optional("body_encoding").is_some(),
     })
 }
 

@@ -2,6 +2,7 @@
 //!
 //! `custom` reads the template from a channel's settings, and `presets` has those of some vendors.
 
+mod callbacks;
 mod client;
 pub(crate) mod custom;
 mod pattern;

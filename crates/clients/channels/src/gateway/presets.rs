@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tagma_core::message;
 
 use super::{
+    callbacks::{self, Callbacks, Format},
     client::Gateway,
     pattern::{Pattern, Place},
     request::{Auth, RequestTemplate},
@@ -15,7 +16,7 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Medium, Message, Mode, Rate,
-    Secret, kinds::webhook, settings::Settings, sms,
+    Secret, VariableLimit, kinds::webhook, settings::Settings, sms, variables::VARIABLE_CHARS,
 };
 
 const TEXT: FieldInfo = FieldInfo::new("text", "The message")
@@ -51,6 +52,8 @@ pub(crate) static TENCENT_SMS: KindInfo = KindInfo {
         FieldInfo::new("sdk_app_id", "The SMS application's SdkAppId").required(),
         FieldInfo::new("sign_name", "The approved signature (签名)").required(),
         FieldInfo::new("region", "Default: ap-guangzhou"),
+        VARIABLE_CHARS,
+        callbacks::TOKEN,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,
         FieldInfo::TIMEOUT,
@@ -84,6 +87,7 @@ pub(crate) static TWILIO_SMS: KindInfo = KindInfo {
             "The calling code of numbers without one; default: they are skipped",
         )
         .of_type(FieldType::Integer),
+        callbacks::TOKEN,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,
         FieldInfo::TIMEOUT,
@@ -119,6 +123,12 @@ const TENCENT_BODY: &str = concat!(
     r#""TemplateId":"{{template_id}}","SignName":"{{settings.sign_name}}","#,
     r#""TemplateParamSet":{{params}}}"#,
 );
+/// Tencent's sources disagree on whether the length also limits companies.
+const TENCENT_VARIABLES: VariableLimit = VariableLimit {
+    chars_max: 6,
+    is_certain: false,
+    link_chars_max: None,
+};
 const TENCENT_ERROR: &str = "/Response/Error/Code";
 const TENCENT_CODES: &[(&str, Meaning)] = &[
     ("Ok", Meaning::Success),
@@ -148,10 +158,17 @@ const TENCENT_CODES: &[(&str, Meaning)] = &[
     ),
     ("*", Meaning::Rejected),
 ];
+/// A long code in the US or Canada. Twilio accepts more, and queues it for hours.
+const TWILIO_RATE: Rate = Rate {
+    calls: 60,
+    per: Duration::from_secs(60),
+};
 const TWILIO_CODES: &[(&str, Meaning)] = &[
     ("21211, 21265, 21614, 21635", Meaning::Failed("bad_address")),
     // The recipient has replied STOP.
     ("21610", Meaning::Failed("blocked")),
+    // The sender's queue is full.
+    ("21611", Meaning::Retry),
     ("21617", Meaning::Failed("too_long")),
 ];
 const DINGTALK_CODES: &[(&str, Meaning)] = &[
@@ -220,6 +237,9 @@ pub(super) fn tencent_sms(settings: &Settings<'_>) -> Result<Gateway, ChannelErr
     ];
     gateway.derive = numbered_params;
     gateway.country_code = Some("86".to_owned());
+    gateway.callbacks = Some(Callbacks::new(settings, Format::Tencent)?);
+    gateway.account = Some(format!("tencent_sms/{}", settings.text("sdk_app_id")?));
+    gateway.limits.variables = Some(TENCENT_VARIABLES.unless_set(settings));
     gateway.limits.concurrent_calls = webhook::concurrency(settings)?;
     Ok(gateway)
 }
@@ -269,6 +289,10 @@ pub(super) fn twilio_sms(settings: &Settings<'_>) -> Result<Gateway, ChannelErro
             .map(|code| code.to_string())
             .unwrap_or_default(),
     );
+    gateway.callbacks = Some(Callbacks::new(settings, Format::Twilio)?);
+    // Twilio keeps the URL for replies, and its own opt-outs, for each sender.
+    gateway.account = Some(format!("twilio/{}/{from}", settings.text("account_sid")?));
+    gateway.limits.likely_rate = Some(TWILIO_RATE);
     gateway.limits.concurrent_calls = webhook::concurrency(settings)?;
     Ok(gateway)
 }
@@ -351,8 +375,23 @@ pub(super) fn dingtalk_robot(settings: &Settings<'_>) -> Result<Gateway, Channel
     Ok(gateway)
 }
 
+/// The service that issued a robot's webhook URL, which alone may get its token.
+fn feishu_origin(settings: &Settings<'_>) -> Result<String, ChannelError> {
+    let webhook = settings.secret("access_token")?;
+    let address = webhook.expose().rsplit("://").next().unwrap_or_default();
+    match address.split_once('/').map(|(host, _)| host) {
+        None | Some("open.feishu.cn") => base_url(settings, "https://open.feishu.cn"),
+        Some("open.larksuite.com") => base_url(settings, "https://open.larksuite.com"),
+        Some(_) if settings.optional("endpoint").is_some() => base_url(settings, ""),
+        Some(_) => Err(ChannelError::Invalid(message!(
+            "robot_host_unknown",
+            "the webhook URL is neither Feishu's nor Lark's: set `endpoint` to its scheme and host"
+        ))),
+    }
+}
+
 pub(super) fn feishu_robot(settings: &Settings<'_>) -> Result<Gateway, ChannelError> {
-    let url = base_url(settings, "https://open.feishu.cn")? + "/open-apis/bot/v2/hook/{{token}}";
+    let url = feishu_origin(settings)? + "/open-apis/bot/v2/hook/{{token}}";
     let signed = settings.optional("secret").map_or(
         "",
         |_| r#","timestamp":"{{timestamp}}","sign":"{{signature}}""#,

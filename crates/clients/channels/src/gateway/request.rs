@@ -29,6 +29,10 @@ pub(super) struct RequestTemplate {
     pub(super) body: Option<Pattern>,
     pub(super) auth: Option<Auth>,
     pub(super) signature: Option<Signature>,
+    /// The text whose Base64 is the variable `base64`.
+    pub(super) base64_text: Option<Pattern>,
+    /// Whether the finished body is sent in Base64.
+    pub(super) has_base64_body: bool,
 }
 
 /// It has no `Debug`, because any part can hold a secret.
@@ -48,11 +52,16 @@ impl RequestTemplate {
             body,
             auth: None,
             signature: None,
+            base64_text: None,
+            has_base64_body: false,
         }
     }
 
     /// A signature covers the request as it is with an empty `signature`.
     pub(super) fn render(&self, mut variables: Value) -> Result<Request, ChannelError> {
+        if let Some(text) = &self.base64_text {
+            variables["base64"] = STANDARD.encode(text.render(&variables)?).into();
+        }
         let mut request = self.fill(&variables)?;
         if let Some(signature) = &self.signature {
             variables["method"] = request.method.as_str().into();
@@ -61,6 +70,9 @@ impl RequestTemplate {
             variables["parameters"] = request.parameters().into();
             variables["signature"] = signature.sign(&variables)?.into();
             request = self.fill(&variables)?;
+        }
+        if self.has_base64_body {
+            request.body = STANDARD.encode(&request.body);
         }
         let username = text_of(&variables["username"]);
         let secret = text_of(&variables["secret"]);

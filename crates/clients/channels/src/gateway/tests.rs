@@ -1,12 +1,13 @@
 //! The presets' requests at a fixed time, compared with recordings. Nothing is sent.
 
+use base64::{Engine, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use tagma_core::OneId;
 use url::Url;
 
 use super::{
     client::{Gateway, Secrets},
-    presets,
+    custom, presets,
     request::Request,
 };
 use crate::{ChannelError, Environment, Message, settings::Settings};
@@ -14,13 +15,24 @@ use crate::{ChannelError, Environment, Message, settings::Settings};
 const RECORDED: &str = include_str!("../../tests/channels/vendor_requests.json");
 const TEXT: &str = "你好 \"Li\" & a+b=c\n";
 const ONEID: i64 = 1 << 32;
+const VARIABLES: &[(&str, &str)] = &[
+    ("ID", "ID"),
+    ("KEY", "xxx"),
+    ("SEC", "SECxxx"),
+    ("FEISHU", "https://open.feishu.cn/open-apis/bot/v2/hook/ID"),
+    (
+        "LARK",
+        "https://open.larksuite.com/open-apis/bot/v2/hook/ID",
+    ),
+    ("OWN", "https://open.example.com/open-apis/bot/v2/hook/ID"),
+];
 
 type Opener = fn(&Settings<'_>) -> Result<Gateway, ChannelError>;
 
 fn request(open: Opener, values: &Value, address: &str) -> Request {
     let settings = Settings {
         values: values.as_object().expect("an object"),
-        environment: &Environment::loopback(&[("ID", "ID"), ("KEY", "xxx"), ("SEC", "SECxxx")]),
+        environment: &Environment::loopback(VARIABLES),
     };
     let content = [
         ("text", TEXT),
@@ -91,4 +103,52 @@ fn feishu_has_the_signature_of_go_larks_test_vector() {
         "timestamp": "1661860880", "sign": "QnWVTSBe6FmQDE0bG6X0mURbI+DnvVyu1h+j5dHOjrU=",
     });
     assert_eq!(parsed(&own.body), expected);
+}
+
+#[test]
+fn a_robots_token_goes_only_to_the_host_of_its_webhook_url() {
+    for (secret, host) in [
+        ("env:ID", "open.feishu.cn"),
+        ("env:FEISHU", "open.feishu.cn"),
+        ("env:LARK", "open.larksuite.com"),
+    ] {
+        let own = request(presets::feishu_robot, &json!({"access_token": secret}), "a");
+        let expected = format!("https://{host}/open-apis/bot/v2/hook/ID");
+        assert_eq!(own.url.as_str(), expected);
+    }
+    let values = json!({"access_token": "env:OWN"});
+    let settings = Settings {
+        values: values.as_object().unwrap(),
+        environment: &Environment::loopback(VARIABLES),
+    };
+    let error = presets::feishu_robot(&settings).err().unwrap();
+    assert!(error.to_string().contains("set `endpoint`"), "{error}");
+}
+
+/// The expected values are Python's, for 2022-08-30 20:01:20 in Beijing.
+#[test]
+fn a_request_can_sign_beijing_time_as_cloopen_requires() {
+    let settings = json!({
+        "url": "http://127.0.0.1/sms?sig={{ signature }}", "username": "SID", "secret": "env:KEY",
+        "time_format": "beijing_digits", "signature": "md5", "signature_encoding": "hex_upper",
+        "signed_text": "{{ username }}{{ secret }}{{ time }}",
+        "base64_text": "{{ username }}:{{ time }}", "headers": {"Authorization": "{{ base64 }}"},
+    });
+    let own = request(custom::open, &settings, "1");
+    assert_eq!(own.path(), "/sms?sig=7A4DEC3927D5A9D97CBEFFAFF5D35D15");
+    assert_eq!(own.headers["authorization"], "U0lEOjIwMjIwODMwMjAwMTIw");
+}
+
+#[test]
+fn a_body_can_be_encoded_after_it_is_signed_as_china_mobile_requires() {
+    let settings = json!({
+        "url": "http://127.0.0.1/sms", "secret": "env:KEY", "body_encoding": "base64",
+        "body": r#"{"to": "{{ address }}", "at": "{{ time }}", "mac": "{{ signature }}"}"#,
+        "signature": "md5", "signed_text": "{{ secret }}{{ address }}", "time_format": "beijing",
+    });
+    let body = STANDARD.decode(request(custom::open, &settings, "1").body);
+    assert_eq!(
+        serde_json::from_slice::<Value>(&body.unwrap()).unwrap(),
+        json!({"to": "1", "at": "2022-08-30 20:01:20", "mac": "945220b105cb4c8af2f829c1b25f2069"})
+    );
 }

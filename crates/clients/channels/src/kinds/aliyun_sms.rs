@@ -14,10 +14,18 @@ use super::{clock, phone::mainland_mobile, replies::is_opt_out};
 use crate::{
     AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, FieldInfo,
     FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, ReceiptTarget, Secret, Sent, Status,
+    VariableLimit,
     callback::URL_TOKEN,
     http::{Http, Reply},
     settings::Settings,
     signature::{AliyunRequest, sha256_hex},
+    variables::VARIABLE_CHARS,
+};
+
+const VARIABLES: VariableLimit = VariableLimit {
+    chars_max: 35,
+    is_certain: true,
+    link_chars_max: Some(8),
 };
 
 pub(crate) static KIND: KindInfo = KindInfo {
@@ -34,6 +42,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
             .required()
             .secret(),
         FieldInfo::new("sign_name", "The approved signature (签名)").required(),
+        VARIABLE_CHARS,
         URL_TOKEN,
         FieldInfo::new(
             "account",
@@ -62,6 +71,7 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
         sign_name: settings.text("sign_name")?,
         callback_token: settings.optional_secret(URL_TOKEN.name)?,
         account: settings.optional("account").unwrap_or_default(),
+        variables: VARIABLES.unless_set(settings),
     }))
 }
 
@@ -72,6 +82,7 @@ struct AliyunSms {
     sign_name: String,
     callback_token: Option<Secret>,
     account: String,
+    variables: VariableLimit,
 }
 
 impl AliyunSms {
@@ -247,7 +258,8 @@ fn classify(code: &str, reply: &Reply) -> ChannelError {
 fn event(entry: &Value) -> Option<CallbackEvent> {
     let address = mainland_mobile(entry["phone_number"].as_str()?)?;
     let Some(delivered) = entry["success"].as_bool() else {
-        return is_opt_out(entry["content"].as_str()?).then_some(CallbackEvent::OptOut { address });
+        let opts_out = is_opt_out(&address, entry["content"].as_str()?);
+        return opts_out.then_some(CallbackEvent::OptOut { address });
     };
     let key = entry["out_id"].as_str().filter(|key| !key.is_empty())?;
     Some(CallbackEvent::Receipt {
@@ -271,6 +283,7 @@ impl Channel for AliyunSms {
                 calls: 1_000,
                 per: Duration::from_secs(1),
             }],
+            variables: Some(self.variables),
             can_look_up: true,
             ..Limits::default()
         }

@@ -82,7 +82,11 @@ pub(crate) static SYNC: KindInfo = KindInfo {
 };
 
 pub(crate) fn concurrency(settings: &Settings<'_>) -> Result<usize, ChannelError> {
-    match settings.integer(CONCURRENCY.name).unwrap_or(4) {
+    concurrency_or(settings, 4)
+}
+
+pub(crate) fn concurrency_or(settings: &Settings<'_>, default: u64) -> Result<usize, ChannelError> {
+    match settings.integer(CONCURRENCY.name).unwrap_or(default) {
         calls @ 1..=64 => Ok(calls as usize),
         _ => Err(ChannelError::Invalid(
             "`concurrency` must be from 1 to 64".into(),

@@ -113,6 +113,7 @@ impl Channel for MassMessages {
             // WeChat keeps a key for 24 hours.
             repeat_window: Some(Duration::from_secs(23 * 3_600)),
             can_look_up: true,
+            ..Limits::default()
         }
     }
 

@@ -219,6 +219,33 @@ async fn mailed_reports_name_their_message() {
 }
 
 #[tokio::test]
+async fn a_diagnosis_is_unfolded_and_overrules_the_status() {
+    let (channel, mail) = sent_mail().await;
+    for (status, diagnosis, is_hard) in [
+        (
+            "5.4.1",
+            "Recipient address\r\n    rejected: Access denied",
+            true,
+        ),
+        ("5.1.351", "The next server says: User\r\n\tunknown", true),
+        ("5.1.1", "<blacklist@example.com> is gone", true),
+        ("5.1.3", "see https://www.spamhaus.example/", false),
+        ("5.1.1", "your IP address is blacklisted", false),
+        ("5.1.1", "the user is over\r\n quota", false),
+    ] {
+        let bounce = reports::dsn(&mail, status);
+        let bounce = bounce.replace(&format!("550 {status}"), &format!("550 {diagnosis}"));
+        let expected = if is_hard {
+            hard(ANN, "k-0")
+        } else {
+            receipt(failed("undelivered"))
+        };
+        let events = channel.callback(&post(&bounce)).unwrap().events;
+        assert_eq!(events, expected, "{diagnosis}");
+    }
+}
+
+#[tokio::test]
 async fn providers_report_bounces_and_complaints() {
     let (channel, mail) = sent_mail().await;
     let id = mail.header("Message-ID").unwrap();

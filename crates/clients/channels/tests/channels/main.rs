@@ -3,9 +3,11 @@
 mod aliyun_sms;
 mod email;
 mod email_bounces;
+mod email_signatures;
 mod environment;
 mod files;
 mod gateway;
+mod gateway_replies;
 mod jpush;
 mod kafka;
 mod links;

@@ -1,5 +1,6 @@
 //! The bodies of callbacks that report what became of a message.
 
+use ring::hmac;
 use serde_json::{Value, json};
 
 use super::Mail;
@@ -54,6 +55,17 @@ pub fn ses_complaint(mail: &Mail) -> String {
         mail,
         json!({"eventType": "Complaint", "complaint": complaint}),
     )
+}
+
+/// Mailgun's complaint by `address`, signed with `key` at a time in Unix seconds.
+pub fn mailgun_complaint(address: &str, key: &str, seconds: u64) -> String {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes());
+    let signature = hex::encode(hmac::sign(&key, format!("{seconds}nonce").as_bytes()));
+    json!({
+        "signature": {"timestamp": seconds.to_string(), "token": "nonce", "signature": signature},
+        "event-data": {"event": "complained", "recipient": address},
+    })
+    .to_string()
 }
 
 fn sns(mail: &Mail, mut event: Value) -> String {

@@ -7,8 +7,8 @@ use std::{
 
 use async_trait::async_trait;
 use tagma_channels::{
-    Batch, Callback, CallbackReply, Channel, ChannelError, Limits, Sent, SetChange, SetChanged,
-    Status, SyncSummary,
+    Batch, Callback, CallbackReply, Channel, ChannelError, Limits, SendOptions, Sent, SetChange,
+    SetChanged, Status, SyncSummary,
 };
 use tokio::sync::RwLock;
 
@@ -50,6 +50,11 @@ impl Channel for RealClient {
 
     async fn send(&self, batch: &Batch) -> Result<Sent, ChannelError> {
         self.with_stopped_clock(self.client.send(batch)).await
+    }
+
+    async fn send_with(&self, batch: &Batch, options: &SendOptions) -> Result<Sent, ChannelError> {
+        self.with_stopped_clock(self.client.send_with(batch, options))
+            .await
     }
 
     async fn look_up(

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Sends to everyone. Returns the delivery's ID and outcomes.
-async fn send(cluster: &Cluster, channel: &str, kind: &str) -> (String, String) {
+pub(super) async fn send(cluster: &Cluster, channel: &str, kind: &str) -> (String, String) {
     let spec = json!({"channel": channel, "content": content(kind)});
     let view = cluster.finished(&cluster.deliver(spec).await).await;
     (view.id.clone(), summary(&view))

@@ -3,6 +3,7 @@
 mod accounts;
 mod broker;
 mod doubles;
+mod gateways;
 mod kafka_limits;
 mod month;
 mod tag_values;

@@ -17,15 +17,26 @@ use minijinja::HtmlEscape;
 use serde_json::Value;
 use tagma_core::message;
 
-use super::{feedback, mailed_reports, message_id::MessageIds, providers, smtp::SmtpClient};
+use super::{
+    feedback, mailed_reports,
+    message_id::MessageIds,
+    providers,
+    signers::{self, Signers},
+    smtp::SmtpClient,
+};
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, Environment, Escape,
-    FieldInfo, FieldType, KindInfo, Limits, Medium, Message, Mode, Secret, Sent, Status,
-    callback::URL_TOKEN, http::Http, oauth, settings::Settings,
+    FieldInfo, FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, Secret, Sent, Status,
+    callback::URL_TOKEN, kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook, oauth,
+    settings::Settings,
 };
 
-/// SNS waits 15 seconds for the response to its request.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
+/// The hosts at which a mailbox of Microsoft 365 submits mail, and that mailbox's quota.
+const MICROSOFT_HOSTS: [&str; 2] = ["smtp.office365.com", "smtp.partner.outlook.cn"];
+const MICROSOFT_QUOTA: Rate = Rate {
+    calls: 10_000,
+    per: Duration::from_secs(86_400),
+};
 
 pub(crate) static KIND: KindInfo = KindInfo {
     name: "email",
@@ -57,7 +68,16 @@ pub(crate) static KIND: KindInfo = KindInfo {
         FieldInfo::new("from", "The sender, such as Shop <news@example.com>").required(),
         FieldInfo::new("reply_to", "The address for replies"),
         FieldInfo::new("bounce_to", "The address for bounces; default `from`"),
+        FieldInfo::new(
+            "concurrency",
+            "Maximum connections, from 1 to 64; default 8, or 3 for Microsoft 365",
+        )
+        .of_type(FieldType::Integer)
+        .since(SERVICE_LIMITS_LEVEL),
         URL_TOKEN,
+        signers::SNS_TOPIC,
+        signers::SENDGRID_KEY,
+        signers::MAILGUN_KEY,
         FieldInfo::new(
             "account",
             "A name that tells accounts with the same `host` and `username` apart",
@@ -107,8 +127,17 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
     // Some providers have one user name for all accounts, such as SendGrid's `apikey`.
     let [user, name] =
         ["username", "account"].map(|key| settings.optional(key).unwrap_or_default());
+    let is_microsoft = MICROSOFT_HOSTS.contains(&host.as_str());
     Ok(Arc::new(Email {
         client,
+        // Each message is a transaction of its own, which the server can defer by itself.
+        limits: Limits {
+            people_per_call: 1,
+            concurrent_calls: webhook::concurrency_or(settings, if is_microsoft { 3 } else { 8 })?,
+            likely_rate: is_microsoft.then_some(MICROSOFT_QUOTA),
+            ..Limits::default()
+        },
+        signers: Signers::new(settings)?,
         account: format!("smtp/{host}/{user}/{name}"),
         ids: MessageIds::new(callback_token.as_ref(), from.email.domain()),
         bounce_to: bounce_to.unwrap_or_else(|| from.clone()).email,
@@ -128,6 +157,8 @@ fn open(settings: &Settings<'_>) -> Result<Arc<dyn Channel>, ChannelError> {
 
 struct Email {
     client: SmtpClient,
+    limits: Limits,
+    signers: Signers,
     account: String,
     ids: MessageIds,
     from: Mailbox,
@@ -202,12 +233,7 @@ impl Email {
 #[async_trait]
 impl Channel for Email {
     fn limits(&self) -> Limits {
-        // Each message is a transaction of its own, which the server can defer by itself.
-        Limits {
-            people_per_call: 1,
-            concurrent_calls: 8,
-            ..Limits::default()
-        }
+        self.limits.clone()
     }
 
     fn normalize(&self, address: &str) -> Option<String> {
@@ -247,7 +273,9 @@ impl Channel for Email {
             None => Vec::new(),
             Some(b'{' | b'[') => {
                 let invalid = |_| ChannelError::Invalid("the body is not valid JSON".into());
-                providers::events(&serde_json::from_slice(&request.body).map_err(invalid)?)?
+                let body: Value = serde_json::from_slice(&request.body).map_err(invalid)?;
+                self.signers.check(request, &body)?;
+                providers::events(&body)?
             }
             Some(_) => mailed_reports::events(&request.body, &self.ids)?,
         };
@@ -261,12 +289,10 @@ impl Channel for Email {
     async fn confirm_subscription(&self, request: &Callback) -> Result<(), ChannelError> {
         request.check_token(self.callback_token.as_ref())?;
         let body = serde_json::from_slice(&request.body).unwrap_or(Value::Null);
+        self.signers.check_sns(&body, &self.environment).await?;
         let Some(url) = providers::subscription_url(&body, &self.environment)? else {
             return Ok(());
         };
-        let http = Http::with_timeout(url.into(), CONFIRMATION_TIMEOUT)?;
-        let reply = http.call(http.get("")).await;
-        let confirmed = reply.and_then(|reply| reply.check_status());
-        confirmed.map_err(ChannelError::repeatable)
+        signers::get_from_sns(&url).await.map(drop)
     }
 }

@@ -5,6 +5,7 @@ mod feedback;
 mod mailed_reports;
 mod message_id;
 mod providers;
+mod signers;
 mod smtp;
 mod smtp_reply;
 

@@ -39,10 +39,14 @@ pub(super) fn subscription_url(
     if body["Type"] != "SubscriptionConfirmation" {
         return Ok(None);
     }
-    let url = text(&body["SubscribeURL"]);
+    sns_url(text(&body["SubscribeURL"]), environment).map(Some)
+}
+
+/// A URL in a message of SNS, if it is SNS's own or has an allowed host.
+pub(super) fn sns_url(url: &str, environment: &Environment) -> Result<Url, ChannelError> {
     match Url::parse(url) {
-        Ok(url) if is_sns(&url) => Ok(Some(url)),
-        _ => environment.check_url(url).map(Some),
+        Ok(url) if is_sns(&url) => Ok(url),
+        _ => environment.check_url(url),
     }
 }
 
@@ -148,7 +152,7 @@ fn bounce(code: u16, reply: &str) -> Feedback {
     Feedback::of_reply(&SmtpReply::new(code, reply))
 }
 
-fn text(value: &Value) -> &str {
+pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 

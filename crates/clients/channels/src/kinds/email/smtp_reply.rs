@@ -6,7 +6,7 @@
 use std::fmt;
 
 /// How servers that use no specific status code say that a mailbox does not exist.
-const NO_SUCH_MAILBOX: [&str; 8] = [
+const NO_SUCH_MAILBOX: [&str; 11] = [
     "user unknown",
     "unknown user",
     "no such user",
@@ -15,6 +15,24 @@ const NO_SUCH_MAILBOX: [&str; 8] = [
     "mailbox not found",
     "no such mailbox",
     "user doesn't have a",
+    "invalid recipient",
+    "no such domain",
+    "tried to reach does not exist",
+];
+
+/// How servers report a blocked sender or a full mailbox, even under the status of a missing one.
+const OTHER_CAUSES: [&str; 11] = [
+    "blacklist",
+    "blocklist",
+    "blocked using",
+    "dnsbl",
+    "spamhaus",
+    "too many recipients",
+    "too many invalid recipients",
+    "recipient preferences",
+    "over quota",
+    "quota exceeded",
+    "mailbox full",
 ];
 
 /// A negative reply.
@@ -23,6 +41,7 @@ pub(super) struct SmtpReply {
     pub(super) code: u16,
     /// The enhanced status code, such as `5.1.1`. Empty if there is none.
     pub(super) status: String,
+    /// In lower case, and with folded lines joined.
     text: String,
 }
 
@@ -39,7 +58,9 @@ impl SmtpReply {
         Self {
             code,
             status: status.to_owned(),
-            text: text.to_ascii_lowercase(),
+            text: Vec::from_iter(text.split_whitespace())
+                .join(" ")
+                .to_ascii_lowercase(),
         }
     }
 
@@ -60,15 +81,23 @@ impl SmtpReply {
         let says_so = match self.status.as_str() {
             "5.1.1" | "5.1.2" | "5.1.3" | "5.1.6" | "5.1.10" | "5.4.4" => true,
             // Outlook.com
-            "5.5.0" => self.text.contains("mailbox unavailable"),
+            "5.5.0" if self.text.contains("mailbox unavailable") => true,
             // Microsoft 365, for an address that is not in the directory
             "5.4.1" => self
                 .text
                 .contains("recipient address rejected: access denied"),
-            "" | "5.0.0" | "5.1.0" => NO_SUCH_MAILBOX.iter().any(|text| self.text.contains(text)),
-            _ => false,
+            // The mailbox exists. Some filters say "user unknown" with these.
+            "5.2.0" | "5.2.1" | "5.2.2" => false,
+            _ => NO_SUCH_MAILBOX.iter().any(|text| self.text.contains(text)),
         };
-        says_so && self.is_permanent() && !self.concerns_sender()
+        says_so && self.is_permanent() && !self.concerns_sender() && !self.names_other_cause()
+    }
+
+    fn names_other_cause(&self) -> bool {
+        // A quoted address can contain any word.
+        let words = self.text.split(' ').filter(|word| !word.contains('@'));
+        let text = Vec::from_iter(words).join(" ");
+        OTHER_CAUSES.iter().any(|phrase| text.contains(phrase))
     }
 }
 

@@ -1,0 +1,148 @@
+//! The limits and callbacks of Tencent Cloud SMS and Twilio, from the launch check to the ledger.
+
+use serde_json::{Value as Json, json};
+use tagma_channels::Callback;
+use tagma_core::ErrorKind;
+use tagma_delivery::spec::ChannelDocument;
+use tagma_fake_channels::{
+    Server,
+    aliyun_sms::{self, AliyunSms},
+    gateway::{Gateway, tencent_reply, twilio_receipt, twilio_reply},
+};
+
+use super::{
+    accounts::send,
+    doubles::{call_back, document, phone, post, real_cluster},
+};
+use crate::{checks::summary, host::Cluster};
+
+/// The launch check's warnings about the variables of `content`, as one text.
+async fn variable_warnings(cluster: &Cluster, content: &Json) -> String {
+    let (engine, spec) = (cluster.engine(), Cluster::spec(json!({"content": content})));
+    let found = engine.check_variables("ann", &spec).await.unwrap().unwrap();
+    found.into_iter().map(|warning| warning.text).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
+    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    (0..3).for_each(|number| cluster.people().add_contact(number, &phone(number), "amy"));
+    let mut without_token = document("tencent_sms", &server);
+    without_token["settings"]["callback_token"] = "".into();
+    cluster.channel("main", without_token).await;
+    let spec = Cluster::spec(json!({}));
+    let warning = cluster.engine().check_callbacks(&spec).unwrap().unwrap();
+    assert!(warning.text.contains("`callback_token`"));
+    let receiver = document("tencent_sms", &server);
+    cluster.channel("receiver", receiver).await;
+    assert_eq!(cluster.engine().check_callbacks(&spec).unwrap(), None);
+
+    let (id, _) = send(&cluster, "main", "tencent_sms").await;
+    cluster.restart();
+    for (number, status) in [(0, "SUCCESS"), (1, "FAIL")] {
+        let receipt = server.state().tencent_receipt(&phone(number), status);
+        call_back(&cluster, "receiver", &post(receipt)).await;
+    }
+    assert_eq!(
+        summary(&cluster.view(&id)),
+        "accepted 1, delivered 1, failed/undelivered 1"
+    );
+    for (number, text) in [(0, "退订"), (1, "谢谢")] {
+        let reply = tencent_reply(&phone(number), text);
+        call_back(&cluster, "receiver", &post(reply)).await;
+    }
+    let (_, outcomes) = send(&cluster, "main", "tencent_sms").await;
+    assert_eq!(outcomes, "accepted 2, skipped/opted_out 1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_variable_is_skipped_only_if_the_channel_states_its_limit() {
+    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    cluster.people().add_contact(0, &phone(0), "amy");
+    for (limit, value, warning, outcome) in [
+        (json!(""), "王女士", None, "accepted 1"),
+        (json!(""), "SPRING0001", Some("may reject"), "accepted 1"),
+        (
+            json!(""),
+            "https://a.example",
+            Some("rejects"),
+            "skipped/too_long 1",
+        ),
+        (
+            json!(6),
+            "SPRING0001",
+            Some("rejects"),
+            "skipped/too_long 1",
+        ),
+        (json!(20), "SPRING0001", None, "accepted 1"),
+    ] {
+        let mut document = document("tencent_sms", &server);
+        document["settings"]["variable_chars"] = limit;
+        cluster.channel("main", document).await;
+        let content = json!({"template_id": "7", "params": {"1": value}});
+        let said = variable_warnings(&cluster, &content).await;
+        assert!(
+            warning.map_or(said.is_empty(), |part| said.contains(part)),
+            "{said}"
+        );
+        let id = cluster.deliver(json!({"content": content})).await;
+        assert_eq!(summary(&cluster.finished(&id).await), outcome);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_code_of_a_link_in_an_aliyun_variable_gets_a_warning_until_the_limit_is_set() {
+    let (cluster, server) = (real_cluster(), Server::start(AliyunSms::default()));
+    let params = json!({"name": "{{ link('https://shop.example/') }}"});
+    let content = json!({"template_code": aliyun_sms::TEMPLATE, "params": params});
+    for (limit, warns) in [(json!(""), true), (json!(35), false)] {
+        let mut document = document("aliyun_sms", &server);
+        document["settings"]["variable_chars"] = limit;
+        cluster.channel("main", document).await;
+        let said = variable_warnings(&cluster, &content).await;
+        assert_eq!(said.contains("in a link to 8 characters"), warns, "{said}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn twilio_needs_a_rate_and_reports_overflow_and_stop() {
+    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    cluster.people().add_contact(0, "+14155550100", "amy");
+    let mut document = document("twilio_sms", &server);
+    cluster.channel("main", document.clone()).await;
+    let spec = Cluster::spec(json!({}));
+    let warnings = |people| cluster.engine().check_rate(&spec, people).unwrap().len();
+    assert_eq!((warnings(10), warnings(20_000)), (0, 1));
+    document["rate"] = json!([{"people": 3_600, "per": "1h"}]);
+    cluster.channel("main", document).await;
+    assert_eq!(warnings(20_000), 0);
+
+    let (id, _) = send(&cluster, "main", "twilio_sms").await;
+    let sent = server.state().last.take().unwrap();
+    assert!(sent.form()["StatusCallback"].contains("/callbacks/main?"));
+    let (query, body) = twilio_receipt(&sent, "failed", "30001").unwrap();
+    let overflow = Callback {
+        query,
+        ..post(body)
+    };
+    call_back(&cluster, "main", &overflow).await;
+    assert_eq!(summary(&cluster.view(&id)), "failed/undelivered 1");
+    let stop = twilio_reply("+14155550100", "STOP");
+    call_back(&cluster, "main", &post(stop)).await;
+    let (_, outcomes) = send(&cluster, "main", "twilio_sms").await;
+    assert_eq!(outcomes, "skipped/opted_out 1");
+}
+
+#[test]
+fn a_presets_callbacks_need_feature_level_8() {
+    let mut document = json!({
+        "channel": "sms", "kind": "twilio_sms", "address": "members.phone",
+        "settings": {"account_sid": "AC1", "auth_token": "env:TOKEN", "from": "Shop"},
+    });
+    let parse = |json: &Json| ChannelDocument::from_json(&json.to_string()).unwrap();
+    parse(&document).check_level(7).unwrap();
+    document["settings"]["callback_token"] = "env:TOKEN".into();
+    let error = parse(&document).check_level(7).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Incompatible);
+    parse(&document).check_level(8).unwrap();
+}
