@@ -3,6 +3,21 @@
 rule_files: [../helm/tagma/files/alerts.yaml]
 evaluation_interval: 1m
 tests:
+  - name: TagmaCoordinatorsDown
+    interval: 1m
+    input_series:
+      # All pods of `bad` are deleted. The coordinators of `new` have never started.
+      - {series: 'tagma_raft_has_leader{tagma_cluster="bad",pod="a"}', values: 1x10 stale}
+      - {series: 'up{tagma_cluster="new",pod="worker"}', values: 1x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="a"}', values: 1x10 stale}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="b"}', values: 1x30}
+      - {series: 'up{job="other"}', values: 1x30}
+    promql_expr_test:
+      - expr: &firing count by (alertname, tagma_cluster) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="TagmaCoordinatorsDown",tagma_cluster="bad"}', value: 1}
+          - {labels: '{alertname="TagmaCoordinatorsDown",tagma_cluster="new"}', value: 1}
   - name: TagmaNoLeader
     interval: 1m
     input_series:
@@ -11,7 +26,7 @@ tests:
       - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="a"}', values: 0x30}
       - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="b"}', values: 1x30}
     promql_expr_test:
-      - expr: &firing count by (alertname, tagma_cluster) (ALERTS{alertstate="firing"})
+      - expr: *firing
         eval_time: 30m
         exp_samples: [{labels: '{alertname="TagmaNoLeader",tagma_cluster="bad"}', value: 1}]
   - name: TagmaQuorumAtRisk
@@ -148,6 +163,8 @@ tests:
       - {series: 'tagma_ready{tagma_cluster="bad",pod="a"}', values: 0x30}
       - {series: 'up{tagma_cluster="good",pod="a"}', values: 1x30}
       - {series: 'tagma_ready{tagma_cluster="good",pod="a"}', values: 1x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="bad",pod="b"}', values: 1x30}
+      - {series: 'tagma_raft_has_leader{tagma_cluster="good",pod="a"}', values: 1x30}
     promql_expr_test:
       - expr: *firing
         eval_time: 30m

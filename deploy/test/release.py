@@ -17,6 +17,7 @@ VALUES = [
     f"timezone={TIME_ZONE},worker.resources.limits.memory=1Gi",
     "coordinator.resources.requests.cpu=100m,coordinator.resources.requests.memory=256Mi",
     "worker.resources.requests.cpu=100m,worker.resources.requests.memory=256Mi",
+    "worker.resources.requests.ephemeral-storage=64Mi",
 ]
 
 

@@ -67,6 +67,7 @@ coordinator:
 # Workers keep only temporary files on disk, so they have no persistent volume.
 worker:
   replicas: 3
+  # Unless `ephemeral-storage` is set here, the sizes of the three volumes below are requested.
   resources:
     requests: {cpu: "1", memory: 4Gi}
     limits: {memory: 4Gi}

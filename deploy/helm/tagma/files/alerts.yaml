@@ -3,6 +3,16 @@
 groups:
   - name: tagma
     rules:
+      # Pods that no longer exist have no `up`, so a cluster also counts for a day after its last scrape.
+      - alert: TagmaCoordinatorsDown
+        expr: |
+          count by (tagma_cluster) (up{tagma_cluster!=""} or count_over_time(tagma_raft_has_leader[1d]))
+          unless count by (tagma_cluster) (tagma_raft_has_leader)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No coordinator of {{ $labels.tagma_cluster }} is running, so all requests fail."
+          runbook: docs/operate/runbook.md#tagmacoordinatorsdown
       - alert: TagmaNoLeader
         expr: |
           max by (tagma_cluster) (tagma_raft_has_leader) == 0
