@@ -308,6 +308,11 @@ def a_recovery_names_the_cluster_that_it_fences() -> None:
     flags = set(arguments(manifests, "Job/tagma-restore"))
     expected = {"recover", "--yes", "--cluster=t.old", "--store=s3://a", "--disk=/mnt/disk"}
     expect(flags >= expected and "restore" not in flags, f"the recovery has {flags}")
+    optional = {"--force", "--hold"}
+    expect(not flags & optional, f"the recovery has {flags}")
+    values = "store.url=s3://a,recover.cluster=t.old,recover.force=true,recover.hold=true"
+    flags = set(arguments(render(OWN_SECRETS, values), "Job/tagma-restore"))
+    expect(flags >= optional, f"the forced recovery of a copy has {flags}")
 
 
 def erasures_reach_backups_and_restores() -> None:

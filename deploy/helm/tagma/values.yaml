@@ -257,6 +257,8 @@ restore:
   # original cluster's store, as a bucket URL or a claim.
   erasuresUrl: ""
   erasuresClaim: ""
+  # Restores as a copy, which reaches nothing outside until `tagma cluster promote`.
+  hold: false
 
 # Recovers a lost cluster from its own `store.url` or `store.existingClaim` when the release is
 # installed; upgrades ignore it. Needs its key in `identityKey.existingSecret`.
@@ -265,6 +267,10 @@ recover:
   cluster: ""
   # A claim with a surviving coordinator's data, which can have the last seconds too.
   diskClaim: ""
+  # Fences the cluster even if it still runs, which loses its last writes.
+  force: false
+  # Recovers as a copy, also from a cloned claim, whose path is that of the original.
+  hold: false
 
 # The pods of hooks, backups and `helm test`.
 jobs:

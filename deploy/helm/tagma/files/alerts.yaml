@@ -295,7 +295,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.tagma_cluster }} sends nothing, because its restore may lack opt-outs."
+          summary: "{{ $labels.tagma_cluster }} sends nothing, because it is a copy or its restore may lack opt-outs."
           runbook: docs/operate/runbook.md#tagmasendingheld
       - alert: TagmaBackupMissing
         expr: |

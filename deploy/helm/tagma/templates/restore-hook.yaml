@@ -50,6 +50,9 @@ spec:
             - recover
             - --yes
             - --cluster={{ $recover.cluster }}
+            {{- if $recover.force }}
+            - --force
+            {{- end }}
             {{- if $recover.diskClaim }}
             - --disk=/mnt/disk
             {{- end }}
@@ -60,6 +63,9 @@ spec:
             {{- end }}
             - --store={{ include "tagma.store" . }}
             - --key=/etc/tagma/identity/identity.key
+            {{- if or $recover.hold $restore.hold }}
+            - --hold
+            {{- end }}
             {{- with $restore.at }}
             - --at={{ int64 . }}
             {{- end }}
