@@ -19,6 +19,7 @@ const TOPICS = [
   "goal",
   "coupons",
   "variables",
+  "rate",
   "quiet_hours",
 ] as const;
 

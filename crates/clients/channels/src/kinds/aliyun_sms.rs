@@ -22,6 +22,7 @@ use crate::{
     variables::VARIABLE_CHARS,
 };
 
+/// The limit in a link is unconfirmed, so it only causes a warning.
 const VARIABLES: VariableLimit = VariableLimit {
     chars_max: 35,
     is_certain: true,

@@ -55,9 +55,7 @@ fn a_gateways_reply_is_found_in_json_a_form_or_the_query() {
     };
     for request in [
         post(r#"{"tel": 13800000000, "msg": "退订"}"#),
-        post(
-            r#"{"all": [{"tel": "13900000000", "msg": "好"}, {"tel": "13800000000", "msg": "R"}]}"#,
-        ),
+        post(r#"{"all": [{"tel": "1", "msg": "好"}, {"tel": "13800000000", "msg": "R"}]}"#),
         post("tel=13800000000&msg=%E9%80%80%E8%AE%A2"),
         post(r#"reply={"tel":"13800000000","msg":"stop"}"#),
         in_query,
