@@ -121,7 +121,8 @@ impl Catalog {
         let name = parse_name(&request.name)?;
         let started = (request.log_index != 0).then_some(LogIndex(request.log_index));
         let tags = parse_names(&request.delete_tags)?;
-        let deleted = service.delete_table(&name, tags, request_id(request.request_id), started);
+        let id = request_id(request.request_id);
+        let deleted = service.delete_table(&name, tags, id, started, request.purge);
         Ok(deletion_to_wire(&deleted.await.map_err(status)?))
     }
 
@@ -487,6 +488,7 @@ fn deletion_to_wire(progress: &DeletionProgress) -> DeleteTableResponse {
         log_index: undone.index.0,
         finished_log_index: undone.settled.map_or(0, |index| index.0),
         was_deleted: progress.was_deleted,
+        is_in_trash: progress.is_in_trash,
         rows: deletion.rows,
         people_left: progress.people_left,
         people_removed: undone.people.gone,

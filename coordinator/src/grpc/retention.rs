@@ -1,6 +1,10 @@
 //! RetentionService. The leader serves every call.
 
-use tagma_core::{ErrorKind, LogIndex, catalog::RetentionSettings, schema::MaxAge};
+use tagma_core::{
+    ErrorKind, LogIndex,
+    catalog::RetentionSettings,
+    schema::{MaxAge, Name},
+};
 use tagma_proto::pb::privacy::v1::{
     self as pb,
     retention_service_server::{RetentionService, RetentionServiceServer},
@@ -9,10 +13,14 @@ use tonic::service::Routes;
 
 use super::leader_calls::{LeaderCalls, served_by_leader};
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     service::{
         Context,
-        retention::{anonymous, settings},
+        retention::{
+            anonymous, settings,
+            trash::{self, TrashContents},
+        },
     },
 };
 
@@ -23,6 +31,9 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
 served_by_leader! { RetentionService;
     get_retention(pb::GetRetentionRequest) => get_retention;
     set_retention(pb::SetRetentionRequest) => set_retention;
+    list_trash(pb::ListTrashRequest) => list_trash;
+    restore_table(pb::RestoreTableRequest) => restore_table;
+    purge_trash(pb::PurgeTrashRequest) => purge_trash;
 }
 
 async fn get_retention(
@@ -55,6 +66,7 @@ async fn set_retention(
         deliveries: settings::max_age(&given.deliveries)?,
         tasks: settings::max_age(&given.tasks)?,
         outcomes: settings::max_age(&given.outcomes)?,
+        grace_us: settings::grace_us(&catalog, &given.grace)?,
     };
     let (mut revision, mut expiring_people) = (settings::revision(&catalog), 0);
     if !request.dry_run {
@@ -69,6 +81,60 @@ async fn set_retention(
     })
 }
 
+async fn list_trash(
+    context: &Context,
+    _request: pb::ListTrashRequest,
+) -> Result<pb::ListTrashResponse> {
+    let items = trash::list(context).await.into_iter().map(|item| {
+        let mut wire = pb::TrashItem {
+            table: item.table.to_string(),
+            kept_until_us: now_micros() + item.left_us,
+            ..pb::TrashItem::default()
+        };
+        match item.contents {
+            TrashContents::Table {
+                index,
+                deleted_us,
+                rows,
+            } => {
+                wire.deleted_log_index = index.0;
+                wire.deleted_us = deleted_us;
+                wire.rows = rows;
+            }
+            TrashContents::ExpiredRows(max_age) => wire.max_age = text(max_age),
+        }
+        wire
+    });
+    Ok(pb::ListTrashResponse {
+        items: items.collect(),
+    })
+}
+
+async fn restore_table(
+    context: &Context,
+    request: pb::RestoreTableRequest,
+) -> Result<pb::RestoreTableResponse> {
+    let (table, index) = trash_item(context, &request.table, request.deleted_log_index)?;
+    let log_index = trash::restore(context, &table, index).await?.0;
+    Ok(pb::RestoreTableResponse { log_index })
+}
+
+async fn purge_trash(
+    context: &Context,
+    request: pb::PurgeTrashRequest,
+) -> Result<pb::PurgeTrashResponse> {
+    let (table, index) = trash_item(context, &request.table, request.deleted_log_index)?;
+    let log_index = trash::purge(context, &table, index).await?.0;
+    Ok(pb::PurgeTrashResponse { log_index })
+}
+
+/// Reads the item that a request names, and notes it for the audit log.
+fn trash_item(context: &Context, table: &str, index: u64) -> Result<(Name, Option<LogIndex>)> {
+    let table = Name::new(table).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+    context.caller.note("table", &table);
+    Ok((table, (index != 0).then_some(LogIndex(index))))
+}
+
 fn to_wire(settings: &RetentionSettings) -> pb::RetentionSettings {
     let anonymous = settings.anonymous.as_ref();
     let types = anonymous.iter().flat_map(|one| &one.identifier_types);
@@ -78,6 +144,7 @@ fn to_wire(settings: &RetentionSettings) -> pb::RetentionSettings {
         deliveries: text(settings.deliveries),
         tasks: text(settings.tasks),
         outcomes: text(settings.outcomes),
+        grace: settings::grace_text(settings),
     }
 }
 

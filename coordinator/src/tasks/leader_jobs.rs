@@ -106,6 +106,7 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("row_expiry", SECOND, |context| {
             move_cutoffs(context).boxed()
         }),
+        LeaderJob::new("trash", privacy::end_grace_periods).with_backoff(SECOND, MINUTE),
         LeaderJob::new("tag_version_expiry", privacy::expire_tag_versions)
             .with_backoff(SECOND, 5 * MINUTE),
         LeaderJob::new("anonymous_expiry", privacy::expire_people).with_backoff(SECOND, 5 * MINUTE),

@@ -2,15 +2,21 @@
 
 use std::time::Duration;
 
-use tagma_core::{catalog::AnonymousExpiry, row_changes::RowCutoff};
+use tagma_core::{
+    catalog::{AnonymousExpiry, Command},
+    row_changes::RowCutoff,
+};
 use tagma_privacy::PurgeDriver;
 use tokio::time::Instant;
 use tracing::info;
 
 use super::runner::Job;
 use crate::{
-    clock::now_micros,
-    service::{NodeHost, ScoreRemoval, drop_expired_versions, retention::anonymous},
+    proposal::propose_accepted,
+    service::{
+        NodeHost, ScoreRemoval, drop_expired_versions,
+        retention::{anonymous, trash},
+    },
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -69,22 +75,45 @@ pub(super) async fn expire_tag_versions(job: &Job) {
 #[tagma_macros::boxed]
 pub(super) async fn expire_people(job: &Job) {
     // The settings of the last search, and when they are due again.
-    let mut next: Option<(AnonymousExpiry, i64)> = None;
+    let mut next: Option<(AnonymousExpiry, Instant)> = None;
     loop {
         let work = async {
             let Some(expiry) = job.context.catalog().retention().anonymous else {
                 return Ok(());
             };
-            if matches!(&next, Some((last, due_us)) if *last == expiry && now_micros() < *due_us) {
+            if matches!(&next, Some((last, due)) if *last == expiry && Instant::now() < *due) {
                 return Ok(());
             }
             match anonymous::expire(&job.context, &expiry).await? {
-                0 => {}
-                people => info!(people, "erased inactive anonymous people"),
+                None => return Ok(()),
+                Some(0) => {}
+                Some(people) => info!(people, "erased inactive anonymous people"),
             }
-            let due_us = now_micros() + RowCutoff::step_us(expiry.max_age);
-            next = Some((expiry, due_us));
+            let step = Duration::from_micros(RowCutoff::step_us(expiry.max_age).cast_unsigned());
+            next = Some((expiry, Instant::now() + step));
             Ok(())
+        };
+        job.pass(SECOND, Box::pin(work)).await;
+    }
+}
+
+/// Advances the running time by the monotonic clock, and purges the tables that are due. Time that
+/// is lost in a failure or a change of the leader only makes the grace period longer.
+#[tagma_macros::boxed]
+pub(super) async fn end_grace_periods(job: &Job) {
+    let mut started = Instant::now();
+    loop {
+        let work = async {
+            let catalog = job.context.catalog();
+            let grace = catalog.grace_period();
+            if !trash::is_waiting(&catalog) {
+                started = Instant::now();
+            } else if started.elapsed() >= Duration::from_micros(grace.tick_us().cast_unsigned()) {
+                started = Instant::now();
+                let command = Command::ChangeRecords(vec![grace.advanced_by(grace.tick_us())]);
+                propose_accepted(&job.context.raft, command, None).await?;
+            }
+            trash::purge_due(&job.context).await
         };
         job.pass(SECOND, Box::pin(work)).await;
     }

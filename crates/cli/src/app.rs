@@ -40,6 +40,7 @@ use crate::{
         table::{self, TableVerb},
         tag::{self, TagVerb},
         template::{self, TemplateVerb},
+        trash,
     },
     config, confirmation,
     console::{Console, Format},
@@ -152,6 +153,8 @@ enum Command {
     Privacy(PrivacyVerb),
     #[command(subcommand, alias = "data-retention")]
     MaxAge(MaxAgeVerb),
+    #[command(subcommand)]
+    Trash(trash::TrashVerb),
     #[command(subcommand)]
     DeadLetter(DeadLetterVerb),
     #[command(subcommand)]
@@ -436,6 +439,7 @@ async fn execute(
         Command::Identity(verb) => identity::run(verb, &line, console).await,
         Command::Privacy(verb) => privacy::run(verb, &line, console).await,
         Command::MaxAge(verb) => max_age::run(verb, &line, console).await,
+        Command::Trash(verb) => trash::run(verb, &line, console).await,
         Command::DeadLetter(verb) => run_dead_letter(verb, &line, console).await,
         Command::Table(verb) => run_table(verb, &line, console).await,
         Command::Access(verb) => access::run(verb, &line, console).await,

@@ -11,8 +11,12 @@ use crate::console::Console;
 const SKIP: &str = "skip_confirmation";
 
 /// What is lost, by the end of a command's path. The first match applies.
-const LOSSES: [(&str, &str); 17] = [
+const LOSSES: [(&str, &str); 18] = [
     ("table delete", "deletes the table with all of its rows"),
+    (
+        "trash purge",
+        "removes a deleted table or expired rows for good",
+    ),
     ("tag delete", "deletes the tag with its values"),
     ("delete", "deletes what it names"),
     ("tagma apply", "deletes what the documents do not define"),

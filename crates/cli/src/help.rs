@@ -25,7 +25,10 @@ const GROUPS: [(&str, &str); 9] = [
         "Messaging",
         "deliver delivery campaign channel consent coupon message slot task",
     ),
-    ("Privacy and access", "privacy max-age user token audit"),
+    (
+        "Privacy and access",
+        "privacy max-age trash user token audit",
+    ),
     ("Cluster", "coordinator worker cluster backup bench"),
     ("Other", ""),
 ];

@@ -111,7 +111,8 @@ Project | browse | GetProject |
 Quality | browse | ListQuality |
 Quality | load | | SettleProblem ListRangeKeys GetLoadEffect
 Query | operate | ListQueries | CancelQuery
-Retention | browse | GetRetention |
+Retention | browse | GetRetention ListTrash |
+Retention | define load | | RestoreTable PurgeTrash
 Retention | privacy | | SetRetention
 ScheduledExport | export define | ListScheduledExports | ControlScheduledExport
 ScheduledExport | manage_channels | | DeleteScheduledExport

@@ -54,7 +54,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
         catalog::DeleteBusinessEventRequest => name;
         catalog::DeleteMetricRequest => name;
         catalog::DeleteSegmentRequest => name;
-        catalog::DeleteTableRequest => name;
+        catalog::DeleteTableRequest => name purge;
         catalog::DeleteTableResponse => log_index;
         catalog::DeleteViewRequest => name;
         catalog::WidenColumnRequest => table column scale;

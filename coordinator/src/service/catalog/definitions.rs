@@ -123,8 +123,20 @@ impl CatalogService {
     pub(crate) fn deleted_tables(&self) -> Result<Vec<DeclaredTable>> {
         self.context.caller.require(Permission::Load)?;
         let catalog = self.context.catalog();
-        let deletions = catalog.table_deletions.values();
-        let deleted = deletions.map(|deletion| DeclaredTable {
+        let mut deletions = Vec::new();
+        for table in catalog.trash.values() {
+            // A shard that is behind flushes its rows under either name.
+            let mut deletion = table.as_deletion();
+            deletion.undone.index = LogIndex(table.index.0.saturating_sub(1));
+            if table.restored.is_none() {
+                deletions.push(deletion.clone());
+            }
+            deletion.schema = table.schema.clone();
+            deletions.push(deletion);
+        }
+        deletions.extend(catalog.table_deletions.values().cloned());
+        deletions.sort_by_key(|deletion| deletion.undone.index);
+        let deleted = deletions.iter().map(|deletion| DeclaredTable {
             schema: deletion.schema.clone(),
             first_types: BTreeMap::new(),
             added_identifiers: Vec::new(),

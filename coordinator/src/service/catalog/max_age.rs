@@ -96,7 +96,7 @@ impl CatalogService {
                 warnings.push(message!(
                     "max_age_removed",
                     "table `{table}` loses `max_age: {max_age}`, so its rows are kept for ever \
-                     from now on; those that have expired do not return",
+                     from now on; expired rows return only within their grace period",
                     table = new.name,
                     max_age
                 ));

@@ -10,7 +10,7 @@ use tagma_core::{
     access::Permission,
     catalog::{
         ANALYSIS_LEVEL, ApplyDocuments, Catalog, DataObject, DefinitionRef, DeleteTable, Outcome,
-        Producer, ProducerId, RequestId, TableDeletion,
+        Producer, ProducerId, RequestId, TableDeletion, TrashedTable,
     },
     message,
     schema::{Name, TagDefinition},
@@ -44,13 +44,16 @@ pub(crate) struct DeletionProgress {
     pub(crate) deletion: TableDeletion,
     /// Whether another request started it.
     pub(crate) was_deleted: bool,
+    /// Whether the table has only moved to the trash.
+    pub(crate) is_in_trash: bool,
     /// People that the identity repair has yet to process.
     pub(crate) people_left: u64,
 }
 
 impl CatalogService {
     /// Deletes a table and `tags`, and waits a short time for that to finish. With `started`, only
-    /// waits for the deletion that started at that index.
+    /// waits for the deletion that started at that index. Without `purge`, the table moves to the
+    /// trash if there is a grace period.
     ///
     /// # Errors
     /// NotFound; PermissionDenied; Conflict if the table is in use; those of the sequencer.
@@ -60,6 +63,7 @@ impl CatalogService {
         tags: Vec<Name>,
         request: Option<RequestId>,
         started: Option<LogIndex>,
+        purge: bool,
     ) -> Result<DeletionProgress> {
         self.context.leads().await;
         self.context.in_touch()?;
@@ -74,9 +78,21 @@ impl CatalogService {
         let exists = catalog.table_at(name.as_str(), catalog.applied).is_some();
         if exists && own.is_none() && started.is_none() {
             crate::service::delivery::record_refusals(&self.context, name).await?;
-            own = Some(self.start_deletion(name, tags, request).await?);
+            own = Some(self.start_deletion(name, tags, request, purge).await?);
         }
-        let id = find(&self.context.catalog(), name, started.or(own))?;
+        let (catalog, at) = (self.context.catalog(), started.or(own));
+        if let Some(table) = find_trashed(&catalog, name, at) {
+            if purge {
+                catalog.check_not_trashed(&table.schema.name)?;
+            }
+            return Ok(DeletionProgress {
+                deletion: table.as_deletion(),
+                was_deleted: own.is_none(),
+                is_in_trash: table.is_restorable(),
+                people_left: 0,
+            });
+        }
+        let id = find(&catalog, name, at)?;
         let mut applied = self.context.raft.applied();
         let is_finished = || !self.context.catalog().pending_undos.contains_key(&id);
         let _ = tokio::time::timeout(WAIT, applied.wait_for(|_| is_finished())).await;
@@ -90,6 +106,7 @@ impl CatalogService {
                 None => left.unwrap_or(catalog.people.created),
             },
             was_deleted: own.is_none(),
+            is_in_trash: false,
             deletion,
         })
     }
@@ -99,6 +116,7 @@ impl CatalogService {
         name: &Name,
         tags: Vec<Name>,
         request: Option<RequestId>,
+        purge: bool,
     ) -> Result<LogIndex> {
         let context = &self.context;
         let table = DataObject::Table(name.clone());
@@ -129,7 +147,11 @@ impl CatalogService {
         self.check_no_stream(catalog, name).await?;
         context.reaches(TABLE_DELETION_LEVEL).await;
         let random = || RequestId(format!("delete-table-{}", tagma_store::Nonce::random()));
-        let change = PeopleChange::DeleteTable(delete);
+        let change = if purge || context.catalog().grace_period().length_us == 0 {
+            PeopleChange::DeleteTable(delete)
+        } else {
+            PeopleChange::TrashTable(delete)
+        };
         let request = request.unwrap_or_else(random);
         Ok(context.sequencer.change(change, request).await?.index)
     }
@@ -220,6 +242,22 @@ impl CatalogService {
 fn streams(catalog: &Catalog) -> impl Iterator<Item = (&str, &Producer)> {
     let producers = catalog.producers.values();
     producers.filter_map(|producer| Some((producer.stream_name()?, producer)))
+}
+
+/// The table that moved to the trash at an index, or with the last deletion of its name.
+fn find_trashed<'a>(
+    catalog: &'a Catalog,
+    name: &Name,
+    started: Option<LogIndex>,
+) -> Option<&'a TrashedTable> {
+    let last_purged = catalog
+        .deletions_of(name)
+        .map(|(_, one)| one.undone.index)
+        .max();
+    let is_wanted = |index| started.map_or(Some(index) > last_purged, |at| at == index);
+    let named = catalog.trash.values().filter(|table| table.name == *name);
+    let found = named.filter(|table| is_wanted(table.index));
+    found.max_by_key(|table| table.index)
 }
 
 /// The deletion of a table that started at an index, or its last deletion.

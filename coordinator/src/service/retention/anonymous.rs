@@ -3,24 +3,54 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use tagma_cells::{columns::numbers, from_ipc};
 use tagma_core::{
-    ErrorKind, OneId, RowSeq,
-    catalog::{AnonymousExpiry, Catalog},
+    ErrorKind, LogIndex, OneId, RowSeq,
+    catalog::{AnonymousExpiry, Catalog, Command, Expected, RecordChange},
     row_changes::{KeyScan, RowSet, RowSetBuilder, ScannedRows},
     schema::HIDDEN_COLUMNS,
 };
 use tagma_identity::IdentityMap;
 use tagma_journal::{Erasure, ErasureTarget, KeyReader};
 
+use super::settings::revision;
 use crate::{
     clock::now_micros,
     error::{Error, Result},
+    proposal::propose_accepted,
     service::{Context, identity::erase::erase_behind},
 };
 
 /// The people in one entry. Writes pause while they are checked again.
 const PEOPLE_PER_ENTRY: usize = 10_000;
+
+/// The key of the record with the [`PendingExpiry`].
+const PENDING_KEY: &str = "retention/anonymous-expiry";
+
+/// The people who were inactive at the start of a grace period. An erasure is final, so only those
+/// who are still inactive at its end are erased.
+#[derive(Serialize, Deserialize)]
+struct PendingExpiry {
+    /// The revision of the settings. Any change starts a new grace period.
+    revision: LogIndex,
+    /// Rows from this `_seq` on were recent.
+    recent_seq: i64,
+    /// The running time at the start.
+    since_us: i64,
+}
+
+impl PendingExpiry {
+    fn of(catalog: &Catalog) -> Option<Self> {
+        let pending: Self = serde_json::from_str(&catalog.records.get(PENDING_KEY)?.body).ok()?;
+        (pending.revision == revision(catalog)).then_some(pending)
+    }
+}
+
+/// The `_seq` from which rows have arrived within the limit.
+fn recent_seq(catalog: &Catalog, expiry: &AnonymousExpiry) -> i64 {
+    catalog.arrived_before(now_micros() - expiry.max_age.micros())
+}
 
 /// Collects the people who have rows in some tables.
 struct PeopleReader {
@@ -120,7 +150,11 @@ impl ExpiryCheck {
     }
 }
 
-async fn find(context: &Context, expiry: &AnonymousExpiry) -> Result<(ExpiryCheck, Vec<OneId>)> {
+async fn find(
+    context: &Context,
+    expiry: &AnonymousExpiry,
+    recent_seq: i64,
+) -> Result<(ExpiryCheck, Vec<OneId>)> {
     let catalog = context.catalog();
     let types = catalog.identifiers.values().filter_map(|one| {
         let mut names = expiry.identifier_types.iter();
@@ -130,7 +164,7 @@ async fn find(context: &Context, expiry: &AnonymousExpiry) -> Result<(ExpiryChec
     let mut check = ExpiryCheck {
         types: types.collect(),
         active: RowSet::default(),
-        next_seq: catalog.arrived_before(now_micros() - expiry.max_age.micros()),
+        next_seq: recent_seq,
         map: context.directory.snapshot(),
     };
     if check.next_seq == 0 {
@@ -150,7 +184,8 @@ async fn find(context: &Context, expiry: &AnonymousExpiry) -> Result<(ExpiryChec
 /// Unavailable if a shard cannot be read.
 pub(crate) async fn count(context: &Context, expiry: &AnonymousExpiry) -> Result<u64> {
     let _permit = context.gates.insights.enter().await?;
-    Ok(find(context, expiry).await?.1.len() as u64)
+    let recent = recent_seq(&context.catalog(), expiry);
+    Ok(find(context, expiry, recent).await?.1.len() as u64)
 }
 
 /// Whether rows may have moved to a split person, whom an earlier scan then took for inactive.
@@ -160,18 +195,57 @@ fn may_have_split(before: &Catalog, now: &Catalog) -> bool {
     now.rows_returned != before.rows_returned
         || now.reresolution != before.reresolution
         || now.table_deletions != before.table_deletions
+        || now.trash != before.trash
         || !before.pending_undos.is_empty()
         || undos.any(|undo| undo.index > before.applied)
 }
 
-/// Erases the people who have expired, while `expiry` is in force. Returns their number.
+/// Erases the people who have been expired for the grace period. Returns their number, or `None`
+/// if no grace period has ended.
 ///
 /// # Errors
 /// Unavailable if a shard cannot be read, or identities are being repaired.
+pub(crate) async fn expire(context: &Context, expiry: &AnonymousExpiry) -> Result<Option<u64>> {
+    let catalog = context.catalog();
+    let grace = catalog.grace_period();
+    if catalog.retention().anonymous.as_ref() != Some(expiry) {
+        return Ok(None);
+    }
+    let pending = PendingExpiry::of(&catalog);
+    if pending
+        .as_ref()
+        .is_some_and(|one| grace.left_us(one.since_us) > 0)
+    {
+        return Ok(None);
+    }
+    let recent = recent_seq(&catalog, expiry);
+    if grace.length_us == 0 {
+        return erase_inactive(context, expiry, recent).await.map(Some);
+    }
+    let mut erased = None;
+    if let Some(pending) = pending {
+        erased = Some(erase_inactive(context, expiry, recent.min(pending.recent_seq)).await?);
+    }
+    let next = PendingExpiry {
+        revision: revision(&catalog),
+        recent_seq: recent,
+        since_us: grace.running_us,
+    };
+    let body = serde_json::to_string(&next).unwrap_or_default();
+    let change = RecordChange::put(PENDING_KEY, Expected::Any, body);
+    propose_accepted(&context.raft, Command::ChangeRecords(vec![change]), None).await?;
+    Ok(erased)
+}
+
+/// Erases the anonymous people without a row from a `_seq` on, while `expiry` is in force.
 #[tagma_macros::boxed]
-pub(crate) async fn expire(context: &Context, expiry: &AnonymousExpiry) -> Result<u64> {
+async fn erase_inactive(
+    context: &Context,
+    expiry: &AnonymousExpiry,
+    recent_seq: i64,
+) -> Result<u64> {
     let before = context.catalog();
-    let (mut check, found) = find(context, expiry).await?;
+    let (mut check, found) = find(context, expiry, recent_seq).await?;
     let mut erased = 0;
     for candidates in found.chunks(PEOPLE_PER_ENTRY) {
         // The first scan leaves few rows for the one during which writes wait.

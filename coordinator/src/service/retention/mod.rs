@@ -1,4 +1,5 @@
-//! Retention: its settings, and the expiry of anonymous people.
+//! Retention: its settings, the trash, and the expiry of anonymous people.
 
 pub(crate) mod anonymous;
 pub(crate) mod settings;
+pub(crate) mod trash;

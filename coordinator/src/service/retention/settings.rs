@@ -9,6 +9,7 @@ use tagma_core::{
     message,
     schema::{MaxAge, Name},
     segment::nearest,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
 use crate::{
@@ -59,6 +60,26 @@ pub(crate) fn max_age(text: &str) -> Result<Option<MaxAge>> {
     let parsed = (!text.is_empty()).then(|| text.parse::<MaxAge>());
     let invalid = |message| Error::new(ErrorKind::Invalid, message);
     parsed.transpose().map_err(invalid)
+}
+
+/// Reads the length of the grace period; an empty text keeps the current one.
+///
+/// # Errors
+/// Invalid.
+pub(crate) fn grace_us(catalog: &Catalog, text: &str) -> Result<Option<i64>> {
+    if text == "off" {
+        return Ok(Some(0));
+    }
+    let given = max_age(text)?.map(MaxAge::micros);
+    let length_us = given.or(catalog.retention().grace_us);
+    Ok(length_us.filter(|length| *length != MICROS_PER_DAY))
+}
+
+/// The length of the grace period, as [`grace_us`] reads it.
+pub(crate) fn grace_text(settings: &RetentionSettings) -> String {
+    let seconds = settings.grace_us.unwrap_or(MICROS_PER_DAY) / MICROS_PER_SECOND;
+    let length = format!("{seconds}s").parse::<MaxAge>();
+    length.map_or_else(|_| "off".to_owned(), |length| length.to_string())
 }
 
 /// Reads the expiry of anonymous people.

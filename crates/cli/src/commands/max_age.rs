@@ -26,8 +26,9 @@ pub(crate) enum MaxAgeVerb {
 ///     tagma max-age table page_views 400d --dry-run
 ///     tagma max-age table page_views 400d --yes
 ///
-/// Older rows are deleted permanently, and disappear from every result, also with --at. A row
-/// without a time expires by its arrival. People stay linked as before.
+/// Older rows disappear from every result, also with --at, and are deleted permanently after the
+/// grace period. Until then, a longer limit restores them. A row without a time expires by its
+/// arrival. People stay linked as before.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct TableArgs {
@@ -53,7 +54,7 @@ pub(crate) struct TableArgs {
     group = ArgGroup::new("change")
         .required(true)
         .multiple(true)
-        .args(["anonymous", "anonymous_types", "deliveries", "tasks", "outcomes"])
+        .args(["anonymous", "anonymous_types", "deliveries", "tasks", "outcomes", "grace"])
 )]
 pub(crate) struct SetArgs {
     /// Time without a new row after which an anonymous person is erased
@@ -71,6 +72,9 @@ pub(crate) struct SetArgs {
     /// Maximum age of the rows in the table of delivery outcomes
     #[arg(long, value_name = "AGE", value_parser = parse_limit)]
     outcomes: Option<Limit>,
+    /// Running time for which deleted tables and expired rows can be restored; initially 1d
+    #[arg(long, value_name = "AGE", value_parser = parse_limit)]
+    grace: Option<Limit>,
     #[command(flatten)]
     confirmation: Confirmation,
 }
@@ -213,6 +217,10 @@ fn edit(settings: &mut RetentionSettings, args: &SetArgs) -> bool {
             *setting = new.map(|age| age.to_string()).unwrap_or_default();
         }
     }
+    if let Some(Limit(new)) = args.grace {
+        deletes |= new < settings.grace.parse::<MaxAge>().ok();
+        settings.grace = new.map_or_else(|| "off".to_owned(), |age| age.to_string());
+    }
     if !args.anonymous_types.is_empty() || settings.anonymous.is_empty() {
         settings.anonymous_types.clone_from(&args.anonymous_types);
     }
@@ -231,6 +239,7 @@ fn settings_json(settings: &RetentionSettings) -> Value {
         "deliveries": text(&settings.deliveries),
         "tasks": text(&settings.tasks),
         "outcomes": text(&settings.outcomes),
+        "grace": text(&settings.grace),
     })
 }
 
@@ -245,6 +254,7 @@ fn settings_grid(settings: &RetentionSettings) -> Grid {
         ("deliveries", &settings.deliveries, "end"),
         ("tasks", &settings.tasks, "end"),
         ("delivery outcomes", &settings.outcomes, "outcome"),
+        ("trash", &settings.grace, "deletion or expiry"),
     ] {
         grid.row([data.to_owned(), age_text(age), since.to_owned()]);
     }

@@ -38,3 +38,4 @@ pub(crate) mod stream;
 pub(crate) mod table;
 pub(crate) mod tag;
 pub(crate) mod template;
+pub(crate) mod trash;

@@ -79,7 +79,7 @@ impl Cluster {
 
     /// Moves the cutoffs of the tables with a maximum age to today. Their rows stay.
     pub(super) fn move_cutoffs(&mut self) {
-        for (table, cutoff) in self.node.catalog.due_cutoffs(&[], self.node.now) {
+        for (table, cutoff) in self.node.catalog.due_cutoffs(&[], &[], self.node.now) {
             self.node.catalog.row_cutoffs.insert(table, cutoff);
         }
     }

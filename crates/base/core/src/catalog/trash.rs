@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     history::History,
     outcome::Refusal,
-    state::{Catalog, ProducerId},
-    table_deletion::DeleteTable,
+    state::{Catalog, ProducerId, Undone},
+    table_deletion::{DeleteTable, OldLoadRows, TableDeletion},
 };
 use crate::{
     access::Label,
@@ -53,6 +53,25 @@ impl TrashedTable {
     /// The stored name of the table that is deleted with this number of the chain.
     pub fn stored_name(chain: u64) -> Name {
         Name::new(&format!("_deleted_table_{chain}")).expect("a valid name")
+    }
+
+    /// Its move to the trash, as a finished deletion that has changed no person.
+    pub fn as_deletion(&self) -> TableDeletion {
+        TableDeletion {
+            schema: TableSchema {
+                name: self.name.clone(),
+                ..self.schema.clone()
+            },
+            rows: self.rows,
+            undone: Undone {
+                index: self.index,
+                settled: Some(self.index),
+                ..Undone::default()
+            },
+            tag_labels: self.tag_labels.clone(),
+            identifier_types: Vec::new(),
+            old_load_rows: OldLoadRows::new(),
+        }
     }
 
     /// Whether it is still in the trash.
@@ -123,14 +142,17 @@ impl Catalog {
         Refusal::new(ErrorKind::NotFound, message)
     }
 
-    /// Rejects the undo of a load whose table is in the trash.
-    pub(super) fn check_not_trashed(&self, stored: &Name) -> Result<(), Refusal> {
+    /// Rejects a change of the table in the trash that has this stored name.
+    ///
+    /// # Errors
+    /// Conflict.
+    pub fn check_not_trashed(&self, stored: &Name) -> Result<(), Refusal> {
         let Some(table) = self.trashed_table(stored) else {
             return Ok(());
         };
         let message = message!(
             "table_in_trash",
-            "table `{table}` is in the trash: restore or purge it",
+            "table `{table}` is in the trash: use `tagma trash restore` or `tagma trash purge`",
             table = table.name
         );
         Err(Refusal::new(ErrorKind::Conflict, message))

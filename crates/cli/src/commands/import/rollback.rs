@@ -121,7 +121,7 @@ impl ImportChange {
 
     fn remedy(&self) -> String {
         match self {
-            Self::Table(name) => format!("run `tagma table delete {name}`"),
+            Self::Table(name) => format!("run `tagma table delete {name} --purge`"),
             Self::Connector(name) => format!("run `tagma connector delete {name}`"),
             Self::Load(producer) | Self::ResumedLoad(producer) => {
                 format!("run `tagma load undo {producer}`")
@@ -149,6 +149,8 @@ async fn delete_table(name: &str, connection: &Connection) -> Result<u64, Failur
     let mut request = DeleteTableRequest {
         name: name.to_owned(),
         request_id: request_id(),
+        // The import's people and merges must not outlast it.
+        purge: true,
         ..DeleteTableRequest::default()
     };
     loop {

@@ -9,12 +9,13 @@ use crate::{
     output::{Bars, quantity},
 };
 
-/// Permanently delete a table with its rows and dead letters
+/// Delete a table with its rows and dead letters
 ///
 ///     tagma table delete orders
+///     tagma table delete orders --purge
 ///
-/// Also removes people known only from the table, and splits people linked only by it. Afterwards,
-/// the name can be used for a new table, and the same files can be loaded again. Fails if a tag,
+/// The table moves to the trash for a day, and its name is free for a new table. Its purge then
+/// removes people known only from the table, and splits people linked only by it. Fails if a tag,
 /// segment, template or row scope reads the table, or if a load or stream is writing to it. If the
 /// command is interrupted, the work continues in the cluster.
 #[derive(Debug, clap::Args)]
@@ -25,12 +26,17 @@ pub(crate) struct DeleteArgs {
     /// Delete this tag in the same step, such as one that reads the table; can be repeated
     #[arg(long = "delete-tag", value_name = "TAG")]
     deleted_tags: Vec<String>,
+    /// Remove the table permanently and repair identities now, instead of moving it to the trash
+    #[arg(long)]
+    purge: bool,
 }
 
 #[derive(Debug, Serialize)]
 struct Answer {
     table: String,
     already_deleted: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    in_trash: bool,
     /// The index from which the table is gone.
     index: u64,
     /// The index from which identities are repaired.
@@ -53,6 +59,7 @@ pub(crate) async fn run(
         request_id: request_id(),
         log_index: 0,
         delete_tags: args.deleted_tags.clone(),
+        purge: args.purge,
     };
     let first = connection.delete_table(request).await?;
     let already_deleted = first.was_deleted;
@@ -61,6 +68,7 @@ pub(crate) async fn run(
     let answer = Answer {
         table: args.name.to_lowercase(),
         already_deleted,
+        in_trash: finished.is_in_trash,
         index: finished.log_index,
         finished_index: finished.finished_log_index,
         rows: finished.rows,
@@ -105,6 +113,16 @@ async fn finished(
 
 fn lines(answer: &Answer) -> Vec<String> {
     let Answer { table, index, .. } = answer;
+    if answer.in_trash {
+        return vec![
+            format!("table `{table}` moved to the trash at index {index}"),
+            format!("to take this back, run `tagma trash restore {table}`"),
+            format!(
+                "its people and their merges remain until it is purged: to do that now, run \
+                 `tagma trash purge {table}`"
+            ),
+        ];
+    }
     let mut lines = vec![if answer.already_deleted {
         format!("table `{table}` was already deleted at index {index}")
     } else {

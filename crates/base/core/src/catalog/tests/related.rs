@@ -90,7 +90,7 @@ fn a_child_follows_the_maximum_age_of_its_parent() {
     let mut log = shop(ORDERS);
     assert_eq!(table(&log, "items").max_age, None);
     let limited = format!("{ORDERS}max_age: 730d");
-    let due = log.catalog.due_cutoffs(&declared_tables(&limited), 0);
+    let due = log.catalog.due_cutoffs(&declared_tables(&limited), &[], 0);
     let due = Vec::from_iter(due.iter().map(|(table, _)| table.as_str()));
     assert_eq!(due, ["orders", "items"]);
     assert_eq!(define(&mut log, &[&limited]), None);

@@ -1,0 +1,191 @@
+//! Lists, restores and purges what is in its grace period: deleted tables and expired rows.
+
+use tagma_core::{
+    ErrorKind, LogIndex,
+    access::Label,
+    catalog::{ApplyDocuments, Catalog, DeleteTable, RequestId, TrashedTable},
+    message,
+    row_changes::RowCutoff,
+    schema::{MaxAge, Name},
+};
+
+use crate::{
+    error::{Error, Result},
+    sequencer::PeopleChange,
+    service::{Context, MergeWaiters},
+};
+
+/// A deleted table, or the expired rows of a current one.
+pub(crate) struct TrashItem {
+    pub(crate) table: Name,
+    pub(crate) contents: TrashContents,
+    /// The running time until its removal starts, in microseconds.
+    pub(crate) left_us: i64,
+}
+
+/// What a [`TrashItem`] holds.
+pub(crate) enum TrashContents {
+    Table {
+        index: LogIndex,
+        deleted_us: i64,
+        rows: u64,
+    },
+    ExpiredRows(Option<MaxAge>),
+}
+
+/// The items that the caller may see.
+pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
+    let (visible, catalog) = (context.listed_catalog().await, context.catalog());
+    let grace = catalog.grace_period();
+    let mut items = Vec::new();
+    for table in visible_tables(context, &catalog) {
+        items.push(TrashItem {
+            table: table.name.clone(),
+            contents: TrashContents::Table {
+                index: table.index,
+                deleted_us: table.deleted_us,
+                rows: table.rows,
+            },
+            left_us: grace.left_us(table.since_us),
+        });
+    }
+    for (table, cutoff) in &catalog.row_cutoffs {
+        let is_visible = visible.table_at(table.as_str(), visible.applied).is_some();
+        if let Some(left_us) = cutoff.grace_left_us(grace).filter(|_| is_visible) {
+            items.push(TrashItem {
+                table: table.clone(),
+                contents: TrashContents::ExpiredRows(cutoff.max_age),
+                left_us,
+            });
+        }
+    }
+    items
+}
+
+/// The tables in the trash whose columns the caller may see, oldest first.
+fn visible_tables<'a>(context: &Context, catalog: &'a Catalog) -> Vec<&'a TrashedTable> {
+    let limit = context.caller.label_limit();
+    let mut tables = Vec::from_iter(catalog.trashed_tables());
+    tables.retain(|table| {
+        let mut levels = table.schema.sensitivity.iter();
+        levels.all(|(_, level)| limit.join(Label::of(*level)) == limit)
+    });
+    tables.sort_by_key(|table| table.index);
+    tables
+}
+
+/// The stored names of the visible tables that had a name, and were deleted at `index` if given.
+fn stored_names(context: &Context, name: &Name, index: Option<LogIndex>) -> Vec<Name> {
+    let catalog = context.catalog();
+    let mut tables = visible_tables(context, &catalog);
+    tables.retain(|table| table.name == *name && index.is_none_or(|at| at == table.index));
+    Vec::from_iter(tables.iter().map(|table| table.schema.name.clone()))
+}
+
+/// Restores a deleted table. Returns the index from which it exists again.
+///
+/// # Errors
+/// NotFound; Conflict if `index` is needed, or as [`Catalog::check_restorable`].
+pub(crate) async fn restore(
+    context: &Context,
+    name: &Name,
+    index: Option<LogIndex>,
+) -> Result<LogIndex> {
+    context.leads().await;
+    let mut names = stored_names(context, name, index);
+    let stored = names.pop().ok_or_else(|| Catalog::not_in_trash(name))?;
+    if !names.is_empty() {
+        let message = message!(
+            "trash_ambiguous",
+            "the trash has several tables named `{table}`: choose one with --index, as `tagma \
+             trash list` shows it",
+            table = name
+        );
+        return Err(Error::new(ErrorKind::Conflict, message));
+    }
+    context.catalog().check_restorable(&stored)?;
+    let change = PeopleChange::RestoreTable(stored);
+    Ok(context.sequencer.change(change, request_id()).await?.index)
+}
+
+/// Ends the grace period of the deleted tables with a name and, without `index`, of the expired
+/// rows of the table that has it now. Returns the last entry, after identities are repaired.
+///
+/// # Errors
+/// NotFound if there is nothing to purge; those of the sequencer.
+pub(crate) async fn purge(
+    context: &Context,
+    name: &Name,
+    index: Option<LogIndex>,
+) -> Result<LogIndex> {
+    context.leads().await;
+    let _waiting = MergeWaiters::shared(context).wait();
+    let items = list(context).await;
+    let has_rows = items
+        .iter()
+        .any(|item| item.table == *name && matches!(item.contents, TrashContents::ExpiredRows(_)));
+    let mut last = None;
+    if has_rows && index.is_none() {
+        let documents = ApplyDocuments {
+            cutoffs: vec![(name.clone(), RowCutoff::default())],
+            ..ApplyDocuments::default()
+        };
+        last = Some(context.sequencer.define(documents, request_id()).await?.0);
+    }
+    for stored in stored_names(context, name, index) {
+        last = Some(purge_table(context, stored).await?);
+    }
+    let last = last.ok_or_else(|| Catalog::not_in_trash(name))?;
+    let is_repaired = || {
+        context
+            .catalog()
+            .pending_undos
+            .values()
+            .all(|at| *at > last)
+    };
+    let mut applied = context.raft.applied();
+    let _ = tokio::time::timeout(REPAIR_WAIT, applied.wait_for(|_| is_repaired())).await;
+    Ok(context.catalog().applied)
+}
+
+/// The longest time for which a purge waits for the identity repair, which continues without it.
+const REPAIR_WAIT: std::time::Duration = std::time::Duration::from_secs(10);
+
+/// Purges the tables whose grace period has ended.
+///
+/// # Errors
+/// Those of the sequencer.
+pub(crate) async fn purge_due(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    let grace = catalog.grace_period();
+    let mut due = Vec::from_iter(catalog.trashed_tables());
+    due.retain(|table| grace.left_us(table.since_us) == 0);
+    for table in due {
+        purge_table(context, table.schema.name.clone()).await?;
+    }
+    Ok(())
+}
+
+async fn purge_table(context: &Context, stored: Name) -> Result<LogIndex> {
+    let change = PeopleChange::DeleteTable(DeleteTable {
+        table: stored,
+        checked: context.catalog().defined,
+        tag_labels: std::collections::BTreeMap::new(),
+        tags: Vec::new(),
+    });
+    Ok(context.sequencer.change(change, request_id()).await?.index)
+}
+
+/// Whether anything waits for the running time to advance.
+pub(crate) fn is_waiting(catalog: &Catalog) -> bool {
+    let grace = catalog.grace_period();
+    let mut cutoffs = catalog.row_cutoffs.values();
+    grace.length_us > 0
+        && (catalog.trashed_tables().next().is_some()
+            || cutoffs.any(|cutoff| cutoff.grace_left_us(grace).is_some())
+            || catalog.retention().anonymous.is_some())
+}
+
+fn request_id() -> RequestId {
+    RequestId(format!("trash-{}", tagma_store::Nonce::random()))
+}
