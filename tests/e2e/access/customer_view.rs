@@ -526,3 +526,29 @@ async fn summaries_agree_with_the_sql_views() -> Result<()> {
     assert!(page.into_inner().entries.is_empty());
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_event_that_lists_thousands_of_skus_breaks_no_summary() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let admin = &store.admin;
+    let skus = Vec::from_iter((0..3_000).map(|sku| format!("'sku{sku}'"))).join(", ");
+    let definitions = DEFINITIONS.replace("category <> 'sample'", &format!("category IN ({skus})"));
+    admin.ask(&["apply", "-f", &store.file("shop.yaml", &definitions)?])?;
+    // With more than 10,000 orders, a summary reads the event's SQL view.
+    let mut rows = "member,at,number,category,state,paid,back,currency\n".to_owned();
+    for (member, orders) in [("ann", 2), ("till", 10_001)] {
+        for order in 0..orders {
+            writeln!(
+                rows,
+                "{member},2026-01-10T10:00:00Z,{member}{order},sku7,done,1,0,USD"
+            )?;
+        }
+    }
+    rows.push_str("ann,2026-01-10T10:00:00Z,other,unlisted,done,1,0,USD\n");
+    admin.ask(&["load", &store.file("rows.csv", &rows)?, "--table", "lines"])?;
+    admin.ask(&["count", "TRUE", "--linearizable"])?;
+    let staff = store.session(&["--role", "staff", "--clearance", "sensitive"])?;
+    assert_eq!(summary(&staff, "member:ann").await?.occurrences, 2);
+    assert_eq!(summary(&staff, "member:till").await?.occurrences, 10_001);
+    Ok(())
+}
