@@ -1,8 +1,10 @@
 //! Partial failures, disasters and upgrades of three coordinators and three workers on MinIO.
 
 mod clouds;
+mod copies;
 mod damage;
 mod idle;
+mod keyed_orders;
 mod lost_disks;
 mod orders;
 mod proxy;
