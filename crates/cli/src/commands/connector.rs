@@ -193,11 +193,15 @@ async fn control(
 }
 
 /// Makes a connector read its source now, and waits until it has caught up.
-pub(super) async fn run_once(name: &str, connection: &Connection) -> Result<Connector, Failure> {
+pub(super) async fn run_once(
+    name: &str,
+    allow_deletions: bool,
+    connection: &Connection,
+) -> Result<Connector, Failure> {
     let args = RunArgs {
         name: Name::new(name).map_err(|error| Failure::internal("invalid connector", error))?,
         compare: false,
-        allow_deletions: false,
+        allow_deletions,
     };
     catch_up(&args, connection).await
 }

@@ -1,4 +1,5 @@
-//! `tagma channel import-contacts`: WeCom's contacts become an ordinary load.
+//! `tagma channel import-contacts`: runs the table's WeCom connector. Without one, the channel's
+//! contacts become an ordinary load.
 
 use std::{io::Write, path::Path, time::SystemTime};
 
@@ -11,10 +12,15 @@ use tagma_load::{
     export::{Existing, NewFile},
     load_files,
 };
-use tagma_proto::pb::{catalog::v1::ListTablesRequest, delivery::v1::ListContactsRequest};
+use tagma_proto::pb::{
+    catalog::v1::ListTablesRequest,
+    delivery::v1::ListContactsRequest,
+    ingest::v1::{Connector, ListConnectorsRequest},
+};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    commands::connector::run_once,
     console::Console,
     output::{Bars, Instant, quantity, text},
 };
@@ -37,7 +43,7 @@ const RELEASED_FILE_NAME: &str = "wecom-contacts.ndjson";
 ///
 /// The table is created if it does not exist. It has one row for each pair of a staff member and a
 /// customer, with the columns staff, external_userid, unionid, added_at and imported_at. A later
-/// import replaces the rows. A `wecom` connector keeps a table current by itself.
+/// import replaces the rows. If the table belongs to a `wecom` connector, that is run instead.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct ImportArgs {
@@ -73,6 +79,12 @@ pub(super) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let listed = connection.list_connectors(ListConnectorsRequest {}).await?;
+    let mut connectors = listed.connectors.iter();
+    let own = connectors.find(|one| one.kind == "wecom" && one.table == args.table.as_str());
+    if let Some(connector) = own {
+        return run_connector(args, connector, connection, console).await;
+    }
     let directory = tempfile::tempdir();
     let directory =
         directory.map_err(|error| Failure::internal("cannot create a temporary file", error))?;
@@ -112,6 +124,35 @@ pub(super) async fn run(
         thousands(answer.rejected),
         quantity(answer.created, "person", "people"),
         quantity(answer.deleted, "contact", "contacts")
+    ));
+    console.json(&answer).map(drop)
+}
+
+/// A load would change rows behind the connector's back, which derives events from differences.
+async fn run_connector(
+    args: &ImportArgs,
+    before: &Connector,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let name = &before.name;
+    if args.keep_missing || !args.ids.is_empty() {
+        return Err(Failure::Usage(format!(
+            "--id and --keep-missing do not apply to the table of connector `{name}`"
+        )));
+    }
+    let after = run_once(name, args.allow_deletions, connection).await?;
+    let answer = Answer {
+        table: after.table,
+        rows: after.rows.saturating_sub(before.rows),
+        rejected: after.rejected.saturating_sub(before.rejected),
+        ..Answer::default()
+    };
+    console.warn(after.warnings);
+    let changes = quantity(answer.rows, "change", "changes");
+    console.note(&format!(
+        "connector {name} wrote {changes} to {}",
+        answer.table
     ));
     console.json(&answer).map(drop)
 }

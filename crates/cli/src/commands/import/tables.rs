@@ -280,7 +280,8 @@ async fn connect_table(
             session.console.warn(vec![warning]);
             continue;
         }
-        let caught_up = unless_stopped(session.stop, run_once(&connector.name, connection)).await?;
+        let caught_up =
+            unless_stopped(session.stop, run_once(&connector.name, false, connection)).await?;
         rows += caught_up.rows;
         rejected += caught_up.rejected;
         session.console.warn(caught_up.warnings);
