@@ -30,10 +30,7 @@ pub(super) async fn plan_delivery(
         needed: need.needed,
         available: need.available,
     });
-    let mut suggestions = engine.delay_suggestions(&context.author(), &spec).await?;
-    // The plan counts only the messages that the service is certain to reject.
-    let variables = engine.check_variables(&context.author(), &spec).await?;
-    suggestions.extend(variables.unwrap_or_default());
+    let suggestions = engine.delay_suggestions(&context.author(), &spec).await?;
     let (suggestions, suggestion_details) = tagma_proto::messages_to_wire(&suggestions);
     Ok(pb::PlanDeliveryResponse {
         suggestions,

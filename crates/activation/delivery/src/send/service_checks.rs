@@ -146,7 +146,7 @@ impl Engine {
         let warning = message!(
             "launch_no_callbacks",
             "channel `{channel}` receives no callbacks, so a reply such as STOP or a complaint \
-             opts nobody out: set its `callback_token`, and enter its URL at the service",
+             opts nobody out: set its `callback_token`, and turn them on at the service",
             channel = channel.name()
         );
         Ok((!is_received).then_some(warning))
