@@ -15,7 +15,12 @@ import {
 import { useState } from "react";
 import { useWrite } from "@/api";
 import { useTables } from "@/api/catalog";
-import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import {
+  type Connector,
+  type ConnectorKind,
+  ConnectorService,
+  type ConnectorSetting,
+} from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import { isLoadable } from "@/features/sources/mapping";
 import { useCommon } from "@/i18n";
 import { useFormat } from "@/i18n/format";
@@ -31,24 +36,53 @@ import {
   completed,
   defaultsOf,
   hasContacts,
-  KINDS,
-  kindOf,
-  SETTINGS,
-  type Setting,
   type SettingValue,
   secretKeys,
+  settingsOf,
+  useLabel,
 } from "./settings";
 import { useT } from "./texts";
 
 interface InputProps {
-  setting: Setting;
+  setting: ConnectorSetting;
   value: SettingValue;
   onChange(value: SettingValue): void;
 }
 
+/** One `KEY: VALUE` a line. */
+function MapInput({ setting, value, onChange }: InputProps) {
+  const label = useLabel();
+  const [text, setText] = useState(() =>
+    Object.entries(value ?? {})
+      .map(([key, own]) => `${key}: ${own}`)
+      .join("\n"),
+  );
+  function change(typed: string) {
+    const lines = typed.split("\n").filter((line) => line.trim() !== "");
+    const pairs = lines.map((line) => {
+      const [key = "", ...rest] = line.split(":");
+      return [key.trim(), rest.join(":").trim()];
+    });
+    setText(typed);
+    onChange(Object.fromEntries(pairs));
+  }
+  return (
+    <Textarea
+      label={label("key", setting.name)}
+      placeholder={setting.example}
+      rows={6}
+      value={text}
+      onChange={({ target }) => change(target.value)}
+    />
+  );
+}
+
 function SettingInput({ setting, value, onChange }: InputProps) {
-  const [t, { key, type, example: placeholder, required }] = [useT(), setting];
-  const [shared, text] = [{ label: t(`key.${key}`), placeholder, required }, String(value ?? "")];
+  const label = useLabel();
+  const { name, type, example, required } = setting;
+  if (type === "map") return <MapInput setting={setting} value={value} onChange={onChange} />;
+  const shared = { label: label("key", name), placeholder: example || undefined, required };
+  const text = String(value ?? "");
   if (type === "secret") return <SecretInput {...shared} value={text} onChange={onChange} />;
   if (type === "flag")
     return (
@@ -69,12 +103,12 @@ function SettingInput({ setting, value, onChange }: InputProps) {
         onChange={({ target }) => onChange(target.value)}
       />
     );
-  if (Array.isArray(type))
+  if (type === "choice")
     return (
       <Select
         {...shared}
         allowDeselect
-        data={type}
+        data={setting.choices}
         value={text || null}
         onChange={(chosen) => onChange(chosen ?? undefined)}
       />
@@ -90,35 +124,42 @@ function SettingInput({ setting, value, onChange }: InputProps) {
 }
 
 interface Props {
+  kinds: ConnectorKind[];
+  /** That of `saved`, or the one that a new connector starts with. */
+  initialKind: ConnectorKind;
   saved?: Connector;
   onClose(): void;
   onSaved(name: string): void;
 }
 
-export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
+export function ConnectorEditor({ kinds, initialKind, saved, onClose, onSaved }: Props) {
   const [t, common, f] = [useT(), useCommon(), useFormat()];
   const save = useWrite(ConnectorService.method.saveConnector);
   const test = useWrite(ConnectorService.method.testConnector);
   const tables = useTables().data?.tables.filter(isLoadable);
-  const [kind, setKind] = useState(kindOf(saved?.kind));
+  const label = useLabel();
+  const [kind, setKind] = useState(initialKind);
   const [draft, setDraft] = useState<ConnectorDocument>(() =>
     saved ? JSON.parse(saved.json) : { connector: "", ...defaultsOf(kind) },
   );
   const zone = useZoneLabel(draft.timezone);
   const document = isName(draft.connector) && completed(draft, kind);
-  const input = (setting: Setting) => (
+  const values = settingsOf(draft, kind.name);
+  const input = (setting: ConnectorSetting) => (
     <SettingInput
-      key={`${kind} ${setting.key}`}
+      key={`${kind.name} ${setting.name}`}
       setting={setting}
-      value={draft[kind]?.[setting.key]}
-      onChange={(value) => setDraft({ ...draft, [kind]: { ...draft[kind], [setting.key]: value } })}
+      value={values[setting.name]}
+      onChange={(value) =>
+        setDraft({ ...draft, [kind.name]: { ...values, [setting.name]: value } })
+      }
     />
   );
   const { settings, secrets } = splitSecrets(
-    (document ? document[kind] : undefined) ?? {},
+    document ? settingsOf(document, kind.name) : {},
     secretKeys(kind),
   );
-  const request = { json: JSON.stringify({ ...(document || {}), [kind]: settings }), secrets };
+  const request = { json: JSON.stringify({ ...(document || {}), [kind.name]: settings }), secrets };
   const isTested = JSON.stringify(test.variables) === JSON.stringify(request);
   function submit() {
     save.mutate(
@@ -127,8 +168,9 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
     );
   }
   function choose(name: string) {
-    const next = kindOf(name);
-    if (hasContacts(kind) || hasContacts(next)) setDraft({ ...draft, ...defaultsOf(next) });
+    const next = kinds.find((one) => one.name === name) ?? kind;
+    const keepsTable = !hasContacts(kind) && !hasContacts(next);
+    setDraft({ ...draft, ...defaultsOf(next), ...(keepsTable && { table: draft.table }) });
     setKind(next);
   }
   const footer = (
@@ -160,9 +202,9 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
           <>
             <SegmentedControl
               aria-label={t("kind")}
-              value={kind}
+              value={kind.name}
               onChange={choose}
-              data={KINDS.map((value) => ({ value, label: t(`kind.${value}`) }))}
+              data={kinds.map(({ name }) => ({ value: name, label: label("kind", name) }))}
             />
             <TextInput
               required
@@ -173,11 +215,11 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
             />
           </>
         )}
-        {hasContacts(kind) ? (
+        {hasContacts(kind) || kind.trigger === "requests" ? (
           <TextInput
             required
             label={t("table")}
-            description={t("table.created")}
+            description={t(hasContacts(kind) ? "table.created" : "table.proposed")}
             value={draft.table}
             onChange={({ target }) => setDraft({ ...draft, table: target.value })}
           />
@@ -191,9 +233,9 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
             onChange={(table) => setDraft({ ...draft, table: table ?? "" })}
           />
         )}
-        {kind === "official_account" && <MenuWarning />}
-        {SETTINGS[kind].main.map(input)}
-        {kind !== "kafka" && (
+        {kind.name === "official_account" && <MenuWarning />}
+        {kind.settings.filter((one) => !one.advanced).map(input)}
+        {kind.trigger === "schedule" && (
           <TextInput
             required
             label={t("schedule")}
@@ -205,7 +247,7 @@ export function ConnectorEditor({ saved, onClose, onSaved }: Props) {
         <details>
           <summary>{t("advanced")}</summary>
           <Stack gap="sm" mt="sm">
-            {SETTINGS[kind].more.map(input)}
+            {kind.settings.filter((one) => one.advanced).map(input)}
           </Stack>
         </details>
       </Stack>

@@ -3,7 +3,11 @@
 import { Alert, Badge, Button, Group, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useWrite, write } from "@/api";
-import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import {
+  type Connector,
+  type ConnectorKind,
+  ConnectorService,
+} from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import { useSession } from "@/api/session";
 import { useCommon } from "@/i18n";
 import { useWarningTexts } from "@/i18n/errors";
@@ -20,7 +24,8 @@ import { STORED } from "../delivery-form/secrets";
 import { useT as useFormT } from "../delivery-form/texts";
 import { TableLink } from "../sources/TableLink";
 import { ContactSetup } from "./ContactSetup";
-import { type ConnectorDocument, hasContacts, kindOf, secretKeys } from "./settings";
+import { InboundRequests } from "./InboundRequests";
+import { type ConnectorDocument, hasContacts, secretKeys, settingsOf, useLabel } from "./settings";
 import { useT } from "./texts";
 
 const STATES = [
@@ -40,11 +45,12 @@ export function StateBadge({ state }: { state: string }) {
 
 interface Props {
   connector: Connector;
+  kind: ConnectorKind;
   onEdit(): void;
   onClose(): void;
 }
 
-export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
+export function ConnectorPanel({ connector, kind, onEdit, onClose }: Props) {
   const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
   const control = useWrite(ConnectorService.method.controlConnector);
   const [deleting, setDeleting] = useState(false);
@@ -52,13 +58,14 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
   const { name, state, lastError, json, revision } = connector;
   const warnings = useWarningTexts()(connector);
   const time = (unixUs?: bigint) => f.time(unixUs) + (unixUs ? ` ${zoneOffset(f.zone)}` : "");
-  const [kind, document] = [kindOf(connector.kind), JSON.parse(json) as ConnectorDocument];
-  const stored = secretKeys(kind).filter((key) => document[kind]?.[key] === STORED);
+  const label = useLabel();
+  const document = JSON.parse(json) as ConnectorDocument;
+  const stored = secretKeys(kind).filter((key) => settingsOf(document, kind.name)[key] === STORED);
   if (entering) {
     return (
       <SecretsPanel
         title={name}
-        fields={stored.map((key) => ({ name: key, label: t(`key.${key}`) }))}
+        fields={stored.map((key) => ({ name: key, label: label("key", key) }))}
         onClose={() => setEntering(false)}
         onSave={(secrets) =>
           write(ConnectorService.method.saveConnector, { json, revision, secrets })
@@ -156,7 +163,8 @@ export function ConnectorPanel({ connector, onEdit, onClose }: Props) {
             { label: t("compared"), value: time(connector.comparedUnixUs) },
           ]}
         />
-        {hasContacts(kind) && <ContactSetup kind={kind} document={document} />}
+        {hasContacts(kind) && <ContactSetup kind={kind.name} document={document} />}
+        {kind.trigger === "requests" && <InboundRequests connector={connector} />}
         <CodeBlock>{JSON.stringify(document, null, 2)}</CodeBlock>
         {connector.fromRepository && <Text c="dimmed">{t("repository")}</Text>}
       </Stack>

@@ -16,7 +16,7 @@ import { Section } from "@/ui/Section";
 import { TableLink } from "../sources/TableLink";
 import { ConnectorEditor } from "./ConnectorEditor";
 import { ConnectorPanel, isFailing, StateBadge } from "./ConnectorPanel";
-import { kindOf } from "./settings";
+import { useLabel } from "./settings";
 import { useT } from "./texts";
 
 const POLL_MS = 2_000;
@@ -29,6 +29,11 @@ export function ConnectorsTab() {
   const [editing, setEditing] = useState<{ saved?: Connector }>();
   const messageText = useMessageText();
   const opened = query.data?.connectors.find((one) => one.name === name);
+  const label = useLabel();
+  const kinds = query.data?.kinds ?? [];
+  const kindOf = (one?: Connector) => kinds.find((kind) => kind.name === one?.kind) ?? kinds[0];
+  const editedKind = kindOf(editing?.saved);
+  const openedKind = kindOf(opened);
   const figure = (key: "rows" | "rejected" | "backlog"): Column<Connector> => ({
     key,
     header: t(key),
@@ -46,7 +51,7 @@ export function ConnectorsTab() {
         </Anchor>
       ),
     },
-    { key: "kind", header: t("kind"), width: 96, cell: (one) => t(`kind.${kindOf(one.kind)}`) },
+    { key: "kind", header: t("kind"), width: 96, cell: (one) => label("kind", one.kind) },
     { key: "table", header: t("table"), cell: (one) => <TableLink name={one.table} /> },
     {
       key: "state",
@@ -96,12 +101,19 @@ export function ConnectorsTab() {
           />
         )}
       </Loaded>
-      {editing && (
-        <ConnectorEditor {...editing} onClose={() => setEditing(undefined)} onSaved={saved} />
+      {editing && editedKind && (
+        <ConnectorEditor
+          {...editing}
+          kinds={kinds}
+          initialKind={editedKind}
+          onClose={() => setEditing(undefined)}
+          onSaved={saved}
+        />
       )}
-      {opened && !editing && (
+      {opened && openedKind && !editing && (
         <ConnectorPanel
           connector={opened}
+          kind={openedKind}
           onEdit={() => setEditing({ saved: opened })}
           onClose={() => setName("")}
         />

@@ -4,7 +4,7 @@ import { Link } from "@/app/navigation";
 import { paths, withFragment } from "@/app/paths";
 import type { CampaignSpec } from "@/features/campaigns/spec";
 import { CodeBlock } from "@/ui/CodeBlock";
-import type { ConnectorDocument, Kind } from "./settings";
+import { type ConnectorDocument, callbackUrl, settingsOf } from "./settings";
 import { useT } from "./texts";
 
 export function MenuWarning() {
@@ -16,7 +16,7 @@ export function MenuWarning() {
   );
 }
 
-export function ContactSetup({ kind, document }: { kind: Kind; document: ConnectorDocument }) {
+export function ContactSetup({ kind, document }: { kind: string; document: ConnectorDocument }) {
   const t = useT();
   const name = document.connector.toLowerCase();
   const welcome: CampaignSpec = {
@@ -28,11 +28,11 @@ export function ContactSetup({ kind, document }: { kind: Kind; document: Connect
   const editor = withFragment(paths.campaignEditor(), { draft: JSON.stringify(welcome) });
   return (
     <Stack gap="xs">
-      {document[kind]?.callback_token ? (
+      {settingsOf(document, kind).callback_token ? (
         <>
           {kind === "official_account" && <MenuWarning />}
           <Text>{t("callback")}</Text>
-          <CodeBlock>{`${location.origin}/callbacks/connectors/${encodeURIComponent(name)}`}</CodeBlock>
+          <CodeBlock>{callbackUrl(name)}</CodeBlock>
           {kind === "wecom" && <Text c="dimmed">{t("callback.wecom")}</Text>}
         </>
       ) : (

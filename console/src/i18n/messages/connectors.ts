@@ -17,6 +17,8 @@ export default {
   contact_connector_level: "所有节点升级后才能使用此类连接器",
   callback_disables_menus:
     "启用“{name}”的回调地址后，公众号后台的菜单和自动回复会失效，原服务器也不再收到消息。如需保留原服务器，请填写转发地址",
+  connector_awaits_table: "在创建数据表“{table}”之前，连接器“{name}”会拒绝所有请求",
+  requests_hidden: "请求中可能包含任何数据，需要最高密级才能查看",
   connector_paused: "连接器“{name}”已暂停，请先恢复",
   connector_duplicate: "连接器“{other}”已在把同一数据源导入这张表",
   connector_cursor_changed:

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/connector_service.proto.
  */
 export const file_tagma_ingest_v1_connector_service: GenFile = /*@__PURE__*/
-  fileDesc("Cid0YWdtYS9pbmdlc3QvdjEvY29ubmVjdG9yX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLiBAoJQ29ubmVjdG9yEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRINCgV0YWJsZRgDIAEoCRIOCgZzb3VyY2UYBCABKAkSDAoEanNvbhgFIAEoCRIQCghyZXZpc2lvbhgGIAEoBBIXCg9mcm9tX3JlcG9zaXRvcnkYByABKAgSDQoFc3RhdGUYCCABKAkSDAoEcm93cxgJIAEoBBIQCghyZWplY3RlZBgKIAEoBBIQCghwb3NpdGlvbhgLIAEoCRIUCgdiYWNrbG9nGAwgASgESACIAQESEwoGbGFnX21zGA0gASgESAGIAQESHQoQbmV4dF9ydW5fdW5peF91cxgOIAEoA0gCiAEBEhIKCmxhc3RfZXJyb3IYDyABKAkSHwoSbGFzdF9lcnJvcl91bml4X3VzGBAgASgDSAOIAQESEAoId2FybmluZ3MYESADKAkSHQoQY29tcGFyZWRfdW5peF91cxgSIAEoA0gEiAEBEhYKDmhlbGRfZGVsZXRpb25zGBMgASgEEjYKEWxhc3RfZXJyb3JfZGV0YWlsGBQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSNAoPd2FybmluZ19kZXRhaWxzGBUgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSEgoKc3VwcHJlc3NlZBgWIAEoBEIKCghfYmFja2xvZ0IJCgdfbGFnX21zQhMKEV9uZXh0X3J1bl91bml4X3VzQhUKE19sYXN0X2Vycm9yX3VuaXhfdXNCEwoRX2NvbXBhcmVkX3VuaXhfdXMiFwoVTGlzdENvbm5lY3RvcnNSZXF1ZXN0IkgKFkxpc3RDb25uZWN0b3JzUmVzcG9uc2USLgoKY29ubmVjdG9ycxgBIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5Db25uZWN0b3IiqwEKFFNhdmVDb25uZWN0b3JSZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSQwoHc2VjcmV0cxgDIAMoCzIyLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVxdWVzdC5TZWNyZXRzRW50cnkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoVU2F2ZUNvbm5lY3RvclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCKZAQoUVGVzdENvbm5lY3RvclJlcXVlc3QSDAoEanNvbhgBIAEoCRJDCgdzZWNyZXRzGAIgAygLMjIudGFnbWEuaW5nZXN0LnYxLlRlc3RDb25uZWN0b3JSZXF1ZXN0LlNlY3JldHNFbnRyeRouCgxTZWNyZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIXChVUZXN0Q29ubmVjdG9yUmVzcG9uc2UifAoXQ29udHJvbENvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSFwoPYWxsb3dfZGVsZXRpb25zGAMgASgIEhAKCHBvc2l0aW9uGAQgASgJEhgKEGFsbG93X2R1cGxpY2F0ZXMYBSABKAgiGgoYQ29udHJvbENvbm5lY3RvclJlc3BvbnNlIiYKFkRlbGV0ZUNvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCSIsChdEZWxldGVDb25uZWN0b3JSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQitAEKFVNhbXBsZURhdGFiYXNlUmVxdWVzdBIVCg1kYXRhYmFzZV9qc29uGAEgASgJEkQKB3NlY3JldHMYAiADKAsyMy50YWdtYS5pbmdlc3QudjEuU2FtcGxlRGF0YWJhc2VSZXF1ZXN0LlNlY3JldHNFbnRyeRIOCgZ0YWJsZXMYAyADKAkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoWU2FtcGxlRGF0YWJhc2VSZXNwb25zZRItCgdzYW1wbGVzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLlRhYmxlU2FtcGxlMucEChBDb25uZWN0b3JTZXJ2aWNlEmEKDkxpc3RDb25uZWN0b3JzEiYudGFnbWEuaW5nZXN0LnYxLkxpc3RDb25uZWN0b3JzUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5MaXN0Q29ubmVjdG9yc1Jlc3BvbnNlEl4KDVNhdmVDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlc3BvbnNlEl4KDVRlc3RDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlc3BvbnNlEmEKDlNhbXBsZURhdGFiYXNlEiYudGFnbWEuaW5nZXN0LnYxLlNhbXBsZURhdGFiYXNlUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5TYW1wbGVEYXRhYmFzZVJlc3BvbnNlEmcKEENvbnRyb2xDb25uZWN0b3ISKC50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlcXVlc3QaKS50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlc3BvbnNlEmQKD0RlbGV0ZUNvbm5lY3RvchInLnRhZ21hLmluZ2VzdC52MS5EZWxldGVDb25uZWN0b3JSZXF1ZXN0GigudGFnbWEuaW5nZXN0LnYxLkRlbGV0ZUNvbm5lY3RvclJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_ingest_v1_sample]);
+  fileDesc("Cid0YWdtYS9pbmdlc3QvdjEvY29ubmVjdG9yX3NlcnZpY2UucHJvdG8SD3RhZ21hLmluZ2VzdC52MSLiBAoJQ29ubmVjdG9yEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRINCgV0YWJsZRgDIAEoCRIOCgZzb3VyY2UYBCABKAkSDAoEanNvbhgFIAEoCRIQCghyZXZpc2lvbhgGIAEoBBIXCg9mcm9tX3JlcG9zaXRvcnkYByABKAgSDQoFc3RhdGUYCCABKAkSDAoEcm93cxgJIAEoBBIQCghyZWplY3RlZBgKIAEoBBIQCghwb3NpdGlvbhgLIAEoCRIUCgdiYWNrbG9nGAwgASgESACIAQESEwoGbGFnX21zGA0gASgESAGIAQESHQoQbmV4dF9ydW5fdW5peF91cxgOIAEoA0gCiAEBEhIKCmxhc3RfZXJyb3IYDyABKAkSHwoSbGFzdF9lcnJvcl91bml4X3VzGBAgASgDSAOIAQESEAoId2FybmluZ3MYESADKAkSHQoQY29tcGFyZWRfdW5peF91cxgSIAEoA0gEiAEBEhYKDmhlbGRfZGVsZXRpb25zGBMgASgEEjYKEWxhc3RfZXJyb3JfZGV0YWlsGBQgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSNAoPd2FybmluZ19kZXRhaWxzGBUgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMSEgoKc3VwcHJlc3NlZBgWIAEoBEIKCghfYmFja2xvZ0IJCgdfbGFnX21zQhMKEV9uZXh0X3J1bl91bml4X3VzQhUKE19sYXN0X2Vycm9yX3VuaXhfdXNCEwoRX2NvbXBhcmVkX3VuaXhfdXMiFwoVTGlzdENvbm5lY3RvcnNSZXF1ZXN0IncKFkxpc3RDb25uZWN0b3JzUmVzcG9uc2USLgoKY29ubmVjdG9ycxgBIAMoCzIaLnRhZ21hLmluZ2VzdC52MS5Db25uZWN0b3ISLQoFa2luZHMYAiADKAsyHi50YWdtYS5pbmdlc3QudjEuQ29ubmVjdG9yS2luZCKMAQoNQ29ubmVjdG9yS2luZBIMCgRuYW1lGAEgASgJEg8KB3RyaWdnZXIYAiABKAkSEAoIc2NoZWR1bGUYAyABKAkSFQoNY3JlYXRlZF90YWJsZRgEIAEoCRIzCghzZXR0aW5ncxgFIAMoCzIhLnRhZ21hLmluZ2VzdC52MS5Db25uZWN0b3JTZXR0aW5nInQKEENvbm5lY3RvclNldHRpbmcSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEg8KB2Nob2ljZXMYAyADKAkSEAoIcmVxdWlyZWQYBCABKAgSEAoIYWR2YW5jZWQYBSABKAgSDwoHZXhhbXBsZRgGIAEoCSIsChxMaXN0Q29ubmVjdG9yUmVxdWVzdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiVAodTGlzdENvbm5lY3RvclJlcXVlc3RzUmVzcG9uc2USMwoIcmVxdWVzdHMYASADKAsyIS50YWdtYS5pbmdlc3QudjEuQ29ubmVjdG9yUmVxdWVzdCKJAQoQQ29ubmVjdG9yUmVxdWVzdBIUCgx0aW1lX3VuaXhfdXMYASABKAMSDwoHb3V0Y29tZRgCIAEoCRINCgVlcnJvchgDIAEoCRIxCgxlcnJvcl9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIMCgRib2R5GAUgASgJIj4KHlByb3Bvc2VDb25uZWN0b3JNYXBwaW5nUmVxdWVzdBIMCgRuYW1lGAEgASgJEg4KBnNhbXBsZRgCIAEoCSJECh9Qcm9wb3NlQ29ubmVjdG9yTWFwcGluZ1Jlc3BvbnNlEhMKC3RhYmxlc195YW1sGAEgASgJEgwKBGpzb24YAiABKAkiqwEKFFNhdmVDb25uZWN0b3JSZXF1ZXN0EgwKBGpzb24YASABKAkSEAoIcmV2aXNpb24YAiABKAQSQwoHc2VjcmV0cxgDIAMoCzIyLnRhZ21hLmluZ2VzdC52MS5TYXZlQ29ubmVjdG9yUmVxdWVzdC5TZWNyZXRzRW50cnkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoVU2F2ZUNvbm5lY3RvclJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCKZAQoUVGVzdENvbm5lY3RvclJlcXVlc3QSDAoEanNvbhgBIAEoCRJDCgdzZWNyZXRzGAIgAygLMjIudGFnbWEuaW5nZXN0LnYxLlRlc3RDb25uZWN0b3JSZXF1ZXN0LlNlY3JldHNFbnRyeRouCgxTZWNyZXRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIXChVUZXN0Q29ubmVjdG9yUmVzcG9uc2UifAoXQ29udHJvbENvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCRIOCgZhY3Rpb24YAiABKAkSFwoPYWxsb3dfZGVsZXRpb25zGAMgASgIEhAKCHBvc2l0aW9uGAQgASgJEhgKEGFsbG93X2R1cGxpY2F0ZXMYBSABKAgiGgoYQ29udHJvbENvbm5lY3RvclJlc3BvbnNlIiYKFkRlbGV0ZUNvbm5lY3RvclJlcXVlc3QSDAoEbmFtZRgBIAEoCSIsChdEZWxldGVDb25uZWN0b3JSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQitAEKFVNhbXBsZURhdGFiYXNlUmVxdWVzdBIVCg1kYXRhYmFzZV9qc29uGAEgASgJEkQKB3NlY3JldHMYAiADKAsyMy50YWdtYS5pbmdlc3QudjEuU2FtcGxlRGF0YWJhc2VSZXF1ZXN0LlNlY3JldHNFbnRyeRIOCgZ0YWJsZXMYAyADKAkaLgoMU2VjcmV0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiRwoWU2FtcGxlRGF0YWJhc2VSZXNwb25zZRItCgdzYW1wbGVzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLlRhYmxlU2FtcGxlMt0GChBDb25uZWN0b3JTZXJ2aWNlEmEKDkxpc3RDb25uZWN0b3JzEiYudGFnbWEuaW5nZXN0LnYxLkxpc3RDb25uZWN0b3JzUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5MaXN0Q29ubmVjdG9yc1Jlc3BvbnNlEl4KDVNhdmVDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuU2F2ZUNvbm5lY3RvclJlc3BvbnNlEl4KDVRlc3RDb25uZWN0b3ISJS50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlcXVlc3QaJi50YWdtYS5pbmdlc3QudjEuVGVzdENvbm5lY3RvclJlc3BvbnNlEmEKDlNhbXBsZURhdGFiYXNlEiYudGFnbWEuaW5nZXN0LnYxLlNhbXBsZURhdGFiYXNlUmVxdWVzdBonLnRhZ21hLmluZ2VzdC52MS5TYW1wbGVEYXRhYmFzZVJlc3BvbnNlEnYKFUxpc3RDb25uZWN0b3JSZXF1ZXN0cxItLnRhZ21hLmluZ2VzdC52MS5MaXN0Q29ubmVjdG9yUmVxdWVzdHNSZXF1ZXN0Gi4udGFnbWEuaW5nZXN0LnYxLkxpc3RDb25uZWN0b3JSZXF1ZXN0c1Jlc3BvbnNlEnwKF1Byb3Bvc2VDb25uZWN0b3JNYXBwaW5nEi8udGFnbWEuaW5nZXN0LnYxLlByb3Bvc2VDb25uZWN0b3JNYXBwaW5nUmVxdWVzdBowLnRhZ21hLmluZ2VzdC52MS5Qcm9wb3NlQ29ubmVjdG9yTWFwcGluZ1Jlc3BvbnNlEmcKEENvbnRyb2xDb25uZWN0b3ISKC50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlcXVlc3QaKS50YWdtYS5pbmdlc3QudjEuQ29udHJvbENvbm5lY3RvclJlc3BvbnNlEmQKD0RlbGV0ZUNvbm5lY3RvchInLnRhZ21hLmluZ2VzdC52MS5EZWxldGVDb25uZWN0b3JSZXF1ZXN0GigudGFnbWEuaW5nZXN0LnYxLkRlbGV0ZUNvbm5lY3RvclJlc3BvbnNlQkEKE2Rldi50YWdtYS5pbmdlc3QudjFQAVoodGFnbWEuZGV2L3Byb3RvL3RhZ21hL2luZ2VzdC92MTtpbmdlc3R2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_ingest_v1_sample]);
 
 /**
  * A connector and its state.
@@ -32,7 +32,7 @@ export type Connector = Message<"tagma.ingest.v1.Connector"> & {
   name: string;
 
   /**
-   * `kafka`, `database`, `bucket`, `wecom` or `official_account`.
+   * The name of its kind, such as `kafka` or `database`.
    *
    * @generated from field: string kind = 2;
    */
@@ -211,6 +211,13 @@ export type ListConnectorsResponse = Message<"tagma.ingest.v1.ListConnectorsResp
    * @generated from field: repeated tagma.ingest.v1.Connector connectors = 1;
    */
   connectors: Connector[];
+
+  /**
+   * The kinds of connectors that the server knows.
+   *
+   * @generated from field: repeated tagma.ingest.v1.ConnectorKind kinds = 2;
+   */
+  kinds: ConnectorKind[];
 };
 
 /**
@@ -219,6 +226,252 @@ export type ListConnectorsResponse = Message<"tagma.ingest.v1.ListConnectorsResp
  */
 export const ListConnectorsResponseSchema: GenMessage<ListConnectorsResponse> = /*@__PURE__*/
   messageDesc(file_tagma_ingest_v1_connector_service, 2);
+
+/**
+ * A kind of source.
+ *
+ * @generated from message tagma.ingest.v1.ConnectorKind
+ */
+export type ConnectorKind = Message<"tagma.ingest.v1.ConnectorKind"> & {
+  /**
+   * The key of its settings in a document.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * When it gets rows: `schedule`, `stream` (continuously) or `requests` (when its source calls
+   * `/callbacks/connectors/NAME`).
+   *
+   * @generated from field: string trigger = 2;
+   */
+  trigger: string;
+
+  /**
+   * A suitable cron expression. Empty: it has no schedule.
+   *
+   * @generated from field: string schedule = 3;
+   */
+  schedule: string;
+
+  /**
+   * A suitable name for the table that it creates. Empty: the user declares the table.
+   *
+   * @generated from field: string created_table = 4;
+   */
+  createdTable: string;
+
+  /**
+   * Its settings, in the order of a form.
+   *
+   * @generated from field: repeated tagma.ingest.v1.ConnectorSetting settings = 5;
+   */
+  settings: ConnectorSetting[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ConnectorKind.
+ * Use `create(ConnectorKindSchema)` to create a new message.
+ */
+export const ConnectorKindSchema: GenMessage<ConnectorKind> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 3);
+
+/**
+ * A setting of a kind of connector.
+ *
+ * @generated from message tagma.ingest.v1.ConnectorSetting
+ */
+export type ConnectorSetting = Message<"tagma.ingest.v1.ConnectorSetting"> & {
+  /**
+   * Its key.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * `text`, `lines` (text of several lines), `secret`, `flag`, `list`, `map` or `choice`.
+   *
+   * @generated from field: string type = 2;
+   */
+  type: string;
+
+  /**
+   * The values of a `choice`. Empty: it has another type.
+   *
+   * @generated from field: repeated string choices = 3;
+   */
+  choices: string[];
+
+  /**
+   * True if a document must have it.
+   *
+   * @generated from field: bool required = 4;
+   */
+  required: boolean;
+
+  /**
+   * True if few connectors need it.
+   *
+   * @generated from field: bool advanced = 5;
+   */
+  advanced: boolean;
+
+  /**
+   * A typical value. Empty: none.
+   *
+   * @generated from field: string example = 6;
+   */
+  example: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ConnectorSetting.
+ * Use `create(ConnectorSettingSchema)` to create a new message.
+ */
+export const ConnectorSettingSchema: GenMessage<ConnectorSetting> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 4);
+
+/**
+ * @generated from message tagma.ingest.v1.ListConnectorRequestsRequest
+ */
+export type ListConnectorRequestsRequest = Message<"tagma.ingest.v1.ListConnectorRequestsRequest"> & {
+  /**
+   * Name of the connector. Required.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ListConnectorRequestsRequest.
+ * Use `create(ListConnectorRequestsRequestSchema)` to create a new message.
+ */
+export const ListConnectorRequestsRequestSchema: GenMessage<ListConnectorRequestsRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 5);
+
+/**
+ * @generated from message tagma.ingest.v1.ListConnectorRequestsResponse
+ */
+export type ListConnectorRequestsResponse = Message<"tagma.ingest.v1.ListConnectorRequestsResponse"> & {
+  /**
+   * At most 20, newest first. Only those of the last hour, under the current leader, and since the
+   * last erasure.
+   *
+   * @generated from field: repeated tagma.ingest.v1.ConnectorRequest requests = 1;
+   */
+  requests: ConnectorRequest[];
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ListConnectorRequestsResponse.
+ * Use `create(ListConnectorRequestsResponseSchema)` to create a new message.
+ */
+export const ListConnectorRequestsResponseSchema: GenMessage<ListConnectorRequestsResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 6);
+
+/**
+ * An HTTP request that a connector has received.
+ *
+ * @generated from message tagma.ingest.v1.ConnectorRequest
+ */
+export type ConnectorRequest = Message<"tagma.ingest.v1.ConnectorRequest"> & {
+  /**
+   * Its arrival, in microseconds since the Unix epoch.
+   *
+   * @generated from field: int64 time_unix_us = 1;
+   */
+  timeUnixUs: bigint;
+
+  /**
+   * `stored` (possibly as dead letters), `ignored` (it has no rows), `failed` or `unverified`.
+   *
+   * @generated from field: string outcome = 2;
+   */
+  outcome: string;
+
+  /**
+   * Why it was not stored. Empty: there was no error.
+   *
+   * @generated from field: string error = 3;
+   */
+  error: string;
+
+  /**
+   * `error` in a form that a client can translate. Absent: only the English text exists.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic error_detail = 4;
+   */
+  errorDetail?: Diagnostic | undefined;
+
+  /**
+   * Its body. Empty: it is unverified, larger than 128 KiB, or may be about an erased person.
+   *
+   * @generated from field: string body = 5;
+   */
+  body: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ConnectorRequest.
+ * Use `create(ConnectorRequestSchema)` to create a new message.
+ */
+export const ConnectorRequestSchema: GenMessage<ConnectorRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 7);
+
+/**
+ * @generated from message tagma.ingest.v1.ProposeConnectorMappingRequest
+ */
+export type ProposeConnectorMappingRequest = Message<"tagma.ingest.v1.ProposeConnectorMappingRequest"> & {
+  /**
+   * Name of the connector. Required.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The body of a typical request. Empty: the proposal of the connector's preset.
+   *
+   * @generated from field: string sample = 2;
+   */
+  sample: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ProposeConnectorMappingRequest.
+ * Use `create(ProposeConnectorMappingRequestSchema)` to create a new message.
+ */
+export const ProposeConnectorMappingRequestSchema: GenMessage<ProposeConnectorMappingRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 8);
+
+/**
+ * @generated from message tagma.ingest.v1.ProposeConnectorMappingResponse
+ */
+export type ProposeConnectorMappingResponse = Message<"tagma.ingest.v1.ProposeConnectorMappingResponse"> & {
+  /**
+   * YAML documents of the tables and their identifier types. Empty: the table exists.
+   *
+   * @generated from field: string tables_yaml = 1;
+   */
+  tablesYaml: string;
+
+  /**
+   * The connector's document with the mapping, as `SaveConnector` accepts it.
+   *
+   * @generated from field: string json = 2;
+   */
+  json: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.ProposeConnectorMappingResponse.
+ * Use `create(ProposeConnectorMappingResponseSchema)` to create a new message.
+ */
+export const ProposeConnectorMappingResponseSchema: GenMessage<ProposeConnectorMappingResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_connector_service, 9);
 
 /**
  * @generated from message tagma.ingest.v1.SaveConnectorRequest
@@ -253,7 +506,7 @@ export type SaveConnectorRequest = Message<"tagma.ingest.v1.SaveConnectorRequest
  * Use `create(SaveConnectorRequestSchema)` to create a new message.
  */
 export const SaveConnectorRequestSchema: GenMessage<SaveConnectorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 3);
+  messageDesc(file_tagma_ingest_v1_connector_service, 10);
 
 /**
  * @generated from message tagma.ingest.v1.SaveConnectorResponse
@@ -272,7 +525,7 @@ export type SaveConnectorResponse = Message<"tagma.ingest.v1.SaveConnectorRespon
  * Use `create(SaveConnectorResponseSchema)` to create a new message.
  */
 export const SaveConnectorResponseSchema: GenMessage<SaveConnectorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 4);
+  messageDesc(file_tagma_ingest_v1_connector_service, 11);
 
 /**
  * @generated from message tagma.ingest.v1.TestConnectorRequest
@@ -298,7 +551,7 @@ export type TestConnectorRequest = Message<"tagma.ingest.v1.TestConnectorRequest
  * Use `create(TestConnectorRequestSchema)` to create a new message.
  */
 export const TestConnectorRequestSchema: GenMessage<TestConnectorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 5);
+  messageDesc(file_tagma_ingest_v1_connector_service, 12);
 
 /**
  * @generated from message tagma.ingest.v1.TestConnectorResponse
@@ -311,7 +564,7 @@ export type TestConnectorResponse = Message<"tagma.ingest.v1.TestConnectorRespon
  * Use `create(TestConnectorResponseSchema)` to create a new message.
  */
 export const TestConnectorResponseSchema: GenMessage<TestConnectorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 6);
+  messageDesc(file_tagma_ingest_v1_connector_service, 13);
 
 /**
  * @generated from message tagma.ingest.v1.ControlConnectorRequest
@@ -360,7 +613,7 @@ export type ControlConnectorRequest = Message<"tagma.ingest.v1.ControlConnectorR
  * Use `create(ControlConnectorRequestSchema)` to create a new message.
  */
 export const ControlConnectorRequestSchema: GenMessage<ControlConnectorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 7);
+  messageDesc(file_tagma_ingest_v1_connector_service, 14);
 
 /**
  * @generated from message tagma.ingest.v1.ControlConnectorResponse
@@ -373,7 +626,7 @@ export type ControlConnectorResponse = Message<"tagma.ingest.v1.ControlConnector
  * Use `create(ControlConnectorResponseSchema)` to create a new message.
  */
 export const ControlConnectorResponseSchema: GenMessage<ControlConnectorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 8);
+  messageDesc(file_tagma_ingest_v1_connector_service, 15);
 
 /**
  * @generated from message tagma.ingest.v1.DeleteConnectorRequest
@@ -392,7 +645,7 @@ export type DeleteConnectorRequest = Message<"tagma.ingest.v1.DeleteConnectorReq
  * Use `create(DeleteConnectorRequestSchema)` to create a new message.
  */
 export const DeleteConnectorRequestSchema: GenMessage<DeleteConnectorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 9);
+  messageDesc(file_tagma_ingest_v1_connector_service, 16);
 
 /**
  * @generated from message tagma.ingest.v1.DeleteConnectorResponse
@@ -411,7 +664,7 @@ export type DeleteConnectorResponse = Message<"tagma.ingest.v1.DeleteConnectorRe
  * Use `create(DeleteConnectorResponseSchema)` to create a new message.
  */
 export const DeleteConnectorResponseSchema: GenMessage<DeleteConnectorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 10);
+  messageDesc(file_tagma_ingest_v1_connector_service, 17);
 
 /**
  * @generated from message tagma.ingest.v1.SampleDatabaseRequest
@@ -445,7 +698,7 @@ export type SampleDatabaseRequest = Message<"tagma.ingest.v1.SampleDatabaseReque
  * Use `create(SampleDatabaseRequestSchema)` to create a new message.
  */
 export const SampleDatabaseRequestSchema: GenMessage<SampleDatabaseRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 11);
+  messageDesc(file_tagma_ingest_v1_connector_service, 18);
 
 /**
  * @generated from message tagma.ingest.v1.SampleDatabaseResponse
@@ -464,11 +717,11 @@ export type SampleDatabaseResponse = Message<"tagma.ingest.v1.SampleDatabaseResp
  * Use `create(SampleDatabaseResponseSchema)` to create a new message.
  */
 export const SampleDatabaseResponseSchema: GenMessage<SampleDatabaseResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_connector_service, 12);
+  messageDesc(file_tagma_ingest_v1_connector_service, 19);
 
 /**
- * Manages connectors, each of which keeps a table current from a Kafka topic, a database query, a
- * bucket prefix or a WeChat service. The leader runs them, and every call is forwarded to it.
+ * Manages connectors, each of which keeps a table current from a source, such as a database query
+ * or a Kafka topic. The leader runs them, and every call is forwarded to it.
  *
  * @generated from service tagma.ingest.v1.ConnectorService
  */
@@ -512,6 +765,27 @@ export const ConnectorService: GenService<{
     methodKind: "unary";
     input: typeof SampleDatabaseRequestSchema;
     output: typeof SampleDatabaseResponseSchema;
+  },
+  /**
+   * Lists the last requests that a connector has received, with their bodies. Requires the highest
+   * clearance.
+   *
+   * @generated from rpc tagma.ingest.v1.ConnectorService.ListConnectorRequests
+   */
+  listConnectorRequests: {
+    methodKind: "unary";
+    input: typeof ListConnectorRequestsRequestSchema;
+    output: typeof ListConnectorRequestsResponseSchema;
+  },
+  /**
+   * Proposes tables and a mapping for the requests that a connector receives. Stores nothing.
+   *
+   * @generated from rpc tagma.ingest.v1.ConnectorService.ProposeConnectorMapping
+   */
+  proposeConnectorMapping: {
+    methodKind: "unary";
+    input: typeof ProposeConnectorMappingRequestSchema;
+    output: typeof ProposeConnectorMappingResponseSchema;
   },
   /**
    * Pauses, resumes or resets a connector, or makes it read its source now. Idempotent, except that
