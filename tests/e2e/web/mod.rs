@@ -17,4 +17,5 @@ mod proxies;
 mod sidebar;
 mod sign_in;
 mod stored_secrets;
+mod webhooks;
 mod wechat_sources;

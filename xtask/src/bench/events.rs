@@ -2,11 +2,12 @@
 //!
 //! The same Segment messages are loaded from a file and sent in batches. The clients that then
 //! overload the server obey `Retry-After`. Single events are timed until a count by a live tag
-//! includes them.
+//! includes them. Last, the same single messages go to the SDK's endpoint and to a webhook.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, BufWriter, Read, Write};
 use std::net::TcpStream;
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -47,6 +48,39 @@ kind: int
 live: true
 sql: SELECT oneid, count(*) AS value FROM bench_events WHERE event = 'ping' GROUP BY oneid
 ";
+
+/// Each has a connection of its own, so more could exhaust the ports.
+const SINGLE_REQUESTS: u64 = 10_000;
+const SINGLE_CLIENTS: usize = 64;
+const SDK_TARGET: &str = "/v1/batch?token=bench";
+const WEBHOOK_SECRET: &str = "bench";
+
+/// The columns of `FILE_TABLE`, with a key and a version.
+const WEBHOOK: &str = "identifier: buyer
+---
+table: orders
+kind: keyed
+key: [id]
+key_scope: table
+version: sent_at
+time: sent_at
+identifiers: {buyer: buyer}
+columns: {id: text, sent_at: timestamp, type: text, event: text, sku: text, price: float,
+  quantity: float, library: text, locale: text}
+---
+connector: shop
+table: orders
+webhook:
+  secret: stored
+  columns: {id: messageId, buyer: userId, sent_at: timestamp, sku: properties.sku,
+    price: properties.price, quantity: properties.quantity, library: context.library.name,
+    locale: context.locale}
+";
+
+/// Prints the signature of each line of a file.
+const SIGN: &str = "import hmac, sys
+for line in open(sys.argv[2], 'rb'):
+    print(hmac.new(sys.argv[1].encode(), line.strip(), 'sha256').hexdigest())";
 
 /// One pass of all batches into an empty cluster.
 struct Pass {
@@ -90,7 +124,73 @@ pub(crate) fn measure(subject: &Subject, scale: &Scale, report: &mut Report) -> 
             .beside("server peak MB", pass.peak_mb),
     );
     report.add(live_delay(subject, &pass)?);
-    pass.cluster.stop()
+    pass.cluster.stop()?;
+    report.add(webhook_rate(subject, scale)?);
+    Ok(())
+}
+
+/// The rate of requests with one message each, to a webhook and as SDK events.
+fn webhook_rate(subject: &Subject, scale: &Scale) -> Result<Figure> {
+    let requests = scale.rows.min(SINGLE_REQUESTS);
+    generate(subject, requests, scale.seed)?;
+    let path = subject.file("events.ndjson");
+    let text = fs::read_to_string(&path)?;
+    let bodies = Vec::from_iter(text.lines().map(str::to_owned));
+    let signed = Command::new("python3")
+        .args(["-c", SIGN, WEBHOOK_SECRET])
+        .arg(&path)
+        .output();
+    let signed = String::from_utf8(signed.context("signing needs python3")?.stdout)?;
+    let header = |signature: &str| format!("x-hub-signature-256: {signature}\r\n");
+    let headers = Vec::from_iter(signed.lines().map(header));
+    ensure!(
+        headers.len() == bodies.len(),
+        "python3 did not sign the requests"
+    );
+    let mut sdk = Vec::new();
+    let mut webhook = Vec::new();
+    for _ in 0..scale.runs {
+        let pass = send_all(subject, &bodies, requests, SINGLE_CLIENTS)?;
+        sdk.push(requests as f64 / pass.seconds);
+        pass.cluster.stop()?;
+        webhook.push(requests as f64 / send_to_webhook(subject, &bodies, &headers)?);
+    }
+    let sdk = median(sdk);
+    let webhook = median(webhook);
+    Ok(Figure::new(
+        "webhook requests",
+        100.0 * webhook / sdk,
+        "% of the SDK rate",
+    )
+    .target(Target::AtLeast(50.0))
+    .beside("webhook requests/s", webhook)
+    .beside("SDK requests/s", sdk))
+}
+
+/// The seconds until queries see all `bodies`.
+fn send_to_webhook(subject: &Subject, bodies: &[String], headers: &[String]) -> Result<f64> {
+    let address = free_address()?.to_string();
+    let cluster = subject.cluster_with(&["--http", &address])?;
+    apply(subject, &cluster, WEBHOOK)?;
+    let secret = subject.file("webhook-secret");
+    fs::write(&secret, WEBHOOK_SECRET)?;
+    let setting = format!("secret=@{}", secret.display());
+    cluster
+        .client
+        .ask_quietly(&["connector", "set-secret", "shop", &setting])?;
+    let started = Instant::now();
+    send_concurrently(bodies.len(), SINGLE_CLIENTS, &|n| {
+        post(
+            &address,
+            "/callbacks/connectors/shop",
+            &headers[n],
+            &bodies[n],
+        )
+    })?;
+    wait_for_rows(&cluster, bodies.len() as u64)?;
+    let seconds = started.elapsed().as_secs_f64();
+    cluster.stop()?;
+    Ok(seconds)
 }
 
 /// Writes `events.ndjson`, and returns the same events as request bodies.
@@ -161,30 +261,10 @@ fn load_file(subject: &Subject, events: u64) -> Result<f64> {
 fn send_all(subject: &Subject, batches: &[String], events: u64, clients: usize) -> Result<Pass> {
     let address = free_address()?.to_string();
     let cluster = subject.cluster_with(&["--http", &address])?;
-    let (next, started) = (AtomicUsize::new(0), Instant::now());
-    let client = || -> Result<u64> {
-        let mut rejections = 0;
-        while let Some(batch) = batches.get(next.fetch_add(1, Ordering::Relaxed)) {
-            rejections += post(&address, batch)?;
-        }
-        Ok(rejections)
-    };
-    let rejections = thread::scope(|scope| {
-        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(client)).collect();
-        let joined = threads.into_iter().map(|thread| thread.join());
-        joined
-            .map(|result| result.map_err(|_| anyhow!("a client panicked"))?)
-            .sum::<Result<u64>>()
-    })?;
-    let listed = cluster.client.ask_quietly(&["stream", "list"])?;
-    ensure!(
-        number(&listed, &["producers", "0", "rows"])? == events,
-        "{listed}"
-    );
-    let index = number(&listed, &["producers", "0", "index"])?.to_string();
-    cluster
-        .client
-        .ask_quietly(&["count", "TRUE", "--at-least", &index])?;
+    let started = Instant::now();
+    let send = |n: usize| post(&address, SDK_TARGET, "", &batches[n]);
+    let rejections = send_concurrently(batches.len(), clients, &send)?;
+    wait_for_rows(&cluster, events)?;
     Ok(Pass {
         seconds: started.elapsed().as_secs_f64(),
         peak_mb: peak_bytes(cluster.server_process()).unwrap_or(0) as f64 / 1e6,
@@ -194,10 +274,44 @@ fn send_all(subject: &Subject, batches: &[String], events: u64, clients: usize) 
     })
 }
 
+/// Calls `send` for each number below `requests`, and returns the number of 429 responses.
+fn send_concurrently(
+    requests: usize,
+    clients: usize,
+    send: &(dyn Fn(usize) -> Result<u64> + Sync),
+) -> Result<u64> {
+    let next = AtomicUsize::new(0);
+    let client = || -> Result<u64> {
+        let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        numbers.take_while(|n| *n < requests).map(send).sum()
+    };
+    thread::scope(|scope| {
+        let threads: Vec<_> = (0..clients).map(|_| scope.spawn(client)).collect();
+        let joined = threads.into_iter().map(|thread| thread.join());
+        joined
+            .map(|result| result.map_err(|_| anyhow!("a client panicked"))?)
+            .sum::<Result<u64>>()
+    })
+}
+
+/// Checks that the only producer has `events` rows, and waits until they are served.
+fn wait_for_rows(cluster: &Cluster, events: u64) -> Result<()> {
+    let listed = cluster.client.ask_quietly(&["stream", "list"])?;
+    ensure!(
+        number(&listed, &["producers", "0", "rows"])? == events,
+        "{listed}"
+    );
+    let index = number(&listed, &["producers", "0", "index"])?.to_string();
+    cluster
+        .client
+        .ask_quietly(&["count", "TRUE", "--at-least", &index])?;
+    Ok(())
+}
+
 /// Sends a batch until it is accepted, and returns the number of 429 responses.
-fn post(address: &str, body: &str) -> Result<u64> {
+fn post(address: &str, target: &str, headers: &str, body: &str) -> Result<u64> {
     let head = format!(
-        "POST /v1/batch?token=bench HTTP/1.1\r\nhost: {address}\r\ncontent-length: {}\r\n\r\n",
+        "POST {target} HTTP/1.1\r\nhost: {address}\r\n{headers}content-length: {}\r\n\r\n",
         body.len()
     );
     for rejections in 0..TIMEOUT.as_secs() {
@@ -237,7 +351,12 @@ fn live_delay(subject: &Subject, pass: &Pass) -> Result<Figure> {
     let mut delays = Vec::new();
     for person in 0..=TIMED_EVENTS {
         let started = Instant::now();
-        post(&pass.address, &message(person, person, "ping"))?;
+        post(
+            &pass.address,
+            SDK_TARGET,
+            "",
+            &message(person, person, "ping"),
+        )?;
         while count().ok() != Some(person + 1) {
             ensure!(started.elapsed() < TIMEOUT, "the count is {:?}", count());
         }

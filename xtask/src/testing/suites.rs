@@ -101,6 +101,7 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
     ("e2e", "access::mcp::sdk::", Suite::Mcp),
     ("e2e", "python::stubs::", Suite::Stubs),
     ("e2e", "connectors::many_contacts::", Suite::ConnectorFaults),
+    ("e2e", "web::webhooks::long_", Suite::ConnectorFaults),
     ("e2e", "web::wechat_sources::long_", Suite::ConnectorFaults),
     (
         "segments",

@@ -19,6 +19,17 @@ export default {
     "启用“{name}”的回调地址后，公众号后台的菜单和自动回复会失效，原服务器也不再收到消息。如需保留原服务器，请填写转发地址",
   connector_awaits_table: "在创建数据表“{table}”之前，连接器“{name}”会拒绝所有请求",
   requests_hidden: "请求中可能包含任何数据，需要最高密级才能查看",
+  webhook_signature:
+    "签名缺失或有误：请求头“{header}”应为请求体的 HMAC-SHA256（十六进制或 Base64）",
+  webhook_not_json: "请求体必须是 JSON（{problem}）",
+  webhook_too_deep: "请求体中的数组和对象最多嵌套 {limit} 层",
+  webhook_no_records: "“{path}”必须是对象，或最多包含 {limit} 个对象的数组。请检查记录的路径",
+  webhook_no_event: "请求的“{path}”中没有事件名称",
+  webhook_rows_too_large: "一次请求的数据最多 4 MiB，请减少记录数",
+  webhook_whole_deletion: "该发送方的删除请求只能包含 ID",
+  webhook_needs_key: "发送方可能重复发送请求，因此“{table}”不能是事件表或数组表",
+  webhook_without_version: "数据表“{table}”没有版本字段，迟到的请求会覆盖较新的数据",
+  webhook_sample_without_key: "示例中没有 id 之类的字段。请设置记录的路径，或自行创建数据表",
   connector_paused: "连接器“{name}”已暂停，请先恢复",
   connector_duplicate: "连接器“{other}”已在把同一数据源导入这张表",
   connector_cursor_changed:

@@ -14,6 +14,7 @@ pub static KINDS: &[&ConnectorKind] = &[
     &super::database::KIND,
     &super::kafka::KIND,
     &super::bucket::KIND,
+    &super::webhook::KIND,
     &super::contacts::WECOM,
     &super::contacts::OFFICIAL_ACCOUNT,
 ];

@@ -16,6 +16,7 @@ mod kind;
 mod monitor;
 mod reset;
 mod source;
+mod webhook;
 
 pub use self::database::sample_database;
 pub use self::document::ConnectorDocument;

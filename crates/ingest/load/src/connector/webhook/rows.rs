@@ -1,0 +1,154 @@
+//! Converts a verified request to rows, and gives each deletion a version that outranks the past.
+
+use std::borrow::Cow;
+
+use arrow::{array::AsArray, datatypes::TimestampMicrosecondType};
+use tagma_cells::{CellRules, ColumnBuilder, Members, Spelling};
+use tagma_client::Failure;
+use tagma_core::{
+    message,
+    schema::{Column, ColumnType, DELETED_COLUMN, Name, TableSchema},
+    time::{Zone, print_timestamp},
+};
+
+use super::{
+    fields::{Fields, checked_json, records, text},
+    settings::{Change, WebhookSource},
+};
+use crate::connector::InboundRequest;
+
+/// Maximum size of the rows of one request. Each can repeat a field of the body.
+const ROWS_BYTES_MAX: usize = 4 << 20;
+
+/// The version of a deletion that nothing undoes.
+const FINAL_TIME: &str = "\"2200-01-01T00:00:00Z\"";
+
+/// The column that ranks the rows of one key.
+pub(super) fn version_column(table: &TableSchema) -> Option<&Column> {
+    table.column(table.rank_column()?.as_str())
+}
+
+/// The columns that a row can have.
+pub(super) fn column_names(table: &TableSchema) -> Vec<&Name> {
+    let mut names = Vec::from_iter(table.source_columns().map(|column| &column.name));
+    for (_, column) in &table.identifiers {
+        if !names.contains(&column) {
+            names.push(column);
+        }
+    }
+    names
+}
+
+/// One JSON object for each record whose event is not ignored.
+pub(super) fn convert(
+    source: &WebhookSource,
+    request: &InboundRequest,
+    table: &TableSchema,
+    zone: Zone,
+) -> Result<Vec<String>, Failure> {
+    let json = checked_json(&request.body)?;
+    let body = Vec::from_iter(Members::of(json));
+    let names = column_names(table);
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    for record in records(json, source.records.as_deref())? {
+        let fields = Fields {
+            request,
+            body: &body,
+            record: Members::of(record).collect(),
+        };
+        let change = change_of(source, &fields)?;
+        if change == Change::Ignore {
+            continue;
+        }
+        let mut members = Vec::new();
+        let version = version_column(table).filter(|_| change == Change::Delete);
+        for &name in &names {
+            let mut value = fields.get(source.path(name));
+            if let Some(column) = version.filter(|column| column.name == *name) {
+                let own = value.as_deref();
+                value = Some(Cow::Owned(deletion_version(
+                    source, request, column, own, zone,
+                )?));
+            }
+            members.extend(value.map(|value| format!("\"{name}\":{value}")));
+        }
+        if change == Change::Delete {
+            members.push(format!("\"{DELETED_COLUMN}\":true"));
+        }
+        let row = format!("{{{}}}", members.join(","));
+        bytes += row.len();
+        if bytes > ROWS_BYTES_MAX {
+            return Err(Failure::invalid(message!(
+                "webhook_rows_too_large",
+                "the rows of one request must have at most 4 MiB: send fewer records"
+            )));
+        }
+        rows.push(row);
+    }
+    Ok(rows)
+}
+
+fn change_of(source: &WebhookSource, fields: &Fields<'_>) -> Result<Change, Failure> {
+    let Some(path) = source.event_path() else {
+        return Ok(Change::Write);
+    };
+    match fields.get(path) {
+        Some(event) => Ok(source.change(&text(&event))),
+        None => Err(Failure::invalid(message!(
+            "webhook_no_event",
+            "the request must name its event in `{path}`",
+            path
+        ))),
+    }
+}
+
+/// The JSON of a deletion's version. Without one, any late request would bring the row back.
+fn deletion_version(
+    source: &WebhookSource,
+    request: &InboundRequest,
+    column: &Column,
+    own: Option<&str>,
+    zone: Zone,
+) -> Result<String, Failure> {
+    let is_time = column.column_type == ColumnType::Timestamp;
+    let quoted_time = |micros: i64| format!("\"{}\"", print_timestamp(micros));
+    let Some(own) = own else {
+        return Ok(match (is_time, source.restores()) {
+            (true, true) => quoted_time(request.time),
+            (true, false) => FINAL_TIME.to_owned(),
+            (false, _) => i64::MAX.to_string(),
+        });
+    };
+    // No signature covers a header, so this may be the copy of an update with another topic.
+    if source.preset().is_some() {
+        return Err(Failure::invalid(message!(
+            "webhook_whole_deletion",
+            "a deletion from this sender must contain only an ID"
+        )));
+    }
+    // A deletion often repeats the record's last version, and must outrank a late copy of that.
+    let next = if is_time {
+        instant(&text(own), zone).map(|micros| quoted_time(micros + 1))
+    } else {
+        let number = text(own).parse::<i64>().ok();
+        number.map(|number| number.saturating_add(1).to_string())
+    };
+    // An invalid version makes a dead letter.
+    Ok(next.unwrap_or_else(|| own.to_owned()))
+}
+
+/// Unix microseconds, read as a timestamp column reads them.
+fn instant(text: &str, zone: Zone) -> Option<i64> {
+    let mut builder = ColumnBuilder::new(CellRules {
+        column_type: ColumnType::Timestamp,
+        zone,
+        has_compact_dates: false,
+        is_identifier: false,
+        spelling: Spelling::default(),
+    });
+    builder.append(text).ok()?;
+    let times = builder.finish();
+    let mut times = times.as_primitive::<TimestampMicrosecondType>().iter();
+    times.next().flatten()
+}

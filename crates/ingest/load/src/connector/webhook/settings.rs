@@ -1,0 +1,273 @@
+//! The settings under `webhook`, and the kind's implementations of [`Source`] and [`Receiver`].
+
+use std::collections::BTreeMap;
+
+use futures::future;
+use serde::Deserialize;
+use serde_json::{Map, Value as Json};
+use tagma_client::Failure;
+use tagma_core::{
+    ErrorKind, Message, ToMessage,
+    catalog::RELATED_TABLES_LEVEL,
+    message,
+    schema::{ColumnType, Name, TableKind, TableSchema},
+    time::Zone,
+};
+
+use super::{
+    fields::is_path,
+    presets::{PRESETS, Preset},
+    proposal, rows, signature,
+};
+use crate::connector::{
+    ConnectorDocument, ConnectorEnvironment, ConnectorJob, InboundRequest, MappingProposal,
+    RunRequest,
+    environment::{invalid_setting, secret},
+    inbound::Receiver,
+    kind::{
+        ConnectorKind, SettingInfo,
+        SettingType::{self, Choice, Flag, List, Secret, Text},
+        Trigger, deserialize,
+    },
+    source::{Deletions, RunMemory, Source, SourceFuture},
+};
+
+/// The header of GitHub and Gitea, which many other senders have adopted.
+const SIGNATURE_HEADER: &str = "X-Hub-Signature-256";
+
+pub(in crate::connector) static KIND: ConnectorKind = ConnectorKind {
+    name: "webhook",
+    trigger: Trigger::Requests,
+    created_table: None,
+    level: RELATED_TABLES_LEVEL,
+    settings: &[
+        SettingInfo::new("preset", Choice(&["woocommerce", "shopify"])),
+        SettingInfo::new("secret", Secret).required(),
+        SettingInfo::new("signature_header", Text).example(SIGNATURE_HEADER),
+        SettingInfo::new("records", Text)
+            .advanced()
+            .example("data.orders"),
+        SettingInfo::new("columns", SettingType::Map)
+            .advanced()
+            .example("email: billing.email"),
+        SettingInfo::new("event", Text)
+            .advanced()
+            .example("$.action, header:X-Topic"),
+        SettingInfo::new("events", List).advanced(),
+        SettingInfo::new("delete_events", List).advanced(),
+        SettingInfo::new("restores", Flag).advanced(),
+    ],
+    parse: deserialize::<WebhookSource>,
+};
+
+/// The settings under `webhook`. Those that are absent come from the preset.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct WebhookSource {
+    preset: Option<String>,
+    secret: Option<String>,
+    signature_header: Option<String>,
+    pub(super) records: Option<String>,
+    columns: BTreeMap<Name, String>,
+    event: Option<String>,
+    events: Option<Vec<String>>,
+    delete_events: Option<Vec<String>>,
+    restores: Option<bool>,
+}
+
+/// What a record means for its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    Write,
+    Delete,
+    Ignore,
+}
+
+impl WebhookSource {
+    pub(super) fn preset(&self) -> Option<&'static Preset> {
+        let name = self.preset.as_deref()?;
+        PRESETS.iter().find(|preset| preset.name == name)
+    }
+
+    /// The path of a column's value. By default, it is the column's name.
+    pub(super) fn path<'a>(&'a self, column: &'a Name) -> &'a str {
+        let mut known = self.preset().into_iter().flat_map(|preset| preset.columns);
+        let known = known.find(|[name, ..]| *name == column.as_str());
+        let own = self.columns.get(column).map(String::as_str);
+        own.or(known.map(|[.., path]| *path))
+            .unwrap_or(column.as_str())
+    }
+
+    pub(super) fn event_path(&self) -> Option<&str> {
+        self.event
+            .as_deref()
+            .or(self.preset().map(|preset| preset.event))
+    }
+
+    pub(super) fn change(&self, event: &str) -> Change {
+        // `None` if neither the settings nor the preset have the list.
+        let has = |own: &Option<Vec<String>>, known: Option<&[&str]>| match own {
+            Some(own) => Some(own.iter().any(|name| name == event)),
+            None => known.map(|known| known.contains(&event)),
+        };
+        let preset = self.preset();
+        if has(&self.delete_events, preset.map(|one| one.delete_events)) == Some(true) {
+            Change::Delete
+        } else if has(&self.events, preset.map(|one| one.events)) == Some(false) {
+            Change::Ignore
+        } else {
+            Change::Write
+        }
+    }
+
+    pub(super) fn restores(&self) -> bool {
+        let known = self.preset().is_some_and(|preset| preset.restores);
+        self.restores.unwrap_or(known)
+    }
+
+    fn deletes(&self) -> bool {
+        let own = self.delete_events.as_ref();
+        own.map_or(self.preset.is_some(), |events| !events.is_empty())
+    }
+
+    fn read_secret(&self, environment: &dyn ConnectorEnvironment) -> Result<String, Failure> {
+        let value = secret(environment, "secret", self.secret.as_ref())?;
+        value.ok_or_else(|| invalid_setting("secret", "a value is required"))
+    }
+
+    /// Returns a warning if the order of arrival decides.
+    fn check_table(&self, table: &TableSchema) -> Result<Option<Message>, Failure> {
+        if table.kind == TableKind::Events || table.derivation.is_some() {
+            return Err(Failure::invalid(message!(
+                "webhook_needs_key",
+                "senders repeat requests, so table `{table}` must be of kind keyed, reference or \
+                 attributes",
+                table = table.name
+            )));
+        }
+        if let Some(column) = self.columns.keys().find(|column| !table.accepts(column)) {
+            let problem = format!("table `{}` has no column `{column}`", table.name);
+            return Err(invalid_setting("columns", problem));
+        }
+        let Some(version) = rows::version_column(table) else {
+            return Ok(Some(message!(
+                "webhook_without_version",
+                "table `{table}` has no version, so a late request replaces a newer one",
+                table = table.name
+            )));
+        };
+        let ranks_deletions = version.column_type == ColumnType::Timestamp
+            || (version.column_type == ColumnType::Int && !self.restores());
+        if self.deletes() && !ranks_deletions {
+            let rule = "the table's version must be a timestamp or, without `restores`, an int";
+            return Err(invalid_setting("delete_events", rule));
+        }
+        Ok(None)
+    }
+}
+
+impl Source for WebhookSource {
+    fn check(&self, _table: &Name, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
+        if self.preset.is_some() && self.preset().is_none() {
+            return Err(invalid_setting("preset", "expected woocommerce or shopify"));
+        }
+        if self.event_path().is_none() && (self.events.is_some() || self.deletes()) {
+            return Err(invalid_setting(
+                "event",
+                "`events` and `delete_events` require it",
+            ));
+        }
+        let columns = self.columns.values().map(|path| ("columns", path));
+        let event = self.event.iter().map(|path| ("event", path));
+        let records = self.records.iter().map(|path| ("records", path));
+        let mut paths = columns.chain(event).chain(records);
+        if let Some((key, path)) = paths.find(|(_, path)| !is_path(path)) {
+            let problem = format!("`{path}` is not a path, such as `billing.email` or `items.0`");
+            return Err(invalid_setting(key, problem));
+        }
+        self.read_secret(environment).map(drop)
+    }
+
+    fn deletions(&self, table: &TableSchema, _request: &RunRequest) -> Result<Deletions, Failure> {
+        self.check_table(table).map(|_| Deletions::None)
+    }
+
+    fn location(&self) -> &str {
+        self.preset.as_deref().unwrap_or("webhook")
+    }
+
+    fn position_name(&self, document: &ConnectorDocument) -> String {
+        format!("webhook/{}/{}", document.name, document.table)
+    }
+
+    fn receiver(&self) -> Option<&dyn Receiver> {
+        Some(self)
+    }
+
+    fn read<'a>(
+        &'a self,
+        job: &'a ConnectorJob,
+        _memory: &'a mut RunMemory,
+        _request: &'a RunRequest,
+    ) -> SourceFuture<'a, Vec<Message>> {
+        let secret = self.read_secret(job.environment.as_ref());
+        let checked = secret.and_then(|_| self.check_table(job.destination()?));
+        Box::pin(future::ready(checked.map(Vec::from_iter)))
+    }
+}
+
+/// The sender must neither read about the server's settings nor discard its request.
+fn not_ready(error: Failure) -> Failure {
+    Failure::local(ErrorKind::Unavailable, error.to_message())
+}
+
+impl Receiver for WebhookSource {
+    fn is_ping(&self, request: &InboundRequest) -> bool {
+        let start = self.preset().and_then(|preset| preset.ping);
+        let number = start.and_then(|start| request.body.strip_prefix(start.as_bytes()));
+        number.is_some_and(|number| number.iter().all(u8::is_ascii_digit))
+    }
+
+    fn verify(
+        &self,
+        request: &InboundRequest,
+        environment: &dyn ConnectorEnvironment,
+    ) -> Result<(), Failure> {
+        let secret = self.read_secret(environment).map_err(not_ready)?;
+        let known = self
+            .preset()
+            .map_or(SIGNATURE_HEADER, |preset| preset.signature_header);
+        let header = self.signature_header.as_deref().unwrap_or(known);
+        let given = request.header(header).unwrap_or_default();
+        if signature::is_valid(&secret, &request.body, given) {
+            return Ok(());
+        }
+        Err(Failure::invalid(message!(
+            "webhook_signature",
+            "the signature is missing or wrong: the header `{header}` must have the HMAC-SHA256 of \
+             the body, in hexadecimal or Base64",
+            header
+        )))
+    }
+
+    fn rows(
+        &self,
+        request: &InboundRequest,
+        table: &TableSchema,
+        zone: Zone,
+    ) -> Result<Vec<String>, Failure> {
+        // The table can have changed since the connector was saved.
+        self.check_table(table).map_err(not_ready)?;
+        rows::convert(self, request, table, zone)
+    }
+
+    fn propose(
+        &self,
+        settings: Map<String, Json>,
+        name: &Name,
+        existing: Option<&TableSchema>,
+        sample: &str,
+    ) -> Result<MappingProposal, Failure> {
+        proposal::propose(self, settings, name, existing, sample)
+    }
+}

@@ -1,0 +1,150 @@
+//! Requests as senders write them, and the rows and proposals that they give.
+
+use serde_json::{Value as Json, json};
+use tagma_core::{
+    document::{Document, parse_documents},
+    schema::TableSchema,
+    time::Zone,
+};
+
+use super::signature::is_valid;
+use crate::connector::{ConnectorDocument, InboundRequest};
+
+/// 2026-01-01T00:00:00Z.
+const ARRIVAL: i64 = 1_767_225_600_000_000;
+
+const SAMPLE: &str = r#"{"type": "paid", "data": {"id": 9007199254740993, "total": 12.10,
+    "updated_at": "2025-05-01T10:00:00+08:00", "api_token": "t",
+    "shipping": {"phone": "13900139000"}, "buyer": {"mobile": "13800138000"},
+    "items": [{"id": 1, "sku": "A", "price": "6.05", "note": "for Ann"}]}}"#;
+
+fn connector(mut settings: Json) -> ConnectorDocument {
+    settings["secret"] = json!("stored");
+    let document = json!({"connector": "shop", "table": "orders", "webhook": settings});
+    ConnectorDocument::from_json(&document.to_string()).unwrap()
+}
+
+/// The connector and the tables after the proposal for `sample` is accepted.
+fn proposed(settings: Json, sample: &str) -> (ConnectorDocument, Vec<TableSchema>) {
+    let proposal = connector(settings).propose_mapping(None, sample).unwrap();
+    let documents = parse_documents(&proposal.tables, "a.yaml").unwrap();
+    let tables = documents.into_iter().filter_map(|one| match one {
+        Document::Table(table) => Some(table),
+        _ => None,
+    });
+    (connector(proposal.settings.into()), tables.collect())
+}
+
+fn rows(
+    shop: &(ConnectorDocument, Vec<TableSchema>),
+    topic: &str,
+    body: &str,
+) -> Result<Vec<Json>, String> {
+    let headers = ["x-wc-webhook-topic", "x-shopify-topic"];
+    let request = InboundRequest {
+        headers: headers
+            .map(|name| (name.to_owned(), topic.to_owned()))
+            .into(),
+        body: body.into(),
+        time: ARRIVAL,
+    };
+    let (document, tables) = shop;
+    let rows = document
+        .receiver()
+        .unwrap()
+        .rows(&request, &tables[0], Zone::UTC);
+    let rows = rows.map_err(|error| error.to_string())?;
+    Ok(rows
+        .iter()
+        .map(|row| serde_json::from_str(row).unwrap())
+        .collect())
+}
+
+#[test]
+fn a_signature_is_read_in_each_spelling() {
+    // Test case 2 of RFC 4231.
+    let body = b"what do ya want for nothing?";
+    let digest = "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843";
+    let base64 = "W9zBRr9gdU5qBCQmCJV1x1oAPwidJzmDnexYuWTsOEM=";
+    for signature in [digest, &format!("sha256={digest}"), base64] {
+        assert!(is_valid("Jefe", body, signature), "{signature}");
+        assert!(!is_valid("Jeff", body, signature));
+        assert!(!is_valid("Jefe", &body[1..], signature));
+    }
+    for signature in ["", "sha256=", &digest[..32]] {
+        assert!(!is_valid("Jefe", body, signature), "{signature}");
+    }
+}
+
+#[test]
+fn a_woocommerce_order_has_utc_times_and_only_the_keys_of_its_lines() {
+    let shop = proposed(json!({"preset": "woocommerce"}), "");
+    let order = r#"{"id": 7, "customer_id": 0, "total": "9.50", "date_paid_gmt": null,
+        "date_modified_gmt": "2025-03-01T08:00:00", "billing": {"email": "a@example.com"},
+        "line_items": [{"sku": "A", "meta_data": [{"value": "for Ann"}], "quantity": 2}]}"#;
+    let expected = json!({
+        "order_id": 7, "total": "9.50", "updated_at": "2025-03-01T08:00:00Z",
+        "email": "a@example.com", "lines": [{"sku": "A", "quantity": 2}],
+    });
+    assert_eq!(rows(&shop, "order.updated", order), Ok(vec![expected]));
+    assert_eq!(rows(&shop, "product.updated", order), Ok(Vec::new()));
+    let replayed = rows(&shop, "order.deleted", order).unwrap_err();
+    assert!(replayed.contains("only an ID"), "{replayed}");
+}
+
+#[test]
+fn a_deletion_outranks_every_earlier_version() {
+    let generic = json!({"event": "$.type", "delete_events": ["gone"]});
+    let whole = SAMPLE.replace("paid", "gone");
+    for (settings, topic, body, version) in [
+        (
+            json!({"preset": "woocommerce"}),
+            "order.deleted",
+            r#"{"id":7}"#,
+            "2026-01-01T00:00:00Z",
+        ),
+        (
+            json!({"preset": "shopify"}),
+            "orders/delete",
+            r#"{"id":7}"#,
+            "2200-01-01T00:00:00Z",
+        ),
+        (generic, "", whole.as_str(), "2025-05-01T02:00:00.000001Z"),
+    ] {
+        let rows = rows(&proposed(settings, SAMPLE), topic, body).unwrap();
+        assert_eq!(rows[0]["_deleted"], true);
+        assert_eq!(rows[0]["updated_at"], version);
+    }
+}
+
+#[test]
+fn a_proposal_finds_the_buyer_and_the_lines_and_omits_secrets() {
+    let shop = proposed(json!({}), SAMPLE);
+    let names = Vec::from_iter(shop.1.iter().map(|table| table.name.as_str()));
+    assert_eq!(names, ["orders", "orders_items"]);
+    let expected = json!({
+        "id": 9_007_199_254_740_993_u64, "total": 12.1, "updated_at": "2025-05-01T10:00:00+08:00",
+        "buyer_mobile": "13800138000", "items": [{"id": 1, "sku": "A", "price": "6.05"}],
+    });
+    assert_eq!(rows(&shop, "", SAMPLE), Ok(vec![expected]));
+}
+
+#[test]
+fn a_body_without_records_is_rejected_with_the_rule() {
+    let shop = proposed(json!({}), r#"{"id": 1}"#);
+    let many = format!("[{}{{}}]", "{},".repeat(1_000));
+    let deep = "[".repeat(500_000);
+    for (body, expected) in [
+        ("id=1", "must be JSON"),
+        ("", "must be JSON"),
+        ("7", "must be an object"),
+        ("[{}, 7]", "must be an object"),
+        (many.as_str(), "at most 1000 objects"),
+        (deep.as_str(), "at most 32 levels"),
+    ] {
+        let error = rows(&shop, "", body).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+    let quoted = format!(r#"[{{"id": "\"{}"}}, {{"id": 2}}]"#, "[".repeat(99));
+    assert_eq!(rows(&shop, "", &quoted).map(|rows| rows.len()), Ok(2));
+}
