@@ -47,6 +47,7 @@ PAGES = {
     "docs/guides/saved-messages.md": ".",
     "docs/guides/source-quality.md": ".",
     "docs/guides/tag-health.md": ".",
+    "docs/guides/webhooks.md": ".",
     "docs/start/data-engineer.md": "docs/examples/shop",
     "docs/start/project-templates.md": ".",
     "docs/start/service-developer.md": ".",
