@@ -136,7 +136,7 @@ pub(crate) async fn run(args: &RecoverArgs, console: &mut Console) -> Result<(),
     };
     if !console.json(&report)? {
         console.note(&note);
-        if report.old_cluster_id.is_some() {
+        if is_copy || !report.recovered {
             console.note(&describe_hold(&origin, is_copy));
         }
     }
