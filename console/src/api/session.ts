@@ -32,6 +32,7 @@ export type Permission =
   | "approve"
   | "set_tags"
   | "collect"
+  | "decide"
   | "manage_connectors"
   | "privacy"
   | "tasks";

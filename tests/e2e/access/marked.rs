@@ -63,6 +63,10 @@ const OF_LEVEL: &str = "
 ---
 {message: mk#_message, kind: sandbox, content: {text: '{{ mk#_tag }}'}}
 ---
+slot: mk#_slot
+sensitivity: SENSITIVITY
+offers: [{name: mk#_offer, audience: mk#_tag IS NOT NULL, content: {text: '{{ mk#_tag }}'}}]
+---
 campaign: mk#_campaign
 audience: mk#_tag IS NOT NULL
 start: {once: true}
@@ -99,7 +103,9 @@ impl Shop {
             url,
             client: reqwest::Client::builder().no_proxy().build()?,
         };
-        let levels = ["1", "2", "3"].map(|level| OF_LEVEL.replace('#', level));
+        let levels = [("1", "internal"), ("2", "sensitive"), ("3", "restricted")];
+        let levels =
+            levels.map(|(level, name)| OF_LEVEL.replace('#', level).replace("SENSITIVITY", name));
         shop.apply(&format!("{DEFINITIONS}---{}", levels.join("---")))?;
         shop.load()?;
         let admin = shop.store.admin.clone();

@@ -22,7 +22,7 @@ pub(super) const ROLES: [(&str, &str, usize); 6] = [
         "browse count lookup list_members export reveal sql define_segments define_tags define \
                load edit_identity operate manage_access audit deliver manage_channels tasks \
                manage_policy approve set_tags collect manage_connectors privacy upload \
-               send_service backup",
+               send_service backup decide",
         3,
     ),
     (
@@ -40,7 +40,7 @@ pub(super) const ROLES: [(&str, &str, usize); 6] = [
     ("staff", "browse lookup tasks set_tags", 1),
     (
         "service",
-        "browse count lookup list_members export load deliver collect",
+        "browse count lookup list_members export load deliver collect decide",
         1,
     ),
     ("auditor", "browse audit", 1),

@@ -35,6 +35,7 @@ mod rpcs;
 mod scheduled_exports;
 mod segment_tables;
 mod send_approval;
+mod slots;
 mod sql_views;
 mod store;
 mod tag_health;

@@ -124,6 +124,11 @@ Segment | browse | Explain Parse Print |
 Sidebar | | | GetSidebar LoginWithWecom
 Sidebar | manage_access | | SaveSidebar
 Sidebar | lookup | | SignSidebarPage
+Slot | decide | Decide | RecordSlotEvents
+Slot | browse | ListSlots |
+Slot | browse count | PreviewSlot |
+Slot | lookup | ExplainSlots |
+Slot | deliver | GetSlotReport | SaveSlot DeleteSlot
 Sql | sql | Query Describe GetAccessRevision |
 Tag | browse | List Show ListRuns |
 Tag | define_tags | | Run CancelRun Rollback Delete

@@ -118,7 +118,10 @@ async fn no_rpc_answers_without_credentials_or_without_its_permission() -> Resul
 async fn each_role_may_call_exactly_the_rpcs_of_its_permissions() -> Result<()> {
     let (store, mut wrong) = (Store::empty(&[])?, Vec::new());
     let roles = ROLES.map(|(role, permissions, _)| (role, permissions));
-    for (role, permissions) in roles.into_iter().chain([("collector", "collect")]) {
+    for (role, permissions) in roles
+        .into_iter()
+        .chain([("collector", "collect"), ("decider", "decide")])
+    {
         let session = store.session(&["--role", role])?;
         let granted = Vec::from_iter(permissions.split_whitespace());
         let mut rpcs = Vec::from_iter(public_rpcs()?);

@@ -1,4 +1,4 @@
-//! The marked customer as a WeCom contact, in a sync of tag values, and in a short link.
+//! The marked customer as a WeCom contact, in a sync of tag values, in a short link and in a slot.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -6,6 +6,12 @@ use tagma_fake_channels::{
     Server,
     webhook::{self, Webhook},
     wecom::{self, Wecom},
+};
+use tagma_proto::{
+    channel::connect,
+    pb::slot::v1::{
+        DecideRequest, RecordSlotEventsRequest, SlotEvent, slot_service_client::SlotServiceClient,
+    },
 };
 use tagma_tests::harness::wait_until;
 
@@ -51,6 +57,7 @@ impl MarkedServices {
         services.add_contact(shop)?;
         services.expect_members(shop, 4)?;
         ensure!(services.has_marked_value());
+        click_offer(shop)?;
         check_export(shop)?;
         Ok(services)
     }
@@ -99,6 +106,37 @@ impl MarkedServices {
     }
 }
 
+/// Shows the marked customer an offer with their city, and records a click.
+fn click_offer(shop: &MarkedShop) -> Result<()> {
+    let slot = "{slot: home, offers: [{name: local, content: {text: '{{ city }}'}}]}";
+    shop.run("apply -f", &[&shop.file("slot.yaml", slot)?])?;
+    let endpoint = shop
+        .client
+        .endpoint()
+        .split(',')
+        .next()
+        .context("no endpoint")?;
+    let runtime = tokio::runtime::Runtime::new()?;
+    let _entered = runtime.enter();
+    let mut client = SlotServiceClient::new(connect(endpoint)?);
+    let request = DecideRequest {
+        person: marked(),
+        slots: vec!["home".to_owned()],
+    };
+    let decision = wait_until("the coordinator has the slot", || {
+        let decided = runtime.block_on(client.decide(request.clone()));
+        let decided = decided.map(|response| response.into_inner().decisions.remove(0));
+        Ok(decided.map_err(|status| status.to_string()))
+    })?;
+    ensure!(decision.content["text"] == marker("city"), "{decision:?}");
+    let events = vec![SlotEvent {
+        token: decision.token,
+        kind: "click".to_owned(),
+    }];
+    runtime.block_on(client.record_slot_events(RecordSlotEventsRequest { events }))?;
+    Ok(())
+}
+
 fn check_export(shop: &MarkedShop) -> Result<()> {
     wait_until("the export has every kind of the person's data", || {
         let export = shop.run("privacy export", &[&marked()])?;
@@ -110,6 +148,9 @@ fn check_export(shop: &MarkedShop) -> Result<()> {
             && tables["receipts"].to_string().contains(&marker("guest"))
             && tables["friends"][0]["remark"] == marker("contactremark")
             && tables["friends_events"][0]["channel_code"] == marker("contactcode")
+            && tables["delivery_outcomes"]
+                .to_string()
+                .contains("offer_clicked")
             && export["links"][0]["value"] == marker("city")
             && export["channels"][0]["synced_tags"] == "name";
         Ok(is_complete.then_some(()).ok_or(export.to_string()))

@@ -114,6 +114,11 @@ const MEMBERS: &[(&str, &str, Suite)] = &[
         Suite::MoreSegments,
     ),
     ("delivery", "holdout::the_interval_covers_", Suite::Uplift),
+    (
+        "tagma_slots",
+        "tests::reports::the_interval_covers_",
+        Suite::Uplift,
+    ),
     ("segments", "order::clickhouse::", Suite::Clickhouse),
     ("demo", "every_figure_of_a_small_chain", Suite::Demo),
     ("demo", "", Suite::MoreDemos),

@@ -12,7 +12,7 @@ const ANALYST = [
   "define_segments",
 ] as const;
 /** A row scope leaves only these permissions in effect. */
-const WITH_SCOPE = [...ANALYST, "deliver", "send_service", "tasks", "set_tags"] as const;
+const WITH_SCOPE = [...ANALYST, "deliver", "send_service", "tasks", "set_tags", "decide"] as const;
 const ENGINEER = [
   ...ANALYST,
   "define_tags",
@@ -30,6 +30,7 @@ export const PERMISSIONS = [
   "upload",
   "deliver",
   "send_service",
+  "decide",
   "manage_channels",
   "tasks",
   "manage_policy",
@@ -59,7 +60,10 @@ export const DEFAULTS: Record<Role, Defaults> = {
     clearance: "internal",
   },
   staff: { permissions: ["browse", "lookup", "tasks", "set_tags"], clearance: "internal" },
-  service: { permissions: [...READER, "load", "deliver", "collect"], clearance: "internal" },
+  service: {
+    permissions: [...READER, "load", "deliver", "collect", "decide"],
+    clearance: "internal",
+  },
   auditor: { permissions: ["browse", "audit"], clearance: "internal" },
 };
 
@@ -120,6 +124,7 @@ const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
   send_service: ["deliver", "export", "define"],
   manage_channels: ["export"],
   tasks: ["lookup"],
+  decide: ["lookup"],
   manage_policy: ["define"],
   approve: ["define"],
   set_tags: ["lookup", "tasks", "define_tags", "define", "load"],

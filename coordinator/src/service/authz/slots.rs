@@ -3,7 +3,11 @@
 use std::collections::BTreeSet;
 
 use tagma_core::{
-    Diagnostic, ErrorKind, access::Label, catalog::Catalog, schema::Name, segment::parse,
+    Diagnostic, ErrorKind,
+    access::Label,
+    catalog::{Catalog, Lineage},
+    schema::Name,
+    segment::parse,
 };
 use tagma_delivery::inputs::DeliveryInputs;
 use tagma_slots::{SavedSlot, SlotDocument};
@@ -31,10 +35,12 @@ impl Context {
     }
 
     /// Whether a slot's decisions would reveal data above its sensitivity, under a whole catalog.
+    /// `staged` is the lineage after a change, which lacks the inputs of unchanged SQL.
     pub(in crate::service) async fn exceeds_sensitivity(
         &self,
         slot: &SlotDocument,
         catalog: &Catalog,
+        staged: Option<&Lineage>,
     ) -> bool {
         let labels = self.labels_of(catalog).await;
         let DeliveryInputs(texts) = slot.revealed();
@@ -42,7 +48,10 @@ impl Context {
         exprs.any(|expr| {
             // All outcome rows count, so that a decision does not depend on the caller.
             let rows = labels.outcomes.read_by(catalog, &expr, Label::HIGHEST);
-            let label = labels.lineage.label_of(&expr).join(rows);
+            let lineage = staged.unwrap_or(&*labels.lineage);
+            let inputs = lineage.with_inputs(Vec::from_iter(lineage.inputs_of(&expr)));
+            let current = inputs.iter().map(|input| labels.lineage.label(input));
+            let label = current.fold(lineage.label_of(&expr).join(rows), Label::join);
             !label.is_within(Label::of(slot.sensitivity))
         })
     }

@@ -57,7 +57,6 @@ struct Counter<'a> {
 }
 
 impl Counter<'_> {
-    #[tagma_macros::boxed]
     async fn count(&self, text: String) -> Result<CountedSet> {
         let context = self.context;
         let expr = ExpressionInput::Text(text).read()?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, SLOTS_LEVEL},
+    catalog::{ApplyDocuments, Catalog, Lineage, SLOTS_LEVEL},
     document::KeyChange,
     message,
     segment::{ExpressionInput, bind},
@@ -60,7 +60,7 @@ pub(crate) async fn draft(context: &Context, json: &str) -> Result<Arc<PreparedS
     context.caller.require(Permission::Count)?;
     let document = SlotDocument::from_json(json)?;
     let catalog = context.catalog();
-    check(context, &document, &ApplyDocuments::default(), &catalog).await?;
+    check(context, &document, &ApplyDocuments::default(), None).await?;
     PreparedSlot::new(context, &catalog, document, None).await
 }
 
@@ -95,7 +95,7 @@ pub(crate) async fn save(context: &Context, json: &str, revision: u64) -> Result
     if old.is_some_and(|old| old.from_repository) {
         return Err(read_only("slot", name.as_str()));
     }
-    check(context, &document, &ApplyDocuments::default(), &catalog).await?;
+    check(context, &document, &ApplyDocuments::default(), None).await?;
     let mut saved = SavedSlot {
         document,
         from_repository: false,
@@ -176,9 +176,9 @@ pub(in crate::service) async fn stage(
     }
     // If the catalog rejects the documents, planning or applying them reports why.
     let transition = Transition::of(context, &catalog, documents).await;
-    let after = transition.map_or(catalog, |transition| transition.after.catalog);
+    let after = transition.ok().map(|transition| transition.after.lineage);
     for document in changed {
-        check(context, document, documents, &after).await?;
+        check(context, document, documents, after.as_deref()).await?;
     }
     Ok(warnings)
 }
@@ -218,12 +218,12 @@ fn not_allowed() -> Error {
 }
 
 /// Checks that what a slot reads exists for the caller once `documents` are applied, and is within
-/// the slot's sensitivity in the whole catalog `after`.
+/// the slot's sensitivity. `after` is the lineage with `documents`.
 async fn check(
     context: &Context,
     slot: &SlotDocument,
     documents: &ApplyDocuments,
-    after: &Catalog,
+    after: Option<&Lineage>,
 ) -> Result<()> {
     if !context.is_cleared_for(slot) {
         return Err(not_allowed());
@@ -231,7 +231,7 @@ async fn check(
     let view = context.view().await;
     let bound = bind_inputs(slot, view.visible(), documents, &context.cluster()?.zone);
     bound.map_err(|error| error.about("slot", &slot.name))?;
-    if context.exceeds_sensitivity(slot, after).await {
+    if context.exceeds_sensitivity(slot, view.whole(), after).await {
         return Err(above_sensitivity(slot));
     }
     Ok(())

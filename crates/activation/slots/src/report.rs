@@ -1,8 +1,8 @@
 //! The results of each offer, and its effect against the hold-out.
 //!
 //! The unit is the person, however many impressions they had. An offer can change which offer a
-//! person gets next, so the comparison groups people by their first one, and opens the goal's window
-//! there. As in a campaign, a merged person is held out only if all of their draws are.
+//! person gets next, so the comparison groups people by their first one, and opens the goal's
+//! window there. As in a campaign, a merged person is held out only if all of their draws are.
 
 use std::collections::BTreeMap;
 

@@ -79,7 +79,7 @@ impl PreparedSlot {
         document: SlotDocument,
         revision: Option<LogIndex>,
     ) -> Result<Arc<Self>> {
-        let is_blocked = context.exceeds_sensitivity(&document, catalog).await;
+        let is_blocked = context.exceeds_sensitivity(&document, catalog, None).await;
         Ok(Arc::new(Self {
             slot: Slot::new(document, catalog)?,
             revision,

@@ -69,11 +69,15 @@ pub(super) async fn run(
 }
 
 /// Prints the keys `columns` of JSON objects as a table.
-fn print_rows(rows: &[Value], columns: &[&str], console: &mut Console) -> Result<(), Failure> {
-    let headings = Vec::from_iter(columns.iter().map(|key| key.replace('_', " ")));
-    let mut grid = Grid::new(&Vec::from_iter(headings.iter().map(String::as_str)));
+fn print_rows<const N: usize>(
+    rows: &[Value],
+    columns: [&str; N],
+    console: &mut Console,
+) -> Result<(), Failure> {
+    let headings = columns.map(|key| key.replace('_', " "));
+    let mut grid = Grid::new(&headings.each_ref().map(String::as_str));
     for row in rows {
-        grid.row(columns.iter().map(|key| cell(&row[*key])));
+        grid.row(columns.map(|key| cell(&row[key])));
     }
     console.grid(&grid)
 }
@@ -108,7 +112,7 @@ async fn list(connection: &Connection, console: &mut Console) -> Result<(), Fail
     if console.json(&json!({"slots": rows}))? {
         return Ok(());
     }
-    print_rows(&rows, &["slot", "title", "origin"], console)
+    print_rows(&rows, ["slot", "title", "origin"], console)
 }
 
 async fn print_document(
@@ -159,7 +163,7 @@ async fn show(name: &str, connection: &Connection, console: &mut Console) -> Res
     }
     print_rows(
         &offers,
-        &["offer", "active", "eligible", "lost", "people"],
+        ["offer", "active", "eligible", "lost", "people"],
         console,
     )?;
     console.line(&format!(
@@ -249,6 +253,15 @@ async fn report(name: &str, connection: &Connection, console: &mut Console) -> R
     }
     total["offer"] = "(all)".into();
     rows.push(total);
-    let columns = "offer reach clicked converted revenue held_out added_revenue verdict";
-    print_rows(&rows, &Vec::from_iter(columns.split(' ')), console)
+    let columns = [
+        "offer",
+        "reach",
+        "clicked",
+        "converted",
+        "revenue",
+        "held_out",
+        "added_revenue",
+        "verdict",
+    ];
+    print_rows(&rows, columns, console)
 }

@@ -78,6 +78,7 @@ fn written(document: &Document) -> Option<Node> {
         | Document::Campaign(_)
         | Document::Policy(_)
         | Document::Message(_)
+        | Document::Slot(_)
         | Document::Connector(_) => None,
         Document::Table(table) => Some(table.to_document()),
         Document::Tag(tag) => Some(tag.to_document()),
