@@ -63,18 +63,17 @@ struct AccountSource {
 }
 
 fn parse(kind: &'static ConnectorKind, settings: Json) -> Result<Arc<dyn Source>, Failure> {
-    let settings = serde_json::from_value(settings);
+    let settings = serde_json::from_value::<Map<String, Json>>(settings);
     let settings = settings.map_err(|error| invalid_setting(kind.name, error))?;
+    let known = Vec::from_iter(kind.settings.iter().map(|one| one.name));
+    if let Some(key) = settings.keys().find(|key| !known.contains(&key.as_str())) {
+        return Err(invalid_setting(kind.name, unknown_key(key, &known)));
+    }
     Ok(Arc::new(AccountSource { kind, settings }))
 }
 
 impl Source for AccountSource {
     fn check(&self, _table: &Name, environment: &dyn ConnectorEnvironment) -> Result<(), Failure> {
-        let known = Vec::from_iter(self.kind.settings.iter().map(|one| one.name));
-        let mut keys = self.settings.keys();
-        if let Some(key) = keys.find(|key| !known.contains(&key.as_str())) {
-            return Err(invalid_setting(self.kind.name, unknown_key(key, &known)));
-        }
         for key in self.kind.secret_settings() {
             if let Some(Json::String(reference)) = self.settings.get(key) {
                 secret(environment, key, Some(reference))?;
