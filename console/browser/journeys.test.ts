@@ -81,7 +81,7 @@ async function prepareShop(name: string) {
     // The sends of an ended campaign end in the background.
     await vi.waitFor(() => api(CouponService).deleteCouponPool({ pool: name }), 15_000);
     await api(ChannelService).deleteChannel({ name });
-    await cli("table", "delete", name);
+    await cli("table", "delete", name, "--purge");
     await rm(directory, { recursive: true });
   });
   const customers: string[] = [];
@@ -295,7 +295,7 @@ test.each(languages)(
     await api(CatalogService).apply({ files: [{ name: "called.yaml", text }] });
     onTestFinished(async () => {
       await cli("tag", "delete", tag);
-      await cli("table", "delete", `manual_${tag}`);
+      await cli("table", "delete", `manual_${tag}`, "--purge");
     });
     deleteAfterwards(name);
     const path = draftAt(name, [{ id: "rest", title: HOSTILE, wait: "3d" }]);

@@ -20,7 +20,7 @@ test.each(languages)("a list is tagged, and staff change one value (%s)", async 
   onTestFinished(async () => {
     await cli("list", "delete", list);
     await cli("tag", "delete", name);
-    await cli("table", "delete", `manual_${name}`);
+    await cli("table", "delete", `manual_${name}`, "--purge");
   });
   const tab = await open({ language, user: "marketer", path: paths.tagBuilder() });
   const { page } = tab;

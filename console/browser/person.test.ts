@@ -47,7 +47,7 @@ async function loadTwoPeople() {
   const directory = await mkdtemp(join(tmpdir(), "tagma-person-"));
   onTestFinished(async () => {
     await rm(directory, { recursive: true });
-    await cli("table", "delete", table);
+    await cli("table", "delete", table, "--purge");
   });
   const number = () => `199${String(Math.random()).slice(2, 10)}`;
   const [first, second, account] = [number(), number(), `${table}${HOSTILE}`];

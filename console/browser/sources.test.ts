@@ -33,7 +33,7 @@ async function workbook(note: string): Promise<Buffer> {
 function deleteTableAfterwards(name: string) {
   onTestFinished(async () => {
     const { tables } = await api(CatalogService).listTables({});
-    if (tables.some((table) => table.name === name)) await cli("table", "delete", name);
+    if (tables.some((table) => table.name === name)) await cli("table", "delete", name, "--purge");
   });
 }
 

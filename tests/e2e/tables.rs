@@ -79,7 +79,7 @@ fn a_wrong_first_load_is_replaced_after_its_table_is_deleted() -> Result<()> {
     run(&server, "tag delete spent")?;
     run(&server, "segment delete buyers")?;
 
-    let deleted = run(&server, "table delete orders")?;
+    let deleted = run(&server, "table delete orders --purge")?;
     let figures = ["rows", "people_removed", "people_split"].map(|name| deleted[name].as_u64());
     assert_eq!(figures, [3, 1, 1].map(Some), "{deleted}");
     assert_eq!(deleted["identifier_types"], json!(["card"]));
@@ -118,7 +118,7 @@ fn a_deletion_finishes_after_a_crash() -> Result<()> {
     server.wait_ready()?;
     load_shop(&server)?;
     let (client, process) = (server.client().clone(), server.process());
-    let delete = ["table", "delete", "orders"];
+    let delete = ["table", "delete", "orders", "--purge"];
     let answer = client.try_ask(&delete, || Ok(process.ended()?.is_some()))?;
     assert_eq!(answer, None);
     server.process().wait()?;
@@ -165,7 +165,7 @@ fn streamed_rows_are_deleted_with_their_table() -> Result<()> {
     let endpoint = server.client().endpoint();
     let written = runtime.block_on(stream_visits(endpoint.to_owned(), "backend"))?;
     assert_eq!((written.rows, written.rejected), (1, 1));
-    let deleted = run(&server, "table delete visits")?;
+    let deleted = run(&server, "table delete visits --purge")?;
     assert_eq!(deleted["people_removed"], 1, "{deleted}");
     assert_eq!(deleted["identifier_types"], json!([]));
     let late = runtime.block_on(stream_visits(endpoint.to_owned(), "backend"));

@@ -86,7 +86,10 @@ fn outcome_rows_expire(shop: &Shop) -> Result<()> {
     let accepted = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'accepted')";
     let before = shop.run("count --linearizable", &[accepted])?;
     assert_eq!(before["count"], 8);
-    shop.run("max-age set --deliveries off --outcomes 1s --yes", &[])?;
+    shop.run(
+        "max-age set --deliveries off --outcomes 1s --grace off --yes",
+        &[],
+    )?;
     wait_until("the outcome rows expire", || {
         let left = shop
             .client

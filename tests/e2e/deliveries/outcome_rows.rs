@@ -172,7 +172,7 @@ fn re_resolution_and_table_deletion(shop: &Shop) -> Result<()> {
     assert_eq!(rows_of(shop, "member_no:M10")?, 1);
     assert_eq!(rows(&shop.client)?, before);
 
-    shop.run("table delete visits", &[])?;
+    shop.run("table delete visits --purge", &[])?;
     assert_eq!(count(shop, "TRUE")?, PEOPLE);
     assert_eq!(rows_of(shop, "member_no:M8")?, 2);
     assert_eq!(rows(&shop.client)?, before - 1);

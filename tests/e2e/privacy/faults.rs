@@ -112,6 +112,7 @@ fn expire_on_replicas(cluster: &mut Cluster) -> Result<()> {
     held_twice(&client, &[1, 2])?;
     run(&client, "max-age table visits 90d --yes")?;
     history.check_oracle(&client, 0)?;
+    run(&client, "trash purge visits")?;
     wait_until("no run has an expired value", || {
         let mut found = find_markers(&folder)?.remove("old").unwrap_or_default();
         // A coordinator's Raft log has the statistics of the load until its next snapshot.

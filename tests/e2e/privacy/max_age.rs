@@ -72,7 +72,14 @@ expr: EXISTS (SELECT 1 FROM visits WHERE at >= now() - INTERVAL '365 days')
 pub(super) const VISITS: &str = "member,device,at,action,amount,note";
 const MEMBERS: usize = 20;
 
+/// Without a grace period, rows leave the store as soon as they expire.
 pub(super) fn start() -> Result<Server> {
+    let server = start_with_grace()?;
+    run(server.client(), "max-age set --grace off --yes")?;
+    Ok(server)
+}
+
+pub(super) fn start_with_grace() -> Result<Server> {
     let server = Server::start_with(&Vec::from_iter(FLAGS.split_whitespace()))?;
     let path = write(&server, "definitions.yaml", DEFINITIONS)?;
     server.client().ask(&["apply", "-f", &path])?;

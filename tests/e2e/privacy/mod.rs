@@ -14,3 +14,4 @@ mod purposes;
 mod remainders;
 mod suppression;
 mod tag_values;
+mod trash;

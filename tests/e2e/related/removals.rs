@@ -150,6 +150,11 @@ fn lines_expire_with_their_order() -> Result<()> {
     shop.load_items("4,1,lid,5\n5,2,lid,0\n")?;
     assert_eq!(shop.items()?, "3, 5");
 
+    // The lines return with their order, until both are purged.
+    shop.run("max-age table orders 500d")?;
+    assert_eq!(shop.items()?, "1, 2, 3, 4, 5");
+    shop.run("max-age table orders 90d --yes")?;
+    shop.run("trash purge orders")?;
     shop.run("max-age table orders 500d")?;
     assert_eq!(
         shop.sql("SELECT item_id FROM items WHERE item_id <= 3")?,

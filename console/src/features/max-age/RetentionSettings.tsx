@@ -21,6 +21,7 @@ import { notify } from "@/ui/notify";
 import { Section } from "@/ui/Section";
 import { AgeText, DaysInput } from "./DaysInput";
 import { MaxAgeDialog } from "./MaxAgeDialog";
+import { Trash } from "./Trash";
 import { useT } from "./texts";
 
 const NO_LIMITS = {
@@ -39,6 +40,7 @@ export function RetentionSettings() {
     <Loaded query={query} height={320}>
       {(current) => (
         <Stack maw={800}>
+          <Trash />
           <TableLimits limits={current.tables} />
           <OtherLimits key={current.revision} current={current} />
         </Stack>

@@ -78,7 +78,8 @@ function DeleteDialog({ table, onClose }: DialogProps) {
       table.name,
       lost.tags.map((tag) => tag.name),
     );
-    notify(t("delete.done", { table: f.name(table), count: progress.peopleRemoved }));
+    const done = { table: f.name(table), count: progress.peopleRemoved };
+    notify(progress.isInTrash ? t("delete.trashed", done) : t("delete.done", done));
     go(paths.sources(), { replace: true });
     refresh(progress.finishedLogIndex);
   }

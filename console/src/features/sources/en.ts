@@ -347,7 +347,8 @@ export const en = {
   "delete.draft": "The unconfirmed definition of “{{event}}” is deleted too.",
   "delete.title": "Delete {{table}}?",
   "delete.help":
-    "All its rows are deleted, and so are the customers who appear only in this table. This cannot be undone.",
+    "The table moves to the trash, by default for a day. Then its rows are deleted permanently, and so are the customers who appear only in this table.",
+  "delete.trashed": "{{table}} was moved to the trash.",
   "delete.done": "{{table}} was deleted. Customers removed: {{count}}.",
   nextFile: "What will the next file contain?",
   "nextFile.complete": "The complete list",

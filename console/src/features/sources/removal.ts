@@ -10,9 +10,9 @@ export async function undoLoad(producer: bigint) {
   }
 }
 
-export async function deleteTable(name: string, deleteTags: string[] = []) {
+export async function deleteTable(name: string, deleteTags: string[] = [], purge = false) {
   const method = CatalogService.method.deleteTable;
-  let progress = await call(method, { name, deleteTags });
+  let progress = await call(method, { name, deleteTags, purge });
   while (!progress.finishedLogIndex) {
     progress = await call(method, { name, logIndex: progress.logIndex });
   }

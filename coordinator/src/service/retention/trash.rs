@@ -1,5 +1,7 @@
 //! Lists, restores and purges what is in its grace period: deleted tables and expired rows.
 
+use std::{collections::BTreeMap, time::Duration};
+
 use tagma_core::{
     ErrorKind, LogIndex,
     access::Label,
@@ -14,6 +16,9 @@ use crate::{
     sequencer::PeopleChange,
     service::{Context, MergeWaiters},
 };
+
+/// The longest time for which a purge waits for the identity repair, which continues without it.
+const REPAIR_WAIT: Duration = Duration::from_secs(10);
 
 /// A deleted table, or the expired rows of a current one.
 pub(crate) struct TrashItem {
@@ -126,8 +131,14 @@ pub(crate) async fn purge(
         .any(|item| item.table == *name && matches!(item.contents, TrashContents::ExpiredRows(_)));
     let mut last = None;
     if has_rows && index.is_none() {
+        let catalog = context.catalog();
+        let children = catalog.all_children_of(name, catalog.applied);
+        let mut cutoffs = vec![(name.clone(), RowCutoff::default())];
+        for child in children {
+            cutoffs.push((child.name.clone(), RowCutoff::default()));
+        }
         let documents = ApplyDocuments {
-            cutoffs: vec![(name.clone(), RowCutoff::default())],
+            cutoffs,
             ..ApplyDocuments::default()
         };
         last = Some(context.sequencer.define(documents, request_id()).await?.0);
@@ -148,9 +159,6 @@ pub(crate) async fn purge(
     Ok(context.catalog().applied)
 }
 
-/// The longest time for which a purge waits for the identity repair, which continues without it.
-const REPAIR_WAIT: std::time::Duration = std::time::Duration::from_secs(10);
-
 /// Purges the tables whose grace period has ended.
 ///
 /// # Errors
@@ -170,7 +178,7 @@ async fn purge_table(context: &Context, stored: Name) -> Result<LogIndex> {
     let change = PeopleChange::DeleteTable(DeleteTable {
         table: stored,
         checked: context.catalog().defined,
-        tag_labels: std::collections::BTreeMap::new(),
+        tag_labels: BTreeMap::new(),
         tags: Vec::new(),
     });
     Ok(context.sequencer.change(change, request_id()).await?.index)

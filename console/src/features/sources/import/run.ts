@@ -172,7 +172,7 @@ export async function runImport(job: Job): Promise<Outcome> {
     if (taken) throw new TableFailure("exists");
     const tagsOf = (name: string) => imported.find(({ table }) => table === name)?.tags;
     const record = (name: string) =>
-      changes.push({ name, revert: () => deleteTable(name, tagsOf(name)) });
+      changes.push({ name, revert: () => deleteTable(name, tagsOf(name), true) });
     if (database && model.tablesYaml) {
       created.forEach(record);
       const files = [{ name: "tables.yaml", text: model.tablesYaml }];

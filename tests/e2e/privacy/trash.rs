@@ -1,0 +1,148 @@
+//! A short limit and a table's deletion are taken back, also across a kill. An erasure is not.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use tagma_tests::harness::{Client, Server, wait_until};
+
+use super::{
+    decode::marker,
+    max_age::{VISITS, load, load_history, run, start_with_grace, visit, wait_for_removal, write},
+};
+
+const NOTES: &str = "table: notes\nkind: keyed\nidentifiers: {member: member}\nkey: [number]\n\
+                     key_scope: table\ncolumns: {number: int, note: text}\n";
+
+fn kill_and_restart(server: &mut Server) -> Result<()> {
+    server.process().kill()?;
+    server.restart()
+}
+
+fn rows(client: &Client, sql: &str) -> Result<Value> {
+    Ok(client.ask(&["sql", sql])?["rows"].clone())
+}
+
+fn numbers(client: &Client) -> Result<Value> {
+    rows(client, "SELECT number FROM notes ORDER BY number")
+}
+
+fn create_notes(server: &Server, notes: &[String]) -> Result<Value> {
+    let path = write(server, "notes.yaml", NOTES)?;
+    server.client().ask(&["apply", "-f", &path])?;
+    load(server, "notes", "member,number,note", notes)
+}
+
+#[test]
+fn a_longer_limit_restores_rows_after_a_kill_but_no_erased_person() -> Result<()> {
+    let mut server = start_with_grace()?;
+    let client = server.client().clone();
+    let history = load_history(&client, server.folder())?;
+    run(&client, "tag run")?;
+    run(&client, "max-age table visits 1s --yes")?;
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM visits)")?, 0);
+    assert_eq!(client.count("spent_live > 0")?, 0);
+    assert_eq!(run(&client, "trash list")?["items"][0]["table"], "visits");
+    kill_and_restart(&mut server)?;
+    run(&client, "max-age table visits 90d")?;
+    history.check_oracle(&client, 0)?;
+
+    let sql = "SELECT amount FROM visits WHERE amount > 5000";
+    let large = [visit("gone", "", 20, 7_000), visit("m1", "", 20, 8_000)];
+    load(&server, "visits", VISITS, &large)?;
+    run(&client, "max-age table visits 4d --yes")?;
+    assert_eq!(rows(&client, sql)?, json!([]));
+    run(&client, "privacy erase member:gone --yes")?;
+    run(&client, "max-age table visits 90d")?;
+    assert_eq!(rows(&client, sql)?, json!([{"amount": 8_000}]));
+
+    run(&client, "trash purge visits")?;
+    wait_for_removal(&server, "old", "new")?;
+    run(&client, "max-age table visits off")?;
+    assert_eq!(
+        rows(&client, "SELECT amount FROM visits WHERE amount = 1000")?,
+        json!([])
+    );
+    Ok(())
+}
+
+#[test]
+fn a_deleted_table_returns_after_its_name_was_reused_but_no_erased_person() -> Result<()> {
+    let mut server = start_with_grace()?;
+    let client = server.client().clone();
+    let notes = [
+        format!("ann,1,{}", marker("new")),
+        format!("gone,2,{}", marker("erased")),
+        "bob,3,".to_owned(),
+    ];
+    create_notes(&server, &notes)?;
+    let first = run(&client, "table delete notes")?;
+    assert_eq!(first["in_trash"], true);
+    ensure!(numbers(&client).is_err(), "the table is still readable");
+
+    // The name is free, and the rows in the trash follow a merge and an erasure.
+    create_notes(&server, &["cat,1,".to_owned(), "cat,9,".to_owned()])?;
+    assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 9}]));
+    run(&client, "identity merge member:ann member:bob")?;
+    run(&client, "privacy erase member:gone --yes")?;
+    run(&client, "privacy purge --wait")?;
+    wait_for_removal(&server, "erased", "new")?;
+    kill_and_restart(&mut server)?;
+
+    let taken = client.refused(&["trash", "restore", "notes"])?;
+    ensure!(taken.message.contains("name is in use"), "{taken:?}");
+    run(&client, "table delete notes")?;
+    let several = client.refused(&["trash", "restore", "notes"])?;
+    ensure!(several.message.contains("--index"), "{several:?}");
+    run(
+        &client,
+        &format!("trash restore notes --index {}", first["index"]),
+    )?;
+    for _ in 0..2 {
+        assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
+        assert_eq!(client.count("(SELECT count(*) FROM notes) = 2")?, 1);
+        kill_and_restart(&mut server)?;
+    }
+
+    // Its table-wide keys are those of the restored rows.
+    load(
+        &server,
+        "notes",
+        "member,number,note",
+        &["dan,3,".to_owned()],
+    )?;
+    assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
+    assert_eq!(client.count("EXISTS (SELECT 1 FROM notes)")?, 2);
+    run(&client, "trash purge notes")?;
+    assert_eq!(run(&client, "trash list")?["items"], json!([]));
+    assert_eq!(numbers(&client)?, json!([{"number": 1}, {"number": 3}]));
+    Ok(())
+}
+
+#[test]
+fn rows_tables_and_anonymous_people_are_removed_when_the_grace_period_ends() -> Result<()> {
+    let server = start_with_grace()?;
+    let client = server.client();
+    let visits = [
+        visit("m", "", 200, 1),
+        visit("m", "", 1, 2),
+        visit("", "d", 1, 4),
+    ];
+    load(&server, "visits", VISITS, &visits)?;
+    create_notes(&server, &[format!("ann,1,{}", marker("note"))])?;
+    run(client, "table delete notes")?;
+    run(client, "max-age table visits 90d --yes")?;
+    run(
+        client,
+        "max-age set --anonymous 1s --anonymous-types device --yes",
+    )?;
+    assert_eq!(client.count("TRUE")?, 3);
+    run(client, "max-age set --grace 1s --yes")?;
+    wait_for_removal(&server, "old", "new")?;
+    wait_for_removal(&server, "note", "new")?;
+    wait_until("only the member of the visits remains", || {
+        let people = client.count("TRUE")?;
+        Ok((people == 1).then_some(()).ok_or(people.to_string()))
+    })?;
+    let late = client.refused(&["trash", "restore", "notes"])?;
+    ensure!(late.message.contains("not in the trash"), "{late:?}");
+    Ok(())
+}
