@@ -150,7 +150,14 @@ fn rename_and_delete(server: &Server, tag: &str) -> Result<()> {
     ensure!(document.contains("zh: 门店订单"), "{document}");
     let segment = "segment: big\nexpr: last_amount > 9\n";
     apply(server, &format!("{tag}---\n{segment}"))?;
-    let delete = ["table", "delete", "orders", "--delete-tag", "last_amount"];
+    let delete = [
+        "table",
+        "delete",
+        "orders",
+        "--purge",
+        "--delete-tag",
+        "last_amount",
+    ];
     let blocked = client.refused(&delete)?.message;
     ensure!(blocked.contains("used by segment big"), "{blocked}");
     client.ask(&["tag", "show", "last_amount"])?;

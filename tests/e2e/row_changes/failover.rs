@@ -160,7 +160,7 @@ fn key_files_follow_repairs_purges_undos_and_expiry() -> Result<()> {
         shop.load(&filler(2))?;
         let local = shop.published_after(&local)?;
         shop.apply(&format!("{ORDERS}max_age: 30d\n"))?;
-        shop.client.ask(&["trash", "purge", "orders"])?;
+        shop.ask(&["trash", "purge", "orders"])?;
         shop.published_after(&local)?;
         shop.load("e,1,2,32,,\ne,2,1,64,,\n")?;
         shop.expect_total(48)

@@ -70,7 +70,7 @@ fn an_order_that_changes_its_customer_counts_once() -> Result<()> {
     api.restore_from_backup()?;
     replace(&mut api)?;
     api.ask(&["tag", "delete", "spent"])?;
-    api.ask(&["table", "delete", "orders"])?;
+    api.ask(&["table", "delete", "orders", "--purge"])?;
     api.apply(&format!("{ORDERS}key_scope: table\n"))?;
     api.load("orders", &["who=a k=1 v=0 amount=1"])?;
     ensure!(

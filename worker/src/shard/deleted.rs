@@ -153,3 +153,37 @@ impl DeletedTables {
         filter_record_batch(&batch, &stays)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::name;
+
+    #[test]
+    fn runs_follow_their_table_to_the_trash_and_back_past_a_successor() {
+        let moved = |from: &str, to: &str| DeletionStep::Move {
+            from: name(from),
+            to: name(to),
+            generation: LogIndex::ZERO,
+        };
+        let mut deleted = DeletedTables::default();
+        deleted.record(LogIndex(10), moved("orders", "first"));
+        assert_eq!(deleted.current_name("orders", LogIndex(5)), Some("first"));
+        assert_eq!(deleted.generation("orders"), LogIndex(10));
+        deleted.record(LogIndex(20), DeletionStep::Hide(name("orders")));
+        deleted.record(LogIndex(30), DeletionStep::Drop(name("orders")));
+        deleted.record(LogIndex(40), moved("first", "orders"));
+        assert_eq!(deleted.generation("orders"), LogIndex::ZERO);
+        assert_eq!(deleted.rows_hidden_at("orders"), LogIndex::ZERO);
+        deleted.record(LogIndex(50), moved("orders", "second"));
+        for (table, index, current) in [
+            ("orders", 5, Some("second")),
+            ("first", 15, Some("second")),
+            ("orders", 15, None),
+            ("orders", 45, Some("second")),
+            ("orders", 50, Some("orders")),
+        ] {
+            assert_eq!(deleted.current_name(table, LogIndex(index)), current);
+        }
+    }
+}

@@ -7,6 +7,7 @@ import { paths, withFragment } from "@/app/paths";
 import { Page } from "@/ui/Page";
 import { PageTabs } from "@/ui/PageTabs";
 import { ConnectorsTab } from "../connectors/ConnectorsTab";
+import { Trash } from "../max-age/Trash";
 import { LoadsTab } from "./LoadsTab";
 import { QuarantineTab } from "./QuarantineTab";
 import { RejectedTab } from "./RejectedTab";
@@ -57,6 +58,7 @@ export default function Screen() {
       }
     >
       <Tab />
+      {value === "tables" && <Trash onlyTables />}
     </Page>
   );
 }

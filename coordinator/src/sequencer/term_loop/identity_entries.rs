@@ -63,6 +63,14 @@ impl TermLoop<'_> {
             return Ok(());
         }
         let removes_rows = erases || change.table(&catalog).is_some();
+        let is_move = matches!(
+            change,
+            PeopleChange::TrashTable(_) | PeopleChange::RestoreTable(_)
+        );
+        if let Some(table) = change.table(&catalog).filter(|_| is_move) {
+            // Key maps are known by name, and another table gets this one.
+            self.keys.maps.remove(table);
+        }
         let outranked = outranked.pop();
         self.stage_people(
             move |map, place| build_change(&change, outranked, &catalog, map, place).map(Some),

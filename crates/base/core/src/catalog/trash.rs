@@ -121,7 +121,10 @@ impl Catalog {
             return Ok(table);
         };
         if Some(self.table_generation(parent, self.applied)) == table.parent_generation {
-            return Ok(table);
+            // The parent's definition may have changed meanwhile.
+            let mut next = self.clone();
+            next.restore_table(self.applied, stored);
+            return next.check_child(self.applied, name).map(|()| table);
         }
         let message = message!(
             "restored_parent_missing",
@@ -191,8 +194,15 @@ impl Catalog {
         };
         table.restored = Some(index);
         let name = table.name.clone();
+        let parent = table.schema.parent.clone();
         let history = table.history.take().unwrap_or_default();
         self.tables.insert(name.clone(), history);
+        let parent = parent.and_then(|parent| self.table_at(parent.table.as_str(), index).cloned());
+        let mut inherited = self.with_inheritance(parent.as_slice());
+        inherited.retain(|table| table.name == name);
+        if let Some((table, history)) = inherited.pop().zip(self.tables.get_mut(&name)) {
+            history.set(index, Some(table));
+        }
         let prefix = format!("{stored}/");
         let original = |load: &str| load.strip_prefix(&prefix).unwrap_or(load).to_owned();
         self.move_table(index, stored, &name, &original);

@@ -56,7 +56,11 @@ impl Catalog {
     }
 
     /// Checks a child against its parent, after both are defined.
-    pub(super) fn check_child(&self, index: LogIndex, name: &Name) -> Result<(), Refusal> {
+    pub(in crate::catalog) fn check_child(
+        &self,
+        index: LogIndex,
+        name: &Name,
+    ) -> Result<(), Refusal> {
         let child = self.table_at(name.as_str(), index);
         let Some((child, link)) = child.and_then(|child| Some((child, child.parent.as_ref()?)))
         else {
