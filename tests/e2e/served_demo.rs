@@ -186,6 +186,14 @@ fn check_journeys(server: &Server) -> Result<()> {
     Ok(())
 }
 
+/// Checks that each offer of the home page has people.
+fn check_slot(server: &Server) -> Result<()> {
+    let slot = server.client().ask(&["slot", "show", "home_banner"])?;
+    let people = [0, 1, 2].map(|index| slot["offers"][index]["people"]["count"].as_u64());
+    assert!(people.iter().all(|count| *count > Some(0)), "{slot}");
+    Ok(())
+}
+
 /// Checks that each week was recorded once, from the rows known by then.
 fn check_history(server: &Server) -> Result<()> {
     let client = server.client();
@@ -272,6 +280,7 @@ fn the_demo_ends_yesterday_and_is_loaded_once_even_if_it_was_interrupted() -> Re
     assert!(server.client().count(sleeping)? > 0);
     check_campaigns(&server)?;
     check_journeys(&server)?;
+    check_slot(&server)?;
     check_history(&server)?;
     check_examples(&server)?;
     check_predictions(&server)?;

@@ -133,7 +133,7 @@ pub(crate) async fn define(
     Ok(())
 }
 
-/// Saves the partner audience, the analyses and the dashboards.
+/// Saves the partner audience, the slot, the analyses and the dashboards.
 pub(crate) async fn save_examples(
     connection: &Connection,
     has_campaigns: bool,
@@ -145,6 +145,10 @@ pub(crate) async fn save_examples(
             report(&format!("skipping the demo's partner audience: {error}"));
         }
         imported => imported?,
+    }
+    // A slot needs the same permission as the campaigns.
+    if has_campaigns {
+        documents::save_slots(connection).await?;
     }
     documents::save_views(connection, has_campaigns).await
 }

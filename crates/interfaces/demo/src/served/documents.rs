@@ -1,16 +1,18 @@
-//! The definitions of a served demo. Audiences, analyses and dashboards are saved as the console
-//! saves them, so that a visitor can edit them. The others come from files.
+//! The definitions of a served demo. Audiences, slots, analyses and dashboards are saved as the
+//! console saves them, so that a visitor can edit them. The others come from files.
 
 use tagma_client::{Connection, Failure, request_id};
 use tagma_core::{document::yaml_to_json, time::print_date};
-use tagma_proto::pb::catalog::v1::{
-    ApplyRequest, Document, DocumentEdit, GetDocumentsRequest, SourceFile,
+use tagma_proto::pb::{
+    catalog::v1::{ApplyRequest, Document, DocumentEdit, GetDocumentsRequest, SourceFile},
+    slot::v1::{ListSlotsRequest, SaveSlotRequest},
 };
 
 use crate::install::{DEFINITIONS, apply, with_refresh_on_load};
 
 const NAMES: &str = include_str!("../../templates/clinic/names.yaml");
 const NEGLECTED_TAGS: &str = include_str!("../../served/neglected_tags.yaml");
+const SLOTS: &str = include_str!("../../served/slots.yaml");
 
 /// Saved analyses and dashboards.
 pub(super) const VIEWS: [&str; 2] = [
@@ -70,6 +72,19 @@ pub(crate) async fn save_views(
         let lines = text.lines();
         let lines = lines.filter(|line| has_campaigns || !line.contains("- {campaign: "));
         create_editable(connection, "view", &Vec::from_iter(lines).join("\n")).await?;
+    }
+    Ok(())
+}
+
+/// Saves the slots that do not exist yet.
+pub(crate) async fn save_slots(connection: &Connection) -> Result<(), Failure> {
+    let known = connection.list_slots(ListSlotsRequest {}).await?.slots;
+    for json in json_documents(SLOTS)? {
+        let keys: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+        if known.iter().all(|one| keys["slot"] != one.name) {
+            let request = SaveSlotRequest { json, revision: 0 };
+            connection.save_slot(request).await?;
+        }
     }
     Ok(())
 }
