@@ -5,6 +5,7 @@
 
 mod driver;
 mod http;
+mod offers;
 mod people;
 mod postgres;
 pub(crate) mod transfer;
@@ -25,6 +26,9 @@ use crate::demo::server::{Server, free_address};
 
 /// The share of the rate that must remain with `--auth`.
 const AUTH_SHARE_MIN: f64 = 0.7;
+
+/// The share of the rate of `Lookup` that `Decide` must reach.
+const DECIDE_SHARE_MIN: f64 = 0.5;
 
 /// The 99th percentile at half of the maximum rate, in milliseconds.
 const P99_MS_MAX: f64 = 10.0;
@@ -60,6 +64,7 @@ pub(crate) fn measure(
     let file = subject.file(people::FILE);
     people::write(&file, scale.people, scale.seed)?;
     fs::write(subject.file("lookup.yaml"), people::documents())?;
+    fs::write(subject.file("lookup-slot.yaml"), offers::document())?;
     let mut comparison = Comparison {
         postgres: Postgres::start(workspace, &file)?,
         open: Tagma::start(subject, false)?,
@@ -69,6 +74,7 @@ pub(crate) fn measure(
     };
     comparison.measure("is a person in an audience", Call::Contains, report)?;
     comparison.measure("20 tags of a person", Call::Lookup, report)?;
+    comparison.measure_decisions(report)?;
     let driver = comparison.driver.with_fewer_calls(PROFILE_DIVISOR);
     let connect = || comparison.open.connect(Call::Profile);
     let rates = (0..scale.runs).map(|_| driver.rate(&connect, Read::Tags));
@@ -102,10 +108,7 @@ impl Comparison {
                 .beside("PostgreSQL with prepared statements, queries/s", prepared)
                 .beside("ratio to unprepared statements", open / text),
         );
-        let p99s = (0..self.runs).map(|_| self.driver.p99_ms(sides[0], read, open / 2.0));
-        let p99 = median(p99s.collect::<Result<_>>()?);
-        let latency = Figure::new(format!("{what}, at half the rate"), p99, "ms, p99");
-        report.add(latency.target(Target::AtMost(P99_MS_MAX)));
+        report.add(self.latency(what, call, open)?);
         let share = with_auth / open;
         report.add(
             Figure::new(format!("{what}, with --auth"), share, "of the rate")
@@ -113,6 +116,35 @@ impl Comparison {
                 .beside("calls/s", with_auth),
         );
         Ok(())
+    }
+
+    /// Measures `Decide` in alternation with `Lookup`.
+    fn measure_decisions(&self, report: &mut Report) -> Result<()> {
+        let what = "a decision among 20 offers";
+        let mut rates: [Vec<f64>; 2] = Default::default();
+        for _ in 0..self.runs {
+            for (call, rates) in [Call::Decide, Call::Lookup].into_iter().zip(&mut rates) {
+                rates.push(self.driver.rate(&|| self.open.connect(call), call.read())?);
+            }
+        }
+        let [decide, lookup] = rates.map(median);
+        report.add(
+            Figure::new(what, decide / lookup, "of the rate of Lookup")
+                .target(Target::AtLeast(DECIDE_SHARE_MIN))
+                .beside("Decide, calls/s", decide)
+                .beside("Lookup of 20 tags, calls/s", lookup),
+        );
+        report.add(self.latency(what, Call::Decide, decide)?);
+        Ok(())
+    }
+
+    /// The 99th percentile at half of `rate`.
+    fn latency(&self, what: &str, call: Call, rate: f64) -> Result<Figure> {
+        let connect = || self.open.connect(call);
+        let p99s = (0..self.runs).map(|_| self.driver.p99_ms(&connect, call.read(), rate / 2.0));
+        let p99 = median(p99s.collect::<Result<_>>()?);
+        let latency = Figure::new(format!("{what}, at half the rate"), p99, "ms, p99");
+        Ok(latency.target(Target::AtMost(P99_MS_MAX)))
     }
 }
 
@@ -136,6 +168,7 @@ impl Tagma {
         run(&["apply", "-f", "lookup.yaml"])?;
         run(&["load", people::FILE, "--table", people::TABLE])?;
         run(&["tag", "run"])?;
+        run(&["apply", "-f", "lookup-slot.yaml"])?;
         let mut token = None;
         if has_auth {
             let created = run(&["token", "create", "bench", "--role", "service"])?;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
 
-use super::people;
+use super::{offers, people};
 use crate::bench::Scale;
 use crate::bench::report::p99;
 use crate::random::Random;
@@ -26,6 +26,7 @@ pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) enum Read {
     Membership,
     Tags,
+    Offer,
 }
 
 /// A connection that makes one kind of call.
@@ -143,10 +144,12 @@ impl Driver {
     }
 
     fn check(&self, person: u64, read: Read, found: &[String]) -> Result<()> {
-        let mut expected = people::values(self.seed, person);
-        if read == Read::Membership {
-            expected = vec![people::is_member(&expected).to_string()];
-        }
+        let values = people::values(self.seed, person);
+        let expected = match read {
+            Read::Membership => vec![people::is_member(&values).to_string()],
+            Read::Tags => values,
+            Read::Offer => offers::decision(&values),
+        };
         ensure!(
             found == expected,
             "person {person} has {found:?}, expected {expected:?}"

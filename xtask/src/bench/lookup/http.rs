@@ -7,12 +7,13 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use super::driver::{Connection, READ_TIMEOUT, Read};
-use super::people;
+use super::{offers, people};
 
 /// The RPC that a connection calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Call {
     Contains,
+    Decide,
     Lookup,
     Profile,
 }
@@ -31,6 +32,7 @@ impl Call {
     pub(super) fn read(self) -> Read {
         match self {
             Self::Contains => Read::Membership,
+            Self::Decide => Read::Offer,
             Self::Lookup | Self::Profile => Read::Tags,
         }
     }
@@ -41,6 +43,10 @@ impl Call {
             Self::Contains => (
                 "segment.v1.SegmentService/Contains",
                 json!({"person": person, "expr": format!("segment('{}')", people::SEGMENT)}),
+            ),
+            Self::Decide => (
+                "slot.v1.SlotService/Decide",
+                json!({"person": person, "slots": [offers::SLOT]}),
             ),
             Self::Lookup => (
                 "profile.v1.ProfileService/Lookup",
@@ -110,6 +116,13 @@ impl Connection for HttpConnection {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         Ok(match self.call {
             Call::Contains => vec![response["contains"].to_string()],
+            Call::Decide => {
+                let decision = &response["decisions"][0];
+                vec![
+                    text(&decision["offer"]),
+                    text(&decision["content"]["title"]),
+                ]
+            }
             Call::Lookup => {
                 let values = &response["people"][0]["tags"];
                 Vec::from_iter(people::tags().iter().map(|tag| text(&values[tag])))

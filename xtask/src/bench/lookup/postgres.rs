@@ -107,6 +107,7 @@ impl Postgres {
         let columns = match read {
             Read::Membership => CONDITION.to_owned(),
             Read::Tags => people::tags().join(", "),
+            Read::Offer => bail!("PostgreSQL has no slots"),
         };
         let key = people::key(0);
         let select = format!("SELECT {columns} FROM {TABLE} WHERE crm_id =");
