@@ -98,9 +98,7 @@ impl DeliveryDocuments {
         context.refuse_pruning_delivered(&documents.removed).await?;
         if !self.connectors.is_empty() {
             // The level decides which are allowed, and a new cluster is still raising it.
-            context
-                .reaches(tagma_core::catalog::BUSINESS_EVENTS_LEVEL)
-                .await;
+            context.reaches(tagma_core::catalog::FEATURE_LEVEL).await;
         }
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
         let exports = snapshots::stage(context, &self.exports, documents, prunes);
