@@ -1,6 +1,7 @@
 // Uploads that are not the ideal two files, and correcting a table afterwards.
 import { expect, onTestFinished, test } from "vitest";
 import { paths } from "@/app/paths";
+import { useT as useTrash } from "@/features/max-age/texts";
 import { useT } from "@/features/sources/texts";
 import { useCommon } from "@/i18n";
 import { useT as useEventsT } from "../src/features/business-events/texts";
@@ -8,7 +9,7 @@ import { cliOf, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
 import { chooseFile, fact } from "./harness/uploads";
 
-const [t, common] = [useT.in("zh"), useCommon.in("zh")];
+const [t, common, trash] = [useT.in("zh"), useCommon.in("zh"), useTrash.in("zh")];
 
 const MEMBERS = `姓名,手机号,会员等级,家庭地址,生日,注册日期
 王芳,19900000001,金卡,甲路1号,1990-01-01,2025-01-01
@@ -94,12 +95,17 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   await dialog.getByText(t("dependents.tags", { count: 6 })).waitFor();
   expect(await tab.axe()).toEqual([]);
   await click(common("delete"));
-  await page.getByText(t("delete.done", { table: "会员", count: 2 })).waitFor();
+  await page.getByText(t("delete.trashed", { table: "会员" })).waitFor();
+  await click(trash("trash.restore"));
+  await click(common("confirm"));
+  await expect.poll(() => cliOf(server, "trash", "list")).toEqual({ items: [] });
+  await cliOf(server, "table", "delete", "会员", "--purge");
+  await page.reload();
   expect(await cliOf(server, "tag", "list")).toMatchObject({ tags: [] });
   expect(await count("TRUE")).toBe(2);
 
   await act("订单", t("delete"));
   await dialog.getByText(t("delete.draft", { event: "购买" })).waitFor();
   await click(common("delete"));
-  await page.getByText(t("delete.done", { table: "门店订单", count: 2 })).waitFor();
+  await page.getByText(t("delete.trashed", { table: "门店订单" })).waitFor();
 });

@@ -18,6 +18,7 @@ export default {
     "数据表“{table}”只保留 {max_age:age}的数据，以下{kind:kind}可能用到更早的数据，今后只按剩余数据计算：{names:list}",
   not_in_trash: "回收站中没有数据表“{table}”",
   table_in_trash: "数据表“{table}”在回收站中，请先恢复或永久删除",
+  table_being_undone: "数据表“{table}”有导入记录正在撤销，请稍后重试",
   trash_ambiguous: "回收站中有多张名为“{table}”的数据表，请选择其中一张",
   restored_name_taken: "名称“{table}”已被使用，无法恢复数据表：请先删除占用该名称的对象",
   restored_parent_missing: "无法恢复数据表“{table}”：请先恢复其父表“{parent}”",

@@ -97,6 +97,27 @@ impl Catalog {
         current.chain(self.trashed_tables().map(|table| &table.schema))
     }
 
+    /// Checks that a table can move to the trash.
+    ///
+    /// # Errors
+    /// As [`Catalog::check_deletable`]. Conflict during the repair after one of its loads was
+    /// undone, which finds the rows by the table's name.
+    pub fn check_trashable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
+        self.check_not_trashed(&delete.table)?;
+        self.check_deletable(delete)?;
+        let pending = self.pending_undos.keys();
+        let mut undone = pending.filter_map(|id| self.producers.get(id)?.load.as_ref());
+        if undone.all(|load| load.table != delete.table) {
+            return Ok(());
+        }
+        let message = message!(
+            "table_being_undone",
+            "a load of table `{table}` is still being undone: wait for that, and try again",
+            table = delete.table
+        );
+        Err(Refusal::new(ErrorKind::Conflict, message))
+    }
+
     /// The table with this stored name, if it can be restored now.
     ///
     /// # Errors

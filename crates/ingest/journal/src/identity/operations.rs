@@ -350,7 +350,7 @@ fn drop_table(catalog: &Catalog, step: &DropTable) -> Result<Parts> {
 }
 
 fn trash_table(catalog: &Catalog, delete: &DeleteTable, chain: u64) -> Result<Parts> {
-    catalog.check_deletable(delete)?;
+    catalog.check_trashable(delete)?;
     let step = DeletionStep::Move {
         from: delete.table.clone(),
         to: TrashedTable::stored_name(chain),

@@ -168,9 +168,8 @@ impl Catalog {
         match operation {
             Some(PeopleOperation::Retract { load }) => self.undoable(*load).map(|_| ()),
             Some(PeopleOperation::Settle { load, .. }) => self.check_pending(*load),
-            Some(PeopleOperation::DeleteTable(delete) | PeopleOperation::TrashTable(delete)) => {
-                self.check_deletable(delete)
-            }
+            Some(PeopleOperation::DeleteTable(delete)) => self.check_deletable(delete),
+            Some(PeopleOperation::TrashTable(delete)) => self.check_trashable(delete),
             Some(PeopleOperation::RestoreTable(table)) => self.check_restorable(table).map(|_| ()),
             Some(PeopleOperation::DropTable(step)) => self.check_pending(step.deletion),
             Some(PeopleOperation::Replace(planned)) => self.check_replacement(planned),
