@@ -8,6 +8,7 @@ import { SidebarService } from "@/api/gen/tagma/access/v1/sidebar_service_pb";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { TaskService } from "@/api/gen/tagma/delivery/v1/task_service_pb";
+import { SlotService } from "@/api/gen/tagma/slot/v1/slot_service_pb";
 import { paths, withFragment } from "@/app/paths";
 import { useT as useManualT } from "@/features/manual-tags/texts";
 import { useT as useTaskT } from "@/features/tasks/texts";
@@ -88,6 +89,8 @@ async function openShop(file: string, endpoint: string) {
   await cliOf(server, "tag", "run");
   await apply(CAMPAIGN);
   await cliOf(server, "campaign", "start", "follow_up", "--yes");
+  const offers = [{ name: "gift", content: { title: "A gift at {{ store }}" } }];
+  await clientOf(server, SlotService).saveSlot({ json: JSON.stringify({ slot: "till", offers }) });
   const grant = { role: "staff", scope: "store = 'north'" };
   await clientOf(server, AccessService).createUser({ name: "amy", password: PASSWORD, grant });
   const channel = {
@@ -135,6 +138,7 @@ test("a consultant works with their store's customer, and sees nothing of anothe
   await section(t("orders")).getByText("A1").waitFor();
   await section(t("orders")).getByText("A2").waitFor();
   await section(t("recommendations")).getByText("serum").waitFor();
+  await page.locator('[data-slot="till"]').getByText("A gift at north").waitFor();
   expect(await axe()).toEqual([]);
   expect(await page.locator("main").evaluate((main) => main.scrollWidth)).toBeLessThanOrEqual(
     PHONE.width,

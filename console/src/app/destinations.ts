@@ -6,6 +6,7 @@ import {
   Database,
   Filter,
   FolderOutput,
+  GalleryHorizontal,
   Handshake,
   Layers,
   LayoutDashboard,
@@ -48,6 +49,7 @@ export interface Destination {
     | "lifecycle"
     | "deliveries"
     | "campaigns"
+    | "slots"
     | "tasks"
     | "channels"
     | "sources"
@@ -92,6 +94,13 @@ const destinations: Destination[] = [
     icon: Route,
     permission: "deliver",
     covers: /^\/campaign/,
+  },
+  {
+    id: "slots",
+    group: "engagement",
+    icon: GalleryHorizontal,
+    permission: "deliver",
+    covers: /^\/(slots|new-slot)/,
   },
   { id: "tasks", group: "engagement", icon: ListChecks, permission: "tasks" },
   {

@@ -31,6 +31,8 @@ export const GUIDES: Record<string, [page: string, chineseSection?: string]> = {
   deliveries: ["reference/deliveries", "触达人群"],
   campaigns: ["guides/campaigns"],
   "campaign-editor": ["reference/journeys", "运行活动"],
+  slots: ["guides/slots"],
+  "new-slot": ["guides/slots"],
   channels: ["reference/channels"],
   messages: ["guides/saved-messages"],
   coupons: ["guides/coupons"],

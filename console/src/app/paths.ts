@@ -44,6 +44,9 @@ export const paths = {
   campaigns: () => "/campaigns",
   campaign: (name: string) => `/campaigns/${part(name)}`,
   campaignEditor: (edit?: string) => withFragment("/campaign-editor", { edit }),
+  slots: () => "/slots",
+  slot: (name: string) => `/slots/${part(name)}`,
+  newSlot: () => "/new-slot",
   channels: () => "/channels",
   messages: () => "/messages",
   coupons: () => "/coupons",
@@ -67,6 +70,7 @@ export function definitionPath(document: string, name: string): string | undefin
   if (document === "business_event") return paths.businessEvent(name);
   if (document === "metric") return paths.businessEvents();
   if (document === "segment") return paths.audience(name);
+  if (document === "slot") return paths.slot(name);
   return document === "tag" || document === "table" || document === "list"
     ? paths[document](name)
     : undefined;

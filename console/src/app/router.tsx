@@ -43,6 +43,8 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
   [["/deliveries", "/deliveries/$id"], "deliver", () => import("@/features/deliveries/Screen")],
   [["/campaigns", "/campaigns/$name"], "deliver", () => import("@/features/campaigns/Screen")],
   [["/campaign-editor"], "deliver", () => import("@/features/campaign-editor/Screen")],
+  [["/slots", "/slots/$name"], "browse", () => import("@/features/slots/Screen")],
+  [["/new-slot"], "deliver", () => import("@/features/slots/NewSlot")],
   [["/channels"], "deliver", () => import("@/features/channels/Screen")],
   [["/messages"], "deliver", () => import("@/features/saved-messages/Screen")],
   [["/coupons", "/coupons/$name"], "deliver", () => import("@/features/coupons/Screen")],

@@ -28,7 +28,7 @@ export function useChoices(): Choice[] {
   ];
 }
 
-function useOptionGroups(except: string | undefined) {
+export function useOptionGroups(except: string | undefined) {
   const t = useT();
   const choices = useChoices().filter(({ key }) => key !== except);
   const items = (prefix: string) =>

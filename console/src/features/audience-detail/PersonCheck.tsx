@@ -10,56 +10,63 @@ import { useErrorText } from "@/i18n/errors";
 import { PersonName } from "@/ui/PersonLink";
 import { useT } from "./texts";
 
-export function PersonCheck({ tree }: { tree: Expression }) {
+/** Reports the one person who matches, or the one whom the user picks among several. */
+export function PersonFinder({ onFound }: { onFound(oneid: bigint | undefined): void }) {
   const t = useT();
   const errorText = useErrorText();
   // An identifier never goes into the URL.
   const [typed, setTyped] = useState("");
-  const [explained, setExplained] = useState<bigint>();
   const search = useMutation({
     async mutationFn(value: string) {
       const { logIndex } = await readAt();
       return (await call(IdentityService.method.findPeople, { value, logIndex })).people;
     },
-    onSuccess: (people) => setExplained(people.length === 1 ? people[0]?.oneid : undefined),
+    onSuccess: (people) => onFound(people.length === 1 ? people[0]?.oneid : undefined),
   });
   const found = search.data;
   return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (typed.trim()) search.mutate(typed.trim());
+      }}
+    >
+      <Group gap="xs">
+        <TextInput
+          w={264}
+          aria-label={t("check.label")}
+          placeholder={t("check.label")}
+          value={typed}
+          onChange={(event) => {
+            setTyped(event.currentTarget.value);
+            search.reset();
+          }}
+        />
+        <Button type="submit" variant="default" loading={search.isPending}>
+          {t("check.submit")}
+        </Button>
+        <Text c={search.error ? "red" : "dimmed"} role="status">
+          {search.error && errorText(search.error)}
+          {found?.length === 0 && t("check.nobody")}
+          {found && found.length > 1 && t("check.several")}
+        </Text>
+        {found &&
+          found.length > 1 &&
+          found.map(({ oneid }) => (
+            <Button key={oneid} variant="subtle" onClick={() => onFound(oneid)}>
+              <PersonName oneid={oneid} />
+            </Button>
+          ))}
+      </Group>
+    </form>
+  );
+}
+
+export function PersonCheck({ tree }: { tree: Expression }) {
+  const [explained, setExplained] = useState<bigint>();
+  return (
     <>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (typed.trim()) search.mutate(typed.trim());
-        }}
-      >
-        <Group gap="xs">
-          <TextInput
-            w={264}
-            aria-label={t("check.label")}
-            placeholder={t("check.label")}
-            value={typed}
-            onChange={(event) => {
-              setTyped(event.currentTarget.value);
-              search.reset();
-            }}
-          />
-          <Button type="submit" variant="default" loading={search.isPending}>
-            {t("check.submit")}
-          </Button>
-          <Text c={search.error ? "red" : "dimmed"} role="status">
-            {search.error && errorText(search.error)}
-            {found?.length === 0 && t("check.nobody")}
-            {found && found.length > 1 && t("check.several")}
-          </Text>
-          {found &&
-            found.length > 1 &&
-            found.map(({ oneid }) => (
-              <Button key={oneid} variant="subtle" onClick={() => setExplained(oneid)}>
-                <PersonName oneid={oneid} />
-              </Button>
-            ))}
-        </Group>
-      </form>
+      <PersonFinder onFound={setExplained} />
       {explained !== undefined && (
         <WhyDialog tree={tree} oneid={explained} onClose={() => setExplained(undefined)} />
       )}

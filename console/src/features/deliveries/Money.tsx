@@ -37,7 +37,7 @@ export function Range({ of, format }: RangeProps) {
   );
 }
 
-function Figure({ label, value, note }: { label: string; value: string; note: string }) {
+export function Figure({ label, value, note }: { label: string; value: string; note: string }) {
   return (
     <div>
       <Text size="xs" c="dimmed">

@@ -124,6 +124,9 @@ interface Props {
   onChange(part: Measurement): void;
   autoFocus?: boolean;
   goalOnly?: boolean;
+  /** Says what the hold-out gets. Default: no message. */
+  holdoutNote?: string;
+  holdoutMax?: number;
 }
 
 export function MeasurementFields({
@@ -131,6 +134,8 @@ export function MeasurementFields({
   onChange,
   autoFocus,
   goalOnly,
+  holdoutNote,
+  holdoutMax = 99,
 }: Props) {
   const [t, f] = [useT(), useFormat()];
   const tables =
@@ -151,12 +156,12 @@ export function MeasurementFields({
       {!goalOnly && (
         <NumberInput
           label={t("holdout")}
-          description={t("holdout.note")}
+          description={holdoutNote ?? t("holdout.note")}
           styles={{ wrapper: { width: 96 } }}
           autoFocus={autoFocus}
           rightSection="%"
           min={0}
-          max={99}
+          max={holdoutMax}
           clampBehavior="strict"
           decimalScale={1}
           allowNegative={false}

@@ -1,4 +1,4 @@
-// Beside every template: the person's identifiers, predictions and saved audiences.
+// Beside every template: the person's identifiers, next offers, predictions and saved audiences.
 import { Stack, Text } from "@mantine/core";
 import { lazy, Suspense } from "react";
 import { useRead } from "@/api";
@@ -15,6 +15,7 @@ import { AudienceLinks } from "./AudienceLinks";
 import classes from "./person.module.css";
 import { useT } from "./texts";
 
+const NextOffers = lazy(() => import("../slots/NextOffers"));
 const PersonPredictions = lazy(() => import("../predictions/PersonPredictions"));
 
 const VALUES_PER_TYPE = 3;
@@ -54,6 +55,9 @@ export function ProfileAside({ identity }: { identity: ExplainResponse }) {
       >
         <Identifiers identifiers={identity.identifiers} />
       </Section>
+      <Suspense>
+        <NextOffers key={identity.oneid} oneid={identity.oneid} />
+      </Suspense>
       <Suspense>
         {predicted.length > 0 && (
           <PersonPredictions key={identity.oneid} oneid={identity.oneid} tags={predicted} />

@@ -1,4 +1,4 @@
-// One customer in one narrow column: tasks, summary, recommendations, orders and manual tags.
+// One customer in one narrow column: tasks, summary, offers, recommendations, orders and manual tags.
 import { Group, Stack, Text, Title } from "@mantine/core";
 import { useRead } from "@/api";
 import { purchaseOf, useBusinessEvents } from "@/api/businessEvents";
@@ -12,6 +12,7 @@ import { ProfileSectionCard } from "@/features/person/ProfileSectionCard";
 import { Summary } from "@/features/person/Summary";
 import { Days } from "@/features/person/TimelineTab";
 import { usePersonTitle } from "@/features/person/title";
+import NextOffers from "@/features/slots/NextOffers";
 import { PersonTasks } from "@/features/tasks/PersonTasks";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
@@ -74,6 +75,7 @@ export function Customer({ person }: { person: string }) {
           </Group>
           {can("tasks") && <PersonTasks oneid={oneid} title={t("tasks")} />}
           <Summary oneid={oneid} />
+          <NextOffers oneid={oneid} />
           <Recommendations values={tags} />
           <Orders person={`oneid:${oneid}`} />
           <PersonTags oneid={oneid} />
