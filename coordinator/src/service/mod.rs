@@ -1,8 +1,7 @@
 //! The use cases, by area: domain types in, domain types out; no wire type, no transport.
 //!
-//! An area imports only from earlier areas, as the tidy rule `service-area` checks. The base, which
-//! alone adds methods to [`Context`], is `authn`, `area_states`, `context`, `staging` and `authz`.
-//! The rule's `service_areas.rs` orders the others. Areas use no re-export except `Context`.
+//! An area imports only from earlier ones in tidy's `service_areas.rs`, and uses no re-export but
+//! [`Context`]. Only the base, which ends with `authz`, adds methods to that.
 
 pub(crate) mod access;
 mod approval;

@@ -124,7 +124,7 @@ const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
   send_service: ["deliver", "export", "define"],
   manage_channels: ["export"],
   tasks: ["lookup"],
-  decide: ["lookup"],
+  decide: ["lookup", "load"],
   manage_policy: ["define"],
   approve: ["define"],
   set_tags: ["lookup", "tasks", "define_tags", "define", "load"],

@@ -82,7 +82,7 @@ pub(crate) async fn count(context: &Context, name: &str, json: &str) -> Result<S
     let catalog = context.catalog();
     let prepared = if json.is_empty() {
         let saved = find(context, name).await?;
-        PreparedSlot::new(context, &catalog, saved.document, Some(saved.revision)).await?
+        PreparedSlot::compile(context, &catalog, saved.document, Some(saved.revision)).await?
     } else {
         draft(context, json).await?
     };

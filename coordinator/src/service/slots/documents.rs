@@ -61,7 +61,7 @@ pub(crate) async fn draft(context: &Context, json: &str) -> Result<Arc<PreparedS
     let document = SlotDocument::from_json(json)?;
     let catalog = context.catalog();
     check(context, &document, &ApplyDocuments::default(), None).await?;
-    PreparedSlot::new(context, &catalog, document, None).await
+    PreparedSlot::compile(context, &catalog, document, None).await
 }
 
 /// Changes the slot that has `revision`, or creates one if `revision` is 0.

@@ -1,7 +1,7 @@
 //! Slots: the offer that each person sees in an app, its impressions and clicks, and its effect.
 //!
 //! A [`Slot`] decides from a person's memberships and tags, and has the segment expressions of the
-//! same rules, so that counts agree with decisions. Only the [`Recorder`] and the [`report`] reach
+//! same rules, so that counts agree with decisions. Only [`Recorder`] and [`report()`] reach
 //! the cluster, through [`Host`].
 //!
 //! ```

@@ -73,7 +73,7 @@ impl PreparedSlot {
     /// # Errors
     /// Those of [`Slot::new`].
     #[tagma_macros::boxed]
-    pub(in crate::service) async fn new(
+    pub(in crate::service) async fn compile(
         context: &Context,
         catalog: &Catalog,
         document: SlotDocument,
@@ -103,7 +103,7 @@ impl PreparedSlot {
                 && let Some(saved) = SavedSlot::find(&catalog, name)?
             {
                 let slot =
-                    Self::new(context, &catalog, saved.document, Some(saved.revision)).await?;
+                    Self::compile(context, &catalog, saved.document, Some(saved.revision)).await?;
                 cache.insert(catalog.defined, &slot);
                 found = Some(slot);
             }

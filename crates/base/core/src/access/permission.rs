@@ -168,7 +168,8 @@ impl Permission {
         match self {
             Self::Deliver | Self::ManageChannels => &[Self::Export],
             Self::SendService => &[Self::Deliver, Self::Export, Self::Define],
-            Self::Tasks | Self::Decide => &[Self::Lookup],
+            Self::Tasks => &[Self::Lookup],
+            Self::Decide => &[Self::Lookup, Self::Load],
             Self::ManagePolicy | Self::Approve => &[Self::Define],
             Self::SetTags => &[
                 Self::Lookup,

@@ -268,6 +268,13 @@ impl ApplyDocuments {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;
         }
+        if self
+            .records
+            .iter()
+            .any(|change| change.level() == SLOTS_LEVEL)
+        {
+            return SLOTS_LEVEL;
+        }
         let mut kinds = self.business_events.iter().map(|event| event.kind);
         if self.tags.iter().any(|tag| tag.concept.is_some())
             || !kinds.all(|kind| kind.is_known_at_level_7())
