@@ -7,7 +7,8 @@ export const zh: Translation<typeof en> = {
   days_other: "{{count}} 天",
   unit: "天",
   tables: "数据表",
-  "tables.about": "超过期限的数据行先进入回收站，之后被永久删除；客户及其各标识之间的关联不受影响。",
+  "tables.about":
+    "超过期限的数据行先进入回收站，之后被永久删除；客户及其各标识之间的关联不受影响。",
   "tables.none": "还没有数据表",
   table: "数据表",
   maxAge: "保留期限",

@@ -324,7 +324,8 @@ export const zh: Translation<typeof en> = {
   "proposed.internal": "保持可见",
   "delete.draft": "尚未确认的“{{event}}”口径将一并删除。",
   "delete.title": "删除“{{table}}”？",
-  "delete.help": "数据表将移入回收站，默认保留一天；之后表中的全部数据，以及只出现在此表中的客户都将被永久删除。",
+  "delete.help":
+    "数据表将移入回收站，默认保留一天；之后表中的全部数据，以及只出现在此表中的客户都将被永久删除。",
   "delete.trashed": "“{{table}}”已移入回收站。",
   "delete.done": "“{{table}}”已删除，同时删除了 {{count}} 位客户。",
   nextFile: "下次上传的文件包含什么？",

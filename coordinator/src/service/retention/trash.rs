@@ -14,7 +14,7 @@ use tagma_core::{
 use crate::{
     error::{Error, Result},
     sequencer::PeopleChange,
-    service::{Context, MergeWaiters},
+    service::{Context, identity::merge_waiters::MergeWaiters},
 };
 
 /// The longest time for which a purge waits for the identity repair, which continues without it.

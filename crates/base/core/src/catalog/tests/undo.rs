@@ -272,6 +272,52 @@ fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
     assert_ne!(open(&mut world.log, "a").producer, load.producer);
 }
 
+#[test]
+fn a_table_in_the_trash_frees_its_name_and_returns_with_its_loads() {
+    let mut world = World::new();
+    assert!(!declare(&mut world).is_refusal());
+    let load = open(&mut world.log, "a");
+    world.take(&[(load.producer, 1, 5, 0)]);
+    world.close(&load, 1);
+    let PeopleOperation::DeleteTable(table) = delete(world.log.catalog.defined) else {
+        unreachable!("it makes a deletion");
+    };
+    assert!(
+        !world
+            .change(PeopleOperation::TrashTable(table))
+            .is_refusal()
+    );
+    let stored = crate::catalog::TrashedTable::stored_name(world.chain);
+    let undo = PeopleOperation::Retract {
+        load: load.producer,
+    };
+    assert_eq!(refusal(world.change(undo)), ErrorKind::Conflict);
+
+    assert!(!declare(&mut world).is_refusal());
+    let second = open(&mut world.log, "a");
+    assert_ne!(second.producer, load.producer);
+    world.take(&[(second.producer, 1, 2, 0)]);
+    world.close(&second, 1);
+    let restore = PeopleOperation::RestoreTable(stored);
+    assert_eq!(refusal(world.change(restore.clone())), ErrorKind::Conflict);
+    let PeopleOperation::DeleteTable(table) = delete(world.log.catalog.defined) else {
+        unreachable!("it makes a deletion");
+    };
+    assert!(
+        !world
+            .change(PeopleOperation::TrashTable(table))
+            .is_refusal()
+    );
+
+    assert!(!world.change(restore).is_refusal());
+    let (catalog, orders) = (&world.log.catalog, name("orders"));
+    assert_eq!(
+        catalog.table_generation(&orders, catalog.applied),
+        LogIndex::ZERO
+    );
+    assert_eq!(open(&mut world.log, "a").producer, load.producer);
+}
+
 impl World {
     /// Loads `dumps` replacing dumps of 50 rows, `hours` apart, and moves the floor after each.
     fn replace_repeatedly(&mut self, dumps: u64, hours: i64) {
