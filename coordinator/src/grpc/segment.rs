@@ -172,6 +172,14 @@ impl SegmentService for Segments {
         {
             return members_from_leader(leader, request).await;
         }
+        // Without a leader, the export still runs, and reports that its check has failed.
+        let is_whole = asked.limit == 0 && asked.after_oneid == 0;
+        if is_whole
+            && usage.counts_refusals(context, asked.with_warnings)
+            && let Ok(Some(leader)) = self.forwarder.target(&request)
+        {
+            return members_from_leader(leader, request).await;
+        }
         let request = request.into_inner();
         let after = match request.after_oneid {
             0 => None,

@@ -1,6 +1,6 @@
 //! A bound column decides who gets marketing, and an opt-out holds in every spelling.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use serde_json::json;
 use tagma_tests::harness::wait_until;
 
@@ -60,7 +60,8 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     let wrong = shop.run("load list", &[])?["loads"][0]["id"].to_string();
     assert_eq!(shop.run("load undo", &[&wrong])?["refusals_kept"], 1);
     assert!(reached(&[])?.is_empty());
-    shop.run("consent lift --reason mistake --load", &[&wrong])?;
+    let lifted = shop.run("consent lift --reason mistake --load", &[&wrong])?;
+    assert!(lifted["without_consent"].is_null(), "{lifted}");
     assert_eq!(reached(&[])?, [phone(0)]);
     wait_until("audiences show the two refusals", || {
         let refusing = "EXISTS (SELECT 1 FROM consent_history WHERE refuses)";
@@ -70,14 +71,57 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
 
     shop.run(bind, &["agrees", "--latest-row"])?;
     assert_eq!(reached(&[])?, [0, 1, 3].map(phone));
+    let lift = "consent lift --column preferences.marketing_consent --reason mistake";
+    shop.fails(lift, &[], "is still bound")?;
     let unbound = shop.run("consent unbind preferences.marketing_consent", &[])?;
     assert!(unbound.to_string().contains("(accounts: 1)"), "{unbound}");
+    assert_eq!(reached(&[])?, [0, 1, 3].map(phone));
+    assert_eq!(shop.run(lift, &[])?["lifted"], 1);
     assert_eq!(reached(&[])?.len(), 4);
     shop.fails(
         "consent bind preferences.other --blank agrees",
         &[],
         "preferences.other",
     )
+}
+
+#[test]
+fn an_export_through_a_follower_is_judged_by_the_record_of_the_leader() -> Result<()> {
+    let (cluster, mut shop) = Shop::on_cluster(4)?;
+    shop.apply(PREFERENCES)?;
+    shop.load(
+        "preferences",
+        "member_no,marketing_consent\nM0,yes\nM1,yes\nM2,no\n",
+    )?;
+    let bind = "consent bind preferences.marketing_consent --agrees yes --blank refuses";
+    shop.run(bind, &[])?;
+    let leader = cluster.client().status()?["leader"].as_u64();
+    shop.client = cluster.client_of(leader.context("no leader")? % 3 + 1)?;
+    wait_until("the follower has the binding", || {
+        let checked = check_exports(&shop);
+        Ok(checked.map_err(|error| error.to_string()))
+    })
+}
+
+#[test]
+fn a_send_warns_of_a_computed_address_that_is_no_identifier() -> Result<()> {
+    let (_server, shop) = Shop::on_server(1)?;
+    shop.apply(
+        "tag: computed_phone\nkind: text\nsql: SELECT oneid, trim(phone) AS value FROM customers",
+    )?;
+    shop.run("tag run", &[])?;
+    for (address, warns) in [("computed_phone", true), ("mobile", false)] {
+        shop.apply(&format!(
+            "channel: {address}\nkind: sandbox\naddress: {address}"
+        ))?;
+        let planned = shop.run(
+            "deliver TRUE --dry-run --content text=Hi --channel",
+            &[address],
+        )?;
+        let has_warning = planned.to_string().contains("is a computed tag");
+        assert_eq!(has_warning, warns, "{planned}");
+    }
+    Ok(())
 }
 
 /// Of four people, one has said no and one nothing.

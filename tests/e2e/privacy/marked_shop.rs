@@ -191,6 +191,7 @@ impl MarkedShop {
             &[],
         )?;
         shop.run("consent unbind orders.item", &[])?;
+        shop.run("consent lift --column orders.item --reason mistake", &[])?;
         shop.plant_receipts()?;
         shop.plant_the_rest()?;
         Ok(shop)

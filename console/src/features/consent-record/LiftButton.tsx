@@ -32,12 +32,13 @@ export function LiftButton({ request, history, channels, onLifted }: Props) {
   const refusals = liftedOn(history, request.channel);
   if (refusals.length === 0 || !can("deliver") || !can("manage_policy")) return null;
   async function lift() {
-    const { recorded } = await write(ChannelService.method.setConsent, {
+    const { recorded, withoutConsent } = await write(ChannelService.method.setConsent, {
       ...request,
       status: "lift_refusal",
       reason: reason?.trim(),
     });
-    notify(t(recorded > 0n ? "lift.done" : "lift.none"));
+    const done = withoutConsent > 0n ? "lift.withoutConsent" : "lift.done";
+    notify(t(recorded > 0n ? done : "lift.none"));
     onLifted?.();
   }
   const describe = (one: ConsentStatement) =>

@@ -40,6 +40,8 @@ export const en = {
   "lift.source": "Correct the data too: a later row that refuses is a new refusal.",
   "lift.reason": "Why is it a mistake?",
   "lift.none": "Nothing was lifted: these refusals are no longer in effect.",
+  "lift.withoutConsent":
+    "The refusal was lifted, but this customer gets no marketing until an agreement is recorded.",
   "lift.done": "The refusal was lifted.",
   kept_one: "{{count}} refusal of marketing from this load was kept, and still holds.",
   kept_other: "{{count}} refusals of marketing from this load were kept, and still hold.",

@@ -41,6 +41,7 @@ export const zh: Translation<typeof en> = {
   "lift.source": "请同时更正源数据：此后再导入的拒绝会重新生效。",
   "lift.reason": "误录原因",
   "lift.none": "未解除任何记录：这些拒绝已经失效。",
+  "lift.withoutConsent": "已解除拒绝，但在记录到同意之前，该客户仍不会收到营销信息。",
   "lift.done": "已解除拒绝。",
   kept_other: "这次导入中的 {{count}} 条拒绝营销记录已保留，仍然有效。",
   "import.ask": "已退订的联系方式会被跳过，保持退订。",

@@ -3,8 +3,11 @@ export default {
   consent_column_missing:
     "数据表“{table}”的营销授权字段已不存在，营销信息暂停发送。请恢复该字段，或在发送规则中停用它",
   consent_values: "请选择表示同意的取值：1 到 100 个，每个不超过 200 字节",
-  consent_refusals_ended:
-    "“{column}”中 {accounts:number} 个账号的拒绝不再阻止营销信息。重新绑定同名字段即可恢复生效",
+  consent_refusals_kept:
+    "“{column}”中已记录的 {accounts:number} 个账号的拒绝仍然有效。如果该字段并非营销授权，请解除这些拒绝并填写原因",
+  lift_needs_unbound_column: "“{column}”仍在绑定中，或从未绑定。解绑后才能解除整个字段的拒绝",
+  consent_behind:
+    "“{table}”正在写入大批量变更，暂时缺少部分拒绝记录，请稍后重试。营销发送和导出已排除这些客户",
   consent_undated:
     "数据表“{table}”没有时间或版本字段，客户一旦拒绝，之后的文件即使写着同意也不生效。如果从不导入旧文件，可改为以最新一行为准",
   consent_order_unknown:

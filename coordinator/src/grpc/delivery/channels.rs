@@ -143,22 +143,28 @@ pub(super) async fn set_consent(
         recorded: counts.recorded,
         unusable: counts.unusable,
         skipped: counts.skipped,
+        without_consent: counts.without_consent,
     })
 }
 
 fn lifted<'a>(request: &'a pb::SetConsentRequest, people: &'a [OneId]) -> Result<Lifted<'a>> {
     let addresses = &request.addresses;
+    let has_column = !request.column.is_empty();
     match (
         request.channel.as_str(),
         request.load,
         addresses.len(),
         people.len(),
     ) {
-        ("", 0, 0, 1..) => Ok(Lifted::People(people)),
-        ("", load @ 1.., 0, 0) => Ok(Lifted::Load(ProducerId(load))),
-        (channel, 0, ..) if !channel.is_empty() => Ok(Lifted::Channel(channel, addresses, people)),
+        ("", 0, 0, 0) if has_column => Ok(Lifted::Column(&request.column)),
+        ("", 0, 0, 1..) if !has_column => Ok(Lifted::People(people)),
+        ("", load @ 1.., 0, 0) if !has_column => Ok(Lifted::Load(ProducerId(load))),
+        (channel, 0, ..) if !channel.is_empty() && !has_column => {
+            Ok(Lifted::Channel(channel, addresses, people))
+        }
         _ => {
-            let message = "lift the refusals of a load, of people, or of addresses on a channel";
+            let message = "lift the refusals of a load, of a column, of people, or of addresses on \
+                           a channel";
             Err(tagma_delivery::Error::invalid(message).into())
         }
     }

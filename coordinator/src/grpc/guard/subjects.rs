@@ -170,7 +170,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::RevealTaskPhoneResponse => oneid;
         delivery::SaveCampaignRequest => dry_run;
         delivery::SendTestRequest => oneid;
-        delivery::SetConsentRequest => channel status source override_refusals reason load;
+        delivery::SetConsentRequest => channel status source override_refusals reason load column;
         delivery::SetConsentResponse => recorded skipped;
         delivery::SetCouponExpiryRequest => pool expires;
         delivery::SetCouponValueRequest => pool;

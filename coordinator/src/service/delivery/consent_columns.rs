@@ -9,6 +9,7 @@ use tagma_core::{
     sql_text::{count_in, quoted},
 };
 use tagma_delivery::{
+    Engine,
     consent::{ConsentColumn, Medium, Proposal, unbound_columns},
     spec::DeliverySpec,
 };
@@ -150,34 +151,32 @@ pub(crate) async fn set_consent_column(
             column.column.as_str(),
         ));
     }
-    let mut warnings = Vec::new();
-    if let Some(bound) = known.filter(|one| !one.is_ignored && (unbinds || column.is_ignored)) {
-        record_new_refusals(context, &bound.table).await;
-        let accounts = engine.refusing_accounts(bound).await?;
-        if accounts > 0 {
-            warnings.push(message!(
-                "consent_refusals_ended",
-                "the refusals in `{column}` no longer stop marketing (accounts: {accounts}): bind \
-                 a column of this name again to enforce them",
-                column = bound.scope(),
-                accounts
-            ));
-        }
-    }
+    let was_bound = known.is_some_and(|one| !one.is_ignored);
     if unbinds {
         engine
             .unbind_consent_column(&column.table, &column.column)
             .await?;
-        return Ok(warnings);
+        return kept_warnings(&engine, known.filter(|_| was_bound)).await;
     }
     match known {
         Some(known) if *known == column => return Ok(Vec::new()),
         Some(_) => context.caller.require(Permission::ManagePolicy)?,
         None => {}
     }
-    warnings.extend(check_values(context, &column).await?);
+    // A new binding judges the refusals of the former one again, and could end them.
+    let former = ConsentColumn::former(view.whole())?;
+    if let Some(former) = former.iter().find(|one| one.scope() == column.scope())
+        && (former.agrees != column.agrees
+            || former.medium != column.medium
+            || former.latest_row != column.latest_row)
+    {
+        context.caller.require(Permission::ManagePolicy)?;
+    }
+    let mut warnings = check_values(context, &column).await?;
     engine.set_consent_column(&column, known.is_some()).await?;
     record_new_refusals(context, &column.table).await;
+    let ended = known.filter(|_| was_bound && column.is_ignored);
+    warnings.extend(kept_warnings(&engine, ended).await?);
     let table = view
         .whole()
         .table_at(column.table.as_str(), view.whole().applied);
@@ -191,6 +190,22 @@ pub(crate) async fn set_consent_column(
         ));
     }
     Ok(warnings)
+}
+
+/// The warning that the refusals of a binding that has just ended still hold.
+async fn kept_warnings(engine: &Engine, ended: Option<&ConsentColumn>) -> Result<Vec<Message>> {
+    let Some(ended) = ended else {
+        return Ok(Vec::new());
+    };
+    let accounts = engine.refusing_accounts(ended).await?;
+    let warning = message!(
+        "consent_refusals_kept",
+        "the refusals recorded from `{column}` still stop marketing (accounts: {accounts}): if the \
+         column never meant consent, run `tagma consent lift --column {column} --reason TEXT`",
+        column = ended.scope(),
+        accounts
+    );
+    Ok(Vec::from_iter((accounts > 0).then_some(warning)))
 }
 
 /// The most frequent values of a column, with their numbers of rows. A blank is empty.

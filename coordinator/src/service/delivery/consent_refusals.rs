@@ -27,9 +27,9 @@ use crate::{
 /// How long a load or a binding waits for its refusals to be recorded.
 const RECORDING_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether a column of the table, or of any table, is bound.
+/// Whether a column of the table, or of any table, is or was bound.
 fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
-    let bound = ConsentColumn::bound(catalog)?;
+    let bound = ConsentColumn::enforced(catalog)?;
     Ok(bound
         .iter()
         .any(|one| table.is_none_or(|table| one.table == *table)))
@@ -94,6 +94,8 @@ pub(crate) enum Lifted<'a> {
     People(&'a [OneId]),
     /// What a load has brought to the bound columns of its table.
     Load(ProducerId),
+    /// Everything in a column that is no longer bound, as `TABLE.COLUMN`.
+    Column(&'a str),
 }
 
 /// Lifts refusals that were recorded by mistake.
@@ -112,11 +114,15 @@ pub(crate) async fn lift_refusals(
         author: &author,
         reason,
     };
-    let recorded = match lifted {
+    let counts = match lifted {
         Lifted::Channel(channel, addresses, people) => {
-            return Ok(engine
+            engine
                 .lift_opt_outs(lift, channel, addresses, people)
-                .await?);
+                .await?
+        }
+        Lifted::Column(scope) => {
+            context.authorize_addresses()?;
+            engine.lift_former_refusals(lift, scope).await?
         }
         Lifted::People(people) => engine.lift_column_refusals(lift, people).await?,
         Lifted::Load(id) => {
@@ -132,10 +138,7 @@ pub(crate) async fn lift_refusals(
             engine.lift_load_refusals(lift, &load.table, &rows).await?
         }
     };
-    Ok(ConsentCounts {
-        recorded,
-        ..ConsentCounts::default()
-    })
+    Ok(counts)
 }
 
 /// The warnings about agreements that end no refusal, in the columns that `is_concerned` selects by

@@ -180,7 +180,7 @@ pub(in crate::service) fn refusers_warning(people: u64) -> Option<Message> {
     (people > 0).then_some(warning)
 }
 
-fn is_strict(context: &Context) -> Result<bool> {
+pub(super) fn is_strict(context: &Context) -> Result<bool> {
     Ok(DeliveryPolicy::of(context.catalog().records.get(DELIVERY_POLICY_KEY))?.strict)
 }
 
@@ -310,7 +310,7 @@ impl Checker<'_> {
         let point = &self.point;
         let expr = ExpressionInput::Text(audience.to_owned()).read()?;
         let set = point.bind_saved(&[&expr])?;
-        let refusers = ListPeople::of(refusing_marketing(context).await?);
+        let refusers = ListPeople::of(refusing_marketing(context, &expr).await?);
         let people = count_among(context, point, &set, &[], &refusers).await?;
         let mut found = Vec::from_iter(refusers_warning(people));
         if !usage.third_party

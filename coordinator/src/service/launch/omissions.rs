@@ -1,5 +1,5 @@
-//! Whom an export omits for its purpose. Any coordinator can estimate it from the tables, but only
-//! the leader has the record of consent by which sends are judged.
+//! Whom an export omits for its purpose. Only the leader has the record of consent, by which sends
+//! are judged too.
 
 use std::sync::Arc;
 
@@ -9,12 +9,12 @@ use tagma_core::{
     id::PeopleList,
     message,
     outbound::DeliveryPurpose,
-    schema::{ColumnType, TableKind},
     segment::{Expr, ExpressionInput},
-    sql_text::{quoted, string_literal},
+    sql_text::quoted,
 };
-use tagma_delivery::{ControlGroup, consent::ConsentColumn};
+use tagma_delivery::{ControlGroup, consent::may_have_refusals};
 
+use super::check::is_strict;
 use crate::{
     error::{Error, Result},
     keys::blocking,
@@ -69,6 +69,13 @@ impl ExportUse {
         )
     }
 
+    /// Whether the export's check counts the people who refuse, which only the leader can do.
+    pub(crate) fn counts_refusals(self, context: &Context, wants_warnings: bool) -> bool {
+        self.purpose.is_none()
+            && may_have_refusals(&context.catalog())
+            && (wants_warnings || is_strict(context).unwrap_or(true))
+    }
+
     /// The people to omit now, whatever the caller may see. `None`: no use is stated.
     ///
     /// # Errors
@@ -79,7 +86,8 @@ impl ExportUse {
         let mut conditions = Vec::new();
         match self.purpose {
             Some(DeliveryPurpose::Marketing) => {
-                conditions = marketing_refusals(&catalog)?;
+                // The table also has the opt-outs of channels that can no longer be read.
+                conditions.extend(recorded(&catalog, "refuses"));
                 conditions.extend(ControlGroup::of(&catalog)?.map(|group| group.expr()));
             }
             Some(DeliveryPurpose::Service) => {
@@ -91,7 +99,7 @@ impl ExportUse {
         let mut people = matching_any(context, &conditions).await?;
         if self.needs_leader() {
             let is_marketing = self.purpose == Some(DeliveryPurpose::Marketing);
-            let skipped = skipped_by_sends(context, is_marketing).await?;
+            let skipped = skipped_by_sends(context, &Expr::All, is_marketing).await?;
             people = PeopleList::new(people.iter().chain(skipped.iter()));
         }
         if self.third_party {
@@ -102,19 +110,28 @@ impl ExportUse {
     }
 }
 
-/// The people who refuse marketing in any medium, whatever the caller may see.
+/// The people of an audience who refuse marketing in any medium, whatever the caller may see.
 ///
 /// # Errors
-/// Invalid if a bound column no longer exists; those of reading.
-pub(in crate::service) async fn refusing_marketing(context: &Context) -> Result<PeopleList> {
-    let conditions = marketing_refusals(&context.catalog())?;
-    matching_any(context, &conditions).await
+/// NotLeader; Invalid if a bound column no longer exists; those of reading.
+pub(in crate::service) async fn refusing_marketing(
+    context: &Context,
+    audience: &Expr,
+) -> Result<PeopleList> {
+    if !may_have_refusals(&context.catalog()) {
+        return Ok(PeopleList::default());
+    }
+    skipped_by_sends(context, audience, true).await
 }
 
-/// The people whom a send would skip as refusing, with their aliases. The record has only hashes of
-/// addresses and accounts, so those of all people are compared with it.
+/// The people of an audience whom a send would skip as refusing, with their aliases. The record has
+/// only hashes of addresses and accounts, so those of all its people are compared with it.
 #[tagma_macros::boxed]
-async fn skipped_by_sends(context: &Context, is_marketing: bool) -> Result<PeopleList> {
+async fn skipped_by_sends(
+    context: &Context,
+    audience: &Expr,
+    is_marketing: bool,
+) -> Result<PeopleList> {
     let engine = LeaderEngine::get(context).await?;
     let context = &context.acting_for(Arc::default());
     let read = ReadRequest {
@@ -122,7 +139,7 @@ async fn skipped_by_sends(context: &Context, is_marketing: bool) -> Result<Peopl
         ..ReadRequest::default()
     };
     let point = ReadPoint::resolve(context, &read).await?;
-    let all = matching(context, &point, &Expr::All, None).await?;
+    let all = matching(context, &point, audience, None).await?;
     let people = engine.refusing_anywhere(&all, is_marketing).await?;
     let map = context.directory.snapshot();
     blocking(move || Ok(with_merged(map.forest(), &people))).await
@@ -151,46 +168,4 @@ async fn matching_any(context: &Context, conditions: &[String]) -> Result<People
 fn recorded(catalog: &Catalog, filter: &str) -> Option<String> {
     let table = quoted(&catalog.consent_table()?.name);
     Some(format!("EXISTS (SELECT 1 FROM {table} WHERE {filter})"))
-}
-
-/// The record's table lags behind a load, and lacks blanks, so the columns are read too.
-fn marketing_refusals(catalog: &Catalog) -> Result<Vec<String>> {
-    let mut conditions = Vec::from_iter(recorded(catalog, "refuses"));
-    let lifted = recorded(catalog, "choice = 'lifted'").unwrap_or_else(|| "FALSE".to_owned());
-    for bound in ConsentColumn::bound(catalog)? {
-        let schema = catalog.table_at(bound.table.as_str(), catalog.applied);
-        let found = schema.and_then(|one| Some((one, one.column(bound.column.as_str())?)));
-        let missing = || Error::new(ErrorKind::Invalid, bound.missing());
-        let (schema, column) = found.ok_or_else(missing)?;
-        let (table, name) = (quoted(&bound.table), quoted(&bound.column));
-        let agrees = |value: &str| agreement(&bound, column.column_type, value);
-        let refuses = |value: &str| match column.column_type {
-            ColumnType::Text => format!("{value} <> '' AND NOT ({})", agrees(value)),
-            _ => format!("{value} IS NOT NULL AND NOT ({})", agrees(value)),
-        };
-        let newest = if schema.kind != TableKind::Attributes && schema.time.is_some() {
-            refuses(&format!("(SELECT last({name}) FROM {table})"))
-        } else {
-            format!("EXISTS (SELECT 1 FROM {table} WHERE {})", refuses(&name))
-        };
-        conditions.push(format!("({newest} AND NOT {lifted})"));
-        if !bound.blank_agrees {
-            let agreeing = agrees(&name);
-            conditions.push(format!(
-                "NOT EXISTS (SELECT 1 FROM {table} WHERE {agreeing})"
-            ));
-        }
-    }
-    Ok(conditions)
-}
-
-/// The condition that `value`, of a column's type, is one of those that agree.
-fn agreement(column: &ConsentColumn, column_type: ColumnType, value: &str) -> String {
-    let equals = |text: &String| match column_type {
-        ColumnType::Text => Some(format!("lower({value}) = {}", string_literal(text))),
-        ColumnType::Bool => Some(format!("{value} = {}", text.parse::<bool>().ok()?)),
-        _ => Some(format!("{value} = {}", text.parse::<f64>().ok()?)),
-    };
-    let tests = column.agrees.iter().filter_map(equals);
-    Vec::from_iter(tests.chain(["FALSE".to_owned()])).join(" OR ")
 }

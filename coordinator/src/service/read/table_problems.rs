@@ -258,10 +258,17 @@ pub(super) fn add_table_warnings<'t>(
     tables: impl IntoIterator<Item = &'t Name>,
     warnings: &mut Vec<Warning>,
 ) {
+    let tables = BTreeSet::from_iter(tables.into_iter().cloned());
+    let consent = point.whole.consent_table();
+    if let Some(table) = consent.filter(|table| tables.contains(&table.name)) {
+        let warning = Warning::ConsentBehind(table.name.clone());
+        if tagma_delivery::consent::is_table_behind(&point.whole) && !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
     if !has_records(&point.whole) {
         return;
     }
-    let tables = BTreeSet::from_iter(tables.into_iter().cloned());
     for problem in table_problems(point, &tables) {
         let warning = Warning::Event(EventWarning::Table(Box::new(problem)));
         if !warnings.contains(&warning) {

@@ -273,7 +273,7 @@ impl Source for ExportSource {
     }
 
     async fn count_refusing(&self) -> Result<u64> {
-        let people = ListPeople::of(refusing_marketing(&self.context).await?);
+        let people = ListPeople::of(refusing_marketing(&self.context, &Expr::All).await?);
         let point = ReadPoint::resolve(&self.context, &ReadRequest::default()).await?;
         let all = point.bind_saved(&[&Expr::All])?;
         count_among(&self.context, &point, &all, &[], &people).await

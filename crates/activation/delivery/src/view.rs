@@ -95,6 +95,8 @@ pub struct ConsentCounts {
     pub unusable: u64,
     /// Addresses and people whose earlier refusal still holds.
     pub skipped: u64,
+    /// People or addresses that still get no marketing after a lift, for lack of an agreement.
+    pub without_consent: u64,
 }
 
 /// A message in a sandbox channel, rendered with the person's current tags.

@@ -24,10 +24,11 @@ use crate::{
 };
 
 /// The starts of the keys of the records that hold this state.
-const RECORDS: [&str; 9] = [
+const RECORDS: [&str; 10] = [
     "account-opt-outs/",
     "consent-column/",
     "consent-record/",
+    "consent-unbound/",
     "consent/",
     "privacy/erasure/",
     "privacy/purpose/",

@@ -166,6 +166,9 @@ impl Engine {
                 counts.skipped += 1;
             } else {
                 counts.recorded += u64::from(lifted > 0);
+                let lacks_opt_in = channel.document.require_opt_in
+                    && !keys.iter().any(|key| book.has_opted_in(*key));
+                counts.without_consent += u64::from(lacks_opt_in);
             }
         }
         book.save(&*self.host).await?;

@@ -110,7 +110,7 @@ impl Engine {
         Ok(ConsentCounts {
             recorded,
             unusable,
-            skipped: 0,
+            ..ConsentCounts::default()
         })
     }
 

@@ -6,14 +6,14 @@ use std::{
 };
 
 use tagma_core::{
-    ErrorKind, OneId, RowSeq, ShardId, catalog::CONSENT_LEVEL, message, schema::Name,
+    ErrorKind, OneId, RowSeq, ShardId, Value, catalog::CONSENT_LEVEL, message, schema::Name,
 };
 
 use super::{
     Choice, ConsentColumn, History, LoadRows, Medium, Record, Scope, Source, Statement,
     StatementView, sweep::Recorder,
 };
-use crate::{Engine, Error, READ_PEOPLE_MAX, Result, storage::AddressHash};
+use crate::{ConsentCounts, Engine, Error, READ_PEOPLE_MAX, Result, storage::AddressHash};
 
 const REASON_BYTES_MAX: usize = 500;
 
@@ -38,12 +38,16 @@ impl ConsentColumn {
     /// `expires`: whether the table has had a maximum age.
     fn allows(&self, current: Option<&str>, histories: &[History], expires: bool) -> bool {
         let any = |holds: &dyn Fn(&History) -> bool| histories.iter().any(holds);
+        let is_refused = any(&|one| one.refusals(Some(self)).next().is_some());
+        if self.is_ignored {
+            return !is_refused;
+        }
         // A list of opt-outs whose newest version counts no longer has the person, unless Tagma
         // itself may have removed the row.
         if current.is_none() && self.latest_row && self.blank_agrees && !expires {
             return !any(&|one| one.has_kept_refusal(self));
         }
-        if any(&|one| one.refusals(Some(self)).next().is_some()) {
+        if is_refused {
             return false;
         }
         match current.map(|value| self.choice(value)) {
@@ -63,10 +67,18 @@ impl Engine {
     /// columns. It fails if one of them cannot be read.
     #[tagma_macros::boxed]
     pub async fn refusing(&self, medium: Medium, people: &[OneId]) -> Result<HashSet<OneId>> {
-        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        let mut columns = ConsentColumn::enforced(&self.host.node().catalog())?;
         columns.retain(|column| column.medium.covers(medium));
+        self.refusing_in(&columns, people).await
+    }
+
+    async fn refusing_in(
+        &self,
+        columns: &[ConsentColumn],
+        people: &[OneId],
+    ) -> Result<HashSet<OneId>> {
         let mut found = HashSet::new();
-        for column in &columns {
+        for column in columns {
             for chunk in people.chunks(READ_PEOPLE_MAX) {
                 let (_, standings) = self.standings(column, chunk).await?;
                 let refusing = chunk.iter().zip(standings).filter(|one| !one.1.agrees);
@@ -85,15 +97,9 @@ impl Engine {
         is_marketing: bool,
     ) -> Result<Vec<OneId>> {
         let mut found = self.opted_out_anywhere(people, is_marketing).await?;
-        if !is_marketing {
-            return Ok(found);
-        }
-        for column in &ConsentColumn::bound(&self.host.node().catalog())? {
-            for chunk in people.chunks(READ_PEOPLE_MAX) {
-                let (_, standings) = self.standings(column, chunk).await?;
-                let refusing = chunk.iter().zip(standings).filter(|one| !one.1.agrees);
-                found.extend(refusing.map(|(person, _)| *person));
-            }
+        if is_marketing {
+            let columns = ConsentColumn::enforced(&self.host.node().catalog())?;
+            found.extend(self.refusing_in(&columns, people).await?);
         }
         Ok(found)
     }
@@ -106,7 +112,11 @@ impl Engine {
         let host = &*self.host;
         let record = self.consent_record(&column.scope()).await?;
         // The values are read first, so that the record is at least as new as they are.
-        let current = host.consent().current_values(column, people).await;
+        let current = if column.is_ignored {
+            Ok(vec![Value::Null; people.len()])
+        } else {
+            host.consent().current_values(column, people).await
+        };
         let current = current.map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error::invalid(column.missing()),
             _ => error,
@@ -118,7 +128,9 @@ impl Engine {
             record: &record,
         };
         let oneids = Vec::from_iter(people.iter().chain(aliases.iter().flatten()).copied());
-        recorder.update(oneids).await?;
+        if !column.is_ignored {
+            recorder.update(oneids).await?;
+        }
         let keys = self.keys_in(&record, people, &aliases).await?;
         let expires = host
             .node()
@@ -176,7 +188,7 @@ impl Engine {
         if sizes == *checked {
             return Ok(());
         }
-        for column in &ConsentColumn::bound(&self.host.node().catalog())? {
+        for column in &ConsentColumn::enforced(&self.host.node().catalog())? {
             let record = self.consent_record(&column.scope()).await?;
             if record.keys(|one| one.has_kept_refusal(column)).is_empty() {
                 continue;
@@ -185,8 +197,7 @@ impl Engine {
                 let first = checked.get(&shard).copied().unwrap_or_default();
                 let new = Vec::from_iter((first..size).map(|one| OneId::new(shard, one)));
                 for chunk in new.chunks(READ_PEOPLE_MAX) {
-                    let read = self.host.read("", chunk, &[]).await?;
-                    let people = Vec::from_iter(read.into_iter().flatten().map(|one| one.oneid));
+                    let people = self.existing_people("", chunk).await?;
                     let aliases = self.host.aliases(&people).await?;
                     self.keys_in(&record, &people, &aliases).await?;
                 }
@@ -196,14 +207,17 @@ impl Engine {
         Ok(())
     }
 
-    /// For each bound column, whether the person agrees; `None` if it cannot be read.
+    /// For each bound column, whether the person agrees; `None` if it cannot be read. A column that
+    /// is no longer bound is listed only if the person refuses.
     #[tagma_macros::boxed]
     pub async fn marketing_consent(&self, person: OneId) -> Result<Vec<(Medium, Option<bool>)>> {
         let mut found = Vec::new();
-        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+        for column in ConsentColumn::enforced(&self.host.node().catalog())? {
             let standing = self.standings(&column, &[person]).await.ok();
             let agrees = standing.map(|(_, standings)| standings.iter().all(|one| one.agrees));
-            found.push((column.medium, agrees));
+            if !column.is_ignored || agrees != Some(true) {
+                found.push((column.medium, agrees));
+            }
         }
         Ok(found)
     }
@@ -248,7 +262,7 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn refusals_of_load(&self, table: &Name, load: &LoadRows) -> Result<u64> {
         let mut accounts = HashSet::new();
-        for column in ConsentColumn::bound(&self.host.node().catalog())? {
+        for column in ConsentColumn::enforced(&self.host.node().catalog())? {
             if column.table == *table {
                 let record = self.consent_record(&column.scope()).await?;
                 let has_any =
@@ -279,53 +293,106 @@ impl Engine {
         })
     }
 
-    /// Lifts the refusals that people have in bound columns. Returns the number of accounts.
+    /// Lifts the refusals that people have in columns. `recorded` is the number of accounts.
     #[tagma_macros::boxed]
-    pub async fn lift_column_refusals(&self, lift: Lift<'_>, people: &[OneId]) -> Result<u64> {
+    pub async fn lift_column_refusals(
+        &self,
+        lift: Lift<'_>,
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
         let statement = self.lift_statement(lift)?;
         crate::channel::check_request_size(&[], people)?;
-        let visible = self.host.read(lift.author, people, &[]).await?;
-        let people = Vec::from_iter(visible.into_iter().flatten().map(|one| one.oneid));
+        let people = self.existing_people(lift.author, people).await?;
+        let columns = ConsentColumn::enforced(&self.host.node().catalog())?;
         let mut lifted = HashSet::new();
-        for column in ConsentColumn::bound(&self.host.node().catalog())? {
-            let (record, standings) = self.standings(&column, &people).await?;
+        for column in &columns {
+            let (record, standings) = self.standings(column, &people).await?;
             for key in standings.into_iter().flat_map(|one| one.keys) {
-                let edit =
-                    |history: &mut History| history.lift(&statement, Some(&column), |_| true);
+                let edit = |history: &mut History| history.lift(&statement, Some(column), |_| true);
                 let is_lifted = record.change(key, None, statement.recorded, edit);
                 lifted.extend(is_lifted.then_some(key));
             }
             record.save(&*self.host).await?;
         }
-        self.host.archive_consent().await?;
-        Ok(lifted.len() as u64)
+        self.finish_lift(lifted.len(), &columns, &people).await
     }
 
-    /// Lifts the refusals that came with a load into `table`. Returns the number of accounts.
+    /// Lifts the refusals that came with a load into `table`.
     #[tagma_macros::boxed]
     pub async fn lift_load_refusals(
         &self,
         lift: Lift<'_>,
         table: &Name,
         load: &LoadRows,
-    ) -> Result<u64> {
+    ) -> Result<ConsentCounts> {
         let statement = self.lift_statement(lift)?;
         self.record_column_refusals(Some(table)).await?;
-        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        let mut columns = ConsentColumn::enforced(&self.host.node().catalog())?;
         columns.retain(|column| column.table == *table);
-        let is_loaded = |one: &Statement| load.contains(one);
+        self.lift_in(&statement, &columns, Some(load)).await
+    }
+
+    /// Lifts all refusals of a column that was bound by mistake, and is no longer.
+    #[tagma_macros::boxed]
+    pub async fn lift_former_refusals(&self, lift: Lift<'_>, scope: &str) -> Result<ConsentCounts> {
+        let statement = self.lift_statement(lift)?;
+        let mut columns = ConsentColumn::former(&self.host.node().catalog())?;
+        columns.retain(|column| column.scope() == scope);
+        if columns.is_empty() {
+            return Err(Error::invalid(message!(
+                "lift_needs_unbound_column",
+                "`{column}` is still bound, or never was: all refusals of a column can be lifted \
+                 only after `tagma consent unbind`",
+                column = scope
+            )));
+        }
+        self.lift_in(&statement, &columns, None).await
+    }
+
+    /// Lifts the refusals in `columns` that came with a load, or else all of them.
+    async fn lift_in(
+        &self,
+        statement: &Statement,
+        columns: &[ConsentColumn],
+        load: Option<&LoadRows>,
+    ) -> Result<ConsentCounts> {
+        let is_selected = |one: &Statement| load.is_none_or(|load| load.contains(one));
         let mut lifted = HashSet::new();
-        for column in &columns {
+        let mut people = Vec::new();
+        for column in columns {
             let record = self.consent_record(&column.scope()).await?;
-            for key in record.keys(|history| history.statements.iter().any(is_loaded)) {
+            for key in record.keys(|history| history.statements.iter().any(is_selected)) {
                 let edit =
-                    |history: &mut History| history.lift(&statement, Some(column), is_loaded);
-                let is_lifted = record.change(key, None, statement.recorded, edit);
-                lifted.extend(is_lifted.then_some(key));
+                    |history: &mut History| history.lift(statement, Some(column), is_selected);
+                if record.change(key, None, statement.recorded, edit) {
+                    lifted.insert(key);
+                    people.extend(record.read(key, |history| history.person).flatten());
+                }
             }
             record.save(&*self.host).await?;
         }
+        let people = self.existing_people("", &people).await?;
+        self.finish_lift(lifted.len(), columns, &people).await
+    }
+
+    /// Mirrors a lift, and counts those of `people` whom `columns` still keep from marketing.
+    async fn finish_lift(
+        &self,
+        accounts: usize,
+        columns: &[ConsentColumn],
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
         self.host.archive_consent().await?;
-        Ok(lifted.len() as u64)
+        Ok(ConsentCounts {
+            recorded: accounts as u64,
+            without_consent: self.refusing_in(columns, people).await?.len() as u64,
+            ..ConsentCounts::default()
+        })
+    }
+
+    /// The people whom `oneids` mean now, if they exist and `author` may see them.
+    async fn existing_people(&self, author: &str, oneids: &[OneId]) -> Result<Vec<OneId>> {
+        let people = self.visible_people(author, oneids).await?;
+        Ok(people.into_iter().flatten().collect())
     }
 }

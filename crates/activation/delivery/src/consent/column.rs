@@ -1,4 +1,7 @@
 //! A column that is bound as consent, stored under `consent-column/TABLE.COLUMN`.
+//!
+//! A binding that ends moves to `consent-unbound/TABLE.COLUMN`, where it still judges the recorded
+//! refusals.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +14,10 @@ use tagma_core::{
 };
 
 use super::{Choice, Medium, RECORD_PREFIX};
-use crate::{Engine, Error, Host, Result};
+use crate::{Engine, Error, Host, Result, channel::CONSENT_PREFIX};
 
 const PREFIX: &str = "consent-column/";
+const FORMER_PREFIX: &str = "consent-unbound/";
 const VALUES_MAX: usize = 100;
 const VALUE_BYTES_MAX: usize = 200;
 
@@ -24,7 +28,7 @@ pub struct ConsentColumn {
     pub table: Name,
     /// The column.
     pub column: Name,
-    /// Whether the column only looks like consent.
+    /// Whether its rows are not read: it only looks like consent, or it is no longer bound.
     pub is_ignored: bool,
     /// What it covers.
     pub medium: Medium,
@@ -39,7 +43,27 @@ pub struct ConsentColumn {
 impl ConsentColumn {
     /// All decisions, by table and column.
     pub fn all(catalog: &Catalog) -> Result<Vec<Self>> {
-        let records = catalog.records_under(PREFIX);
+        Self::under(catalog, PREFIX)
+    }
+
+    /// The last bindings of the columns that are no longer bound. Each has `is_ignored`.
+    pub fn former(catalog: &Catalog) -> Result<Vec<Self>> {
+        let bound = Self::bound(catalog)?;
+        let mut former = Self::under(catalog, FORMER_PREFIX)?;
+        // A restore or an earlier version can leave both records.
+        former.retain(|old| bound.iter().all(|one| one.scope() != old.scope()));
+        Ok(former)
+    }
+
+    /// The columns whose recorded refusals apply: the bound and the former ones.
+    pub fn enforced(catalog: &Catalog) -> Result<Vec<Self>> {
+        let mut columns = Self::bound(catalog)?;
+        columns.extend(Self::former(catalog)?);
+        Ok(columns)
+    }
+
+    fn under(catalog: &Catalog, prefix: &'static str) -> Result<Vec<Self>> {
+        let records = catalog.records_under(prefix);
         let columns = records.map(|(name, record)| {
             let column = serde_json::from_str(&record.body);
             column.map_err(|_| Error::corrupt(format!("consent column `{name}` is corrupt")))
@@ -57,7 +81,7 @@ impl ConsentColumn {
         )
     }
 
-    /// The columns that are enforced.
+    /// The columns whose rows are read.
     pub fn bound(catalog: &Catalog) -> Result<Vec<Self>> {
         let mut columns = Self::all(catalog)?;
         columns.retain(|column| !column.is_ignored);
@@ -91,7 +115,8 @@ impl ConsentColumn {
 pub(crate) fn data_version(host: &dyn Host) -> Vec<u64> {
     let catalog = host.node().catalog();
     let mut version = Vec::new();
-    for (name, record) in catalog.records_under(PREFIX) {
+    let former = catalog.records_under(FORMER_PREFIX);
+    for (name, record) in catalog.records_under(PREFIX).chain(former) {
         let table = name.split('.').next().and_then(|name| Name::new(name).ok());
         let refusals = catalog.records.get(&format!("{RECORD_PREFIX}{name}"));
         version.push(record.revision.0);
@@ -99,6 +124,12 @@ pub(crate) fn data_version(host: &dyn Host) -> Vec<u64> {
         version.extend(table.map(|table| catalog.rows_of(&table).rows));
     }
     version
+}
+
+/// Whether any person can refuse marketing, in a column or on a channel.
+pub fn may_have_refusals(catalog: &Catalog) -> bool {
+    let mut prefixes = [PREFIX, FORMER_PREFIX, CONSENT_PREFIX].into_iter();
+    prefixes.any(|prefix| catalog.records_under(prefix).next().is_some())
 }
 
 impl Engine {
@@ -121,14 +152,37 @@ impl Engine {
         } else {
             Expected::Absent
         };
-        let change = RecordChange::put(key, expected, crate::codec::to_json(column));
-        self.host.commit(vec![change]).await.map(drop)
+        let mut changes = vec![RecordChange::put(
+            key,
+            expected,
+            crate::codec::to_json(column),
+        )];
+        if column.is_ignored {
+            changes.extend(self.keep_refusals(&column.table, &column.column).await?);
+        }
+        self.host.commit(changes).await.map(drop)
     }
 
-    /// Removes the decision about a column, if there is one.
+    /// Removes the decision about a column, if there is one. Its refusals stay in effect.
     #[tagma_macros::boxed]
     pub async fn unbind_consent_column(&self, table: &Name, column: &Name) -> Result<()> {
-        let change = RecordChange::delete(format!("{PREFIX}{table}.{column}"), Expected::Any);
-        self.host.commit(vec![change]).await.map(drop)
+        let key = format!("{PREFIX}{table}.{column}");
+        let mut changes = vec![RecordChange::delete(key, Expected::Any)];
+        changes.extend(self.keep_refusals(table, column).await?);
+        self.host.commit(changes).await.map(drop)
+    }
+
+    /// If a column is bound, records its refusals, and returns the change that keeps its binding.
+    async fn keep_refusals(&self, table: &Name, column: &Name) -> Result<Option<RecordChange>> {
+        let mut bound = ConsentColumn::bound(&self.host.node().catalog())?;
+        bound.retain(|one| one.table == *table && one.column == *column);
+        let Some(mut former) = bound.pop() else {
+            return Ok(None);
+        };
+        self.record_column_refusals(Some(table)).await?;
+        former.is_ignored = true;
+        let key = format!("{FORMER_PREFIX}{}", former.scope());
+        let body = crate::codec::to_json(&former);
+        Ok(Some(RecordChange::put(key, Expected::Any, body)))
     }
 }

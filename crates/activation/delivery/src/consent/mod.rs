@@ -18,14 +18,15 @@ mod watch;
 pub use tagma_core::outbound::Medium;
 
 pub use self::accounts::Lift;
-pub use self::column::ConsentColumn;
 pub(crate) use self::column::data_version;
+pub use self::column::{ConsentColumn, may_have_refusals};
 pub(crate) use self::history::History;
 pub use self::host::{ConsentHost, ConsentRow, LoadRows, TableVersion};
 pub use self::proposal::{Proposal, unbound_columns};
 pub(crate) use self::record::{RECORD_PREFIX, Record, Records};
 pub(crate) use self::statement::Statement;
 pub use self::statement::{Choice, Source};
+pub use self::table::is_table_behind;
 pub(crate) use self::table::run;
 pub(crate) use self::view::Scope;
 pub use self::view::StatementView;

@@ -136,6 +136,10 @@ impl Record {
         true
     }
 
+    pub(super) fn unpublished_count(&self) -> usize {
+        self.index.lock().unpublished.len()
+    }
+
     pub(super) fn take_unpublished(&self) -> BTreeSet<AddressHash> {
         std::mem::take(&mut self.index.lock().unpublished)
     }

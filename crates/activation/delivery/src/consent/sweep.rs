@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     LogIndex, OneId, RowSeq,
-    catalog::{CONSENT_LEVEL, Expected, RecordChange},
+    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
     schema::Name,
 };
 
@@ -57,6 +57,15 @@ impl Progress {
         let own = record.progress.lock().filter(|own| !own.has_gaps);
         own.is_some_and(|own| own.version == self.version && own.binding == self.binding)
     }
+}
+
+/// The number of rows of a bound column's table that no completed sweep has read.
+pub(super) fn unswept_rows(catalog: &Catalog, column: &ConsentColumn) -> u64 {
+    let key = format!("{PROGRESS_PREFIX}{}", column.scope());
+    let record = catalog.records.get(&key);
+    let progress = record.and_then(|record| codec::from_record::<Progress>(record).ok());
+    let swept = progress.map_or(0, |progress| progress.version.rows);
+    catalog.rows_of(&column.table).rows.saturating_sub(swept)
 }
 
 pub(super) fn hash_of(value: &impl Serialize) -> u64 {
@@ -211,11 +220,14 @@ impl Engine {
     pub async fn record_column_refusals(&self, table: Option<&Name>) -> Result<()> {
         let _sweeping = self.consent_records.sweeping.lock().await;
         let mut result = Ok(());
-        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
+        let mut columns = ConsentColumn::enforced(&self.host.node().catalog())?;
         columns.retain(|column| table.is_none_or(|table| column.table == *table));
         for column in &columns {
             let swept = async {
                 let record = self.consent_record(&column.scope()).await?;
+                if column.is_ignored {
+                    return record.save(&*self.host).await;
+                }
                 let recorder = Recorder {
                     host: &*self.host,
                     column,

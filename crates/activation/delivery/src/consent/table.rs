@@ -5,17 +5,25 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use tagma_core::{catalog::CONSENT_LEVEL, time::MICROS_PER_SECOND};
+use tagma_core::{
+    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
+    time::MICROS_PER_SECOND,
+};
 use tokio::time::{Instant, sleep};
 
-use super::{ConsentColumn, Record, Scope, sweep::hash_of};
-use crate::{Engine, Result, job::CHECK_INTERVAL, storage::AddressHash};
+use super::{
+    ConsentColumn, Record, Scope,
+    sweep::{hash_of, unswept_rows},
+};
+use crate::{Engine, Host, Result, job::CHECK_INTERVAL, storage::AddressHash};
 
 /// The pause after a pass is this many times as long as the pass, so that a stream of rows does not
 /// keep the shards busy.
 const PAUSE_FACTOR: u32 = 3;
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 const KEYS_PER_WRITE: usize = 20_000;
+/// This record exists while the table lacks more keys than one write has.
+const BACKLOG_KEY: &str = "consent-table/backlog";
 /// A change can be stamped this long before it is applied.
 const STAMP_LAG: i64 = 2 * MICROS_PER_SECOND;
 
@@ -40,21 +48,54 @@ impl Position {
     }
 }
 
+/// Whether the table of consent lacks more than its usual few seconds of statements. It needs only
+/// the catalog, so any coordinator can warn of it.
+pub fn is_table_behind(catalog: &Catalog) -> bool {
+    let columns = ConsentColumn::bound(catalog).unwrap_or_default();
+    let is_unswept = |column: &ConsentColumn| unswept_rows(catalog, column) > KEYS_PER_WRITE as u64;
+    catalog.records.contains_key(BACKLOG_KEY) || columns.iter().any(is_unswept)
+}
+
+async fn set_backlog(host: &dyn Host, has_backlog: bool) -> Result<()> {
+    if host.record(BACKLOG_KEY).is_some() == has_backlog {
+        return Ok(());
+    }
+    let change = if has_backlog {
+        RecordChange::put(BACKLOG_KEY, Expected::Any, "{}".to_owned())
+    } else {
+        RecordChange::delete(BACKLOG_KEY.to_owned(), Expected::Any)
+    };
+    host.commit(vec![change]).await.map(drop)
+}
+
 /// Runs until it is aborted.
 pub(crate) async fn run(engine: Arc<Engine>) {
-    let mut position = None;
+    // A sweep of a large table takes long, and so can the pause after it. The table waits for
+    // neither.
+    tokio::join!(keep_sweeping(&engine), keep_publishing(&engine));
+}
+
+async fn keep_sweeping(engine: &Engine) {
     let mut checked = BTreeMap::new();
     let mut pause = CHECK_INTERVAL;
     loop {
         sleep(pause).await;
         let started = Instant::now();
-        let mut recorded = engine.record_column_refusals(None).await;
-        if recorded.is_ok() {
-            recorded = engine.assign_kept_refusals(&mut checked).await;
+        let mut result = engine.record_column_refusals(None).await;
+        if result.is_ok() {
+            result = engine.assign_kept_refusals(&mut checked).await;
         }
         pause = (started.elapsed() * PAUSE_FACTOR).clamp(CHECK_INTERVAL, PAUSE_MAX);
-        let result = recorded.and(publish(&engine, &mut position).await);
         engine.note_step("record of consent", result.as_ref().err());
+    }
+}
+
+async fn keep_publishing(engine: &Engine) {
+    let mut position = None;
+    loop {
+        sleep(CHECK_INTERVAL).await;
+        let result = publish(engine, &mut position).await;
+        engine.note_step("table of consent", result.as_ref().err());
     }
 }
 
@@ -68,7 +109,7 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
     }
     let new = Position {
         time: host.now(),
-        bindings: hash_of(&ConsentColumn::bound(&catalog)?),
+        bindings: hash_of(&ConsentColumn::enforced(&catalog)?),
     };
     let mut records = Vec::new();
     for scope in engine.column_scopes()? {
@@ -97,7 +138,12 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
         } else if !is_open {
             record.add_unpublished(record.keys(|one| one.changed >= old.time - STAMP_LAG));
         }
-        let keys = Vec::from_iter(record.take_unpublished());
+        let mut keys = Vec::from_iter(record.take_unpublished());
+        if keys.len() > KEYS_PER_WRITE {
+            set_backlog(host, true).await?;
+        }
+        // In the order of hashes, every write would read and change all chunks of all shards.
+        keys.sort_by_cached_key(|key| record.read(*key, |history| history.person));
         for keys in keys.chunks(KEYS_PER_WRITE) {
             write(engine, record, scope, keys, old).await?;
             has_written = true;
@@ -107,6 +153,13 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
         host.consent().write_table(&[], &new.to_text()).await?;
     }
     *position = Some(if has_written { new } else { old });
+    // The next pass finds what has arrived during a long one.
+    if records
+        .iter()
+        .all(|(record, _)| record.unpublished_count() <= KEYS_PER_WRITE)
+    {
+        set_backlog(host, false).await?;
+    }
     Ok(())
 }
 

@@ -58,7 +58,7 @@ pub(crate) struct Scope {
     pub(super) name: String,
     medium: Medium,
     pub(super) is_channel: bool,
-    /// `None` for a channel, and for a column that is no longer bound.
+    /// `None` for a channel, and for a column whose binding is unknown.
     binding: Option<ConsentColumn>,
 }
 
@@ -130,8 +130,8 @@ impl Scope {
 impl Engine {
     /// The columns that are bound, or still have a record.
     pub(super) fn column_scopes(&self) -> Result<Vec<Scope>> {
-        let bound = ConsentColumn::bound(&self.host.node().catalog())?;
-        let mut scopes = Vec::from_iter(bound.iter().map(Scope::of_column));
+        let enforced = ConsentColumn::enforced(&self.host.node().catalog())?;
+        let mut scopes = Vec::from_iter(enforced.iter().map(Scope::of_column));
         for name in self.consent_scopes() {
             if name.contains('.') && scopes.iter().all(|scope| scope.name != name) {
                 scopes.push(Scope {

@@ -8,7 +8,7 @@ use tagma_core::{ErrorKind, catalog::CONSENT_LEVEL, schema::Name};
 use tagma_delivery::{
     Consent,
     channel::ConsentChange,
-    consent::{ConsentColumn, Lift, LoadRows, Medium, Source},
+    consent::{ConsentColumn, Lift, LoadRows, Medium, Source, is_table_behind},
 };
 
 use crate::{
@@ -234,6 +234,73 @@ async fn refusals_without_a_person_are_found_for_exports_and_lose_their_reasons_
 }
 
 #[tokio::test(start_paused = true)]
+async fn refusals_outlive_their_binding_until_they_are_lifted() {
+    for ignores in [false, true] {
+        let cluster = bound_cluster(3).await;
+        load(&cluster, &[(0, 10, "no", 1), (1, 11, "no", 1)]);
+        let engine = cluster.engine();
+        let catalog = cluster.state().node.catalog.clone();
+        let mut column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+        if ignores {
+            column.is_ignored = true;
+            engine.set_consent_column(&column, true).await.unwrap();
+        } else {
+            let unbound = engine.unbind_consent_column(&column.table, &column.column);
+            unbound.await.unwrap();
+        }
+        // Later rows are not read.
+        load(&cluster, &[(2, 12, "no", 1)]);
+        cluster.restart();
+        assert_eq!(reached(&cluster).await, [address(2)]);
+        assert_eq!(published(&cluster).await, [0, 1]);
+
+        let engine = cluster.engine();
+        let lifted = engine.lift_column_refusals(LIFT, &[oneid(1)]).await;
+        assert_eq!(lifted.unwrap().recorded, 1);
+        assert_eq!(reached(&cluster).await, [1, 2].map(address));
+        let lifted = engine.lift_former_refusals(LIFT, "members.marketing").await;
+        assert_eq!(lifted.unwrap().recorded, 1);
+        assert_eq!(reached(&cluster).await, [0, 1, 2].map(address));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lift_counts_the_people_who_have_never_agreed() {
+    let cluster = bound_cluster(2).await;
+    let engine = cluster.engine();
+    let catalog = cluster.state().node.catalog.clone();
+    let mut column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+    column.blank_agrees = false;
+    engine.set_consent_column(&column, true).await.unwrap();
+    load(
+        &cluster,
+        &[(0, 10, "yes", 1), (0, 10, "no", 2), (1, 11, "no", 2)],
+    );
+    let people = [0, 1].map(oneid);
+    let lifted = engine.lift_column_refusals(LIFT, &people).await.unwrap();
+    assert_eq!([lifted.recorded, lifted.without_consent], [2, 1]);
+    assert_eq!(reached(&cluster).await, [address(0)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_leader_ends_the_warning_of_a_backlog_when_the_table_is_complete() {
+    let cluster = bound_cluster(1).await;
+    load(&cluster, &[(0, 10, "no", 1)]);
+    let is_behind = || is_table_behind(&cluster.state().node.catalog);
+    assert!(!is_behind());
+    let record = cluster
+        .records()
+        .remove("consent-column/members.marketing")
+        .unwrap();
+    let key = "consent-table/backlog".to_owned();
+    cluster.state().node.catalog.records.insert(key, record);
+    cluster.restart();
+    assert!(is_behind());
+    assert_eq!(published(&cluster).await, [0]);
+    assert!(!is_behind());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_respelled_yes_counts_once_it_is_bound() {
     let cluster = bound_cluster(2).await;
     load(
@@ -313,6 +380,7 @@ async fn an_import_skips_refusals_and_a_lift_spares_replies() {
     // The lift gives back the opt-in of the second address, and none to the third.
     let lifted = engine.lift_opt_outs(LIFT, "main", &all, &[]).await.unwrap();
     assert_eq!([lifted.recorded, lifted.skipped], [2, 1]);
+    assert_eq!(lifted.without_consent, 1);
     assert_eq!(reached(&cluster).await, [address(1)]);
     assert_eq!(import(Consent::OptedIn, true, &all).await, [3, 0]);
     assert_eq!(reached(&cluster).await, all);

@@ -90,6 +90,8 @@ pub enum Warning {
     },
     /// SQL sums or averages `order_amount` over the lines of this event.
     SumsOrderAmount(Name),
+    /// The query reads the table of consent, which lacks many recent statements.
+    ConsentBehind(Name),
     /// The warning of a worker that is too old to send more than its text.
     Text(String),
 }
@@ -136,6 +138,7 @@ impl Warning {
             Self::SumsOrderAmount(event) => {
                 Diagnostic::new("sums_order_amount").with("event", event)
             }
+            Self::ConsentBehind(table) => Diagnostic::new("consent_behind").with("table", table),
             Self::Text(_) => Diagnostic::default(),
         }
     }
@@ -164,6 +167,11 @@ impl fmt::Display for Warning {
                     pairs.join(", or ")
                 )
             }
+            Self::ConsentBehind(table) => write!(
+                f,
+                "`{table}` is still being updated after a large change, and lacks refusals: run \
+                 this again later. Sends and exports for marketing already omit these people"
+            ),
             Self::MissingRows { entry, shards } => write!(
                 f,
                 "rows of log entry {entry} are missing in {shards} shards because its object was \

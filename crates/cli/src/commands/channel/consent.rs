@@ -85,7 +85,7 @@ pub(crate) struct LoadArgs {
 ///
 ///     tagma consent lift mail ann@example.com
 ///     tagma consent lift --load 7 --reason "the export swapped yes and no"
-///     tagma consent lift --person member_no:10042 --reason "agreed again in the store"
+///     tagma consent lift --person member_no:10042 --reason "the store ticked the wrong box"
 ///     tagma consent lift sms 13800138000 --reason "the wrong list was loaded"
 ///
 /// Without --reason, it lifts the suppression after a bounce or a complaint on all channels of the
@@ -98,7 +98,7 @@ pub(crate) struct LiftArgs {
     #[arg(required_unless_present = "reason")]
     channel: Option<String>,
     /// Addresses, such as e-mail addresses
-    #[arg(value_name = "ADDRESS", required_unless_present_any = ["people", "load"])]
+    #[arg(value_name = "ADDRESS", required_unless_present_any = ["people", "load", "column"])]
     addresses: Vec<String>,
     /// Person whose addresses or accounts are meant: TYPE:VALUE or oneid:N; can be repeated
     #[arg(long = "person", value_name = "P", value_parser = parse_person)]
@@ -106,6 +106,10 @@ pub(crate) struct LiftArgs {
     /// Load whose refusals in bound columns are lifted
     #[arg(long, value_name = "ID", requires = "reason", conflicts_with_all = ["channel", "people"])]
     load: Option<u64>,
+    /// Column that is no longer bound, all of whose refusals are lifted
+    #[arg(long, value_name = "TABLE.COLUMN", requires = "reason",
+        conflicts_with_all = ["channel", "people", "load"])]
+    column: Option<String>,
     /// Why the refusal is a mistake, for its history and the audit log
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
@@ -203,6 +207,7 @@ async fn lift(
         oneids: resolve_people(&args.people, connection).await?,
         reason: args.reason.clone().unwrap_or_default(),
         load: args.load.unwrap_or_default(),
+        column: args.column.clone().unwrap_or_default(),
         ..SetConsentRequest::default()
     };
     let response = connection.set_consent(request).await?;
@@ -231,6 +236,17 @@ async fn lift(
             quantity(response.skipped, "address has", "addresses have")
         ));
         json["skipped"] = response.skipped.into();
+    }
+    if response.without_consent > 0 {
+        console.note(&format!(
+            "{} no marketing until an agreement is loaded or recorded",
+            quantity(
+                response.without_consent,
+                "person still gets",
+                "people still get"
+            )
+        ));
+        json["without_consent"] = response.without_consent.into();
     }
     console.json(&json).map(drop)
 }
@@ -367,7 +383,7 @@ async fn show(
         let found = connection.list_person_consent(request).await;
         let columns = found.into_iter().flat_map(|one| one.marketing);
         for one in columns.filter(|one| one.status == "opted_out") {
-            let medium = one.medium;
+            let medium = medium_text(&one.medium);
             console.note(&format!("refuses marketing ({medium}) in a consent column"));
         }
     }
@@ -394,7 +410,8 @@ async fn show_person(
         return Ok(());
     }
     for one in &found.marketing {
-        console.line(&format!("marketing ({}): {}", one.medium, one.status))?;
+        let medium = medium_text(&one.medium);
+        console.line(&format!("marketing ({medium}): {}", one.status))?;
     }
     for one in &found.channels {
         console.line(&format!("channel {}: {}", one.channel, one.status))?;
@@ -410,6 +427,10 @@ async fn show_person(
         grid.row(statement_cells(statement));
     }
     console.grid(&grid)
+}
+
+fn medium_text(medium: &str) -> &str {
+    if medium == "all" { "all media" } else { medium }
 }
 
 fn statement_cells(one: &ConsentStatement) -> [String; 7] {
@@ -428,7 +449,7 @@ fn statement_cells(one: &ConsentStatement) -> [String; 7] {
         one.choice.clone(),
         one.source.clone(),
         format!("{}{}", one.channel, one.column),
-        format!("{} ({})", one.purpose, one.medium),
+        format!("{} ({})", one.purpose, medium_text(&one.medium)),
         one.account.chars().take(8).collect(),
         Vec::from_iter(notes).join("; "),
     ]

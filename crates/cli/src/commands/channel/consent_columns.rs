@@ -33,7 +33,7 @@ pub(crate) struct BindArgs {
     latest_row: bool,
 }
 
-/// Stop enforcing a column as marketing consent
+/// Stop reading a column as marketing consent; its recorded refusals hold until they are lifted
 #[derive(Debug, clap::Args)]
 pub(crate) struct UnbindArgs {
     /// The column
