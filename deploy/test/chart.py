@@ -289,17 +289,15 @@ def images_volumes_and_nodes_can_be_constrained() -> None:
     expect("affinity" not in pod("coordinator") | pod("worker", EVERYTHING), "an unasked affinity")
 
 
-def workers_request_the_storage_that_they_can_use() -> None:
+def workers_request_storage_that_a_small_node_has() -> None:
     bucket = "store.url=gs://a"
     for values, expected in [
-        (bucket, f"{(20 + 1 + 16) * 1024}Mi"),
-        (f"{bucket},worker.diskCache.volume.hostPath.path=/ssd", f"{(20 + 1) * 1024}Mi"),
-        (f"{bucket},worker.resources.requests.ephemeral-storage=5Gi", "5Gi"),
-        (f"{bucket},worker.resources.limits.ephemeral-storage=5Gi", None),
+        (bucket, "4Gi"),
+        (f"{bucket},worker.resources.requests.ephemeral-storage=37Gi", "37Gi"),
     ]:
         pod = render(OWN_SECRETS, values)["StatefulSet/tagma-worker"]["spec"]["template"]["spec"]
         requests = pod["containers"][0]["resources"]["requests"]
-        expect_equal(requests.get("ephemeral-storage"), expected, values)
+        expect_equal(requests["ephemeral-storage"], expected, values)
         expect_equal(requests["memory"], "4Gi", "the other requests")
 
 
@@ -447,7 +445,7 @@ if __name__ == "__main__":
         the_postgresql_port_is_off_unless_it_is_enabled,
         the_public_ingress_serves_only_public_paths,
         images_volumes_and_nodes_can_be_constrained,
-        workers_request_the_storage_that_they_can_use,
+        workers_request_storage_that_a_small_node_has,
         a_recovery_names_the_cluster_that_it_fences,
         erasures_reach_backups_and_restores,
         channel_settings_reach_only_coordinators,

@@ -67,9 +67,9 @@ coordinator:
 # Workers keep only temporary files on disk, so they have no persistent volume.
 worker:
   replicas: 3
-  # Unless `ephemeral-storage` is set here, the sizes of the three volumes below are requested.
+  # Raise `ephemeral-storage` with the data, up to the sum of the three volumes below.
   resources:
-    requests: {cpu: "1", memory: 4Gi}
+    requests: {cpu: "1", memory: 4Gi, ephemeral-storage: 4Gi}
     limits: {memory: 4Gi}
   # Size limit of the data directory. It must exceed the setting `sql-spill` (default 16GiB).
   scratchSizeLimit: 20Gi

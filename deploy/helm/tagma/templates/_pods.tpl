@@ -43,20 +43,6 @@ resources: {{- toYaml .settings.resources | nindent 2 }}
 {{- $bytes }}
 {{- end }}
 
-{{/* The bytes that a worker's emptyDir volumes can take from its node. */}}
-{{- define "tagma.workerStorage" -}}
-{{- $worker := .Values.worker }}
-{{- $sizes := list $worker.scratchSizeLimit $worker.tmpSizeLimit }}
-{{- if and .Values.store.url $worker.diskCache (empty $worker.diskCache.volume) }}
-{{- $sizes = append $sizes $worker.diskCache.size }}
-{{- end }}
-{{- $bytes := 0 }}
-{{- range compact $sizes }}
-{{- $bytes = add $bytes (include "tagma.bytes" . | float64 | int64) }}
-{{- end }}
-{{- $bytes }}
-{{- end }}
-
 {{/* The affinity in `settings`, plus the rule that keeps a component's pods on separate nodes. */}}
 {{- define "tagma.separateNodes" -}}
 {{- $affinity := deepCopy (.settings.affinity | default dict) }}

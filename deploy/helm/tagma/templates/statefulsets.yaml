@@ -11,10 +11,6 @@
 {{- $affinity := include "tagma.separateNodes" $pod | fromYaml }}
 {{- $_ := set $pod "settings" (set (deepCopy $settings) "affinity" $affinity) }}
 {{- end }}
-{{- if not (or $isCoordinator (dig "resources" "limits" "ephemeral-storage" "" $settings)) }}
-{{- $requests := dict "ephemeral-storage" (printf "%dMi" (div (include "tagma.workerStorage" $ | int64) 1048576)) }}
-{{- $_ := set $pod "settings" (merge (deepCopy $pod.settings) (dict "resources" (dict "requests" $requests))) }}
-{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
