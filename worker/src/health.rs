@@ -19,7 +19,7 @@ const FREE_BYTES_MIN: u64 = 16 << 20;
 /// Checks the store and the disk once per second. Never returns.
 pub(crate) async fn watch_health(store: Store, spill: PathBuf, report: watch::Sender<NodeHealth>) {
     let mut store = StoreMonitor::new(store);
-    let mut tracker = HealthTracker::default();
+    let mut tracker = HealthTracker::with_idle_peers();
     loop {
         let mut check = store.check().await;
         let is_store_up = check.is_ok();

@@ -26,6 +26,12 @@ pub(super) async fn watch_health(context: Context) {
     loop {
         let applied = *raft.applied().borrow();
         let committed = raft.committed();
+        // In an outage of all, a follower must be in doubt before the leader is sick. The leader
+        // notices it through the requests for its fence.
+        let is_leader = raft.leadership().borrow().is_leader;
+        if !is_leader && healthy_leader(raft).is_none() {
+            store.wake();
+        }
         let store_check = store.check().await;
         let is_store_up = store_check.is_ok();
         let mut check = store_check.and_then(|()| check_disk(&context, applied, committed));

@@ -21,10 +21,8 @@ pub(crate) const IDLE_CHECKS: u32 = 6;
 
 const STORE_FAULT: &str = "requests to the object store fail or time out";
 
-/// An idle node notices an outage [`IDLE_CHECKS`] later than a busy one, and must be in doubt
-/// before that one is sick.
+/// An idle node notices an outage late, and must be in doubt before a busy one is sick.
 const STORE_FAILURES_UNTIL_DOUBT: u32 = 1;
-const STORE_FAILURES_UNTIL_SICK: u32 = IDLE_CHECKS + 4;
 
 const FAILURES_UNTIL_DOUBT: u32 = 2;
 const FAILURES_UNTIL_SICK: u32 = 5;
@@ -56,6 +54,7 @@ pub struct HealthTracker {
     failures: u32,
     /// Successes since the last doubt.
     successes: u32,
+    store_failures_until_sick: u32,
 }
 
 impl Default for HealthTracker {
@@ -67,11 +66,21 @@ impl Default for HealthTracker {
             },
             failures: 0,
             successes: 0,
+            store_failures_until_sick: FAILURES_UNTIL_SICK,
         }
     }
 }
 
 impl HealthTracker {
+    /// For a node whose peers do not learn of its doubt, and so notice an outage of all only with
+    /// their next idle request. It waits for that before the store makes it sick.
+    pub fn with_idle_peers() -> Self {
+        Self {
+            store_failures_until_sick: IDLE_CHECKS + 4,
+            ..Self::default()
+        }
+    }
+
     /// Records one check, and returns the node's health.
     pub fn observe(&mut self, check: Result<(), String>) -> NodeHealth {
         let Err(fault) = check else {
@@ -87,7 +96,7 @@ impl HealthTracker {
         };
         self.failures = self.failures.saturating_add(1);
         let (until_doubt, until_sick) = if fault == STORE_FAULT {
-            (STORE_FAILURES_UNTIL_DOUBT, STORE_FAILURES_UNTIL_SICK)
+            (STORE_FAILURES_UNTIL_DOUBT, self.store_failures_until_sick)
         } else {
             (FAILURES_UNTIL_DOUBT, FAILURES_UNTIL_SICK)
         };
@@ -121,6 +130,11 @@ impl StoreMonitor {
             requests: FuturesUnordered::new(),
             successes: 0,
         }
+    }
+
+    /// Makes the next check send a request, because another node is in doubt.
+    pub fn wake(&mut self) {
+        self.successes = 0;
     }
 
     /// Sends a request, unless the node is idle and the store has responded recently. Returns after
@@ -161,7 +175,10 @@ mod tests {
     /// The health after each check: healthy, in doubt or sick. `s` is a failure of the store, and
     /// `x` any other.
     fn history(checks: &str) -> String {
-        let mut tracker = HealthTracker::default();
+        history_of(HealthTracker::default(), checks)
+    }
+
+    fn history_of(mut tracker: HealthTracker, checks: &str) -> String {
         let states = checks.chars().map(|check| {
             let health = tracker.observe(match check {
                 's' => Err(STORE_FAULT.to_owned()),
@@ -195,7 +212,9 @@ mod tests {
 
     #[test]
     fn an_idle_node_is_in_doubt_about_the_store_before_a_busy_one_is_sick() {
-        assert_eq!(history("ssssssssss"), "?????????S");
+        assert_eq!(history("sssss"), "????S", "its doubt wakes its peers");
+        let worker = HealthTracker::with_idle_peers();
+        assert_eq!(history_of(worker, "ssssssssss"), "?????????S");
         let unnoticed = ".".repeat(IDLE_CHECKS as usize + 1);
         assert_eq!(history(&format!("{unnoticed}sss")), "hhhhhhh???");
     }

@@ -290,6 +290,7 @@ impl Store {
     #[tagma_macros::boxed]
     pub async fn head_dated(&self, key: &str) -> Result<(u64, i64)> {
         let location = object_path(key)?;
+        self.probes.read_started();
         let meta = self.inner.head(&location).await;
         self.probes.head_ended(meta.as_ref().err());
         let meta = meta.map_err(|source| Error::access("examine", key, source))?;
