@@ -1,7 +1,8 @@
 //! Starts every tag run that no user has requested: scheduled, live, `on_load` and manual tags.
 //!
 //! Each [`Trigger`] chooses its tags from the catalog, so nothing is lost with a leader. Their
-//! turns are concurrent, so that a long refresh does not delay a live tag.
+//! turns are concurrent, so that a long refresh does not delay a live tag. A slow run continues
+//! beside its trigger's next turns. Manual tags need none of that: their SQL is generated.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,13 +13,18 @@ use std::{
 
 use futures::FutureExt;
 use parking_lot::Mutex;
-use tagma_core::{ErrorKind, schema::Name};
+use tagma_core::{
+    ErrorKind,
+    catalog::{Catalog, JobId},
+    schema::Name,
+};
 use tagma_manual_tags::{Publisher, TagRunner};
 use tagma_tag_health::RefreshPlanner;
 use tokio::{
     task::JoinSet,
     time::{Instant, timeout},
 };
+use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use super::{
@@ -37,8 +43,11 @@ pub(super) const TICK: Duration = Duration::from_millis(50);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 const MANUAL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Each scheduled run has all tags of its time, and uses all threads of a worker.
-const CONCURRENT_SCHEDULED_RUNS: usize = 4;
+/// Per trigger. Each run has all tags that were due, and uses all threads of a worker.
+const CONCURRENT_RUNS: usize = 4;
+
+/// How long a trigger waits for its run. Tags that become due meanwhile share the next one.
+const SLOW_RUN: Duration = Duration::from_secs(5);
 
 /// How long a failure counts if no run succeeds: longer than any trigger's pause before a retry.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(11 * 60);
@@ -47,9 +56,38 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(11 * 60);
 enum Trigger {
     /// With its current runs.
     Schedule(JoinSet<()>),
-    Live(LivePlanner),
-    Refresh(RefreshPlanner),
+    Live(LivePlanner, Vec<SlowRun>),
+    Refresh(RefreshPlanner, Vec<SlowRun>),
     Manual(Publisher),
+}
+
+/// A run for which its trigger has stopped waiting.
+struct SlowRun {
+    job: JobId,
+    task: AbortOnDropHandle<FinishedRun>,
+}
+
+/// What a planner needs to know of a run.
+struct FinishedRun {
+    tags: Vec<Name>,
+    /// `None` if it could not be opened.
+    job: Option<JobId>,
+    /// The catalog before it was opened.
+    catalog: Arc<Catalog>,
+    /// The tags that it did not publish.
+    rejected: Result<BTreeSet<Name>>,
+}
+
+impl FinishedRun {
+    fn report_to(self, planner: &mut LivePlanner) {
+        let tags = BTreeSet::from_iter(self.tags);
+        let rejected = self.rejected.as_ref().ok();
+        planner.ended(&self.catalog, &tags, rejected, Instant::now());
+    }
+
+    fn error_kind(&self) -> Option<ErrorKind> {
+        self.rejected.as_ref().err().map(Error::kind)
+    }
 }
 
 #[tagma_macros::boxed]
@@ -63,8 +101,11 @@ pub(super) async fn run(job: &Job) {
     // Each trigger with the time of its next turn.
     let mut waiting = vec![
         (Trigger::Schedule(JoinSet::new()), first),
-        (Trigger::Live(LivePlanner::default()), first),
-        (Trigger::Refresh(RefreshPlanner::default()), first),
+        (Trigger::Live(LivePlanner::default(), Vec::new()), first),
+        (
+            Trigger::Refresh(RefreshPlanner::default(), Vec::new()),
+            first,
+        ),
         (
             Trigger::Manual(Publisher::default()),
             Instant::now() + MANUAL_INTERVAL,
@@ -99,8 +140,8 @@ impl TagRuns {
         // Each returns the pause before its next turn.
         let (name, turn) = match &mut trigger {
             Trigger::Schedule(running) => ("scheduled", self.run_scheduled(running).boxed()),
-            Trigger::Live(planner) => ("live", self.run_live(planner).boxed()),
-            Trigger::Refresh(planner) => ("refresh", self.run_refresh(planner).boxed()),
+            Trigger::Live(planner, slow) => ("live", self.run_live(planner, slow).boxed()),
+            Trigger::Refresh(planner, slow) => ("refresh", self.run_refresh(planner, slow).boxed()),
             Trigger::Manual(publisher) => ("manual", self.run_manual(publisher).boxed()),
         };
         let pause = catch_panic(turn).await.unwrap_or_else(|error| {
@@ -111,7 +152,7 @@ impl TagRuns {
     }
 
     async fn run_scheduled(&self, running: &mut JoinSet<()>) -> Duration {
-        while running.len() < CONCURRENT_SCHEDULED_RUNS
+        while running.len() < CONCURRENT_RUNS
             && let Some(run) = self.fire_next().await.transpose()
         {
             let has_started = run.is_ok();
@@ -142,35 +183,96 @@ impl TagRuns {
         self.tags.fire(next).await.map(Some)
     }
 
-    async fn run_live(&self, planner: &mut LivePlanner) -> Duration {
-        let catalog = self.context.catalog();
+    async fn run_live(&self, planner: &mut LivePlanner, slow: &mut Vec<SlowRun>) -> Duration {
+        use ErrorKind::{Conflict, NotLeader, Unavailable};
+        for run in self.take_finished(slow).await {
+            // A cancellation counts as a failure here, which separates a runaway from other tags.
+            if !matches!(run.error_kind(), Some(Unavailable | NotLeader)) {
+                run.report_to(planner);
+            }
+        }
+        if slow.len() >= CONCURRENT_RUNS {
+            return IDLE_INTERVAL;
+        }
         let started = Instant::now();
-        let tags = planner.next(&catalog, now_micros(), started);
+        let tags = planner.next(&self.context.catalog(), now_micros(), started);
         if tags.is_empty() {
             return IDLE_INTERVAL;
         }
-        let names = Vec::from_iter(tags.clone());
-        let ended = self.finish("live", self.begin(&names).await).await;
+        let Some(run) = self.start("live", Vec::from_iter(tags), slow).await else {
+            return Duration::ZERO;
+        };
         // No tag is at fault: a worker is missing, or the run was cancelled.
-        if let Err(ErrorKind::Unavailable | ErrorKind::NotLeader | ErrorKind::Conflict) =
-            ended.as_ref().map_err(Error::kind)
-        {
+        if matches!(run.error_kind(), Some(Unavailable | NotLeader | Conflict)) {
             return PAUSE_FIRST;
         }
-        planner.ended(&catalog, &tags, ended.as_ref().ok(), Instant::now());
+        run.report_to(planner);
         IDLE_INTERVAL.saturating_sub(started.elapsed())
     }
 
-    async fn run_refresh(&self, planner: &mut RefreshPlanner) -> Duration {
+    async fn run_refresh(&self, planner: &mut RefreshPlanner, slow: &mut Vec<SlowRun>) -> Duration {
+        for run in self.take_finished(slow).await {
+            planner.ended(&self.context.catalog(), &run.tags, run.job, now_micros());
+        }
+        if slow.len() >= CONCURRENT_RUNS {
+            return IDLE_INTERVAL;
+        }
         let tags = self.tags.next_refresh(planner).await;
         if tags.is_empty() {
             return IDLE_INTERVAL;
         }
+        if let Some(run) = self.start("refresh", tags, slow).await {
+            planner.ended(&self.context.catalog(), &run.tags, run.job, now_micros());
+        }
+        Duration::ZERO
+    }
+
+    /// Runs `tags`. After [`SLOW_RUN`], it adds the run to `slow` and returns `None`.
+    #[tagma_macros::boxed]
+    async fn start(
+        &self,
+        trigger: &'static str,
+        tags: Vec<Name>,
+        slow: &mut Vec<SlowRun>,
+    ) -> Option<FinishedRun> {
+        let catalog = self.context.catalog();
         let run = self.begin(&tags).await;
         let job = run.as_ref().ok().map(|run| run.job);
-        let _in_catalog = self.finish("refresh", run).await;
-        planner.ended(&self.context.catalog(), &tags, job, now_micros());
-        Duration::ZERO
+        let runs = self.clone();
+        let finished = async move {
+            let rejected = runs.finish(trigger, run).await;
+            FinishedRun {
+                tags,
+                job,
+                catalog,
+                rejected,
+            }
+        };
+        let Some(job) = job else {
+            return Some(finished.await);
+        };
+        let mut task = AbortOnDropHandle::new(tokio::spawn(finished));
+        if let Ok(joined) = timeout(SLOW_RUN, &mut task).await {
+            return joined.ok();
+        }
+        slow.push(SlowRun { job, task });
+        None
+    }
+
+    /// Removes the runs that have ended. It waits for those whose job is closed, because their
+    /// tags would otherwise be due again before the planner knows of the failure.
+    async fn take_finished(&self, slow: &mut Vec<SlowRun>) -> Vec<FinishedRun> {
+        let catalog = self.context.catalog();
+        let mut finished = Vec::new();
+        for mut run in std::mem::take(slow) {
+            let is_closed = run.task.is_finished() || !catalog.jobs.contains_key(&run.job);
+            if is_closed && let Ok(joined) = timeout(SLOW_RUN, &mut run.task).await {
+                finished.extend(joined.ok());
+            } else {
+                slow.push(run);
+            }
+        }
+        finished
     }
 
     async fn run_manual(&self, publisher: &mut Publisher) -> Duration {

@@ -6,6 +6,7 @@ mod dialect;
 mod gate;
 mod killed;
 mod refresh;
+mod runaway;
 mod schedule;
 mod shop;
 mod skip;

@@ -48,8 +48,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_se
 pub struct RefreshPlanner {
     waits: BTreeMap<Name, Wait>,
     retries: BTreeMap<Name, Retry>,
-    /// When the last refresh started.
-    started: i64,
+    /// When each open refresh started, by its first tag.
+    started: BTreeMap<Name, i64>,
     rest_until: i64,
 }
 
@@ -136,15 +136,21 @@ impl RefreshPlanner {
                 break;
             }
         }
-        self.started = now;
+        if let Some(&first) = ready.first() {
+            self.started.insert(Name::clone(first), now);
+        }
         ready.into_iter().cloned().collect()
     }
 
     /// Records the end of the run of `tags`. `job` is `None` if the run could not be opened.
     pub fn ended(&mut self, catalog: &Catalog, tags: &[Name], job: Option<JobId>, now: i64) {
-        self.rest_until = now + (now - self.started) * STREAM_REST;
         let run = catalog.ended_runs.iter().find(|run| Some(run.job) == job);
         let end = run.map(|run| &run.end);
+        let started = tags.first().and_then(|first| self.started.remove(first));
+        // The hours of a cancelled runaway must not delay other tags.
+        if let Some(started) = started.filter(|_| !matches!(end, Some(RunEnd::Cancelled))) {
+            self.rest_until = now + (now - started) * STREAM_REST;
+        }
         for tag in tags {
             self.waits.remove(tag);
             let before = self.retries.remove(tag);
@@ -154,8 +160,8 @@ impl RefreshPlanner {
             let (failures, is_alone) = match end {
                 Some(RunEnd::Published { .. }) => continue,
                 _ if is_recorded => continue,
-                // A cancelled run gets the longest pause.
-                Some(RunEnd::Cancelled) => (u32::MAX, false),
+                // A cancelled run gets the longest pause, and may have had a runaway tag.
+                Some(RunEnd::Cancelled) => (u32::MAX, true),
                 Some(RunEnd::Failed(_)) if tags.len() > 1 => (0, true),
                 _ => (failures, tags.len() == 1),
             };

@@ -365,6 +365,7 @@ fn a_failing_tag_runs_alone_and_again_only_after_a_change() {
     leader.load("orders");
     let cancelled = leader.pass_with(500, Some(JobEnd::Cancelled));
     assert_eq!(cancelled, ["bad fine good"]);
+    assert_eq!(leader.pass(200), ["bad", "fine", "good"]);
 }
 
 #[test]
