@@ -72,7 +72,7 @@ impl Recovery {
     ///
     /// # Errors
     /// NotFound without an archive, Invalid for another key or cluster, Conflict if the named
-    /// cluster's successor is lost too, or Corrupt.
+    /// cluster's successor is lost too or a finished recovery lacks the hold, or Corrupt.
     #[tagma_macros::boxed]
     pub async fn plan(&self) -> Result<Option<Catalog>> {
         let store = &self.store;
@@ -88,6 +88,7 @@ impl Recovery {
                 ..
             }) => {
                 if founded(store).await?.is_none() && last_index(store, &cluster).await?.is_none() {
+                    self.check_hold(&cluster).await?;
                     return Ok(None);
                 }
                 Some(cluster)
@@ -126,6 +127,28 @@ impl Recovery {
             return Err(Error::new(ErrorKind::Incompatible, message));
         }
         Ok(Some(catalog))
+    }
+
+    /// Whether the new cluster must be a copy, whatever the old one was.
+    async fn needs_hold(&self) -> Result<bool> {
+        Ok(self.holds || matches!(self.origin().await?, StoreOrigin::CopyOf(_)))
+    }
+
+    /// A finished recovery cannot get the hold afterwards, so its repetition must not succeed.
+    async fn check_hold(&self, successor: &str) -> Result<()> {
+        if !self.needs_hold().await? {
+            return Ok(());
+        }
+        let initial = catalog_of(&self.store, successor).await?;
+        if initial.provenance().is_copy {
+            return Ok(());
+        }
+        let message = format!(
+            "cluster {successor} was already recovered without a hold, and sends messages once it \
+             starts: for a rehearsal, copy the store of a started cluster and recover that with \
+             --hold"
+        );
+        Err(Error::new(ErrorKind::Conflict, message))
     }
 
     /// Compares the store's location with the one that the old cluster has recorded.
@@ -187,9 +210,8 @@ impl Recovery {
         if recovered.skipped_oneids > 0 {
             replay::require_replay(&mut catalog, &assigned)?;
         }
-        let is_elsewhere = matches!(self.origin().await?, StoreOrigin::CopyOf(_));
         let mut provenance = catalog.provenance();
-        provenance.is_copy |= self.holds || is_elsewhere;
+        provenance.is_copy |= self.needs_hold().await?;
         if catalog.level < RECOVERY_LEVEL {
             // Without an archive, nothing shows how far the disk was behind.
             provenance.lacks_refusals = true;

@@ -2,11 +2,13 @@
 
 use std::{fs, path::Path, process::Command};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
 use tagma_tests::harness::{Process, Server, wait_until};
 
 use super::{files, lost_log::recover};
 use crate::deliveries::shop::{Shop, phone, text};
+use crate::streams::kafka_double::{KafkaDouble, KafkaRecord};
 
 /// Each order gets a coupon. A person may enter again, so only the records prevent a repeat.
 const JOURNEY: &str = r#"
@@ -52,6 +54,8 @@ pub(crate) fn rehearse(
         let key = format!("--key={}", key.display());
         let report = shop.run("cluster recover --yes", &[&store, &key])?;
         ensure!(report["is_copy"] == true, "{report}");
+        let repeated = shop.run("cluster recover --yes --hold", &[&store, &key])?;
+        ensure!(repeated["cluster_id"].is_null(), "{repeated}");
         Ok(())
     })?;
     let production = std::mem::replace(&mut shop.client, staging.client().clone());
@@ -95,6 +99,74 @@ fn a_recovered_copy_sends_nothing_until_it_is_promoted() -> Result<()> {
     shop.wait_for_messages(2)?;
     assert_eq!(shop.take_addresses(), [phone(2)]);
     Ok(())
+}
+
+#[test]
+fn a_restore_with_the_hold_reaches_nothing_until_it_is_promoted() -> Result<()> {
+    let lake = tempfile::tempdir()?;
+    let broker = KafkaDouble::start("clicks", 1)?;
+    let click = |n: u64| broker.send(0, KafkaRecord::new(json!({"member_no": "M0", "n": n})));
+    let mut shop = Shop::new()?;
+    let [hosts, secrets] = shop.flags();
+    let roots = format!("--channel-file-roots={}", lake.path().display());
+    let flags = [hosts.as_str(), &secrets, &roots, "--http=off"];
+    let mut production = Server::start_with(&flags)?;
+    shop.fill(production.client(), 3)?;
+    shop.channel("hook", "webhook", "")?;
+    shop.apply(&export_and_connector(lake.path(), &broker))?;
+    click(1);
+    shop.run("connector run clicks", &[])?;
+    shop.run("export run lake", &[])?;
+    let backups = production.folder().join("backups").display().to_string();
+    shop.run("backup create", &[&backups])?;
+    production.process().kill()?;
+    let exported = files(lake.path())?;
+    click(2);
+
+    let key = format!("--key={}/identity.key", production.data().display());
+    let copy = Server::start_configured(&flags, Vec::new(), None, |data| {
+        let data = format!("--data={}", data.display());
+        shop.run("backup restore --hold", &[&backups, &key, &data])
+            .map(drop)
+    })?;
+    shop.client = copy.client().clone();
+    // Neither of these lifts the hold.
+    shop.run("backup accept-risk", &[])?;
+    shop.run("export take-over lake", &[])?;
+    let send = "deliver TRUE --wait --channel hook --content text=Hi";
+    for command in [send, "export run lake", "connector run clicks"] {
+        shop.fails(command, &[], "is a copy")?;
+    }
+    assert_eq!(shop.run("connector show clicks", &[])?["state"], "paused");
+    assert_eq!(count_clicks(&shop)?, 1);
+    assert_eq!(files(lake.path())?, exported);
+    ensure!(shop.take_addresses().is_empty(), "the copy has sent");
+
+    ensure!(shop.run("cluster promote", &[])?["was_copy"] == true);
+    shop.run(send, &[])?;
+    assert_eq!(shop.take_addresses(), [0, 1, 2].map(phone));
+    assert_eq!(shop.run("export run lake", &[])?["people"], 3);
+    assert_ne!(files(lake.path())?, exported);
+    wait_until("the connector continues by itself", || {
+        let found = count_clicks(&shop)?;
+        Ok((found == 2).then_some(()).ok_or(format!("{found} clicks")))
+    })
+}
+
+fn export_and_connector(lake: &Path, broker: &KafkaDouble) -> String {
+    format!(
+        "export: lake\ndestination: {{location: {}}}\ntags: all\n---\n\
+         table: clicks\nkind: events\nidentifiers: {{member_no: member_no}}\n\
+         columns: {{n: int}}\n---\n\
+         connector: clicks\ntable: clicks\nkafka: {{topic: clicks, brokers: ['{}']}}\n",
+        lake.display(),
+        broker.address()
+    )
+}
+
+fn count_clicks(shop: &Shop) -> Result<u64> {
+    let found = shop.run("sql --linearizable", &["SELECT count(*) AS n FROM clicks"])?;
+    found["rows"][0]["n"].as_u64().context("no count")
 }
 
 #[test]
@@ -143,6 +215,8 @@ fn a_second_recovery_names_the_cluster_to_recover() -> Result<()> {
         }
         let report = recover(&server, &["--yes", "--force", "--cluster", &names[round]])?;
         ensure!(report["is_copy"] == false, "{report}");
+        let late = recover(&server, &["--yes", "--hold"]).err();
+        ensure!(format!("{late:?}").contains("without a hold"), "{late:?}");
         server.restart()?;
         assert_eq!(shop.client.count("TRUE")?, 3);
     }
