@@ -57,6 +57,7 @@ const TRANSLATED = new Set([
   "guides/partners",
   "guides/purchases",
   "guides/saved-messages",
+  "guides/slots",
   "guides/staff-tasks",
   "reference/console",
 ]);
