@@ -429,9 +429,10 @@ def the_python_client_and_the_test_scripts_pass_mypy() -> None:
         protoc = [sys.executable, "-m", "grpc_tools.protoc", f"--proto_path={ROOT / 'proto'}"]
         run(*protoc, *outputs, *protos)
         typed_tests = [tests / "python/daily_work.py", *tests.glob("python/mcp_*.py")]
-        typed_tests += tests.glob("reference/*.py")
+        typed_tests += [tests / "python/dlt_sources.py", *tests.glob("reference/*.py")]
         settings = f"--config-file={client / 'pyproject.toml'}"
-        run("mypy", settings, *Path(build).glob("tagma/*.py"), *typed_tests, cwd=Path(build))
+        sources = [*Path(build).glob("tagma/*.py"), *Path(build).glob("tagma/dlt/*.py")]
+        run("mypy", settings, *sources, *typed_tests, cwd=Path(build))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 //! stubs for Java and Go.
 
 mod daily_work;
+mod dlt_destination;
 pub(crate) mod environment;
 mod package;
 mod plugins;
