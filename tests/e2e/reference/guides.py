@@ -45,6 +45,7 @@ PAGES = {
     "docs/guides/predictions.md": ".",
     "docs/guides/purchases.md": "docs/examples/shop",
     "docs/guides/saved-messages.md": ".",
+    "docs/guides/slots.md": ".",
     "docs/guides/source-quality.md": ".",
     "docs/guides/tag-health.md": ".",
     "docs/guides/webhooks.md": ".",
