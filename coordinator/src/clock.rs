@@ -11,5 +11,6 @@ pub(crate) fn now_micros() -> i64 {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
-    i64::try_from(since.as_micros()).unwrap_or(i64::MAX)
+    let micros = i64::try_from(since.as_micros()).unwrap_or(i64::MAX);
+    micros.saturating_add(tagma_store::crash::injected_clock_offset_us())
 }

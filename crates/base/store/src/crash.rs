@@ -117,6 +117,18 @@ pub fn is_job_fault_injected(name: &str) -> bool {
         && fail::eval(JOB_FAULT, |job| job.as_deref() == Some(name)) == Some(true)
 }
 
+/// The failpoint of [`injected_clock_offset_us`].
+const CLOCK_FAULT: &str = "clock.ahead";
+
+/// How far a test has put the wall clock ahead, with `clock.ahead=return(MICROSECONDS)`.
+pub fn injected_clock_offset_us() -> i64 {
+    if !cfg!(feature = "failpoints") {
+        return 0;
+    }
+    let offset = fail::eval(CLOCK_FAULT, |text| text?.parse::<i64>().ok());
+    offset.flatten().unwrap_or(0)
+}
+
 /// Stands still at the point `name` as long as its gate is shut: `FOLDER/PROCESS/NAME/gate`, a file
 /// that a test has locked. A file beside it tells the test of each thread that stands there.
 #[cfg(feature = "failpoints")]

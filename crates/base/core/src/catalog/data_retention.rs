@@ -104,7 +104,7 @@ impl Catalog {
                 ..period
             };
             let ends_grace = cutoff.grace_left_us(grace) == Some(0);
-            let is_ahead = self.level >= GRACE_PERIOD_LEVEL && cutoff.is_ahead_of(now_us);
+            let is_ahead = cutoff.follows_clock && cutoff.is_ahead_of(now_us);
             if !gains_time && !ends_grace && !is_ahead && !cutoff.is_due(max_age, now_us) {
                 continue;
             }
@@ -116,7 +116,8 @@ impl Catalog {
                 arrived_before: max_age.map_or(0, |age| self.arrived_before(now_us - age.micros())),
                 end_seq: RowSeq::end_of(self.applied).0,
             };
-            let moved = cutoff.moved_with_grace(table, max_age, at, grace);
+            let mut moved = cutoff.moved_with_grace(table, max_age, at, grace);
+            moved.follows_clock = self.level >= GRACE_PERIOD_LEVEL;
             due.push((table.name.clone(), moved));
         }
         due

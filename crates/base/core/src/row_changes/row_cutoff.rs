@@ -35,6 +35,9 @@ pub struct RowCutoff {
     pub arrived_before: i64,
     /// When shards were last told to remove expired rows from their runs, UTC microseconds.
     pub removal_us: i64,
+    /// Whether it moves back with a corrected clock. One that was set below feature level 8 stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_clock: bool,
     /// `None`: all of these rows are final.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restorable: Option<Box<Restorable>>,

@@ -7,7 +7,7 @@ use std::env;
 
 use tagma_core::{ErrorKind, known_bug};
 
-use super::{CRASH_POINTS, JOB_FAULT};
+use super::{CLOCK_FAULT, CRASH_POINTS, JOB_FAULT};
 
 /// The environment variable that [`init_crash_points`] reads.
 pub const VARIABLE: &str = "TAGMA_FAILPOINTS";
@@ -94,7 +94,8 @@ fn parse_item(item: &str) -> Result<(&str, &str), Error> {
     if actions.is_empty() {
         return Err(syntax());
     }
-    if !CRASH_POINTS.contains(&name) && !known_bug::is_declared(name) && name != JOB_FAULT {
+    let is_fault = [CLOCK_FAULT, JOB_FAULT].contains(&name);
+    if !CRASH_POINTS.contains(&name) && !known_bug::is_declared(name) && !is_fault {
         return Err(Error::UnknownPoint {
             name: name.to_owned(),
         });
