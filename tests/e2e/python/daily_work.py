@@ -43,6 +43,11 @@ kind: int
 sql: SELECT oneid, -1 AS value FROM people
 tests: [{range: {min: 0}}]
 """
+SLOT = """
+slot: banner
+offers: [{name: thanks, content: {title: Thank you}}]
+default: {title: Welcome}
+"""
 CARTS = """
 table: carts
 kind: events
@@ -372,6 +377,19 @@ def join_hashed_orders(client: tagma.Client, directory: Path) -> None:
     assert client.count("TRUE").count == CUSTOMERS
 
 
+def decide_offers(client: tagma.Client) -> None:
+    client.apply(text=SLOT)
+    banner = client.decide(f"phone:{phone(1)}", ["banner"])["banner"]
+    assert (banner.offer, dict(banner.content)) == ("thanks", {"title": "Thank you"})
+    default = client.decide("", ["banner"])["banner"]
+    assert (default.offer, dict(default.content)) == ("", {"title": "Welcome"})
+    tokens = [banner.token, default.token, "changed"]
+    assert client.record_impressions(tokens) == ["recorded", "ignored", "invalid"]
+    assert client.record_impressions([banner.token]) == ["repeated"]
+    assert client.record_clicks([banner.token]) == ["recorded"]
+    assert client.record_clicks([]) == []
+
+
 def load_through_a_crash(client: tagma.Client, directory: Path) -> None:
     visits = directory / "visits.csv"
     rows = "".join(f"{phone(n % CUSTOMERS)},2026-01-02,{n}\n" for n in range(VISITS))
@@ -402,6 +420,7 @@ def main(endpoint: str, directory: str, part: str) -> None:
         push_computed_values(client)
         load_versions_and_read_sets(client, Path(directory))
         load_lines_and_guests(client, Path(directory))
+        decide_offers(client)
 
 
 if __name__ == "__main__":

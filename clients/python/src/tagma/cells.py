@@ -30,18 +30,18 @@ def with_json(rows: pd.DataFrame) -> pd.DataFrame:
             continue
         cells = column.tolist()
         if any(issubclass(kind, NESTED) for kind in set(map(type, cells))):
-            texts = [_json(cell) if isinstance(cell, NESTED) else cell for cell in cells]
+            texts = [json_text(cell) if isinstance(cell, NESTED) else cell for cell in cells]
             rows[name] = np.array(texts, dtype=object)
     return rows
 
 
-def _json(value: Any) -> str:
+def json_text(value: Any) -> str:
     """Unlike `json.dumps`, keeps the digits of a Decimal and never writes `NaN`."""
     if isinstance(value, Mapping):
-        fields = (f"{_json(str(key))}:{_json(item)}" for key, item in value.items())
+        fields = (f"{json_text(str(key))}:{json_text(item)}" for key, item in value.items())
         return "{" + ",".join(fields) + "}"
     if isinstance(value, COLLECTIONS):
-        items = [_json(item) for item in value]
+        items = [json_text(item) for item in value]
         return "[" + ",".join(sorted(items) if isinstance(value, set | frozenset) else items) + "]"
     if pd.isna(value):
         return "null"
@@ -53,7 +53,9 @@ def _json(value: Any) -> str:
         return str(value)
     if isinstance(value, datetime.date):
         value = value.isoformat()
-    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else _json(str(value))
+    return (
+        json.dumps(value, ensure_ascii=False) if isinstance(value, str) else json_text(str(value))
+    )
 
 
 def without_noise(rows: pd.DataFrame, types: Mapping[str, pa.DataType]) -> pd.DataFrame:

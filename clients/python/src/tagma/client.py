@@ -48,6 +48,7 @@ from tagma.segment.v1 import segment_service_pb2 as segment
 from tagma.segment.v1.expression_pb2 import Expression
 from tagma.segment.v1.segment_service_pb2 import ReadAt
 from tagma.segment.v1.segment_service_pb2_grpc import SegmentServiceStub
+from tagma.slots import SlotMethods
 from tagma.sql.v1 import sql_service_pb2 as sql
 from tagma.sql.v1.sql_service_pb2_grpc import SqlServiceStub
 from tagma.tag.v1 import tag_service_pb2 as tag
@@ -98,7 +99,9 @@ def at(answer: Any) -> ReadAt:
     return ReadAt(log_index=answer.log_index, as_of_unix_us=answer.as_of_unix_us)
 
 
-class Client(BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, LoadMethods):
+class Client(
+    BulkLookupMethods, DefinitionMethods, ExportMethods, ListMethods, LoadMethods, SlotMethods
+):
     """A line to a cluster. Opened when it is first used; threads may share it.
 
     Calls are repeated as far as that does no harm, for `timeout` seconds each; then they raise

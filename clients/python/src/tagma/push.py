@@ -213,29 +213,50 @@ def replace_table(line: Line, table: str, rows: pd.DataFrame, allow_deletions: b
         raise ValueError(f"the DataFrame has no rows, so table `{declared.name}` was not replaced")
     sender = Sender(line, declared, _open_load(line, declared, rows))
     pushed = _send(sender, rows)
-    close = ingest.CloseLoadRequest(
-        producer=sender.producer, epoch=sender.epoch, sequences=sender.sequence
-    )
-    line.call(IngestServiceStub, "CloseLoad", close)
-    request = ingest.ReplaceTableRequest(
-        table=declared.name,
-        loads=[sender.producer],
-        allow_deletions=allow_deletions,
-        keep_newer=True,
-    )
-    replaced = line.call(IngestServiceStub, "ReplaceTable", request)
-    if replaced.held:
-        message = (
-            f"table `{declared.name}` was not replaced, because {replaced.held}: call again with "
-            f"allow_deletions=True, or remove the new rows with `tagma load undo {sender.producer}`"
-        )
-        raise TagmaError(message, ErrorDetail(kind="conflict"))
-    _wait_served(line, replaced.log_index)
+    _close(sender)
+    replaced = replace_with(line, declared.name, sender.producer, allow_deletions)
     if warning := revert_warning(declared.name, replaced.last_change_unix_us):
         warnings.warn(warning, stacklevel=3)
     return dataclasses.replace(
         pushed, log_index=replaced.log_index, deleted=replaced.deleted, load=sender.producer
     )
+
+
+def load_once(
+    line: Line, table: catalog.Table, request: ingest.OpenLoadRequest, rows: pd.DataFrame
+) -> ingest.Load:
+    """Starts or resumes the load of these rows, and returns it when it is complete."""
+    load = line.call(IngestServiceStub, "OpenLoad", request).load
+    if load.finished:
+        return load
+    sender = Sender(line, table, load)
+    _send(sender, _prepared(rows))
+    return _close(sender)
+
+
+def replace_with(
+    line: Line, table: str, load: int, allow_deletions: bool
+) -> ingest.ReplaceTableResponse:
+    """Makes a complete load the contents of its table, and returns when queries see that."""
+    request = ingest.ReplaceTableRequest(
+        table=table, loads=[load], allow_deletions=allow_deletions, keep_newer=True
+    )
+    replaced = line.call(IngestServiceStub, "ReplaceTable", request)
+    if replaced.held:
+        message = (
+            f"table `{table}` was not replaced, because {replaced.held}: call again with "
+            f"allow_deletions=True, or remove the new rows with `tagma load undo {load}`"
+        )
+        raise TagmaError(message, ErrorDetail(kind="conflict"))
+    _wait_served(line, replaced.log_index)
+    return replaced
+
+
+def _close(sender: Sender) -> ingest.Load:
+    request = ingest.CloseLoadRequest(
+        producer=sender.producer, epoch=sender.epoch, sequences=sender.sequence
+    )
+    return sender.line.call(IngestServiceStub, "CloseLoad", request).load
 
 
 def _open_load(line: Line, table: catalog.Table, rows: pd.DataFrame) -> ingest.Load:
