@@ -86,8 +86,10 @@ function Recent({ metrics }: { metrics: Metric[] }) {
   const from = to && new Date(Date.parse(to) - (DAYS - 1) * DAY_MS).toISOString().slice(0, 10);
   const query = useEvents(analyzedOf(from && to ? withRange(keys, { from, to }) : keys));
   const time = coverage?.lastUnixUs === undefined ? coverage?.to : f.time(coverage.lastUnixUs);
+  // A comparison that ends with the data covers fewer than all the days.
+  const since = !to && coverage?.shortened ? range?.whole?.from : undefined;
   const notes = [
-    t(to ? "revenue.latest" : "revenue.description"),
+    since ? t("revenue.since", { since }) : t(to ? "revenue.latest" : "revenue.description"),
     time && t("revenue.end", { time }),
   ];
   const [drawn] = metrics;

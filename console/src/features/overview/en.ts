@@ -42,6 +42,7 @@ export const en = {
   revenue: "Sales",
   "revenue.description": "Last 30 days",
   "revenue.latest": "The last 30 days with data",
+  "revenue.since": "From {{since}}",
   "revenue.end": "Data through {{time}}",
   "revenue.define": "Define a purchase",
   "revenue.analyze": "Analyze",

@@ -41,6 +41,7 @@ export const zh: Translation<typeof en> = {
   revenue: "销售额",
   "revenue.description": "最近 30 天",
   "revenue.latest": "有数据的最后 30 天",
+  "revenue.since": "自 {{since}} 起",
   "revenue.end": "数据截至 {{time}}",
   "revenue.define": "定义购买",
   "revenue.analyze": "深入分析",

@@ -5,6 +5,13 @@ use serde::{Deserialize, Serialize};
 /// The feature level from which a purpose, or a channel's medium, may be stated.
 pub const PURPOSES_LEVEL: u32 = 8;
 
+/// The values of a flag that mean yes, in lower case and separated by `|`.
+pub const YES_WORDS: &str = "true|yes|y|t|1|是|是的|有";
+
+/// The values that agree to marketing whatever their column's name, in the same form.
+pub const AGREED_WORDS: &str = "subscribed|opted in|opt in|agreed|accepted|granted|同意|已同意|\
+    接受|接收|允许|授权|已授权|订阅|已订阅|未退订";
+
 /// Why a message or a list of people leaves Tagma. It decides who is omitted.
 ///
 /// A refusal of sharing or personalization ([`crate::catalog::Purpose`]) applies to all of them.

@@ -37,8 +37,7 @@ refresh: on_load
 kind: bool
 sql: |-
   SELECT oneid, replace(replace(lower(trim(CAST(${members.consent} AS VARCHAR))), '_', ' '), '-', ' ') IN
-    ('true', 'yes', 'y', 't', '1', 'subscribed', 'opted in', 'opt in', 'agreed', 'accepted', 'granted',
-     '是', '是的', '有', '同意', '已同意', '接受', '接收', '允许', '授权', '已授权', '订阅', '已订阅', '未退订') AS value
+    (${agreeing_values}) AS value
   FROM ${members}
 ---
 tag: balance

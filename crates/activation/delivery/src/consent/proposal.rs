@@ -2,6 +2,7 @@
 
 use tagma_core::{
     catalog::Catalog,
+    outbound::{AGREED_WORDS, YES_WORDS},
     schema::{ColumnType, Name},
 };
 
@@ -34,11 +35,7 @@ const AGREES: &str = "consent|consented|accept|accepts|agree|agreed|allow|allows
 const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
 const NEGATED: &str = "not|no|never|未|不|撤回|取消";
 
-const YES: &str = "true|yes|y|t|1|是|是的|有";
 const NO: &str = "false|no|n|f|0|否|不|不是|无";
-/// The values that agree whatever the column's name.
-const AGREED: &str = "subscribed|opted in|opt in|agreed|accepted|granted|同意|已同意|接受|允许|\
-    授权|已授权|订阅|已订阅|未退订";
 
 /// What a column's name suggests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,7 +105,7 @@ impl Proposal {
     /// Whether a value clearly agrees.
     pub fn agrees(self, value: &str) -> bool {
         let value = words(value);
-        is_in(&value, AGREED) || is_in(&value, if self.is_opt_out { NO } else { YES })
+        is_in(&value, AGREED_WORDS) || is_in(&value, if self.is_opt_out { NO } else { YES_WORDS })
     }
 }
 

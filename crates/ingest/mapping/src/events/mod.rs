@@ -31,6 +31,7 @@ pub use self::conversion::conversions;
 pub use self::host::{Host, Select, SqlHost, VALUES_MAX, ValueCounts};
 pub use self::preview::{Preview, StatusTotal, preview};
 pub use self::properties::{FileColumn, PropertyRoles, catalogue_key, is_top_up};
+pub(crate) use self::propose::can_be_source;
 pub use self::propose::{Proposal, ProposalRequest, TableRole, propose, table_role};
 pub use self::questions::Question;
 pub(crate) use self::statuses::suggested_class;

@@ -129,7 +129,7 @@ pub(super) fn named_table<'s>(saved: &Definitions<'s>, name: &Name) -> Result<&'
 }
 
 /// Built-in tables have no identifiers.
-pub(super) fn can_be_source(table: &TableSchema) -> bool {
+pub(crate) fn can_be_source(table: &TableSchema) -> bool {
     matches!(table.kind, TableKind::Events | TableKind::Keyed)
         && !table.identifiers.is_empty()
         && !time_columns(table).is_empty()

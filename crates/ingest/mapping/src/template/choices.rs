@@ -9,10 +9,11 @@ use tagma_core::{
     document::declared_tables,
     error::{ServiceError, ServiceResult as Result},
     message,
-    schema::{Name, TableKind, TableSchema},
+    schema::{Name, TableSchema},
 };
 
 use super::{MappedField, parts::concept_display};
+use crate::events::can_be_source;
 
 /// The kinds of event that parts read.
 pub(super) const EVENT_KINDS: [EventKind; 4] = [
@@ -102,7 +103,7 @@ impl Choices {
             let name = Name::new(self.targets.get(kind.name())?).ok()?;
             let table = catalog.table_at(name.as_str(), catalog.applied)?;
             let is_undefined = catalog.event_of_kind(kind).is_none();
-            (is_undefined && can_be_source(table)).then_some((kind, name))
+            (is_undefined && can_be_chosen(table)).then_some((kind, name))
         });
         chosen.collect()
     }
@@ -181,11 +182,9 @@ pub(super) fn field(key: &str, candidates: &[&Name], target: Option<&Name>) -> M
     }
 }
 
-/// Built-in tables have no identifiers.
-pub(super) fn can_be_source(table: &TableSchema) -> bool {
-    matches!(table.kind, TableKind::Events | TableKind::Keyed)
-        && !table.identifiers.is_empty()
-        && table.time.is_some()
+/// A template may count each row of a chosen table, which then needs a time of its own.
+pub(super) fn can_be_chosen(table: &TableSchema) -> bool {
+    can_be_source(table) && table.time.is_some()
 }
 
 fn invalid(message: Message) -> ServiceError {

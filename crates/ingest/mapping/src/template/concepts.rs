@@ -10,13 +10,15 @@ use tagma_core::{
     document::ToDocument,
     error::{ServiceError, ServiceResult as Result},
     message,
+    outbound::{AGREED_WORDS, YES_WORDS},
     schema::{ColumnType, Concept, Name, TableKind, TableSchema},
     segment::{Scalar, print_scalar},
+    sql_text::string_literal,
 };
 
 use super::{
     DocumentState, MappedTable,
-    choices::{EVENT_COLUMNS, EVENT_KINDS, MEMBER_COLUMNS, can_be_source, field},
+    choices::{EVENT_COLUMNS, EVENT_KINDS, MEMBER_COLUMNS, can_be_chosen, field},
     inputs::Input,
     parts::concept_display,
     plan::{Planner, free_name, last_change},
@@ -41,17 +43,8 @@ const CONSENT: Role = Role(
 );
 const STORE: Role = Role("门店 店铺 分店 store shop branch club location", "");
 
-/// `LIKE` patterns for the names and categories of what only adds to a balance.
-const TOP_UPS: [&str; 8] = [
-    "充值",
-    "续充",
-    "储值",
-    "top_up",
-    "topup",
-    "recharge",
-    "reload",
-    "stored_value",
-];
+/// Besides [`words::TOP_UP`], these mean a top-up in the name or category of a product.
+const BALANCE_PRODUCTS: [&str; 2] = ["储值", "stored_value"];
 
 impl Planner<'_> {
     pub(super) fn add_concepts(&mut self) -> Result<()> {
@@ -64,6 +57,9 @@ impl Planner<'_> {
                 self.inputs.add("visit", input.clone());
             }
         }
+        let agreeing = YES_WORDS.split('|').chain(AGREED_WORDS.split('|'));
+        let agreeing = Vec::from_iter(agreeing.map(string_literal)).join(", ");
+        self.inputs.add("agreeing_values", Input::Text(agreeing));
         self.add_members()
     }
 
@@ -80,7 +76,7 @@ impl Planner<'_> {
         let proposal = proposal.filter(|(_, event)| saved.is_none_or(|own| own.name == event.name));
         let known = proposal.map(|(_, event)| event).or(saved);
         let first = known.and_then(|event| Some(&event.sources.first()?.table));
-        let candidates = self.table_names(can_be_source);
+        let candidates = self.table_names(can_be_chosen);
         let candidates = Vec::from_iter(&candidates);
         let table = request.choices.target(key, &candidates, first)?;
         let reads = |event: &BusinessEvent| {
@@ -398,8 +394,10 @@ fn no_top_up<'n>(
     products: impl Iterator<Item = &'n Name>,
     sale_types: impl Iterator<Item = &'n Name>,
 ) -> String {
-    let products = products.flat_map(|name| TOP_UPS.map(|word| (name, word)));
-    let sale_types = sale_types.flat_map(|name| ["充值", "top_up"].map(|word| (name, word)));
+    let top_ups = words::TOP_UP.0.split_whitespace();
+    let product_words = top_ups.clone().chain(BALANCE_PRODUCTS);
+    let products = products.flat_map(|name| product_words.clone().map(move |word| (name, word)));
+    let sale_types = sale_types.flat_map(|name| top_ups.clone().map(move |word| (name, word)));
     let tests = products.chain(sale_types).map(|(name, word)| {
         format!(
             "lower(coalesce({}, '')) LIKE '%{word}%'",
