@@ -472,6 +472,7 @@ impl IngestService {
         let mut matching = catalog.producers.iter().rev().filter_map(|(id, producer)| {
             let info = producer.load.as_ref()?;
             let is_wanted = filter.before.is_none_or(|before| *id < before)
+                && !catalog.trash.contains_key(&info.table)
                 && table.is_none_or(|table| *table == info.table)
                 && (filter.contents.is_empty() || filter.contents.contains(&info.content));
             is_wanted.then(|| Load::of(producer, producer.load_state(*id)))?

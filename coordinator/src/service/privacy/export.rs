@@ -4,8 +4,14 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 use tagma_core::{
-    AsOf, ErrorKind, OneId, access::Label, catalog::Purpose, id::PeopleList, message,
-    schema::TableSchema, segment::Expr, time::print_timestamp,
+    AsOf, ErrorKind, OneId,
+    access::Label,
+    catalog::Purpose,
+    id::PeopleList,
+    message,
+    schema::{Name, TableSchema},
+    segment::Expr,
+    time::print_timestamp,
 };
 use tagma_exports::Export;
 use tagma_privacy::{
@@ -200,6 +206,8 @@ async fn lists(context: &Context, point: &ReadPoint, oneid: OneId) -> Result<Val
 async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<Vec<TableRows>> {
     let names = point.catalog.table_names_at(point.index).into_iter();
     let schemas = names.filter_map(|name| point.table(name.as_str()));
+    let trashed = point.catalog.trashed_tables();
+    let schemas = schemas.chain(trashed.map(|one| one.schema.clone()));
     // The rows of an array table are in its parent's column.
     let schemas = schemas.filter(|one| one.parent_array().is_none());
     let schemas: Vec<TableSchema> = schemas.filter(|one| one.kind.is_of_people()).collect();
@@ -234,6 +242,11 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
             row.retain(|(name, _)| !table.is_internal_column(name));
         }
         table.columns = table.source_columns().cloned().collect();
+        if let Some(trashed) = point.catalog.trashed_table(&table.name) {
+            // Other tables may have its name. One that is too long keeps the stored name.
+            let shown = format!("{}_deleted_at_{}", trashed.name, trashed.index.0);
+            table.name = Name::new(&shown).unwrap_or(table.name);
+        }
         if !rows.is_empty() {
             tables.push(TableRows { table, rows });
         }

@@ -118,7 +118,7 @@ impl PlannedSearch {
     /// Invalid for an unknown time zone.
     pub fn readers(&self, catalog: &Catalog) -> Result<Vec<PlannedRows>> {
         let mut readers = Vec::new();
-        for table in catalog.tables.values().filter_map(|table| table.current()) {
+        for table in catalog.tables_with_trash() {
             let types = table.identifiers.iter();
             let types = types.filter_map(|(kind, _)| Some(catalog.identifiers.get(kind)?.number));
             let types = Vec::from_iter(types);

@@ -1,5 +1,7 @@
 //! The note about a file's rows that had already expired when they arrived.
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
 use tagma_core::{schema::TableSchema, time::print_timestamp};
 use tagma_proto::pb::ingest::v1::LoadQuality;
 
@@ -25,7 +27,10 @@ fn expired_before(table: &TableSchema, quality: Option<&LoadQuality>) -> Option<
         .find(|one| one.name == time.as_str())?
         .min
         .as_ref()?;
-    let cutoff = print_timestamp(quality.finished_unix_us - max_age.micros());
+    // The log's time stays ahead after a wrong clock is corrected, but the cutoff does not.
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
+    let now_us = i64::try_from(now.as_micros()).ok()?;
+    let cutoff = print_timestamp(quality.finished_unix_us.min(now_us) - max_age.micros());
     // Printed dates and instants have the order of their values.
     let day = cutoff.split('T').next()?;
     (earliest.as_str() < day).then(|| day.to_owned())
