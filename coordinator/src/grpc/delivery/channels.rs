@@ -287,10 +287,10 @@ pub(super) async fn list_contacts(
     let page = crate::service::delivery::erasure::list_contacts(context, &request.channel, cursor);
     let page = page.await?;
     let contacts = page.contacts.into_iter().map(|contact| pb::Contact {
+        added_unix_us: contact.known_added_at(),
         staff: contact.staff,
-        external_userid: contact.external_userid,
-        unionid: contact.unionid.unwrap_or_default(),
-        added_unix_us: contact.added_at_us,
+        external_userid: contact.id,
+        unionid: contact.unionid,
     });
     Ok(pb::ListContactsResponse {
         contacts: contacts.collect(),

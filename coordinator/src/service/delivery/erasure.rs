@@ -82,9 +82,8 @@ pub(crate) async fn list_contacts(
         let scanner = IdentifierScanner::new(&catalog.identifiers, context.directory.key());
         let filter = SuppressionFilter::new(&map, now_micros());
         for contact in std::mem::take(&mut page.contacts) {
-            let unionid = contact.unionid.as_deref().unwrap_or_default();
-            let ids = [contact.external_userid.as_str(), unionid];
-            if !filter.blocks_values(&scanner, &ids, contact.added_at_us)? {
+            let ids = [contact.id.as_str(), contact.unionid.as_str()];
+            if !filter.blocks_values(&scanner, &ids, contact.known_added_at())? {
                 page.contacts.push(contact);
             }
         }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tagma_core::id::OneId;
 
-use crate::{Callback, CallbackReply, ChannelError, Content, VariableLimit};
+use crate::{
+    Callback, CallbackReply, ChannelError, Content, VariableLimit, contact_source::ContactRecord,
+};
 
 /// A client of one outside service. Every call ends by itself, after a timeout at the latest.
 ///
@@ -316,24 +318,11 @@ pub struct SyncSummary {
     pub members: u64,
 }
 
-/// A pair of a WeCom staff member and a customer.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Contact {
-    /// The staff member's `userid`.
-    pub staff: String,
-    /// The customer's ID within the corporation.
-    pub external_userid: String,
-    /// The customer's WeChat `unionid`, if WeCom knows it.
-    pub unionid: Option<String>,
-    /// When the contact was added, in microseconds since 1970.
-    pub added_at_us: Option<i64>,
-}
-
 /// One page of contacts. It may be empty although more follow.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ContactPage {
     /// The contacts.
-    pub contacts: Vec<Contact>,
+    pub contacts: Vec<ContactRecord>,
     /// The cursor of the next page. `None` on the last page.
     pub next_cursor: Option<String>,
 }

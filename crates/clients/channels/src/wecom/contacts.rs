@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 
 use super::app::{NOT_A_CONTACT, next_cursor};
 use crate::{
-    ChannelError, Contact, ContactPage,
+    ChannelError,
+    contact_source::text,
     wechat::api::{Api, items},
 };
 
@@ -30,7 +31,8 @@ pub(super) async fn staff(api: &Api) -> Result<Vec<String>, ChannelError> {
         .await?;
     let mut staff: Vec<_> = items(&reply["follow_user"])
         .iter()
-        .filter_map(text)
+        .map(text)
+        .filter(|id| !id.is_empty())
         .collect();
     staff.sort_unstable();
     Ok(staff)
@@ -47,16 +49,6 @@ pub(super) async fn require_staff(api: &Api) -> Result<(), ChannelError> {
         ));
     }
     Ok(())
-}
-
-/// The page at `cursor`, or the first page.
-pub(super) async fn list(api: &Api, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-    let (page, next_cursor) = read_page(api, cursor).await?;
-    let entries = items(&page["external_contact_list"]).iter();
-    Ok(ContactPage {
-        contacts: entries.filter_map(contact).collect(),
-        next_cursor,
-    })
 }
 
 /// WeCom's reply for a page, and the cursor of the next one.
@@ -101,23 +93,4 @@ pub(super) async fn read_page(
     let has_more = cursor.is_some() || group.len() == PAGE_SIZE;
     let next = has_more.then(|| json!({"staff": group, "cursor": cursor}).to_string());
     Ok((page, next))
-}
-
-fn contact(entry: &Value) -> Option<Contact> {
-    let (customer, pair) = (&entry["external_contact"], &entry["follow_info"]);
-    Some(Contact {
-        staff: text(&pair["userid"])?,
-        external_userid: text(&customer["external_userid"])?,
-        unionid: text(&customer["unionid"]),
-        added_at_us: pair["createtime"]
-            .as_i64()
-            .and_then(|time| time.checked_mul(1_000_000)),
-    })
-}
-
-fn text(value: &Value) -> Option<String> {
-    value
-        .as_str()
-        .filter(|text| !text.is_empty())
-        .map(str::to_owned)
 }

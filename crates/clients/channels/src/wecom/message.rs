@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     app::{CANCELLED, CORP_ID, NO_RECIPIENT, NOT_A_CONTACT, SECRET, STAFF_CODES, WECOM},
-    contacts, results,
+    contacts, results, source,
 };
 use crate::{
     AddressType, Batch, Callback, CallbackReply, Channel, ChannelError, ContactPage, Content,
@@ -251,10 +251,10 @@ impl Channel for GroupMessages {
 
     fn callback(&self, request: &Callback) -> Result<CallbackReply, ChannelError> {
         let envelope = Envelope::required(self.envelope.as_ref())?;
-        super::source::acknowledge(envelope, request)
+        source::acknowledge(envelope, request)
     }
 
     async fn list_contacts(&self, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-        contacts::list(&self.api, cursor).await
+        source::list(&self.api, cursor).await
     }
 }

@@ -8,7 +8,7 @@ use super::{
     contacts,
 };
 use crate::{
-    Callback, CallbackEvent, CallbackReply, ChannelError,
+    Callback, CallbackEvent, CallbackReply, ChannelError, ContactPage,
     contact_source::{
         ContactNotice, ContactRecord, Listing, Protocol, TagNames, text, time, with_query,
     },
@@ -84,6 +84,22 @@ fn record(customer: &Value, pair: &Value, tags: &TagNames) -> Option<ContactReco
     })
 }
 
+fn listed_records(page: &Value, tags: &TagNames) -> Vec<ContactRecord> {
+    let entries = items(&page["external_contact_list"]).iter();
+    entries
+        .filter_map(|one| record(&one["external_contact"], &one["follow_info"], tags))
+        .collect()
+}
+
+/// The page at `cursor`, or the first page, for a channel. Its records have no tags.
+pub(super) async fn list(api: &Api, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
+    let (page, next_cursor) = contacts::read_page(api, cursor).await?;
+    Ok(ContactPage {
+        contacts: listed_records(&page, &TagNames::default()),
+        next_cursor,
+    })
+}
+
 #[async_trait]
 impl Protocol for Customers {
     fn vendor(&self) -> &'static Vendor {
@@ -121,14 +137,10 @@ impl Protocol for Customers {
         let unlicensed = items(&page["fail_info"]["unlicensed_userid_list"]);
         listing.unlicensed.extend(unlicensed.iter().map(text));
         let entries = items(&page["external_contact_list"]).iter();
-        let ids = entries
-            .clone()
-            .flat_map(|one| items(&one["follow_info"]["tag_id"]));
+        let ids = entries.flat_map(|one| items(&one["follow_info"]["tag_id"]));
         let unknown = ids.map(text).filter(|id| !tags.is_known(id));
         listing.unknown_tags.extend(unknown);
-        Ok(entries
-            .filter_map(|one| record(&one["external_contact"], &one["follow_info"], tags))
-            .collect())
+        Ok(listed_records(&page, tags))
     }
 
     async fn records(

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{
     app::{CORP_ID, RECIPIENT_CODES, SECRET, STAFF_CODES, WECOM},
-    contacts,
+    contacts, source,
 };
 use crate::{
     AddressType, Channel, ChannelError, ContactPage, FieldInfo, KindInfo, Limits, Medium, Member,
@@ -198,6 +198,6 @@ impl Channel for CustomerTags {
     }
 
     async fn list_contacts(&self, cursor: Option<&str>) -> Result<ContactPage, ChannelError> {
-        contacts::list(&self.api, cursor).await
+        source::list(&self.api, cursor).await
     }
 }

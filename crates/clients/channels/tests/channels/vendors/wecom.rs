@@ -243,18 +243,15 @@ async fn contacts_are_listed_once_although_staff_join_between_pages() {
     let expected: Vec<_> = server.state().pairs.keys().cloned().collect();
     let channel = open("wecom_message", &server, json!({}));
     let mut page = channel.list_contacts(None).await.unwrap();
-    assert_eq!(page.contacts[0].unionid.as_deref(), Some("u-own0"));
-    assert_eq!(page.contacts[0].added_at_us, Some(1_700_000_000_000_000));
+    assert_eq!(page.contacts[0].unionid, "u-own0");
+    assert_eq!(page.contacts[0].added_at, 1_700_000_000_000_000);
     server.state().add_contacts("a-newcomer", &["shared"]);
     let mut contacts = page.contacts;
     while let Some(cursor) = page.next_cursor {
         page = channel.list_contacts(Some(&cursor)).await.unwrap();
         contacts.append(&mut page.contacts);
     }
-    let listed: Vec<_> = contacts
-        .into_iter()
-        .map(|c| (c.staff, c.external_userid))
-        .collect();
+    let listed: Vec<_> = contacts.into_iter().map(|c| (c.staff, c.id)).collect();
     assert_eq!(listed, expected);
     assert!(matches!(
         channel.list_contacts(Some("x")).await,
