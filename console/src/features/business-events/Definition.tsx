@@ -9,7 +9,6 @@ import { Link } from "@/app/navigation";
 import { paths } from "@/app/paths";
 import { useMessageText } from "@/i18n/errors";
 import { useFormat } from "@/i18n/format";
-import { unquoted } from "./document";
 import { useT } from "./texts";
 
 interface Described {
@@ -24,11 +23,7 @@ export const calculationOf = ({ sentence, sentenceDetail }: Described) => ({
   sentenceDetail: sentenceDetail?.nested.value,
 });
 
-/** How a proposal excludes values, such as payments from stored value. */
-const EXCLUSION = /(\S+) IS NULL OR \1 NOT IN \(((?:'[^']*'(?:, )?)+)\)/g;
-
 export function Sentence({ of }: { of: Described }) {
-  const t = useT();
   const f = useFormat();
   const tables = useTables().data?.tables;
   // A sentence quotes a table, and then columns of that table.
@@ -39,14 +34,10 @@ export function Sentence({ of }: { of: Described }) {
     table = named ?? table;
     return f.name(column ?? named ?? { name });
   }
-  const text = useMessageText()(of.sentence, of.sentenceDetail)
-    .replace(EXCLUSION, (_, column: string, values: string) =>
-      t("isNot", {
-        column: unquoted(column),
-        values: values.slice(1, -1).replaceAll("', '", " / "),
-      }),
-    )
-    .replace(/[`“]([^`”]*)[`”]/g, (_, name: string) => `“${displayName(name)}”`);
+  const text = useMessageText()(of.sentence, of.sentenceDetail).replace(
+    /[`“]([^`”]*)[`”]/g,
+    (_, name: string) => `“${displayName(name)}”`,
+  );
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

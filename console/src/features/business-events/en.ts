@@ -4,7 +4,6 @@ export const en = {
   about: "Define a purchase once. Charts, audiences, tags and reports all count it the same way.",
   definition: "Definition",
   "definition.open": "Open the definition",
-  isNot: "“{{column}}” is not {{values}}",
   unconfirmed: "Unconfirmed",
   "notice.unconfirmed": "Nobody has confirmed how “{{event}}” is counted.",
   "notice.status_one":

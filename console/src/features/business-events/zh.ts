@@ -7,7 +7,6 @@ export const zh: Translation<typeof en> = {
   about: "口径只定义一次，图表、人群、标签和活动报告都按同一口径统计。",
   definition: "口径",
   "definition.open": "查看完整定义",
-  isNot: "“{{column}}”不是{{values}}",
   unconfirmed: "口径待确认",
   "notice.unconfirmed": "“{{event}}”的统计口径尚未确认。",
   "notice.status_other":

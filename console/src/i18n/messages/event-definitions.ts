@@ -21,6 +21,7 @@ export default {
   metric_cycle: "指标之间存在循环引用：{path}",
   event_sentence: "统计{sources}。",
   event_phrase_rows: "“{table}”中的记录",
+  event_phrase_except: "{rows}（不含“{column}”为{values}的记录）",
   event_phrase_where: "{rows}（满足 {condition}）",
   event_phrase_status: "{rows}，只计状态 {statuses}",
   event_phrase_key: "{rows}，同一“{key}”算一次",

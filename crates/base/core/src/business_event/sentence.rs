@@ -10,7 +10,7 @@ use super::{
 use crate::{
     Message, message,
     schema::Name,
-    segment::{ArithmeticOp, Scalar},
+    segment::{ArithmeticOp, Literal, Scalar},
 };
 
 impl BusinessEvent {
@@ -31,16 +31,69 @@ impl BusinessEvent {
     }
 }
 
-fn filtered(rows: Message, filter: Option<&Scalar>) -> Message {
-    match filter {
-        Some(condition) => message!(
+/// The column and the values of `c IS NULL OR c NOT IN (…)`, by which a proposal excludes rows.
+fn exclusion(condition: &Scalar) -> Option<(&Name, String)> {
+    let Scalar::Or(parts) = condition else {
+        return None;
+    };
+    let [
+        Scalar::IsNull {
+            value: tested,
+            negated: false,
+        },
+        Scalar::In {
+            value,
+            list,
+            negated: true,
+        },
+    ] = parts.as_slice()
+    else {
+        return None;
+    };
+    let Scalar::Column(column) = &**value else {
+        return None;
+    };
+    let mut texts = Vec::new();
+    for literal in list {
+        let Literal::Text(text) = literal else {
+            return None;
+        };
+        texts.push(text.as_str());
+    }
+    (tested == value).then(|| (&column.name, texts.join(" / ")))
+}
+
+fn filtered(mut rows: Message, filter: Option<&Scalar>) -> Message {
+    let conditions = match filter {
+        Some(Scalar::And(parts)) => parts.as_slice(),
+        Some(condition) => std::slice::from_ref(condition),
+        None => &[],
+    };
+    let mut others = conditions.to_vec();
+    others.retain(|one| exclusion(one).is_none());
+    if !others.is_empty() {
+        let condition = if others.len() == 1 {
+            others.remove(0)
+        } else {
+            Scalar::And(others)
+        };
+        rows = message!(
             "event_phrase_where",
             "{rows} where {condition}",
             rows,
-            condition
-        ),
-        None => rows,
+            condition = &condition
+        );
     }
+    for (column, values) in conditions.iter().filter_map(exclusion) {
+        rows = message!(
+            "event_phrase_except",
+            "{rows} (except where `{column}` is {values})",
+            rows,
+            column,
+            values
+        );
+    }
+    rows
 }
 
 fn source_phrase(source: &EventSource) -> Message {

@@ -198,6 +198,18 @@ fn a_formula_divides_totals_and_has_no_value_without_a_divisor() {
 }
 
 #[test]
+fn a_sentence_gives_excluded_values_in_words() {
+    let name = |text: &str| Name::new(text).unwrap();
+    let mut source = EventSource::new(name("till"));
+    let filter = "paid > 0 AND (method IS NULL OR method NOT IN ('Card', 'Wallet'))";
+    source.filter = Some(parse_expression(filter).unwrap());
+    let event = BusinessEvent::new(name("purchase"), EventKind::Purchase, vec![source]);
+    let sentence = event.describe();
+    let expected = "rows of `till` where paid > 0 (except where `method` is Card / Wallet)";
+    assert!(sentence.contains(expected), "{sentence}");
+}
+
+#[test]
 fn a_booking_has_a_no_show_rate_and_a_consumption_has_visits() {
     const EVENTS: &str = "\
 business_event: booked
