@@ -192,7 +192,22 @@ async fn lost_repeated_and_reordered_requests_with_a_kill_give_the_shops_state()
     assert!(!rest.is_empty());
     server.restart()?;
     send_until_acknowledged(&browser, rest).await?;
-    check_equal_to_the_shop(server.client())
+    check_equal_to_the_shop(server.client())?;
+
+    // Two changes within one second, of which the later arrives first.
+    for (status, fraction) in [("paid", "877041743"), ("pending", "102030405")] {
+        let order = json!({
+            "id": 999, "financial_status": status,
+            "created_at": "2026-01-01T08:00:00-05:00", "updated_at": "2026-01-01T08:00:00-05:00",
+        });
+        let request = signed(&browser, SECRET, "orders/updated", &order.to_string());
+        let time = format!("2026-01-01T13:00:00.{fraction}Z");
+        let request = request.header("X-Shopify-Triggered-At", time);
+        assert_eq!(browser.send(request).await?.status, 200);
+    }
+    let sql = "SELECT status FROM orders WHERE order_id = 999";
+    assert_eq!(select(server.client(), sql)?, json!([{"status": "paid"}]));
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -77,6 +77,7 @@ export const en = {
   "key.records": "Path of the records",
   "key.columns": "Path of each column, one per line",
   "key.event": "Path of the event’s name",
+  "key.event_time": "Path of the event’s time",
   "key.events": "Events to store",
   "key.delete_events": "Events that delete a record",
   "key.restores": "Deleted records can be restored",

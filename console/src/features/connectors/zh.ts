@@ -79,6 +79,7 @@ export const zh: Translation<typeof en> = {
   "key.records": "记录的路径",
   "key.columns": "各字段的路径，每行一个",
   "key.event": "事件名称的路径",
+  "key.event_time": "事件时间的路径",
   "key.events": "要入库的事件",
   "key.delete_events": "表示删除的事件",
   "key.restores": "已删除的记录可以恢复",

@@ -6,6 +6,8 @@ pub(super) struct Preset {
     pub(super) name: &'static str,
     pub(super) signature_header: &'static str,
     pub(super) event: &'static str,
+    /// The path of the time of an event, if it is more precise than the version.
+    pub(super) event_time: Option<&'static str>,
     /// The events whose body is a whole order.
     pub(super) events: &'static [&'static str],
     /// The events whose body is only the ID of an order.
@@ -29,6 +31,7 @@ pub(super) static PRESETS: [Preset; 2] = [
         name: "woocommerce",
         signature_header: "X-WC-Webhook-Signature",
         event: "header:X-WC-Webhook-Topic",
+        event_time: None,
         events: &["order.created", "order.updated", "order.restored"],
         delete_events: &["order.deleted"],
         restores: true,
@@ -64,6 +67,7 @@ pub(super) static PRESETS: [Preset; 2] = [
         name: "shopify",
         signature_header: "X-Shopify-Hmac-Sha256",
         event: "header:X-Shopify-Topic",
+        event_time: Some("header:X-Shopify-Triggered-At"),
         events: &[
             "orders/create",
             "orders/updated",

@@ -1,4 +1,4 @@
-//! Converts a verified request to rows, and gives each deletion a version that outranks the past.
+//! Converts a verified request to rows, with versions that order equal times and deletions.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ use tagma_client::Failure;
 use tagma_core::{
     message,
     schema::{Column, ColumnType, DELETED_COLUMN, Name, TableSchema},
-    time::{Zone, print_timestamp},
+    time::{MICROS_PER_SECOND, Zone, print_timestamp},
 };
 
 use super::{
@@ -22,6 +22,9 @@ const ROWS_BYTES_MAX: usize = 4 << 20;
 
 /// The version of a deletion that nothing undoes.
 const FINAL_TIME: &str = "\"2200-01-01T00:00:00Z\"";
+
+/// The maximum that an event's time adds to a version. A deletion adds 1 more, within the second.
+const TIE_BREAK_MICROS_MAX: i64 = MICROS_PER_SECOND - 2;
 
 /// The column that ranks the rows of one key.
 pub(super) fn version_column(table: &TableSchema) -> Option<&Column> {
@@ -62,14 +65,11 @@ pub(super) fn convert(
             continue;
         }
         let mut members = Vec::new();
-        let version = version_column(table).filter(|_| change == Change::Delete);
+        let version = version_column(table);
         for &name in &names {
             let mut value = fields.get(source.path(name));
             if let Some(column) = version.filter(|column| column.name == *name) {
-                let own = value.as_deref();
-                value = Some(Cow::Owned(deletion_version(
-                    source, request, column, own, zone,
-                )?));
+                value = ranked_version(source, &fields, change, column, value, zone)?;
             }
             members.extend(value.map(|value| format!("\"{name}\":{value}")));
         }
@@ -103,6 +103,43 @@ fn change_of(source: &WebhookSource, fields: &Fields<'_>) -> Result<Change, Fail
     }
 }
 
+/// The JSON of the version that is stored for a record whose own version is `own`.
+fn ranked_version<'a>(
+    source: &WebhookSource,
+    fields: &Fields<'_>,
+    change: Change,
+    column: &Column,
+    mut own: Option<Cow<'a, str>>,
+    zone: Zone,
+) -> Result<Option<Cow<'a, str>>, Failure> {
+    if column.column_type == ColumnType::Timestamp
+        && let Some(path) = source.event_time_path()
+        && let Some(version) = own.as_deref().and_then(|own| instant(&text(own), zone))
+        && version % MICROS_PER_SECOND == 0
+    {
+        // A microsecond for each millisecond of delay keeps the order of the events. It also keeps
+        // the signed second, so a header that is not signed cannot outrank a later version.
+        let micros = match fields
+            .get(path)
+            .and_then(|time| instant(&text(&time), zone))
+        {
+            Some(time) => ((time - version) / 1_000).clamp(0, TIE_BREAK_MICROS_MAX),
+            None if change == Change::Delete => TIE_BREAK_MICROS_MAX,
+            None => 0,
+        };
+        own = Some(Cow::Owned(quoted_time(version + micros)));
+    }
+    if change != Change::Delete {
+        return Ok(own);
+    }
+    let version = deletion_version(source, fields.request, column, own.as_deref(), zone)?;
+    Ok(Some(Cow::Owned(version)))
+}
+
+fn quoted_time(micros: i64) -> String {
+    format!("\"{}\"", print_timestamp(micros))
+}
+
 /// The JSON of a deletion's version. Without one, any late request would bring the row back.
 fn deletion_version(
     source: &WebhookSource,
@@ -112,7 +149,6 @@ fn deletion_version(
     zone: Zone,
 ) -> Result<String, Failure> {
     let is_time = column.column_type == ColumnType::Timestamp;
-    let quoted_time = |micros: i64| format!("\"{}\"", print_timestamp(micros));
     let Some(own) = own else {
         return Ok(match (is_time, source.restores()) {
             (true, true) => quoted_time(request.time),

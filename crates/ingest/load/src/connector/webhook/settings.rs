@@ -53,6 +53,7 @@ pub(in crate::connector) static KIND: ConnectorKind = ConnectorKind {
         SettingInfo::new("event", Text)
             .advanced()
             .example("$.action, header:X-Topic"),
+        SettingInfo::new("event_time", Text).advanced(),
         SettingInfo::new("events", List).advanced(),
         SettingInfo::new("delete_events", List).advanced(),
         SettingInfo::new("restores", Flag).advanced(),
@@ -70,6 +71,7 @@ pub(super) struct WebhookSource {
     pub(super) records: Option<String>,
     columns: BTreeMap<Name, String>,
     event: Option<String>,
+    event_time: Option<String>,
     events: Option<Vec<String>>,
     delete_events: Option<Vec<String>>,
     restores: Option<bool>,
@@ -102,6 +104,11 @@ impl WebhookSource {
         self.event
             .as_deref()
             .or(self.preset().map(|preset| preset.event))
+    }
+
+    pub(super) fn event_time_path(&self) -> Option<&str> {
+        let known = self.preset().and_then(|preset| preset.event_time);
+        self.event_time.as_deref().or(known)
     }
 
     pub(super) fn change(&self, event: &str) -> Change {
@@ -156,6 +163,10 @@ impl WebhookSource {
                 table = table.name
             )));
         };
+        if self.event_time.is_some() && version.column_type != ColumnType::Timestamp {
+            let rule = "the table's version must be a timestamp";
+            return Err(invalid_setting("event_time", rule));
+        }
         let ranks_deletions = version.column_type == ColumnType::Timestamp
             || (version.column_type == ColumnType::Int && !self.restores());
         if self.deletes() && !ranks_deletions {
@@ -179,8 +190,9 @@ impl Source for WebhookSource {
         }
         let columns = self.columns.values().map(|path| ("columns", path));
         let event = self.event.iter().map(|path| ("event", path));
+        let time = self.event_time.iter().map(|path| ("event_time", path));
         let records = self.records.iter().map(|path| ("records", path));
-        let mut paths = columns.chain(event).chain(records);
+        let mut paths = columns.chain(event).chain(time).chain(records);
         if let Some((key, path)) = paths.find(|(_, path)| !is_path(path)) {
             let problem = format!("`{path}` is not a path, such as `billing.email` or `items.0`");
             return Err(invalid_setting(key, problem));

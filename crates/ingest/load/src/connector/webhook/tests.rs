@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use tagma_core::{
     document::{Document, parse_documents},
     schema::TableSchema,
-    time::Zone,
+    time::{TimestampText, Zone, parse_timestamp},
 };
 
 use super::signature::is_valid;
@@ -115,6 +115,32 @@ fn a_deletion_outranks_every_earlier_version() {
         assert_eq!(rows[0]["_deleted"], true);
         assert_eq!(rows[0]["updated_at"], version);
     }
+}
+
+#[test]
+fn the_time_of_an_event_orders_the_changes_of_one_second() {
+    let settings = json!({"event": "$.type", "event_time": "$.at", "delete_events": ["gone"]});
+    let shop = proposed(settings, SAMPLE);
+    let ascending = [
+        ("paid", "00", ""),
+        ("paid", "00", "2025-05-01T02:00:00.250000001Z"),
+        ("paid", "00", "2025-05-01T02:00:00.9Z"),
+        ("paid", "00", "2025-05-01T02:00:03Z"),
+        ("gone", "00", "2025-05-01T02:00:03Z"),
+        ("paid", "00", "2099-01-01T00:00:00Z"),
+        ("gone", "00", ""),
+        ("paid", "01", "2001-01-01T00:00:00Z"),
+    ];
+    let versions = ascending.map(|(event, second, at)| {
+        let data = json!({"id": 1, "updated_at": format!("2025-05-01T10:00:{second}+08:00")});
+        let body = json!({"type": event, "at": at, "data": data});
+        let rows = rows(&shop, "", &body.to_string()).unwrap();
+        match parse_timestamp(rows[0]["updated_at"].as_str().unwrap()).unwrap() {
+            TimestampText::Instant(micros) => micros,
+            TimestampText::Local(_) => panic!("{rows:?}"),
+        }
+    });
+    assert!(versions.is_sorted_by(|a, b| a < b), "{versions:?}");
 }
 
 #[test]
