@@ -1,9 +1,10 @@
-// Connectors: creating one, reading its error, editing, pausing and deleting it.
+// Connectors: creating one, reading its error, editing, pausing and deleting it; a webhook's requests.
+import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
 import { paths, withFragment } from "@/app/paths";
 import { useT } from "@/features/connectors/texts";
 import { useCommon } from "@/i18n/common";
-import { cli, languages, open, unique } from "./harness";
+import { cli, languages, open, server, unique } from "./harness";
 
 test.each(languages)("an admin sees why a new connector fails (%s)", async (language) => {
   const [t, common, name] = [useT.in(language), useCommon.in(language), unique("crm")];
@@ -80,3 +81,49 @@ test.each(languages)(
     await cli("connector", "delete", name);
   },
 );
+
+test("a webhook's last request gives its table and its mapping", async () => {
+  const t = useT.in("en");
+  const common = useCommon.in("en");
+  const name = unique("hook");
+  const secret = "the secret of the shop";
+  const body = JSON.stringify({ data: { id: 7, version: 1, product: { title: "Green tea" } } });
+  async function send() {
+    const signature = createHmac("sha256", secret).update(body).digest("hex");
+    const headers = { "X-Hub-Signature-256": `sha256=${signature}` };
+    const url = new URL(`/callbacks/connectors/${name}`, server.url);
+    return (await fetch(url, { method: "POST", headers, body })).status;
+  }
+  const path = withFragment(paths.sources(), { tab: "connectors" });
+  const tab = await open({ language: "en", path });
+  const { page } = tab;
+  const button = (label: string) => page.getByRole("button", { name: label, exact: true }).last();
+  const field = (label: string) => page.getByRole("dialog").getByLabel(label).first();
+  await button(t("new")).click();
+  await page.getByRole("dialog").getByText(t("kind.webhook"), { exact: true }).click();
+  await field(common("name")).fill(name);
+  await field(t("table")).fill(name);
+  await field(t("key.secret")).fill(secret);
+  await button(common("save")).click();
+  await page.getByText(`/callbacks/connectors/${name}`).waitFor();
+
+  // There is no table yet, so the sender has to retry.
+  expect(await send()).toBe(503);
+  await button(t("inbound.show")).click();
+  await page.locator("summary", { hasText: t("inbound.failed") }).click();
+  await button(t("inbound.use")).click();
+  expect(await field(t("inbound.tables")).inputValue()).toContain("product_title: text");
+  expect(await tab.axe()).toEqual([]);
+  await button(t("inbound.accept")).click();
+  await field(t("inbound.tables")).waitFor({ state: "detached" });
+
+  expect(await send()).toBe(200);
+  await button(t("inbound.refresh")).click();
+  await page.locator("summary", { hasText: /Stored$/ }).waitFor();
+  expect(await cli("connector", "show", name)).toMatchObject({
+    rows: 1,
+    document: { webhook: { records: "data", columns: { product_title: "product.title" } } },
+  });
+  await cli("connector", "delete", name);
+  await cli("table", "delete", name, "--purge");
+});

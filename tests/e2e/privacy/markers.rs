@@ -13,6 +13,7 @@ use super::{
     decode::{find_markers, marker},
     marked_services::MarkedServices,
     marked_shop::{LABELS, MarkedShop, OTHERS, dump, marked, receipt_lines},
+    marked_webhook,
 };
 
 /// The directory of a test is not known when its servers start.
@@ -43,6 +44,7 @@ fn no_marker_is_left_after_the_deadline_despite_loads_merges_runs_and_kills() ->
 fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     let shop = MarkedShop::fill(cluster.client())?;
     let services = MarkedServices::connect(&shop)?;
+    marked_webhook::connect(&shop)?;
     let folder = cluster.folder().to_owned();
     export_into(&shop, &folder)?;
     check_planted(&folder)?;
@@ -67,6 +69,8 @@ fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
     })?;
     check_clean(&folder)?;
     services.check_erased(&shop)?;
+    marked_webhook::send_order(&shop)?;
+    marked_webhook::check_erased(&shop)?;
     shop.check_others(rounds)?;
     shop.check_oracle(rounds)?;
     let letters = shop.dead_letters(&[])?;
@@ -92,6 +96,8 @@ fn erase_under_faults(cluster: &mut Cluster) -> Result<()> {
 fn erase_and_kill(cluster: &mut Cluster, shop: &MarkedShop, before: &str) -> Result<()> {
     let erased = shop.run("privacy erase --yes", &[&marked()])?;
     ensure!(erased["erasure"]["dead_letters"] == 2, "{erased}");
+    // Before a kill empties the leader's memory.
+    marked_webhook::check_erased(shop)?;
     let id = &erased["erasure"]["id"];
     let id = id.as_str().map_or_else(|| id.to_string(), str::to_owned);
     let earlier = shop.count("TRUE", &["--at", before])?;

@@ -7,6 +7,7 @@ mod faults;
 mod identity;
 mod marked_services;
 mod marked_shop;
+mod marked_webhook;
 mod markers;
 mod max_age;
 mod oracle;
