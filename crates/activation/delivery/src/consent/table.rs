@@ -3,19 +3,24 @@
 //! The table is a copy for audiences and SQL. Its position is stored with its rows, so after a
 //! restore or a failover everything that has changed since is written again.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use tagma_core::{
+    LogIndex, OneId, ShardId,
     catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
     time::MICROS_PER_SECOND,
 };
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ConsentColumn, Record, Scope,
+    ConsentColumn, RECORD_PREFIX, Record, Scope,
     sweep::{hash_of, unswept_rows},
 };
-use crate::{Engine, Host, Result, job::CHECK_INTERVAL, storage::AddressHash};
+use crate::{Engine, Host, READ_PEOPLE_MAX, Result, job::CHECK_INTERVAL, storage::AddressHash};
 
 /// The pause after a pass is this many times as long as the pass, so that a stream of rows does not
 /// keep the shards busy.
@@ -70,9 +75,13 @@ async fn set_backlog(host: &dyn Host, has_backlog: bool) -> Result<()> {
 
 /// Runs until it is aborted.
 pub(crate) async fn run(engine: Arc<Engine>) {
-    // A sweep of a large table takes long, and so can the pause after it. The table waits for
+    // A pass over all people takes long, and so can the pause after it. The table waits for
     // neither.
-    tokio::join!(keep_sweeping(&engine), keep_publishing(&engine));
+    tokio::join!(
+        keep_sweeping(&engine),
+        keep_assigning(&engine),
+        keep_publishing(&engine)
+    );
 }
 
 async fn keep_sweeping(engine: &Engine) {
@@ -88,6 +97,75 @@ async fn keep_sweeping(engine: &Engine) {
         pause = (started.elapsed() * PAUSE_FACTOR).clamp(CHECK_INTERVAL, PAUSE_MAX);
         engine.note_step("record of consent", result.as_ref().err());
     }
+}
+
+async fn keep_assigning(engine: &Engine) {
+    let mut searched = OwnerSearch::default();
+    let mut pause = CHECK_INTERVAL;
+    loop {
+        sleep(pause).await;
+        let started = Instant::now();
+        let result = searched.advance(engine).await;
+        // No send depends on this search, so its pause has no maximum.
+        pause = (started.elapsed() * PAUSE_FACTOR).max(CHECK_INTERVAL);
+        engine.note_step("people of opt-outs", result.as_ref().err());
+    }
+}
+
+/// Finds the people of opt-outs whose address identified no person when it refused. A row of the
+/// table needs a person, and the record has only hashes, so it reads the people's addresses.
+#[derive(Default)]
+struct OwnerSearch {
+    /// The revisions of the records when the last search began.
+    version: Vec<LogIndex>,
+    /// The number of opt-outs without a person after the last search.
+    unowned: usize,
+    /// The number of OneIDs of each shard that it has read.
+    sizes: BTreeMap<ShardId, u32>,
+}
+
+impl OwnerSearch {
+    async fn advance(&mut self, engine: &Engine) -> Result<()> {
+        let sizes = BTreeMap::from_iter(engine.host.consent().shard_sizes());
+        let records = engine.host.records(RECORD_PREFIX);
+        let version = Vec::from_iter(records.iter().map(|(_, record)| record.revision));
+        if version == self.version && sizes == self.sizes {
+            return Ok(());
+        }
+        let unowned = unowned_opt_outs(engine).await?;
+        if unowned.len() > self.unowned {
+            self.sizes.clear();
+        } else if unowned.is_empty() {
+            self.sizes.clone_from(&sizes);
+        }
+        for (&shard, &size) in &sizes {
+            let first = self.sizes.get(&shard).copied().unwrap_or_default();
+            for start in (first..size).step_by(READ_PEOPLE_MAX) {
+                let ordinals = (start..size).take(READ_PEOPLE_MAX);
+                let people = Vec::from_iter(ordinals.map(|ordinal| OneId::new(shard, ordinal)));
+                // Reading a person's addresses assigns their opt-outs.
+                engine.opted_out_anywhere(&people, true).await?;
+            }
+        }
+        // Those that have arrived during the search need another one.
+        let remaining = unowned_opt_outs(engine).await?;
+        self.unowned = remaining.intersection(&unowned).count();
+        self.version = version;
+        self.sizes = sizes;
+        Ok(())
+    }
+}
+
+/// The keys of the channels' opt-outs that are in effect and belong to no known person.
+async fn unowned_opt_outs(engine: &Engine) -> Result<HashSet<AddressHash>> {
+    let mut keys = HashSet::new();
+    let mut scopes = engine.consent_scopes();
+    scopes.retain(|scope| !scope.contains('.'));
+    for scope in scopes {
+        let record = engine.consent_record(&scope).await?;
+        keys.extend(record.keys(|one| one.person.is_none() && one.sources().next().is_some()));
+    }
+    Ok(keys)
 }
 
 async fn keep_publishing(engine: &Engine) {

@@ -301,6 +301,19 @@ async fn a_new_leader_ends_the_warning_of_a_backlog_when_the_table_is_complete()
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_table_shows_opt_outs_of_addresses_that_are_no_identifiers() {
+    let cluster = slow_cluster(3).await;
+    let engine = cluster.engine();
+    let addresses = [1, 100].map(address);
+    let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
+    opt_out.await.unwrap();
+    assert_eq!(published(&cluster).await, [1]);
+    cluster.people().add([100]);
+    cluster.people().consent.created = 1;
+    assert_eq!(published(&cluster).await, [1, 100]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_respelled_yes_counts_once_it_is_bound() {
     let cluster = bound_cluster(2).await;
     load(
