@@ -68,7 +68,7 @@ async fn set_backlog(host: &dyn Host, has_backlog: bool) -> Result<()> {
     let change = if has_backlog {
         RecordChange::put(BACKLOG_KEY, Expected::Any, "{}".to_owned())
     } else {
-        RecordChange::delete(BACKLOG_KEY.to_owned(), Expected::Any)
+        RecordChange::delete(BACKLOG_KEY, Expected::Any)
     };
     host.commit(vec![change]).await.map(drop)
 }
