@@ -292,6 +292,15 @@ goal: {table: orders, value: amount}
 
 const SHOWN: &str = "EXISTS (SELECT 1 FROM delivery_outcomes WHERE event = 'offer_shown')";
 
+/// Waits until the outcomes table has exactly one person with this many impressions.
+fn expect_impressions(store: &Store, impressions: u32) -> Result<()> {
+    let rows = "SELECT count(*) FROM delivery_outcomes WHERE event = 'offer_shown'";
+    wait_until("the impressions are in the table", || {
+        let people = count(&store.admin, &format!("({rows}) = {impressions}"))?;
+        Ok((people == 1).then_some(()).ok_or(people.to_string()))
+    })
+}
+
 #[test]
 fn impressions_and_purchases_change_the_offer() -> Result<()> {
     let store = Store::open(&[])?;
@@ -308,10 +317,11 @@ fn impressions_and_purchases_change_the_offer() -> Result<()> {
     let first = app.decide(&person, "home")?;
     assert_eq!(app.record("impression", &first)?, "recorded");
     assert_eq!(app.record("impression", &first)?, "repeated");
-    assert_eq!(count(admin, SHOWN)?, 1);
+    expect_impressions(&store, 1)?;
     let second = app.decide(&person, "home")?;
     assert_eq!([&first.offer, &second.offer], ["gift", "gift"]);
     assert_eq!(app.record("click", &second)?, "recorded");
+    expect_impressions(&store, 2)?;
     assert_eq!(count(admin, SHOWN)?, 1);
     let explained = admin.ask(&["slot", "decide", &person])?["slots"][0].take();
     assert_eq!(explained["reason"], "no_offer");
@@ -365,6 +375,11 @@ fn check_definitions(store: &Store) -> Result<()> {
     let before = admin.ask(&["slot", "show", "home", "--yaml"])?;
     apply(store, before["yaml"].as_str().context("no YAML")?)?;
     assert_eq!(admin.ask(&["slot", "show", "home", "--yaml"])?, before);
+    let sql = "SELECT oneid, count(*) AS value FROM orders WHERE amount > 0 GROUP BY oneid";
+    let tag = format!("tag: order_count\nkind: int\nlive: true\nsql: {sql}\n");
+    let planned = admin.ask(&["plan", "-f", &store.file("tag.yaml", &tag)?])?;
+    let slot = json!({"kind": "slot", "name": "home", "title": null, "reads": ["tag order_count"]});
+    assert_eq!(planned["deliveries"], json!([slot]));
     let text = admin.fails("conflict", &["tag", "delete", "order_count"])?;
     assert!(text.contains("slot home"), "{text}");
     admin.ask(&["slot", "delete", "home"])?;
@@ -386,7 +401,7 @@ fn check_sensitivity(store: &Store, app: &App) -> Result<()> {
         cleared.record("impression", &cleared.decide(&phone(6), "rich")?)?,
         "recorded"
     );
-    assert_eq!(count(&store.admin, SHOWN)?, 1);
+    expect_impressions(store, 1)?;
     assert_eq!(count(&store.session(&["--role", "marketer"])?, SHOWN)?, 0);
 
     assert_eq!(

@@ -7,6 +7,7 @@ mod moves;
 mod replicas;
 mod rolling;
 mod silence;
+mod slots;
 mod steady;
 mod strangers;
 mod writer;

@@ -1,5 +1,5 @@
-//! Active deliveries and campaigns as readers of definitions: plans name them, and what they read
-//! cannot be deleted. Neither can what a scheduled export names or a slot reads.
+//! Active deliveries, campaigns and slots as readers of definitions: plans name them, and what they
+//! read cannot be deleted. Neither can what a scheduled export names.
 
 use std::collections::BTreeSet;
 
@@ -23,12 +23,12 @@ use crate::{
     service::Context,
 };
 
-/// An active delivery or campaign.
+/// An active delivery or campaign, or a slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DeliveryReader {
-    /// `delivery` or `campaign`.
+    /// `delivery`, `campaign` or `slot`.
     pub(crate) kind: &'static str,
-    /// The delivery's ID or the campaign's name.
+    /// The delivery's ID, or the name of the campaign or slot.
     pub(crate) name: String,
     pub(crate) title: String,
     /// The definitions and channels that it reads, such as `tag city`.
@@ -152,6 +152,18 @@ impl Context {
                 &[spec.channel.as_str()],
             ));
         }
+        for SavedSlot { document, .. } in SavedSlot::all(catalog)? {
+            let is_visible = self.sees_slot(&document).await;
+            let objects = document.inputs().objects(access.lineage());
+            let reads = objects.iter().filter_map(|one| object_key(catalog, one));
+            readers.push(DeliveryReader {
+                kind: "slot",
+                name: document.name.to_string(),
+                title: document.title,
+                reads: reads.collect(),
+                is_visible,
+            });
+        }
         readers.sort_by(|one, other| (one.kind, &one.name).cmp(&(other.kind, &other.name)));
         Ok(readers)
     }
@@ -183,7 +195,9 @@ pub(in crate::service) fn refuse_exported(
 
 fn refuse_read(readers: &[DeliveryReader], kind: &str, name: &Name) -> Result<()> {
     let read = key(kind, name);
-    let users = readers.iter().filter(|one| one.reads.contains(&read));
+    // Slots have their own check, because the same documents can change or remove them.
+    let users = readers.iter().filter(|one| one.kind != "slot");
+    let users = users.filter(|one| one.reads.contains(&read));
     let users = users.map(|one| {
         if one.is_visible {
             format!("{} {}", one.kind, one.name)

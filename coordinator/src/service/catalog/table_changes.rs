@@ -13,6 +13,7 @@ use tagma_core::{
 };
 use tagma_delivery::inputs::DeliveryInputs;
 use tagma_delivery::{campaign, list_specs, spec::Goal};
+use tagma_slots::SavedSlot;
 use tagma_sql::analyse::summarize_tag;
 
 use super::{apply::Purpose, definitions::CatalogService};
@@ -141,7 +142,7 @@ impl CatalogService {
         checked.err().map(|error| error.to_message())
     }
 
-    /// The active deliveries and campaigns.
+    /// The active deliveries and campaigns, and the slots.
     async fn deliveries(&self, catalog: &Catalog) -> Result<Vec<Dependent>> {
         let active = self.context.delivery_readers(catalog).await?;
         let dependent = |kind: &str, name: &str, inputs: DeliveryInputs, goal: Option<&Goal>| {
@@ -168,6 +169,11 @@ impl CatalogService {
         for (id, spec) in list_specs(catalog.records.iter())? {
             let inputs = DeliveryInputs::of_delivery(&spec);
             found.extend(dependent("delivery", &id, inputs, spec.goal.as_ref()));
+        }
+        for SavedSlot { document, .. } in SavedSlot::all(catalog)? {
+            let name = document.name.as_str();
+            let goal = document.goal.as_ref();
+            found.extend(dependent("slot", name, document.inputs(), goal));
         }
         Ok(found)
     }

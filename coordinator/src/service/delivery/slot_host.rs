@@ -3,10 +3,10 @@
 use arrow::array::RecordBatch;
 use futures::{StreamExt, stream};
 use tagma_core::{
-    OneId, Value, catalog::Purpose, id::PeopleList, schema::Name, sql_text::quoted,
+    LogIndex, OneId, Value, catalog::Purpose, id::PeopleList, schema::Name, sql_text::quoted,
     time::print_timestamp,
 };
-use tagma_delivery::{GoalRow, OutcomeRow, spec::Goal};
+use tagma_delivery::{GoalRow, OutcomeRow, QueuedOutcomes, spec::Goal};
 use tagma_slots::{Host, Pages, SavedSlot, SlotRow};
 
 use super::{
@@ -84,9 +84,12 @@ impl Host for SlotHost {
         Ok(current.into_iter().map(agreeing).collect())
     }
 
-    async fn rows_of_people(&self, people: &[OneId], since: i64) -> Result<Pages<SlotRow>> {
+    async fn queued(&self) -> Result<QueuedOutcomes> {
         let engine = LeaderEngine::get(&self.0).await?;
-        engine.flush_outcomes().await?;
+        Ok(engine.queued_outcomes()?)
+    }
+
+    async fn rows_of_people(&self, people: &[OneId], since: i64) -> Result<Pages<SlotRow>> {
         let listed = Vec::from_iter(people.iter().map(OneId::to_string)).join(", ");
         let condition = format!(
             "({}) AND oneid IN ({listed}) AND campaign LIKE 'slot:%'",
@@ -95,9 +98,14 @@ impl Host for SlotHost {
         self.rows(&condition, since).await
     }
 
-    async fn write(&self, rows: &[OutcomeRow]) -> Result<()> {
+    async fn write(
+        &self,
+        rows: &[OutcomeRow],
+        keys: &[u64],
+        revision: Option<LogIndex>,
+    ) -> Result<()> {
         let engine = LeaderEngine::get(&self.0).await?;
-        Ok(engine.add_outcomes(rows).await?)
+        Ok(engine.add_keyed_outcomes(rows, keys, revision).await?)
     }
 
     async fn rows_of_slot(&self, source: &str, since: i64) -> Result<Pages<SlotRow>> {

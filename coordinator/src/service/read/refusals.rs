@@ -1,11 +1,12 @@
 //! Who refuses a purpose. Everything that must leave those people out calls [`refusing`].
+//! Only the decisions of slots, which must be fast, use a shared plan for the segment.
 
 use std::sync::Arc;
 
 use futures::TryStreamExt;
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
-    catalog::{Purpose, StoredRefusals},
+    catalog::{Catalog, Purpose},
     id::PeopleList,
     job::{ShardPlan, SqlRowScope},
     message,
@@ -68,13 +69,7 @@ pub(in crate::service) async fn refusing_by_reason(
     context.directory.reached_soon(point.index).await?;
     let map = context.directory.snapshot();
     let candidates = among.map(|people| with_merged(map.forest(), people.as_slice()));
-    let mut recorded = recorded(context, &stored, point.index, candidates.as_ref()).await?;
-    recorded.extend(
-        catalog
-            .staged_refusals(purpose)
-            .into_iter()
-            .flat_map(|(_, people)| people),
-    );
+    let recorded = recorded(context, purpose, &catalog, point.index, candidates.as_ref()).await?;
     let mut members = Vec::new();
     if let Some(segment) = &stored.segment {
         let expr = Expr::Segment(segment.clone());
@@ -152,13 +147,20 @@ pub(in crate::service) fn with_merged(forest: &Forest, people: &[OneId]) -> Peop
     PeopleList::new(trees.flatten())
 }
 
-async fn recorded(
+/// The people with a stored or staged refusal, among the `candidates` if there are any.
+pub(in crate::service) async fn recorded(
     context: &Context,
-    stored: &StoredRefusals,
+    purpose: Purpose,
+    catalog: &Catalog,
     index: LogIndex,
     candidates: Option<&PeopleList>,
 ) -> Result<Vec<OneId>> {
     let mut found = Vec::new();
+    for (_, people) in catalog.staged_refusals(purpose) {
+        found.extend(people);
+    }
+    found.retain(|one| candidates.is_none_or(|all| all.contains(*one)));
+    let stored = catalog.refusals(purpose);
     for part in &stored.parts {
         let people = context.lists.people(part, index).await?;
         match candidates {

@@ -63,6 +63,7 @@ pub use self::host::{
 pub use self::outcome::{LedgerEntry, Outcome, bucket, is_held_out, reason};
 pub use self::policy::{DELIVERY_POLICY_KEY, DeliveryPolicy};
 pub use self::row_state::{CurrentRow, RowKey, RowOrigin, RowState, TiedRow};
+pub use self::storage::outbox::QueuedOutcomes;
 pub use self::tag_alerts::TagAlert;
 pub use self::view::{
     Action, CampaignStep, ChannelView, Consent, ConsentCounts, DeliveryPlan, DeliveryState,

@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
-use tagma_core::OneId;
-use tagma_delivery::{GoalRow, OutcomeRow, spec::Goal};
+use tagma_core::{LogIndex, OneId};
+use tagma_delivery::{GoalRow, OutcomeRow, QueuedOutcomes, spec::Goal};
 
 use crate::Result;
 
@@ -44,12 +44,21 @@ pub trait Host: Send + Sync {
     /// The current OneID of each of `people`. `None`: erased, or refuses personalization.
     async fn recordable(&self, people: &[OneId]) -> Result<Vec<Option<OneId>>>;
 
-    /// The rows that the ascending `people` have of any slot since a time. They reflect every
-    /// earlier [`Self::write`], also of other leaders.
+    /// The keys of the written rows that the outcomes table may still lack.
+    async fn queued(&self) -> Result<QueuedOutcomes>;
+
+    /// The rows that the ascending `people` have of any slot since a time. They include all that
+    /// have left the queue.
     async fn rows_of_people(&self, people: &[OneId], since: i64) -> Result<Pages<SlotRow>>;
 
-    /// Adds all rows or none to the outcomes table.
-    async fn write(&self, rows: &[OutcomeRow]) -> Result<()>;
+    /// Durably queues all rows or none for the outcomes table. Fails with Conflict if `revision` is
+    /// no longer that of [`Self::queued`].
+    async fn write(
+        &self,
+        rows: &[OutcomeRow],
+        keys: &[u64],
+        revision: Option<LogIndex>,
+    ) -> Result<()>;
 
     /// The rows with this `campaign` since a time, in no order.
     async fn rows_of_slot(&self, source: &str, since: i64) -> Result<Pages<SlotRow>>;

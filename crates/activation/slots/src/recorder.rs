@@ -1,12 +1,10 @@
 //! Turns impressions and clicks into outcome rows, once for each token.
 //!
-//! The rows themselves are the record of what has been counted. One batch at a time reads them and
-//! adds the new ones; the requests that arrive meanwhile form the next batch.
+//! The rows themselves, in the table or queued for it, are the record of what has been counted. One
+//! batch at a time reads them and queues the new ones; the requests that arrive meanwhile form the
+//! next batch.
 
-use std::{
-    collections::{BTreeSet, HashSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use futures::TryStreamExt;
 use parking_lot::Mutex;
@@ -111,7 +109,11 @@ impl Recorder {
             return;
         }
         let events = Vec::from_iter(requests.iter().flat_map(|request| &request.events));
-        let written = write(host, &events).await;
+        let mut written = write(host, &events).await;
+        // An earlier batch, whose commit had timed out, was committed after this one read the rows.
+        if matches!(&written, Err(error) if error.kind() == ErrorKind::Conflict) {
+            written = write(host, &events).await;
+        }
         let mut start = 0;
         for request in requests {
             let end = start + request.events.len();
@@ -157,10 +159,12 @@ async fn write(host: &dyn Host, events: &[&VerifiedEvent]) -> Result<Vec<&'stati
     let people = Vec::from_iter(people);
     let oldest = events.iter().map(|event| event.claims.issued_at).min();
     let since = oldest.unwrap_or(0) - CLOCK_MARGIN_MICROS;
+    // In this order, because rows move from the queue to the table.
+    let queued = host.queued().await?;
     let mut pages = host.rows_of_people(&people, since).await?;
-    let mut counted = HashSet::new();
+    let mut counted = queued.keys;
     while let Some(page) = pages.try_next().await? {
-        counted.extend(page.into_iter().map(|row| (row.decision, row.event)));
+        counted.extend(page.iter().map(|row| row_key(&row.decision, &row.event)));
     }
     let mut rows = Vec::new();
     let mut results = Vec::new();
@@ -171,14 +175,22 @@ async fn write(host: &dyn Host, events: &[&VerifiedEvent]) -> Result<Vec<&'stati
         };
         let before = rows.len();
         let own = event.rows(person, host.now()).into_iter();
-        rows.extend(own.filter(|row| counted.insert((row.layer.clone(), row.event.clone()))));
+        rows.extend(own.filter(|row| counted.insert(row_key(&row.layer, &row.event))));
         let is_new = rows.len() > before;
         results.push(if is_new { "recorded" } else { "repeated" });
     }
     if !rows.is_empty() {
-        host.write(&rows).await?;
+        let keys = Vec::from_iter(rows.iter().map(|row| row_key(&row.layer, &row.event)));
+        host.write(&rows, &keys, queued.revision).await?;
     }
     Ok(results)
+}
+
+/// Identifies an event of a decision. The hash is stored while the row is queued.
+fn row_key(decision: &str, event: &str) -> u64 {
+    let hash = blake3::hash(format!("{event} {decision}").as_bytes());
+    let bytes = hash.as_bytes().first_chunk();
+    u64::from_le_bytes(*bytes.expect("a hash has 32 bytes"))
 }
 
 impl VerifiedEvent {

@@ -284,7 +284,7 @@ pub async fn report(
         report
     };
     Ok(SlotReport {
-        offers: Vec::from_iter((0..history.offers.len()).map(Some).map(&of_offer)),
+        offers: Vec::from_iter((0..history.offers.len()).map(Some).map(of_offer)),
         total: of_offer(None),
         has_goal: slot.goal.is_some(),
         has_revenue,

@@ -2,13 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use futures::FutureExt;
+use futures::{FutureExt, TryFutureExt};
 use parking_lot::Mutex;
 use tagma_audit::Lookup;
 use tagma_core::{
     LogIndex, OneId,
     catalog::{Catalog, Purpose},
-    id::PeopleList,
     schema::Name,
     segment::Expr,
 };
@@ -27,7 +26,7 @@ use crate::{
         identity::lookup::PersonName,
         read::{
             point::{ReadPoint, ReadRequest},
-            refusals::refusing,
+            refusals::{recorded, with_merged},
         },
     },
 };
@@ -173,18 +172,55 @@ pub(crate) async fn decide(
             index: point.index,
         });
     };
-    let among = PeopleList::new([oneid]);
-    let refusals = refusing(context, Purpose::Personalization, Some(&among)).await?;
-    let decisions = if refusals.is_empty() {
-        decide_each(&point, &plan.sets, slots, oneid, &results)?
-    } else {
-        defaults(reason::PERSONALIZATION_REFUSED)
+    let decisions = match refusal(context, oneid).await? {
+        Some(reason) => defaults(reason),
+        None => decide_each(&point, &plan.sets, slots, oneid, &results)?,
     };
     Ok(Decisions {
         oneid: Some(oneid),
         decisions,
         index: point.index,
     })
+}
+
+/// Why a person's data must not be used, if so. It follows the rules of `refusals::refusing`, but
+/// shares the plan of the purpose's segment between requests, and does not query every shard.
+async fn refusal(context: &Context, person: OneId) -> Result<Option<&'static str>> {
+    let purpose = Purpose::Personalization;
+    let catalog = context.catalog();
+    if !catalog.has_refusals(purpose) {
+        return Ok(None);
+    }
+    let context = &context.unrestricted();
+    let stored = catalog.refusals(purpose);
+    // The segment may be newer than the served index.
+    let read = ReadRequest {
+        at_least: stored.revision.filter(|_| stored.segment.is_some()),
+        ..ReadRequest::default()
+    };
+    let (point, plans) = PlanCache::resolve(context, &read).await?;
+    context.directory.reached_soon(point.index).await?;
+    let oneids = with_merged(context.directory.snapshot().forest(), &[person]);
+    let refusals = recorded(context, purpose, &catalog, point.index, Some(&oneids)).await?;
+    if !refusals.is_empty() {
+        return Ok(Some(reason::PERSONALIZATION_REFUSED));
+    }
+    let Some(segment) = stored.segment else {
+        return Ok(None);
+    };
+    let sets = [Expr::Segment(segment.clone())];
+    let prepare = PersonSetQuery::new(context, &point, &sets, &[]).map_ok(PersonPlan::from);
+    let subject = PlanSubject::Refusals(segment);
+    let plan = plans
+        .plan(context, &point, subject, prepare.boxed())
+        .await?;
+    let found = plan.sets.ask(context, &point, oneids.as_slice()).await?;
+    let mut memberships = found.values().flat_map(|results| &results.holds);
+    Ok(memberships.find_map(|membership| match membership {
+        Ok(false) => None,
+        Ok(true) => Some(reason::PERSONALIZATION_REFUSED),
+        Err(_) => Some(Decision::AUDIENCE_ERROR),
+    }))
 }
 
 fn decide_each(

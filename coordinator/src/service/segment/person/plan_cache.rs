@@ -40,6 +40,8 @@ pub(super) enum PlanSubject {
     Profile(Option<Name>),
     /// The conditions and tags of the slots with these names and revisions.
     Slots(Vec<(Name, LogIndex)>),
+    /// The saved segment of the people who refuse a purpose.
+    Refusals(Name),
 }
 
 /// A plan, with what each request that uses it must note.

@@ -4,23 +4,35 @@
 //! records' rows in the order of their commits. The host stores the last record's position with
 //! the rows, so that after a crash the task knows which records only remain to be deleted.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    ErrorKind, OneId,
+    LogIndex, OneId,
     catalog::{Expected, Record, RecordChange},
 };
 
-use crate::{Engine, Error, Host, OutcomeRow, Result, codec};
+use crate::{Engine, Host, OutcomeRow, Result, codec};
 
 pub(crate) const PREFIX: &str = "outbox/";
 const RECORD_ROWS_MAX: usize = 50_000;
 const WRITE_RECORDS_MAX: usize = 256;
 /// A write with this many rows gets no further record. A row takes several hundred bytes in it.
 const WRITE_ROWS: usize = RECORD_ROWS_MAX / 2;
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
-const FLUSH_POLL: Duration = Duration::from_millis(5);
+/// The records whose body lists a key for each row.
+const KEYED_PREFIX: &str = "outbox/keyed-";
+/// This record changes with every keyed record that is added.
+const KEYED_FENCE: &str = "outbox-fence";
+
+/// The keys of the rows that [`Engine::add_keyed_outcomes`] has added, and that the outcomes table
+/// may still lack.
+#[derive(Debug, Default)]
+pub struct QueuedOutcomes {
+    /// The keys.
+    pub keys: HashSet<u64>,
+    /// The last entry that added keyed rows. `None`: there was none.
+    pub revision: Option<LogIndex>,
+}
 
 /// Rows that differ only in their person.
 #[derive(Serialize, Deserialize)]
@@ -83,26 +95,39 @@ impl Engine {
         stage(&*self.host, groups).await
     }
 
-    /// Commits rows to the outbox, and waits until they are in the outcomes table.
-    #[tagma_macros::boxed]
-    pub async fn add_outcomes(&self, rows: &[OutcomeRow]) -> Result<()> {
-        self.host.commit(self.stage_outcomes(rows).await?).await?;
-        self.flush_outcomes().await
+    /// Call it before reading the outcomes table: each keyed row is then in one of the two.
+    pub fn queued_outcomes(&self) -> Result<QueuedOutcomes> {
+        let revision = self.host.record(KEYED_FENCE).map(|fence| fence.revision);
+        let mut keys = HashSet::new();
+        for (_, record) in self.host.records(KEYED_PREFIX) {
+            keys.extend(codec::from_record::<Vec<u64>>(&record)?);
+        }
+        Ok(QueuedOutcomes { keys, revision })
     }
 
-    /// Waits until the rows that are in the outbox now are in the outcomes table.
+    /// Commits rows to the outbox, with the keys by which their producer recognizes repeats. Fails
+    /// with Conflict if keyed rows were added after [`QueuedOutcomes::revision`], as by a commit
+    /// that had timed out.
     #[tagma_macros::boxed]
-    pub async fn flush_outcomes(&self) -> Result<()> {
-        let waiting = self.host.records(PREFIX);
-        let deadline = tokio::time::Instant::now() + FLUSH_TIMEOUT;
-        while waiting.iter().any(|one| self.host.record(&one.0).is_some()) {
-            if tokio::time::Instant::now() > deadline {
-                let message = "outcome rows cannot be written now: try again";
-                return Err(Error::new(ErrorKind::Unavailable, message));
-            }
-            self.outbox_wake.notify_one();
-            tokio::time::sleep(FLUSH_POLL).await;
-        }
+    pub async fn add_keyed_outcomes(
+        &self,
+        rows: &[OutcomeRow],
+        keys: &[u64],
+        revision: Option<LogIndex>,
+    ) -> Result<()> {
+        let groups = Vec::from_iter(rows.iter().map(|row| RowGroup {
+            row: row.clone(),
+            people: vec![row.oneid],
+        }));
+        let object = self.host.put(codec::encode(&groups)).await?;
+        let key = format!("{KEYED_PREFIX}{}", revision.unwrap_or_default().0);
+        let expected = revision.map_or(Expected::Absent, Expected::Revision);
+        let changes = vec![
+            RecordChange::put(KEYED_FENCE, expected, "{}".to_owned()),
+            codec::put_record(key, Expected::Any, &keys, vec![object]),
+        ];
+        self.host.commit(changes).await?;
+        self.outbox_wake.notify_one();
         Ok(())
     }
 }

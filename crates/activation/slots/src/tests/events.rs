@@ -66,6 +66,21 @@ async fn a_repeated_token_counts_once() {
 }
 
 #[tokio::test]
+async fn a_token_counts_once_while_rows_are_queued_and_after_a_late_commit() {
+    let app = app("home");
+    let (_, token) = app.decide(person(1));
+    app.host.0.lock().is_queue_blocked = true;
+    for result in ["recorded", "repeated"] {
+        assert_eq!(app.record("impression", &[&token]).await.unwrap(), [result]);
+    }
+    app.host.0.lock().commits_late = true;
+    assert!(app.record("click", &[&token]).await.is_err());
+    assert_eq!(app.record("click", &[&token]).await.unwrap(), ["repeated"]);
+    app.host.0.lock().drain_queue();
+    assert_eq!(app.events(), ["offer_shown", "offer_clicked"]);
+}
+
+#[tokio::test]
 async fn nothing_is_recorded_of_unknown_or_erased_people_or_deleted_slots() {
     let home = app("home");
     let unknown = home.slot.default_for("unknown_person");

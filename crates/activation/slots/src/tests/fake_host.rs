@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use serde_json::Value as Json;
-use tagma_core::{ErrorKind, OneId, ShardId, Value, catalog::Catalog, schema::Name};
-use tagma_delivery::{GoalRow, OutcomeRow, spec::Goal};
+use tagma_core::{ErrorKind, LogIndex, OneId, ShardId, Value, catalog::Catalog, schema::Name};
+use tagma_delivery::{GoalRow, OutcomeRow, QueuedOutcomes, spec::Goal};
 
 use crate::{
     Decision, Error, Host, Pages, PersonFacts, Recorder, Result, Slot, SlotDocument, SlotEvent,
@@ -33,9 +33,39 @@ pub(super) struct World {
     pub(super) erased: BTreeSet<OneId>,
     /// Whether the next write succeeds but reports an error.
     pub(super) loses_response: bool,
+    /// Whether the next write times out, and is committed just before the one after it.
+    pub(super) commits_late: bool,
+    /// Whether written rows stay in the queue.
+    pub(super) is_queue_blocked: bool,
+    late: Option<Batch>,
+    queue: Vec<Batch>,
+    revision: u64,
+}
+
+struct Batch {
+    rows: Vec<OutcomeRow>,
+    keys: Vec<u64>,
+    revision: Option<LogIndex>,
 }
 
 impl World {
+    fn commit(&mut self, batch: Batch) -> Result<()> {
+        if batch.revision != Some(LogIndex(self.revision)) {
+            return Err(Error::new(ErrorKind::Conflict, "the queue has changed"));
+        }
+        self.revision += 1;
+        self.queue.push(batch);
+        if !self.is_queue_blocked {
+            self.drain_queue();
+        }
+        Ok(())
+    }
+
+    pub(super) fn drain_queue(&mut self) {
+        let batches = self.queue.drain(..);
+        self.rows.extend(batches.flat_map(|batch| batch.rows));
+    }
+
     fn survivor(&self, person: OneId) -> OneId {
         self.merged.get(&person).copied().unwrap_or(person)
     }
@@ -74,16 +104,42 @@ impl Host for FakeHost {
         Ok(alive.collect())
     }
 
+    async fn queued(&self) -> Result<QueuedOutcomes> {
+        let world = self.0.lock();
+        let keys = world.queue.iter().flat_map(|batch| &batch.keys);
+        Ok(QueuedOutcomes {
+            keys: keys.copied().collect(),
+            revision: Some(LogIndex(world.revision)),
+        })
+    }
+
     async fn rows_of_people(&self, people: &[OneId], since: i64) -> Result<Pages<SlotRow>> {
         let is_listed = |one: OneId, _: &str| people.binary_search(&one).is_ok();
         Ok(self.0.lock().rows_where(since, &is_listed))
     }
 
-    async fn write(&self, rows: &[OutcomeRow]) -> Result<()> {
+    async fn write(
+        &self,
+        rows: &[OutcomeRow],
+        keys: &[u64],
+        revision: Option<LogIndex>,
+    ) -> Result<()> {
         // Lets a concurrent request read before the rows exist, unless the recorder prevents it.
         tokio::task::yield_now().await;
         let mut world = self.0.lock();
-        world.rows.extend_from_slice(rows);
+        let batch = Batch {
+            rows: rows.to_vec(),
+            keys: keys.to_vec(),
+            revision,
+        };
+        if std::mem::take(&mut world.commits_late) {
+            world.late = Some(batch);
+            return Err(Error::new(ErrorKind::Timeout, "the commit timed out"));
+        }
+        if let Some(late) = world.late.take() {
+            world.commit(late)?;
+        }
+        world.commit(batch)?;
         if std::mem::take(&mut world.loses_response) {
             return Err(Error::new(ErrorKind::Unavailable, "the leader changed"));
         }
