@@ -96,7 +96,8 @@ impl Tags {
     ) -> Result<RunResponse, Status> {
         let as_of = request.as_of_unix_us.map(AsOf);
         let begun = service.begin(&request.names, as_of, request.request_id, request.force);
-        let run = begun.await.map_err(status)?;
+        let mut run = begun.await.map_err(status)?;
+        run.is_manual = true;
         let job = run.job;
         // A run outlives the call that asked for it: a client that goes away stops nothing.
         let runner = service.clone();

@@ -120,7 +120,7 @@ fn possible_parents(catalog: &Catalog) -> Vec<&TableSchema> {
     if catalog.level < RELATED_TABLES_LEVEL {
         return Vec::new();
     }
-    let tables = catalog.tables.values().filter_map(|table| table.current());
+    let tables = catalog.tables_with_trash();
     let parents = tables.filter(|table| table.has_table_keys() && table.parent.is_none());
     parents.collect()
 }
@@ -133,6 +133,17 @@ pub(super) async fn parent_keys(
 ) -> Result<BTreeSet<IdentifierHash>> {
     let mut hashes = BTreeSet::new();
     for table in possible_parents(catalog) {
+        // A hash contains the table's own name, and must not cover the keys of a successor.
+        let mut named = table.clone();
+        if let Some(trashed) = catalog.trashed_table(&table.name) {
+            if catalog
+                .table_at(trashed.name.as_str(), catalog.applied)
+                .is_some()
+            {
+                continue;
+            }
+            named.name = trashed.name.clone();
+        }
         let scan = RelatedScan {
             parent: table.clone(),
             child: None,
@@ -140,7 +151,7 @@ pub(super) async fn parent_keys(
         };
         let mut found = context.router.scan_related(catalog, &scan).await?;
         while let Some(rows) = found.try_next().await? {
-            let parent = table.clone();
+            let parent = named.clone();
             let key = context.directory.key().clone();
             hashes.extend(blocking(move || parent_key_hashes(&parent, &key, rows)).await?);
         }

@@ -18,6 +18,7 @@ use tagma_sql::analyse::summarize_tag;
 
 use super::inputs::{RunReads, TagReads};
 use crate::{
+    clock::now_micros,
     error::{Error, Result},
     service::{
         Context,
@@ -40,7 +41,8 @@ pub(super) struct LiveRun {
 
 impl LiveRun {
     /// Sets the clocks from the log's time of the run's first entry. A `requested` time replaces it
-    /// until the next tick.
+    /// until the next tick. The log's time stays ahead after a wrong clock is corrected: a tag that
+    /// has followed it returns to the wall clock with a manual run.
     ///
     /// # Errors
     /// Invalid for an unknown time zone or a time that is out of range.
@@ -49,12 +51,22 @@ impl LiveRun {
         index: LogIndex,
         tags: &[TagDefinition],
         requested: Option<AsOf>,
+        is_manual: bool,
     ) -> Result<Self> {
-        let opened = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
+        let logged = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
+        let wall_us = now_micros();
         let (zone, mut run) = (catalog.zone_at(index), Self::default());
         let invalid = |error: TimeError| Error::wrap(ErrorKind::Invalid, &error);
         let is_enabled = catalog.level >= LIVE_TAGS_LEVEL;
         for tag in tags.iter().filter(|tag| tag.live && is_enabled) {
+            let version = catalog.version_at(tag.name.as_str(), index);
+            let last = version.and_then(|version| Some(version.live.as_ref()?.clock?.now));
+            let reference = if is_manual { requested } else { last };
+            let opened = if reference.is_some_and(|time| time.0 > wall_us) {
+                logged
+            } else {
+                AsOf(logged.0.min(wall_us))
+            };
             let now = tag.live_now(requested.unwrap_or(opened), zone);
             let clock = LiveClock {
                 now: now.map_err(invalid)?,

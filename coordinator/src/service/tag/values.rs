@@ -65,6 +65,8 @@ pub(crate) struct OpenRun {
     as_of: AsOf,
     /// The time that the caller asked for, if any.
     requested_as_of: Option<AsOf>,
+    /// Whether a client requested it.
+    pub(crate) is_manual: bool,
     tags: Vec<TagDefinition>,
     catalog: Arc<Catalog>,
     started: Instant,
@@ -153,6 +155,7 @@ impl TagService {
             index: opened.index,
             as_of,
             requested_as_of: None,
+            is_manual: false,
             tags,
             catalog,
             started: Instant::now(),
@@ -304,7 +307,8 @@ impl TagService {
     async fn prepare(&self, run: &OpenRun) -> Result<PreparedRun> {
         let zone = self.context.cluster()?.zone;
         let mut tags = run.tags.clone();
-        let mut live = LiveRun::new(&run.catalog, run.index, &tags, run.requested_as_of)?;
+        let requested = run.requested_as_of;
+        let mut live = LiveRun::new(&run.catalog, run.index, &tags, requested, run.is_manual)?;
         Box::pin(live.fix_thresholds(&self.context, &run.catalog, run.index, &mut tags)).await?;
         let rules = self.rules(run, &live, &zone).await?;
         let mut spec = job_spec(&run.catalog, run.index, &zone, tags, rules);
