@@ -1,8 +1,11 @@
-//! A short limit and a table's deletion are taken back, also across a kill. An erasure is not.
+//! A short limit, a wrong clock and a table's deletion are taken back, also across a kill. An
+//! erasure is not.
 
-use anyhow::{Result, ensure};
+use std::thread;
+
+use anyhow::{Result, anyhow, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::{Client, Server, wait_until};
+use tagma_tests::harness::{Client, Server, has_crash_points, wait_until};
 
 use super::{
     decode::marker,
@@ -77,6 +80,7 @@ fn a_deleted_table_returns_after_its_name_was_reused_but_no_erased_person() -> R
     let first = run(&client, "table delete notes")?;
     assert_eq!(first["in_trash"], true);
     ensure!(numbers(&client).is_err(), "the table is still readable");
+    assert_eq!(run(&client, "load list")?["loads"], json!([]));
 
     // The name is free, and the rows in the trash follow a merge and an erasure.
     create_notes(&server, &["cat,1,".to_owned(), "cat,9,".to_owned()])?;
@@ -144,5 +148,83 @@ fn rows_tables_and_anonymous_people_are_removed_when_the_grace_period_ends() -> 
     })?;
     let late = client.refused(&["trash", "restore", "notes"])?;
     ensure!(late.message.contains("not in the trash"), "{late:?}");
+    Ok(())
+}
+
+fn wait_for_count(client: &Client, expr: &str, expected: u64) -> Result<()> {
+    wait_until(expr, || {
+        let found = client.count(expr)?;
+        Ok((found == expected).then_some(()).ok_or(found.to_string()))
+    })
+}
+
+#[test]
+fn a_clock_that_was_a_year_ahead_hides_no_row_after_its_correction() -> Result<()> {
+    if !has_crash_points()? {
+        println!("skipped: needs the binary with feature failpoints");
+        return Ok(());
+    }
+    let mut server = Server::start()?;
+    let client = server.client().clone();
+    let table = "identifier: member\n---\nidentifier: device\n---\n\
+                 table: visits\nkind: events\nidentifiers: {member: member, device: device}\n\
+                 time: at\nevent: action\ncolumns: {amount: int, note: text}\nmax_age: 90d\n";
+    client.ask(&["apply", "-f", &write(&server, "visits.yaml", table)?])?;
+    load(&server, "visits", VISITS, &[visit("ann", "", 20, 1)])?;
+    let visitors = "EXISTS (SELECT 1 FROM visits)";
+
+    let year_us = 365 * tagma_core::time::MICROS_PER_DAY;
+    server.relaunch(Some(&format!("clock.ahead=return({year_us})")))?;
+    server.wait_ready()?;
+    wait_for_count(&client, visitors, 0)?;
+    kill_and_restart(&mut server)?;
+    wait_for_count(&client, visitors, 1)?;
+
+    let report = load(&server, "visits", VISITS, &[visit("bob", "", 1, 2)])?;
+    ensure!(report["expired_before"].is_null(), "{report}");
+    let sum = "aggregate: {table: visits, function: sum, column: amount, days: 30}";
+    let tags = format!("tag: spent\n{sum}\n---\ntag: spent_live\nlive: true\n{sum}\n");
+    client.ask(&["apply", "-f", &write(&server, "tags.yaml", &tags)?])?;
+    client.until_done(&["tag", "run"])?;
+    for _ in 0..2 {
+        let total = rows(&client, "SELECT sum(amount) AS total FROM visits")?;
+        assert_eq!(total, json!([{"total": 3}]));
+        assert_eq!(client.count(visitors)?, 2);
+        assert_eq!(client.count("spent > 0 AND spent_live > 0")?, 2);
+        kill_and_restart(&mut server)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn merges_during_deletions_and_restores_lose_no_row() -> Result<()> {
+    const PAIRS: u64 = 12;
+    let mut server = start_with_grace()?;
+    let client = server.client().clone();
+    let notes = Vec::from_iter((0..2 * PAIRS).map(|n| format!("m{n},{n},")));
+    create_notes(&server, &notes)?;
+    thread::scope(|scope| {
+        let merges = scope.spawn(|| {
+            for n in 0..PAIRS {
+                let other = n + PAIRS;
+                run(
+                    &client,
+                    &format!("identity merge member:m{n} member:m{other}"),
+                )?;
+            }
+            anyhow::Ok(())
+        });
+        while !merges.is_finished() {
+            run(&client, "table delete notes")?;
+            run(&client, "trash restore notes")?;
+        }
+        merges.join().map_err(|_| anyhow!("the merges panicked"))?
+    })?;
+    let all = Value::from_iter((0..2 * PAIRS).map(|n| json!({"number": n})));
+    for _ in 0..2 {
+        wait_for_count(&client, "(SELECT count(*) FROM notes) = 2", PAIRS)?;
+        assert_eq!(numbers(&client)?, all);
+        kill_and_restart(&mut server)?;
+    }
     Ok(())
 }

@@ -1,7 +1,8 @@
 //! Undo, erasure and expiry reach lines through their orders, and remove no other line.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use chrono::{Days, Utc};
+use tagma_tests::harness::wait_until;
 
 use super::shop::{EVENT, ITEMS, ORDERS, SALES_BY_SKU, Shop, TABLES, expect_no_text, expect_text};
 
@@ -160,5 +161,29 @@ fn lines_expire_with_their_order() -> Result<()> {
         shop.sql("SELECT item_id FROM items WHERE item_id <= 3")?,
         "3"
     );
+    Ok(())
+}
+
+#[test]
+fn restored_lines_follow_what_happened_to_their_orders_meanwhile() -> Result<()> {
+    let shop = Shop::start(&[TABLES])?;
+    shop.load_orders(ORDERS)?;
+    shop.load_items(ITEMS)?;
+    shop.run("table delete items")?;
+    shop.load_orders("bob,1,2025-01-10,paid,north,35\n")?;
+    shop.run("table delete orders")?;
+    shop.run("privacy erase member:cat --yes")?;
+
+    let early = shop.client.refused(&["trash", "restore", "items"])?;
+    ensure!(early.message.contains("`orders` first"), "{early:?}");
+    shop.run("trash restore orders")?;
+    shop.run("trash restore items")?;
+    wait_until("the lines of order 1 have moved", || {
+        let items = shop.items_of("bob")?;
+        Ok((items == "1, 2, 4").then_some(()).ok_or(items))
+    })?;
+    assert_eq!(shop.items()?, "1, 2, 3, 4");
+    assert_eq!(shop.load_items("5,4,tea,7\n6,2,lid,1\n")?["suppressed"], 1);
+    assert_eq!(shop.items_of("ann")?, "3, 6");
     Ok(())
 }
