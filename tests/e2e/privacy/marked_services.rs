@@ -146,6 +146,7 @@ fn check_export(shop: &MarkedShop) -> Result<()> {
         products.sort_unstable();
         let is_complete = products == [marker("child"), marker("guestchild")]
             && tables["receipts"].to_string().contains(&marker("guest"))
+            && tables.to_string().contains(&marker("trash"))
             && tables["friends"][0]["remark"] == marker("contactremark")
             && tables["friends_events"][0]["channel_code"] == marker("contactcode")
             && tables["delivery_outcomes"]

@@ -15,7 +15,7 @@ use crate::uploads::api::Files;
 pub(super) const OTHERS: u64 = 300;
 
 /// The labels of all markers, each for one way in which a value is stored.
-pub(super) const LABELS: [&str; 23] = [
+pub(super) const LABELS: [&str; 24] = [
     "alias",
     "child",
     "city",
@@ -37,6 +37,7 @@ pub(super) const LABELS: [&str; 23] = [
     "property",
     "replaced",
     "tasknote",
+    "trash",
     "undone",
     "upload",
 ];
@@ -77,6 +78,11 @@ time: at
 event: page
 identifiers: {member: member, email: email}
 columns: {at: timestamp, page: text}
+---
+table: drafts
+kind: attributes
+identifiers: {member: member}
+columns: {draft: text}
 ---
 table: receipts
 kind: keyed
@@ -224,6 +230,9 @@ impl MarkedShop {
         self.visits("login", &format!("{member},{alias}@example.com,{AT},a\n"))?;
         self.visits("mistake", &format!("{member},,{AT},{undone}\n"))?;
         self.undo("mistake")?;
+        let drafts = format!("member,draft\n{member},{}\n", marker("trash"));
+        self.load("drafts", "drafts", &drafts)?;
+        self.run("table delete drafts", &[])?;
         self.run("tag run", &[]).map(drop)
     }
 
