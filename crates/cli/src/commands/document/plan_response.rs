@@ -22,7 +22,7 @@ pub(super) struct Answer {
     pub(super) metrics: Vec<MetricTotals>,
     /// What re-resolving would do; none: no rule of identifiers would be another one.
     pub(super) people: Option<PeopleAnswer>,
-    /// Active deliveries and campaigns that read a changed definition.
+    /// Active deliveries, campaigns and slots that read a changed definition.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) deliveries: Vec<DeliveryAnswer>,
     /// Those of the warnings by which somebody would miss what there is now.

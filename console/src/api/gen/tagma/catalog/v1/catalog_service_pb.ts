@@ -282,20 +282,20 @@ export const MetricEffectSchema: GenMessage<MetricEffect> = /*@__PURE__*/
   messageDesc(file_tagma_catalog_v1_catalog_service, 3);
 
 /**
- * An active delivery or campaign that a plan affects.
+ * An active delivery or campaign, or a slot, that a plan affects.
  *
  * @generated from message tagma.catalog.v1.AffectedDelivery
  */
 export type AffectedDelivery = Message<"tagma.catalog.v1.AffectedDelivery"> & {
   /**
-   * `delivery` or `campaign`.
+   * `delivery`, `campaign` or `slot`.
    *
    * @generated from field: string kind = 1;
    */
   kind: string;
 
   /**
-   * ID of the delivery, or name of the campaign.
+   * ID of the delivery, or name of the campaign or slot.
    *
    * @generated from field: string name = 2;
    */
