@@ -7,7 +7,10 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
     hash::{BuildHasher, RandomState},
     num::NonZeroU64,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -31,7 +34,7 @@ const ROWS_PER_WRITE: usize = 2_000;
 const ATTEMPTS: u32 = 6;
 const CONCURRENT_REFRESHES: usize = 8;
 const WAITING_CALLBACKS_MAX: usize = 1_000;
-/// How long callbacks reuse the list of unassigned customers, which can have many pages.
+/// How long callbacks believe that a customer is still unassigned. The list can have many pages.
 const UNASSIGNED_CACHE: i64 = 60 * MICROS_PER_SECOND;
 
 /// Contacts by their person's ID.
@@ -53,6 +56,8 @@ struct Listed {
 struct Unassigned {
     /// The hashed key of each pair.
     keys: HashSet<u64>,
+    /// The number of the read that returned it, from 1.
+    read: u64,
     expires_at: i64,
     /// Why the app may not read the list.
     problem: Option<Message>,
@@ -85,6 +90,8 @@ pub struct ContactSync {
     /// The staff whose customers the last listing has withheld.
     unlicensed: Mutex<BTreeSet<String>>,
     unassigned: Mutex<Arc<Unassigned>>,
+    /// How many reads of that list have started.
+    unassigned_reads: AtomicU64,
     /// The tags for callbacks, after the time at which they expire.
     tags: Mutex<(i64, Arc<TagNames>)>,
 }
@@ -104,6 +111,7 @@ impl ContactSync {
             tags: Mutex::default(),
             unlicensed: Mutex::default(),
             unassigned: Mutex::default(),
+            unassigned_reads: AtomicU64::new(0),
             person_locks: Default::default(),
             callbacks: Semaphore::new(WAITING_CALLBACKS_MAX),
         }
@@ -151,7 +159,7 @@ impl ContactSync {
         let mut kept = HashSet::new();
         if unseen.0.iter().any(|one| one.1.is_some()) {
             let unassigned = loop {
-                let result = self.unassigned(false).await;
+                let result = self.read_unassigned().await;
                 if let Some(list) = self.or_pause(result, &mut failures).await? {
                     break list;
                 }
@@ -240,15 +248,25 @@ impl ContactSync {
         }
     }
 
-    /// An app that may not read the list gets an empty one.
-    async fn unassigned(&self, may_reuse: bool) -> Result<Arc<Unassigned>, ChannelError> {
+    /// The list for a callback whose person has lost the pairs with these hashed keys. An earlier
+    /// list can confirm a resignation, but cannot rule one out.
+    async fn unassigned_among(&self, keys: &[u64]) -> Result<Arc<Unassigned>, ChannelError> {
+        let earlier_reads = self.unassigned_reads.load(Ordering::SeqCst);
         let mut cached = self.unassigned.lock().await;
-        let now = self.store.now();
-        if may_reuse && now < cached.expires_at {
-            return Ok(Arc::clone(&cached));
+        let has_all = keys.iter().all(|key| cached.keys.contains(key));
+        let confirms = has_all && self.store.now() < cached.expires_at;
+        // Callbacks that wait together share one read.
+        if !confirms && cached.read <= earlier_reads {
+            *cached = self.read_unassigned().await?;
         }
+        Ok(Arc::clone(&cached))
+    }
+
+    /// An app that may not read the list gets an empty one.
+    async fn read_unassigned(&self) -> Result<Arc<Unassigned>, ChannelError> {
         let mut list = Unassigned {
-            expires_at: now + UNASSIGNED_CACHE,
+            read: self.unassigned_reads.fetch_add(1, Ordering::SeqCst) + 1,
+            expires_at: self.store.now() + UNASSIGNED_CACHE,
             ..Unassigned::default()
         };
         match self.source.unassigned().await {
@@ -263,8 +281,7 @@ impl ContactSync {
             }
             Err(error) => return Err(error),
         }
-        *cached = Arc::new(list);
-        Ok(Arc::clone(&cached))
+        Ok(Arc::new(list))
     }
 
     fn key(&self, contact: &ContactRecord) -> u64 {
@@ -450,9 +467,10 @@ impl ContactSync {
         let rows = stored.len();
         let unlicensed = self.unlicensed.lock().await.clone();
         stored.retain(|old| !unlicensed.contains(&old.staff));
-        let is_missing = |old: &ContactRecord| current.iter().all(|one| one.staff != old.staff);
-        if stored.iter().any(is_missing) {
-            let unassigned = self.unassigned(true).await.map_err(failure)?;
+        let is_missing = |old: &&ContactRecord| current.iter().all(|one| one.staff != old.staff);
+        let missing = Vec::from_iter(stored.iter().filter(is_missing).map(|old| self.key(old)));
+        if !missing.is_empty() {
+            let unassigned = self.unassigned_among(&missing).await.map_err(failure)?;
             stored.retain(|old| !unassigned.keys.contains(&self.key(old)));
         }
         let keeps_others = stored.len() < rows;

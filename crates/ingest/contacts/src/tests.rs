@@ -433,6 +433,20 @@ async fn the_customers_of_resigned_staff_stay_until_they_have_a_successor() {
 }
 
 #[tokio::test]
+async fn a_resignation_just_after_a_removal_is_no_removal() {
+    let server = corporation();
+    let mut account = Account::new("wecom", &server.url());
+    account.listed().await;
+    server.state().pairs.retain(|pair, _| pair.1 != "c1");
+    account.notice(true, &["c1"]).await;
+    server.state().resign("s0");
+    account.notice(true, &["c0", "c120", "c240"]).await;
+    assert_eq!(account.events(), ["c1 removed"]);
+    // One page for the removal, and two for the three customers together.
+    assert_eq!(server.count("/externalcontact/get_unassigned_list"), 3);
+}
+
+#[tokio::test]
 async fn tags_keep_their_groups_and_an_older_table_gets_a_warning() {
     let server = corporation();
     let pair = ("s0".to_owned(), "c0".to_owned());
