@@ -19,7 +19,6 @@ const TOPICS = [
   "goal",
   "coupons",
   "variables",
-  "rate",
   "quiet_hours",
 ] as const;
 

@@ -19,13 +19,13 @@ export default {
   launch_unfit_variable:
     "至少 {people:number} 人的变量“{name}”是网址或超过 {limit:number} 个字符，会被服务商拒绝",
   launch_long_variable:
-    "至少 {people:number} 人的变量“{name}”超过 {limit:number} 个字符，可能被服务商拒绝。请在渠道中填写您账号的变量字数上限",
+    "变量“{name}”超过 {limit:number} 个字符，可能被服务商拒绝。请在渠道中填写您账号的变量字数上限",
   launch_long_link_code:
     "服务商可能将链接中的变量限制为 {limit:number} 个字符，而短链接的代码更长。若测试消息能送达，请在渠道中填写变量字数上限",
   launch_no_rate:
     "渠道“{channel}”的服务商每 {minutes:number} 分钟可能只发送 {limit:number} 条消息，请按发送方的限额设置渠道的发送速率",
   launch_no_callbacks:
-    "渠道“{channel}”不接收回调，客户回复退订或投诉都不会被记录。请设置回调 Token，并在服务商处填写回调地址",
+    "渠道“{channel}”不接收回调，客户回复的退订不会被记录。请设置回调 Token，并在服务商处填写回调地址",
   callback_without_reply: "请求中没有 reply_address 和 reply_text 指定的字段",
   robot_host_unknown: "Webhook 地址不属于飞书或 Lark，请在 endpoint 中填写其协议和主机",
   notification_unsigned: "通知没有有效的签名，请检查 sns_topic、sendgrid_key 或 mailgun_key",

@@ -30,7 +30,11 @@ pub(super) async fn plan_delivery(
         needed: need.needed,
         available: need.available,
     });
-    let suggestions = engine.delay_suggestions(&context.author(), &spec).await?;
+    let author = context.author();
+    let mut suggestions = engine.delay_suggestions(&author, &spec).await?;
+    let limits = engine.limit_suggestions(&author, &spec, plan.audience);
+    suggestions.extend(limits.await?);
+    suggestions.extend(engine.callback_suggestion(&spec));
     let (suggestions, suggestion_details) = tagma_proto::messages_to_wire(&suggestions);
     Ok(pb::PlanDeliveryResponse {
         suggestions,

@@ -52,6 +52,8 @@ pub(crate) struct Checklist {
     pub(crate) topics: Vec<(&'static str, Vec<Message>)>,
     /// Whether the policy makes them errors.
     pub(crate) is_strict: bool,
+    /// Advice, which no policy makes an error.
+    suggestions: Vec<Message>,
 }
 
 struct Checker<'a> {
@@ -59,6 +61,7 @@ struct Checker<'a> {
     point: ReadPoint,
     waits_for_tags: bool,
     topics: Vec<(&'static str, Vec<Message>)>,
+    suggestions: Vec<Message>,
 }
 
 /// Checks a launch as the caller sees it. Only the leader can check a send or a campaign, or knows
@@ -77,6 +80,7 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
         point: ReadPoint::resolve(context, &read).await?,
         waits_for_tags: !matches!(launch, Launch::Audience(_) | Launch::Export(..)),
         topics: vec![("audience", Vec::new()), ("tags", Vec::new())],
+        suggestions: Vec::new(),
     };
     match launch {
         Launch::Audience(expr) => {
@@ -107,13 +111,14 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
     Ok(Checklist {
         topics: checker.topics,
         is_strict: is_strict(context)?,
+        suggestions: checker.suggestions,
     })
 }
 
-/// The warnings of a launch that is about to happen.
+/// The warnings of a launch that is about to happen, followed by suggestions.
 ///
 /// # Errors
-/// Only under a strict policy: Invalid if there are any, and those of [`check_launch`].
+/// Only under a strict policy: Invalid if there are warnings, and those of [`check_launch`].
 pub(crate) async fn enforce_launch_check(
     context: &Context,
     launch: Launch<'_>,
@@ -121,8 +126,8 @@ pub(crate) async fn enforce_launch_check(
     let is_strict = is_strict(context)?;
     // The warnings say how many people have a value.
     let may_count = context.caller.allows(Permission::Count);
-    let topics = match check_launch(context, launch).await {
-        Ok(checklist) => checklist.topics,
+    let checklist = match check_launch(context, launch).await {
+        Ok(checklist) => checklist,
         Err(error) if is_strict => return Err(error),
         Err(error) => {
             let warning = message!(
@@ -133,7 +138,8 @@ pub(crate) async fn enforce_launch_check(
             return Ok(vec![warning]);
         }
     };
-    let mut warnings = Vec::from_iter(topics.into_iter().flat_map(|(_, found)| found));
+    let topics = checklist.topics.into_iter();
+    let mut warnings = Vec::from_iter(topics.flat_map(|(_, found)| found));
     if !may_count && !warnings.is_empty() {
         warnings = vec![message!(
             "launch_needs_count",
@@ -141,6 +147,7 @@ pub(crate) async fn enforce_launch_check(
         )];
     }
     if warnings.is_empty() || !is_strict {
+        warnings.extend(checklist.suggestions);
         return Ok(warnings);
     }
     let message = message!(
@@ -200,6 +207,14 @@ impl Checker<'_> {
         }
     }
 
+    fn suggest(&mut self, found: impl IntoIterator<Item = Message>) {
+        for suggestion in found {
+            if !self.suggestions.contains(&suggestion) {
+                self.suggestions.push(suggestion);
+            }
+        }
+    }
+
     async fn campaign(&mut self, spec: &CampaignSpec) -> Result<()> {
         let waits = spec
             .steps
@@ -234,6 +249,8 @@ impl Checker<'_> {
             let mut delivery = spec.delivery(message);
             delivery.audience = spec.audience.clone().unwrap_or_else(|| "TRUE".to_owned());
             self.message(&engine, &delivery, people).await?;
+            // A single send has it only in its plan, so that a daily script does not repeat it.
+            self.suggest(engine.callback_suggestion(&delivery));
         }
         Ok(())
     }
@@ -373,13 +390,12 @@ impl Checker<'_> {
             );
             self.add("coupons", (codes < people).then_some(warning));
         }
-        if let Some(found) = engine.check_variables(&self.context.author(), spec).await? {
+        let author = self.context.author();
+        if let Some(found) = engine.check_variables(&author, spec).await? {
             self.add("variables", found);
         }
-        if let Some(found) = engine.check_rate(spec, people) {
-            self.add("rate", found);
-        }
-        self.add("consent", engine.check_callbacks(spec)?);
+        let suggestions = engine.limit_suggestions(&author, spec, people).await?;
+        self.suggest(suggestions);
         if let Some(hours) = &channel.quiet_hours {
             let is_unchosen = hours.timezone.is_none()
                 && self.point.cluster_zone == "UTC"

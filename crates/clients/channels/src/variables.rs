@@ -34,14 +34,18 @@ impl VariableLimit {
         })
     }
 
-    /// Whether a value has more than [`Self::chars_max`] characters.
-    pub fn is_exceeded_by(self, value: &str) -> bool {
+    fn is_exceeded_by(self, value: &str) -> bool {
         value.chars().count() > self.chars_max
     }
 
     /// Whether the service is certain to reject a value.
     pub fn rejects(self, value: &str) -> bool {
         value.contains("://") || (self.is_certain && self.is_exceeded_by(value))
+    }
+
+    /// Whether a value is sent although it is too long, because the limit may not apply.
+    pub fn may_reject(self, value: &str) -> bool {
+        self.is_exceeded_by(value) && !self.rejects(value)
     }
 
     /// Whether the service is certain to reject a variable of a message.

@@ -49,7 +49,11 @@ impl Notice {
             Status::Failed(why) if why == "bad_address" && channel.kind.name == "email" => {
                 Some(Self::Failure)
             }
-            Status::Failed(why) if why == "blocked" && channel.kind.name == "twilio_sms" => {
+            // Their block lists hold the numbers that have unsubscribed.
+            Status::Failed(why)
+                if why == "blocked"
+                    && matches!(channel.kind.name, "tencent_sms" | "twilio_sms") =>
+            {
                 Some(Self::OptOut)
             }
             _ => None,

@@ -209,8 +209,20 @@ impl Engine {
             }
             if let Some(status) = &report.status {
                 ledger.report(position, status, now);
+                drop_delivered_batch(ledger, position);
             }
         }
+    }
+}
+
+/// Keeps a ledger from holding a reference for each of its messages. No receipt overrules
+/// `delivered`, and the poller drops its own batches.
+fn drop_delivered_batch(ledger: &mut Ledger, position: u32) {
+    let entry = ledger.entry(position);
+    let batch = ledger.batches().get(&entry.time);
+    let is_single = batch.is_some_and(|batch| batch.first == batch.last && !batch.is_polled);
+    if is_single && entry.outcome == Outcome::Delivered {
+        ledger.set_batch(entry.time, None);
     }
 }
 

@@ -76,9 +76,10 @@ impl Callbacks {
         })
     }
 
-    /// The ID by which receipts will name the message that `response` accepts.
+    /// The ID by which receipts will name the message that `response` accepts. The caller stores
+    /// it until the receipt arrives, so a channel without callbacks gets none.
     pub(super) fn reference(&self, response: &[u8]) -> Option<String> {
-        if !matches!(self.format, Format::Tencent) {
+        if !matches!(self.format, Format::Tencent) || self.token.is_none() {
             return None;
         }
         let response: Value = serde_json::from_slice(response).ok()?;

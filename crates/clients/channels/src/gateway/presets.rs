@@ -158,10 +158,11 @@ const TENCENT_CODES: &[(&str, Meaning)] = &[
     ),
     ("*", Meaning::Rejected),
 ];
-/// A long code in the US or Canada. Twilio accepts more, and queues it for hours.
+/// A long code in the US or Canada sends one a second, and Twilio queues the rest for hours. A
+/// queue of less than half an hour is not worth a setting.
 const TWILIO_RATE: Rate = Rate {
-    calls: 60,
-    per: Duration::from_secs(60),
+    calls: 1_800,
+    per: Duration::from_secs(1_800),
 };
 const TWILIO_CODES: &[(&str, Meaning)] = &[
     ("21211, 21265, 21614, 21635", Meaning::Failed("bad_address")),

@@ -5,7 +5,7 @@ use tagma_channels::Callback;
 use tagma_core::ErrorKind;
 use tagma_delivery::spec::ChannelDocument;
 use tagma_fake_channels::{
-    Server,
+    Fault, Response, Server,
     aliyun_sms::{self, AliyunSms},
     gateway::{Gateway, tencent_reply, twilio_receipt, twilio_reply},
 };
@@ -16,10 +16,13 @@ use super::{
 };
 use crate::{checks::summary, host::Cluster};
 
-/// The launch check's warnings about the variables of `content`, as one text.
+/// The warnings and suggestions about the variables of `content`, as one text.
 async fn variable_warnings(cluster: &Cluster, content: &Json) -> String {
     let (engine, spec) = (cluster.engine(), Cluster::spec(json!({"content": content})));
-    let found = engine.check_variables("ann", &spec).await.unwrap().unwrap();
+    let mut found = engine.check_variables("ann", &spec).await.unwrap().unwrap();
+    // A strict policy rejects a launch with a warning, so only a certain rejection is one.
+    assert!(found.iter().all(|one| one.text.contains("rejects that")));
+    found.extend(engine.limit_suggestions("ann", &spec, 1).await.unwrap());
     found.into_iter().map(|warning| warning.text).collect()
 }
 
@@ -31,15 +34,16 @@ async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
     without_token["settings"]["callback_token"] = "".into();
     cluster.channel("main", without_token).await;
     let spec = Cluster::spec(json!({}));
-    let warning = cluster.engine().check_callbacks(&spec).unwrap().unwrap();
-    assert!(warning.text.contains("`callback_token`"));
+    let suggestion = cluster.engine().callback_suggestion(&spec).unwrap();
+    assert!(suggestion.text.contains("`callback_token`"));
     let receiver = document("tencent_sms", &server);
-    cluster.channel("receiver", receiver).await;
-    assert_eq!(cluster.engine().check_callbacks(&spec).unwrap(), None);
+    cluster.channel("receiver", receiver.clone()).await;
+    assert_eq!(cluster.engine().callback_suggestion(&spec), None);
 
+    cluster.channel("main", receiver).await;
     let (id, _) = send(&cluster, "main", "tencent_sms").await;
     cluster.restart();
-    for (number, status) in [(0, "SUCCESS"), (1, "FAIL")] {
+    for (number, status) in [(0, "SUCCESS"), (1, "FAIL"), (0, "FAIL")] {
         let receipt = server.state().tencent_receipt(&phone(number), status);
         call_back(&cluster, "receiver", &post(receipt)).await;
     }
@@ -53,6 +57,20 @@ async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
     }
     let (_, outcomes) = send(&cluster, "main", "tencent_sms").await;
     assert_eq!(outcomes, "accepted 2, skipped/opted_out 1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_number_on_tencents_block_list_is_not_tried_again() {
+    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    cluster.people().add_contact(0, &phone(0), "amy");
+    let document = document("tencent_sms", &server);
+    cluster.channel("main", document).await;
+    let status = json!({"Code": "FailedOperation.PhoneNumberInBlacklist"});
+    let response = Response::json(&json!({"Response": {"SendStatusSet": [status]}}));
+    server.inject("", Fault::Respond(response));
+    for expected in ["failed/blocked 1", "skipped/opted_out 1"] {
+        assert_eq!(send(&cluster, "main", "tencent_sms").await.1, expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -104,18 +122,23 @@ async fn the_code_of_a_link_in_an_aliyun_variable_gets_a_warning_until_the_limit
     }
 }
 
+async fn rate_suggestions(cluster: &Cluster, people: u64) -> usize {
+    let (engine, spec) = (cluster.engine(), Cluster::spec(json!({})));
+    let found = engine.limit_suggestions("ann", &spec, people).await;
+    found.unwrap().len()
+}
+
 #[tokio::test(start_paused = true)]
 async fn twilio_needs_a_rate_and_reports_overflow_and_stop() {
     let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
     cluster.people().add_contact(0, "+14155550100", "amy");
     let mut document = document("twilio_sms", &server);
     cluster.channel("main", document.clone()).await;
-    let spec = Cluster::spec(json!({}));
-    let warnings = |people| cluster.engine().check_rate(&spec, people).unwrap().len();
-    assert_eq!((warnings(10), warnings(20_000)), (0, 1));
+    assert_eq!(rate_suggestions(&cluster, 1_000).await, 0);
+    assert_eq!(rate_suggestions(&cluster, 20_000).await, 1);
     document["rate"] = json!([{"people": 3_600, "per": "1h"}]);
     cluster.channel("main", document).await;
-    assert_eq!(warnings(20_000), 0);
+    assert_eq!(rate_suggestions(&cluster, 20_000).await, 0);
 
     let (id, _) = send(&cluster, "main", "twilio_sms").await;
     let sent = server.state().last.take().unwrap();
