@@ -8,18 +8,16 @@ import { useT } from "@/features/consent-columns/texts";
 import { useT as useRecordT } from "@/features/consent-record/texts";
 import { useT as useDeliveriesT } from "@/features/deliveries/texts";
 import { useCommon } from "@/i18n";
-import { api, languages, oneidIn, open, unique } from "./harness";
+import { api, languages, oneidIn, open, server, unique } from "./harness";
+import { CONSENT_COLUMN, ignoreConsent } from "./harness/consent";
 
-const COLUMN = { table: "crm_members", column: "marketing_consent" };
 const DRAFT = { audience: "city = '上海'", channel: "sandbox", content: { text: "Hi" } };
 
 test.each(languages)("a send skips those who have not agreed (%s)", async (language) => {
   const t = useT.in(language);
   const policy = api(DeliveryPolicyService);
-  await policy.setConsentColumn({ column: { ...COLUMN, state: "unbound" } });
-  onTestFinished(async () => {
-    await policy.setConsentColumn({ column: { ...COLUMN, state: "ignored" } });
-  });
+  await policy.setConsentColumn({ column: { ...CONSENT_COLUMN, state: "unbound" } });
+  onTestFinished(() => ignoreConsent(server));
   const path = withFragment(paths.deliver(), { draft: JSON.stringify(DRAFT), step: "review" });
   const tab = await open({ language, user: "marketer", path });
   const { page } = tab;
@@ -31,7 +29,7 @@ test.each(languages)("a send skips those who have not agreed (%s)", async (langu
   await dialog.getByRole("button", { name: t("enforce"), exact: true }).click();
   await page.getByText(useDeliveriesT.in(language)("reason.no_consent")).waitFor();
   await setUp.waitFor({ state: "detached" });
-  const { columns } = await policy.listConsentColumns(COLUMN);
+  const { columns } = await policy.listConsentColumns(CONSENT_COLUMN);
   expect(columns).toMatchObject([{ state: "bound", agrees: ["是"], blankAgrees: false }]);
 });
 

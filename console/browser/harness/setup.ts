@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import type { TestProject } from "vitest/node";
 import { AccessService } from "../../src/api/gen/tagma/access/v1/access_service_pb";
-import { DeliveryPolicyService } from "../../src/api/gen/tagma/delivery/v1/delivery_policy_service_pb";
 import { SqlService } from "../../src/api/gen/tagma/sql/v1/sql_service_pb";
 import { clientOf } from "./clients";
+import { ignoreConsent } from "./consent";
 import { PASSWORD, type Server, startServer } from "./server";
 
 declare module "vitest" {
@@ -70,9 +70,7 @@ export default async function setup(project: TestProject) {
   if (project.name === "smoke") flags.push(...SMOKE_FLAGS);
   const { stop, ...server } = runningServer() ?? (await startServer({ auth: true, flags }));
   try {
-    // Most tests expect a send to reach its whole audience.
-    const column = { table: "crm_members", column: "marketing_consent", state: "ignored" };
-    await clientOf(server, DeliveryPolicyService).setConsentColumn({ column });
+    await ignoreConsent(server);
     project.provide("scope", server.token ? await createUsers(server) : "");
   } catch (error) {
     await stop();
