@@ -38,7 +38,13 @@ test.each(languages)("a template leads to affinity and recommendations (%s)", as
     state: "draft",
   });
   await page.reload();
-  await page.getByText(t("added.none")).waitFor();
+  // The layers reuse what is installed, and a second installation is not offered.
+  const kept = page.locator("section", { hasText: t("kept.note") });
+  await kept.getByText(t("kind.business_event"), { exact: true }).waitFor();
+  await page.getByText(t("mode.own"), { exact: true }).click();
+  await page.getByText(t("install.note")).waitFor();
+  await tab.settled();
+  expect(await page.getByRole("button", { name: t("install"), exact: true }).count()).toBe(0);
 
   await page.goto(server.url + paths.affinity());
   await chooseOrderedProducts(tab, language);
