@@ -88,6 +88,8 @@ export function SlotPage({ listed, start }: { listed?: Slot; start?: SlotDocumen
       { json, revision: BigInt(draft.revision) },
       {
         onSuccess({ slot }) {
+          // The revision is the index of the write, which a follower's list may not include yet.
+          refresh(slot?.revision);
           notify(t("saved"));
           if (!saved) return go(paths.slot(slot?.name ?? ""), { replace: true });
           setWritten(slot);
