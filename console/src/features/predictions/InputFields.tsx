@@ -12,7 +12,7 @@ import { inputName } from "./names";
 import { useT } from "./texts";
 
 export const ACTIVITY_KINDS = ["business_event", "events", "keyed"];
-const BUILT_IN_TABLE = /^(delivery_outcomes$|manual_)/;
+const BUILT_IN_TABLE = /^(delivery_outcomes$|consent_history$|manual_)/;
 
 export interface FieldsProps {
   model: ModelFields;
