@@ -22,7 +22,7 @@ import { Section } from "@/ui/Section";
 import { titleOf } from "./draft";
 import { useCodeText, useT } from "./texts";
 
-const SENTENCES = ["no_goal", "no_holdout", "too_little_data"] as const;
+const SENTENCES = ["no_goal", "no_holdout", "holdout_changed", "too_little_data"] as const;
 
 /** It claims a gain or a loss only if the server's verdict does. */
 function Headline({ total, hasRevenue }: { total: OfferReport; hasRevenue: boolean }) {

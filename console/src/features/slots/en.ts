@@ -110,6 +110,8 @@ export const en = {
   "rate.positive": "The offers raised the conversion rate by about {{points}} percentage points.",
   "rate.negative": "The offers lowered the conversion rate by about {{points}} percentage points.",
   "sentence.unclear": "It is not clear yet whether the offers do better than the default.",
+  "sentence.holdout_changed":
+    "The hold-out was changed, and too few people stayed in one group. Choose a start date after the change.",
   "sentence.too_little_data": "There is too little data to say what the offers add.",
   "sentence.no_holdout": "Without a hold-out group, what the offers add cannot be measured.",
   "sentence.no_goal": "Set a goal to see what the offers bring in.",
@@ -117,6 +119,7 @@ export const en = {
   "verdict.negative": "Worse than the default",
   "verdict.unclear": "Not clear yet",
   "verdict.too_little_data": "Too little data",
+  "verdict.holdout_changed": "Hold-out changed",
   "verdict.no_holdout": "No hold-out group",
   "verdict.no_goal": "No goal",
   "column.verdict": "Result",

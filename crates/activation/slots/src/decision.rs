@@ -56,7 +56,7 @@ impl Decision {
     }
 }
 
-fn part(seed: u32, person: OneId) -> u32 {
+pub(crate) fn part(seed: u32, person: OneId) -> u32 {
     ((u128::from(lot(seed, person)) * u128::from(PARTS)) >> 64) as u32
 }
 

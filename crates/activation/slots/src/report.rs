@@ -3,6 +3,10 @@
 //! The unit is the person, however many impressions they had. An offer can change which offer a
 //! person gets next, so the comparison groups people by their first one, and opens the goal's
 //! window there. As in a campaign, a merged person is held out only if all of their draws are.
+//!
+//! The hold-out is the lowest parts of a draw, so a change of its size shows as parts that were
+//! both treated and held out. The comparison omits everyone in those parts, whenever they visited,
+//! which leaves two random samples of the same people.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +21,9 @@ use tagma_delivery::{
 
 use crate::{
     Host, Result, SlotDocument, SlotRow,
+    decision::part,
     host::{CLICKED, SHOWN, WITHHELD},
+    slot::{PARTS, holdout_seed},
 };
 
 /// Below these, an interval is too wide to say anything.
@@ -96,6 +102,13 @@ struct PersonHistory {
 struct History {
     offers: Vec<String>,
     people: BTreeMap<OneId, PersonHistory>,
+    holdout_seed: u32,
+    /// The lowest part of the hold-out's draw that saw an offer.
+    treated_from: u32,
+    /// The part after the highest one from which an offer was withheld.
+    withheld_until: u32,
+    /// Whether the goal's rows have amounts.
+    has_revenue: bool,
 }
 
 impl History {
@@ -124,10 +137,21 @@ impl History {
             return;
         }
         exposure.first = exposure.first.min(row.time);
+        let drawn = part(self.holdout_seed, draw);
         if row.event == SHOWN {
             exposure.first_shown = exposure.first_shown.min(row.time);
             exposure.impressions += 1;
+            self.treated_from = self.treated_from.min(drawn);
+        } else {
+            self.withheld_until = self.withheld_until.max(drawn + 1);
         }
+    }
+
+    /// Whether a change of the hold-out has moved one of the person's draws to the other group.
+    fn has_changed_group(&self, person: &PersonHistory) -> bool {
+        let moved = self.treated_from..self.withheld_until;
+        let mut draws = person.draws.iter();
+        draws.any(|&draw| moved.contains(&part(self.holdout_seed, draw)))
     }
 
     async fn add_goal_rows(&mut self, host: &dyn Host, goal: &Goal) -> Result<()> {
@@ -167,6 +191,9 @@ impl History {
                 report.reach += 1;
                 report.converted += u64::from(revenue.is_some());
                 report.revenue += revenue.unwrap_or(0.0);
+            }
+            if self.has_changed_group(person) {
+                continue;
             }
             let impressions = person.exposures.iter().filter(|one| one.first < i64::MAX);
             let first = impressions.min_by_key(|one| (one.first, one.offer));
@@ -215,7 +242,7 @@ impl PersonHistory {
 }
 
 impl OfferReport {
-    fn compare(&mut self, groups: [Vec<Unit>; 2], slot: &SlotDocument, has_revenue: bool) {
+    fn compare(&mut self, groups: [Vec<Unit>; 2], slot: &SlotDocument, history: &History) {
         let conversions = groups.iter().flatten().filter(|one| one.converted).count();
         let [treated, held_out] = groups;
         self.compared = treated.len() as u64;
@@ -223,6 +250,8 @@ impl OfferReport {
         let is_small = treated.len().min(held_out.len()) < GROUP_PEOPLE_MIN;
         self.verdict = if slot.goal.is_none() {
             "no_goal"
+        } else if is_small && history.treated_from < history.withheld_until {
+            "holdout_changed"
         } else if slot.holdout_thousandths() == 0 && held_out.is_empty() {
             "no_holdout"
         } else if is_small || conversions < CONVERSIONS_MIN {
@@ -230,7 +259,7 @@ impl OfferReport {
         } else {
             self.added_conversion_rate = added_per_person(&treated, &held_out, Metric::Conversion);
             let revenue = added_per_person(&treated, &held_out, Metric::Revenue);
-            let revenue = revenue.filter(|_| has_revenue);
+            let revenue = revenue.filter(|_| history.has_revenue);
             self.added_revenue = revenue.map(|one| one.times(treated.len() as f64));
             match self.added_revenue.or(self.added_conversion_rate) {
                 Some(effect) if effect.low > 0.0 => "positive",
@@ -255,15 +284,18 @@ pub async fn report(
     let mut history = History {
         offers: slot.offers.iter().map(|one| one.name.to_string()).collect(),
         people: BTreeMap::new(),
+        holdout_seed: holdout_seed(&slot.name),
+        treated_from: PARTS,
+        withheld_until: 0,
+        has_revenue: false,
     };
     let mut pages = host.rows_of_slot(&source, since.unwrap_or(0)).await?;
     while let Some(page) = pages.try_next().await? {
         page.into_iter().for_each(|row| history.add(row));
     }
-    let mut has_revenue = false;
     if let Some(goal) = &slot.goal {
         history.add_goal_rows(host, goal).await?;
-        has_revenue = host.has_revenue(goal).await?;
+        history.has_revenue = host.has_revenue(goal).await?;
     }
     let within = slot.goal.as_ref().map_or(0, |goal| goal.within.micros());
     let table = host.outcomes_table();
@@ -271,7 +303,7 @@ pub async fn report(
     rows.extend(since.map(|time| format!(" AND ts >= TIMESTAMP '{}'", print_timestamp(time))));
     let of_offer = |offer: Option<usize>| {
         let (mut report, groups) = history.results(offer, within);
-        report.compare(groups, slot, has_revenue);
+        report.compare(groups, slot, &history);
         let mut rows = rows.clone();
         if let Some(position) = offer {
             report.name.clone_from(&history.offers[position]);
@@ -287,6 +319,6 @@ pub async fn report(
         offers: Vec::from_iter((0..history.offers.len()).map(Some).map(of_offer)),
         total: of_offer(None),
         has_goal: slot.goal.is_some(),
-        has_revenue,
+        has_revenue: history.has_revenue,
     })
 }

@@ -70,9 +70,7 @@ impl Slot {
         }
         let default = Templates::new(&document.default, catalog, zone)?;
         let default = default.render(&|_| tagma_core::Value::Null);
-        let hash = blake3::hash(document.name.as_str().as_bytes());
-        let [a, b, c, ..] = *hash.as_bytes();
-        let holdout_seed = u32::from_le_bytes([a, b, c, 0]);
+        let holdout_seed = holdout_seed(&document.name);
         Ok(Self {
             document,
             offers,
@@ -102,6 +100,13 @@ impl Slot {
         let total = weight_before(usize::MAX);
         weight_before(offer) * PARTS / total..weight_before(offer + 1) * PARTS / total
     }
+}
+
+/// The seed of a slot's hold-out draw.
+pub(crate) fn holdout_seed(slot: &Name) -> u32 {
+    let hash = blake3::hash(slot.as_str().as_bytes());
+    let [a, b, c, ..] = *hash.as_bytes();
+    u32::from_le_bytes([a, b, c, 0])
 }
 
 /// Withheld impressions count too, so that held-out people move on as the others do. Without an

@@ -81,6 +81,39 @@ async fn few_conversions_give_no_interval() {
     }
 }
 
+#[tokio::test]
+async fn people_whom_a_new_holdout_moves_are_not_compared() {
+    let mut app = app("home", 20);
+    let people = Vec::from_iter((0..600).map(person));
+    let before = visit(&app, &people).await;
+    app.slot.document.holdout = 50.0;
+    let after = visit(&app, &people).await;
+    let count = |saw: bool| {
+        let both = before.iter().zip(&after);
+        both.filter(|&pair| pair == (&saw, &saw)).count() as u64
+    };
+    let total = report_of(&app).await.total;
+    assert_eq!(
+        [total.compared, total.held_out],
+        [count(true), count(false)]
+    );
+    assert!(total.reach > total.compared);
+}
+
+#[tokio::test]
+async fn a_holdout_that_was_added_later_is_compared_only_since_then() {
+    let mut app = app("home", 0);
+    let people = Vec::from_iter((0..200).map(person));
+    visit(&app, &people).await;
+    app.slot.document.holdout = 50.0;
+    let changed = app.host.0.lock().now + 1;
+    visit(&app, &people).await;
+    assert_eq!(report_of(&app).await.total.verdict, "holdout_changed");
+    let since = report(&*app.host, &app.slot.document, Some(changed)).await;
+    let total = since.unwrap().total;
+    assert_eq!(total.compared + total.held_out, 200);
+}
+
 /// The offer raises the chance of an order by this much, whatever the number of impressions.
 const EFFECT: f64 = 0.05;
 const MEAN_AMOUNT: f64 = 100.0;
