@@ -49,6 +49,9 @@ const CONCURRENT_RUNS: usize = 4;
 /// How long a trigger waits for its run. Tags that become due meanwhile share the next one.
 const SLOW_RUN: Duration = Duration::from_secs(5);
 
+/// After this time, the log reports that the tags of a slow run wait for each other.
+const SHARED_RUN_WARNING: Duration = Duration::from_secs(10 * 60);
+
 /// How long a failure counts if no run succeeds: longer than any trigger's pause before a retry.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(11 * 60);
 
@@ -65,6 +68,8 @@ enum Trigger {
 struct SlowRun {
     job: JobId,
     task: AbortOnDropHandle<FinishedRun>,
+    /// When to warn of it; `None` if it has only one tag, or after the warning.
+    warn_at: Option<Instant>,
 }
 
 /// What a planner needs to know of a run.
@@ -238,6 +243,7 @@ impl TagRuns {
         let catalog = self.context.catalog();
         let run = self.begin(&tags).await;
         let job = run.as_ref().ok().map(|run| run.job);
+        let warn_at = (tags.len() > 1).then(|| Instant::now() + SHARED_RUN_WARNING);
         let runs = self.clone();
         let finished = async move {
             let rejected = runs.finish(trigger, run).await;
@@ -255,7 +261,7 @@ impl TagRuns {
         if let Ok(joined) = timeout(SLOW_RUN, &mut task).await {
             return joined.ok();
         }
-        slow.push(SlowRun { job, task });
+        slow.push(SlowRun { job, task, warn_at });
         None
     }
 
@@ -265,6 +271,12 @@ impl TagRuns {
         let catalog = self.context.catalog();
         let mut finished = Vec::new();
         for mut run in std::mem::take(slow) {
+            if run.warn_at.take_if(|at| *at <= Instant::now()).is_some() {
+                warn!(
+                    job = run.job.0,
+                    "the tags of a slow run wait for each other: `tagma tag cancel` separates them"
+                );
+            }
             let is_closed = run.task.is_finished() || !catalog.jobs.contains_key(&run.job);
             if is_closed && let Ok(joined) = timeout(SLOW_RUN, &mut run.task).await {
                 finished.extend(joined.ok());

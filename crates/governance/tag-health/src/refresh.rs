@@ -51,6 +51,8 @@ pub struct RefreshPlanner {
     /// When each open refresh started, by its first tag.
     started: BTreeMap<Name, i64>,
     rest_until: i64,
+    /// The time of the last call.
+    last_call: i64,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -92,6 +94,7 @@ impl RefreshPlanner {
         now: i64,
         is_awaited: bool,
     ) -> Vec<Name> {
+        self.follow_clock(now);
         let freshness = Freshness::new(graph, catalog, now, &mut graph.automatic());
         let is_due = |tag: &Name| freshness.tags.get(tag).is_some_and(|one| one.is_due);
         self.waits.retain(|tag, _| is_due(tag));
@@ -144,6 +147,7 @@ impl RefreshPlanner {
 
     /// Records the end of the run of `tags`. `job` is `None` if the run could not be opened.
     pub fn ended(&mut self, catalog: &Catalog, tags: &[Name], job: Option<JobId>, now: i64) {
+        self.follow_clock(now);
         let run = catalog.ended_runs.iter().find(|run| Some(run.job) == job);
         let end = run.map(|run| &run.end);
         let started = tags.first().and_then(|first| self.started.remove(first));
@@ -160,9 +164,9 @@ impl RefreshPlanner {
             let (failures, is_alone) = match end {
                 Some(RunEnd::Published { .. }) => continue,
                 _ if is_recorded => continue,
-                // A cancelled run gets the longest pause, and may have had a runaway tag.
+                // One of them may be broken or a runaway, for which the others must not wait.
+                Some(RunEnd::Failed(_) | RunEnd::Cancelled) if tags.len() > 1 => (0, true),
                 Some(RunEnd::Cancelled) => (u32::MAX, true),
-                Some(RunEnd::Failed(_)) if tags.len() > 1 => (0, true),
                 _ => (failures, tags.len() == 1),
             };
             let pause = match failures {
@@ -177,6 +181,14 @@ impl RefreshPlanner {
             };
             self.retries.insert(tag.clone(), retry);
         }
+    }
+
+    /// Drops the timers when the clock is set back, because they would last that much longer.
+    fn follow_clock(&mut self, now: i64) {
+        if now < self.last_call - MINUTE {
+            *self = Self::default();
+        }
+        self.last_call = now;
     }
 
     /// Whether the tag's inputs have stopped changing, or it has waited long enough for that.

@@ -364,8 +364,18 @@ fn a_failing_tag_runs_alone_and_again_only_after_a_change() {
 
     leader.load("orders");
     let cancelled = leader.pass_with(500, Some(JobEnd::Cancelled));
-    assert_eq!(cancelled, ["bad fine good"]);
-    assert_eq!(leader.pass(200), ["bad", "fine", "good"]);
+    assert_eq!(cancelled, ["bad fine good", "bad", "fine", "good"]);
+    assert_eq!(leader.pass(200), ["bad"]);
+}
+
+#[test]
+fn a_pause_ends_when_a_clock_that_was_ahead_is_corrected() {
+    let mut leader = Leader::new();
+    leader.define("bad", "orders", ON_LOAD);
+    leader.now += 365 * 86_400 * SECOND;
+    assert_eq!(leader.pass_with(5, Some(JobEnd::Lost)), ["bad"]);
+    leader.now = START + 10 * SECOND;
+    assert_eq!(leader.pass(60), ["bad"]);
 }
 
 #[test]
