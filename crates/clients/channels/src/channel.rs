@@ -119,6 +119,11 @@ pub trait Channel: Send + Sync {
         Ok(())
     }
 
+    /// Whether [`Self::confirm_subscription`] may call the service for this request.
+    fn calls_to_confirm(&self, _request: &Callback) -> bool {
+        false
+    }
+
     /// Keeps the code that allows one welcome message to `address`, if the channel sends those.
     /// `now_us` is on the clock of [`Batch::time_us`].
     fn keep_welcome_code(&self, _address: &str, _code: &str, _now_us: i64) {}

@@ -98,6 +98,9 @@ impl Engine {
             )
         })?;
         let reply = channel.client.callback(request)?;
+        if channel.client.calls_to_confirm(request) {
+            channel.check_hold()?;
+        }
         channel.client.confirm_subscription(request).await?;
         let account = channel.client.account().unwrap_or_default();
         let events = self.record_reachability(&account, &reply.events).await?;

@@ -311,6 +311,8 @@ async fn a_subscription_is_confirmed_only_for_a_caller_with_the_token() {
     let body = json!({"Type": "SubscriptionConfirmation", "SubscribeURL": url, "Message": "Hi"});
     let request = post(&body.to_string());
     assert_eq!(channel.callback(&request).unwrap().events, []);
+    assert!(channel.calls_to_confirm(&request));
+    assert!(!channel.calls_to_confirm(&post("{}")));
     let anonymous = Callback {
         query: String::new(),
         ..request.clone()

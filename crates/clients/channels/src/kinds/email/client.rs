@@ -286,6 +286,12 @@ impl Channel for Email {
         })
     }
 
+    fn calls_to_confirm(&self, request: &Callback) -> bool {
+        // Only messages of SNS have this field.
+        let body = serde_json::from_slice(&request.body).unwrap_or(Value::Null);
+        body["Type"].is_string()
+    }
+
     async fn confirm_subscription(&self, request: &Callback) -> Result<(), ChannelError> {
         request.check_token(self.callback_token.as_ref())?;
         let body = serde_json::from_slice(&request.body).unwrap_or(Value::Null);
