@@ -34,7 +34,8 @@ export const en = {
   outcomes: "Message history",
   "outcomes.about": "The delivery outcomes that audiences and customer profiles read.",
   "confirm.title": "Change how long data is kept",
-  "confirm.body": "Data that is older than these limits is deleted permanently, from now on.",
+  "confirm.body":
+    "From now on, older data is hidden, and deleted permanently after the grace period.",
   "confirm.people": "Anonymous visitors who will be deleted now: {{count}}",
   trash: "Trash",
   "trash.about": "Deleted tables and rows that have just expired can still be brought back.",

@@ -36,7 +36,7 @@ export const zh: Translation<typeof en> = {
   outcomes: "触达记录",
   "outcomes.about": "人群圈选和客户画像中使用的触达结果。",
   "confirm.title": "修改数据保留期限",
-  "confirm.body": "从现在起，超过期限的数据会被永久删除，无法恢复。",
+  "confirm.body": "从现在起，超过期限的数据会被隐藏，并在宽限期过后永久删除。",
   "confirm.people": "即将删除 {{count}} 位匿名访客",
   trash: "回收站",
   "trash.about": "已删除的数据表和刚过期的数据行仍可恢复。",
