@@ -153,12 +153,8 @@ fn follows_undo(new: &Producer, old: &Producer) -> bool {
 pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadShare> {
     let mut arrivals = arrivals.to_vec();
     arrivals.sort_unstable();
-    let before = |bound: i64| arrivals.partition_point(|&arrival| arrival < bound) as u64;
     let shares = catalog.producers.iter().filter_map(|(id, one)| {
-        let ranges = one.load.as_ref()?.rows_at.as_ref()?.iter();
-        let entries: u64 = ranges
-            .map(|&(start, end)| before(end) - before(start))
-            .sum();
+        let entries = count_rows(one, &arrivals)?;
         (entries > 0).then_some(LoadShare {
             load: id.0,
             entries,
@@ -173,26 +169,63 @@ pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadSh
     Some(largest)
 }
 
+/// How many of the ascending `arrivals` are a load's. `None`: its rows are not known.
+fn count_rows(producer: &Producer, arrivals: &[i64]) -> Option<u64> {
+    let before = |bound: i64| arrivals.partition_point(|&arrival| arrival < bound) as u64;
+    let ranges = producer.load.as_ref()?.rows_at.as_ref()?.iter();
+    let counts = ranges.map(|&(start, end)| before(end) - before(start));
+    Some(counts.sum::<u64>())
+}
+
+/// Whether `other` is an earlier load of the table of `producer`, and shows what is usual there.
+fn is_comparable(other: &Producer, producer: &Producer) -> bool {
+    let (Some(load), Some(own)) = (&other.load, &producer.load) else {
+        return false;
+    };
+    let is_earlier = other.rows > 0 && other.last_index < producer.first_index;
+    is_earlier && load.table == own.table && load.undone.is_none() && load.folded.is_empty()
+}
+
+/// As [`tagma_delivery::Host::rows_by_keyed_load`].
+pub(super) fn rows_by_keyed_load(
+    catalog: &Catalog,
+    load: u64,
+    since: i64,
+    arrivals: &[i64],
+) -> BTreeMap<u64, u64> {
+    let own = catalog.producers.get(&ProducerId(load));
+    let Some(own) = own.filter(|one| table_kind(catalog, one) == Some(TableKind::Keyed)) else {
+        return BTreeMap::new();
+    };
+    let mut arrivals = arrivals.to_vec();
+    arrivals.sort_unstable();
+    let counts = catalog.producers.iter().filter_map(|(id, one)| {
+        let time = catalog.arrival_time(one.first_index);
+        let is_recent = time.is_some_and(|time| time.0 >= since);
+        if id.0 != load && !(is_recent && is_comparable(one, own)) {
+            return None;
+        }
+        Some((id.0, count_rows(one, &arrivals)?))
+    });
+    counts.collect()
+}
+
+fn table_kind(catalog: &Catalog, producer: &Producer) -> Option<TableKind> {
+    let name = producer.load.as_ref()?.table.as_str();
+    Some(catalog.table_at(name, catalog.applied)?.kind)
+}
+
 /// Whether a load has at most three times the median rows of two or more earlier ones of its table.
 ///
 /// Only in a table of events is every row new. Elsewhere, a complete export has its usual size
 /// however many of its rows have changed.
 fn has_usual_size(catalog: &Catalog, producer: &Producer) -> bool {
-    let Some(own) = &producer.load else {
-        return false;
-    };
-    let table = catalog.table_at(own.table.as_str(), catalog.applied);
-    if table.is_none_or(|table| table.kind != TableKind::Events) {
+    if table_kind(catalog, producer) != Some(TableKind::Events) {
         return false;
     }
-    let earlier = catalog.producers.iter().filter_map(|(_, one)| {
-        let load = one.load.as_ref()?;
-        let is_comparable =
-            load.table == own.table && load.undone.is_none() && load.folded.is_empty();
-        let is_earlier = one.rows > 0 && one.last_index < producer.first_index;
-        (is_comparable && is_earlier).then_some(one.rows)
-    });
-    let mut sizes = Vec::from_iter(earlier);
+    let loads = catalog.producers.values();
+    let earlier = loads.filter(|one| is_comparable(one, producer));
+    let mut sizes = Vec::from_iter(earlier.map(|one| one.rows));
     sizes.sort_unstable();
     // The lower median, because the first load is often the whole history.
     sizes.len() >= 2 && producer.rows <= 3 * sizes[(sizes.len() - 1) / 2]

@@ -504,6 +504,12 @@ pub trait Host: Send + Sync + 'static {
         None
     }
 
+    /// For a load of a keyed table, and for the table's earlier loads from `_since` on that are not
+    /// undone: how many of `_arrivals` each has, also if none. Empty for any other table.
+    fn rows_by_keyed_load(&self, _load: u64, _since: i64, _arrivals: &[i64]) -> BTreeMap<u64, u64> {
+        BTreeMap::new()
+    }
+
     /// The largest load that can have caused `_entries` new members of an expression after a
     /// position.
     async fn load_of_members(

@@ -6,10 +6,11 @@
 use futures::TryStreamExt;
 
 use super::{
+    events::start_query,
     runner::Runner,
-    waves::{Batch, USUAL_FACTOR},
+    waves::{Batch, HISTORY, USUAL_FACTOR},
 };
-use crate::{LoadShare, Result, WaveCause};
+use crate::{LoadShare, Result, WaveCause, spec::Span};
 
 /// The level from which [`WaveCause::Bulk`] may be stored.
 const BULK_LEVEL: u32 = 8;
@@ -57,13 +58,15 @@ impl Runner {
         };
         let entries = self.load_entries.add(share, self.run.position.clone());
         // The later files of a held backfill resemble its first ones.
-        let is_usual = share.is_usual && self.run.waves.undecided().is_none();
+        let may_be_usual = self.run.waves.undecided().is_none();
+        let is_only_load = share.entries >= batch.people;
         if cause.is_some()
-            || is_usual
+            || (may_be_usual && share.is_usual)
             || entries <= LOAD_LIMIT_MIN.max(USUAL_FACTOR * self.busiest_hour())
             || self.is_first_audience()
             || self.confirm_above()?.is_some()
             || self.has_people(entries * PEOPLE_PER_ENTRY).await?
+            || (may_be_usual && is_only_load && self.has_usual_starts(share.load, entries).await?)
         {
             return Ok(cause);
         }
@@ -71,6 +74,32 @@ impl Runner {
             return Ok(Some(WaveCause::Volume));
         }
         Ok(Some(WaveCause::Bulk))
+    }
+
+    /// Whether a load of a keyed table, which has caused `entries`, has a usual number of starting
+    /// events. Its size says nothing: a complete export repeats the unchanged rows.
+    async fn has_usual_starts(&self, load: u64, entries: u64) -> Result<bool> {
+        let (host, spec) = (&self.engine.host, &self.run.spec);
+        let since = self.now() - HISTORY;
+        let mut starts = host.rows_by_keyed_load(load, since, &[]);
+        // The load itself, and at least two to compare it with.
+        let Some(mut query) = start_query(spec).filter(|_| starts.len() > 2) else {
+            return Ok(false);
+        };
+        let max_age = spec.event_start().and_then(|start| start.max_age);
+        query.since = Some(since - max_age.map_or(0, Span::micros));
+        let mut pages = host.events(&self.run.author, &query, None).await?;
+        while let Some(rows) = pages.try_next().await? {
+            let arrivals = Vec::from_iter(rows.iter().map(|row| row.arrival));
+            for (id, count) in host.rows_by_keyed_load(load, since, &arrivals) {
+                *starts.entry(id).or_default() += count;
+            }
+        }
+        let own = starts.remove(&load).unwrap_or(0).max(entries);
+        let mut earlier = Vec::from_iter(starts.into_values());
+        earlier.sort_unstable();
+        // The lower median, because the first load is often the whole history.
+        Ok(own <= USUAL_FACTOR * earlier[(earlier.len() - 1) / 2])
     }
 
     /// Whether the author's row scope has at least `wanted` people. It reads no more than those.

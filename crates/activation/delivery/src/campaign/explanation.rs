@@ -12,7 +12,7 @@ use super::{
     journal::Journal,
     state::{Member, Run},
 };
-use crate::{Engine, Error, Field, OutcomeRow, Result, erasure::is_placeholder, reason};
+use crate::{Engine, Error, Field, Outcome, OutcomeRow, Result, erasure::is_placeholder, reason};
 
 /// The number of past facts that an explanation has at most.
 const HISTORY_MAX: usize = 200;
@@ -44,6 +44,12 @@ impl Engine {
         // A deleted campaign may have had the same name.
         let started = campaign.started.unwrap_or(i64::MAX);
         rows.retain(|row| row.campaign == campaign.name && row.time >= started);
+        let earlier = self
+            .messages_before_undo(&campaign.name, person.oneid)
+            .await?;
+        let is_reloaded = rows.iter().any(|row| row.reason == reason::RELOADED);
+        let needs_note = !earlier.is_empty() && !is_reloaded;
+        rows.extend(earlier);
         rows.sort_by_key(|row| (row.time, row.event != "entered"));
         let mut facts = Vec::from_iter(
             rows.iter()
@@ -87,6 +93,7 @@ impl Engine {
         } else {
             present = self.waits(author, campaign, person.oneid).await?;
         }
+        present.extend(needs_note.then(reloaded));
         present.extend(match campaign.state {
             CampaignState::Draft => {
                 Some(message!("why_draft", "the campaign has not been started"))
@@ -99,6 +106,37 @@ impl Engine {
         present.retain(|fact| !fact.is_empty());
         facts.extend(present.into_iter().map(|fact| (None, fact)));
         Ok(facts)
+    }
+
+    /// The messages that have left for the OneIDs that a person had before an undo. The undo has
+    /// removed their outcome rows, so these come from the ledgers.
+    async fn messages_before_undo(&self, campaign: &str, oneid: OneId) -> Result<Vec<OutcomeRow>> {
+        let mut rows = Vec::new();
+        let Some((run, _)) = Run::read(&*self.host, campaign)? else {
+            return Ok(rows);
+        };
+        let mut removed = self.host.removed_oneids(&[oneid], run.started_at).await?;
+        let Some(former) = removed.remove(&oneid) else {
+            return Ok(rows);
+        };
+        for id in run.deliveries() {
+            let channel = self.load_delivery(&id)?.header.spec.channel;
+            let ledger = self.lock_ledger(&id).await?;
+            for entry in ledger.entries() {
+                // The time of an entry is that of sending.
+                let outcome = match entry.outcome {
+                    Outcome::Delivered => Outcome::Accepted,
+                    other => other,
+                };
+                if outcome.may_arrive() && former.contains(&entry.oneid) {
+                    let mut row = run.row(oneid, entry.time, outcome.name());
+                    row.channel.clone_from(&channel);
+                    rows.push(row);
+                }
+            }
+            ledger.release_if_idle();
+        }
+        Ok(rows)
     }
 
     /// Whether an undo has removed people whose entries no other person has taken over.
@@ -218,16 +256,20 @@ fn entry_conditions(spec: &CampaignSpec) -> Vec<String> {
     conditions
 }
 
+fn reloaded() -> Message {
+    message!(
+        "why_reloaded",
+        "was loaded again after an undo, and had entered before: messages that were sent then are \
+         not repeated"
+    )
+}
+
 /// An outcome row as a sentence; `None` if it explains nothing.
 fn happened(row: &OutcomeRow) -> Option<Message> {
     let channel = &row.channel;
     let cause = cause(&row.reason);
     Some(match row.event.as_str() {
-        "entered" if row.reason == reason::RELOADED => message!(
-            "why_reloaded",
-            "was loaded again after an undo, and had entered before: messages that were sent then \
-             are neither listed nor repeated"
-        ),
+        "entered" if row.reason == reason::RELOADED => reloaded(),
         "pending" if row.reason == reason::RECALLED => message!(
             "why_recalled",
             "had a task on `{channel}` taken back from staff: if they sent it at that moment, a \

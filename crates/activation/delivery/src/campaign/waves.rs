@@ -29,7 +29,7 @@ use crate::{
 
 const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
 /// How far back the usual traffic is taken from, so that it includes a monthly peak.
-const HISTORY: i64 = 35 * MICROS_PER_DAY;
+pub(super) const HISTORY: i64 = 35 * MICROS_PER_DAY;
 /// An hour may have this many times the entries of the busiest usual hour.
 pub(super) const USUAL_FACTOR: u64 = 3;
 /// The lowest limit per hour, and that of a campaign with less than `LEARNING_TIME` of history.

@@ -152,6 +152,41 @@ async fn a_load_is_held_if_it_is_large_for_the_business_and_live_events_are_not(
     assert_eq!(batch(Some(4), 300).await, (1_150, None));
 }
 
+/// Loads a keyed table in which the rows of these people have changed.
+fn load_export(cluster: &Cluster, numbers: Range<u32>) {
+    let now = cluster.now();
+    let mut people = cluster.people();
+    let first = people.keyed_loads.last().map_or(0, |rows| rows.end);
+    let end = first + i64::from(numbers.end - numbers.start);
+    for number in numbers {
+        people.add_event(number, "orders", now, json!({}));
+    }
+    people.keyed_loads.push(first..end);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_campaign_compares_an_export_with_the_changes_in_earlier_ones() {
+    let held = |people: u64| (0, Some((people, WaveCause::Bulk)));
+    // The first export has the whole history, and is not enough to say what is usual.
+    for (weeks, changed, expected) in [
+        (2, 150, (150, None)),
+        (2, 400, held(400)),
+        (1, 150, held(150)),
+    ] {
+        let cluster = cluster_of(0, 2_000).await;
+        for numbers in [0..1_000, 1_000..1_120].into_iter().take(weeks) {
+            load_export(&cluster, numbers);
+            cluster.skip(7 * DAY).await;
+        }
+        let on_order = json!({"event": {"table": "orders"}});
+        let keys = json!({"start": on_order, "steps": [{"condition": "true"}]});
+        start(&cluster, keys).await;
+        load_export(&cluster, 1_500..1_500 + changed);
+        sleep(SETTLE).await;
+        assert_eq!(state(&cluster), expected, "{weeks} weeks, {changed} rows");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_person_whom_an_undo_removed_keeps_their_entry() {
     let cluster = cluster_of(0, 0).await;
@@ -169,6 +204,17 @@ async fn a_person_whom_an_undo_removed_keeps_their_entry() {
     assert_eq!(recipients(&cluster, "first"), [0, 1, 12]);
     assert_eq!(recipients(&cluster, "second"), [0, 11]);
     assert_eq!(info(&cluster).entered, 3);
+
+    // An explanation has the messages to the earlier OneID too.
+    let (engine, campaign) = (cluster.engine(), info(&cluster));
+    for (number, messages, is_reloaded) in [(10, 2, true), (11, 2, true), (12, 1, false)] {
+        let facts = engine.explain_campaign("ann", &campaign, oneid(number));
+        let facts = facts.await.unwrap();
+        let count = |text: &str| facts.iter().filter(|fact| fact.1.contains(text)).count();
+        assert_eq!(count("was sent a message on `main`"), messages, "{facts:?}");
+        assert_eq!(count("had entered before") == 1, is_reloaded, "{facts:?}");
+        assert_eq!(count("has not entered"), 0, "{facts:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
