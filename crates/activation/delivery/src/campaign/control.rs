@@ -237,6 +237,7 @@ impl Engine {
             versions: version.transpose()?.into_iter().collect(),
             successors: Default::default(),
             is_moving: false,
+            unmovable: None,
             editor: String::new(),
             approvals: Default::default(),
             spec,

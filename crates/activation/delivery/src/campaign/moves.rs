@@ -10,7 +10,7 @@ use tagma_core::{Value, catalog::RecordChange, message};
 use super::{
     CampaignInfo, Step,
     documents::CampaignRecords,
-    journal::unchanged,
+    journal::{Journal, unchanged},
     runner::{Changes, Event, Runner},
     state::{Member, Phase, Run, run_key},
     version::Journey,
@@ -99,6 +99,21 @@ fn has_inputs(old: &Journey<'_>, new: &Journey<'_>) -> bool {
         && conditions.all(|one| old.conditions.contains(one))
 }
 
+/// The version of a member who can move to `new`, which must be the current one.
+fn version_to_leave<'v, 'r>(
+    member: &Member,
+    movable: &'v BTreeMap<u16, Journey<'r>>,
+    new: &Journey<'_>,
+) -> Option<&'v Journey<'r>> {
+    let old = movable
+        .get(&member.version)
+        .filter(|_| member.is_active())?;
+    let has_place = new.nodes.iter().any(|node| node.number == member.step());
+    let mut paths = member.earlier_paths.iter();
+    let knows_clicks = paths.all(|path| movable.contains_key(&path.0));
+    (has_place && knows_clicks && (member.has_row() || has_inputs(old, new))).then_some(old)
+}
+
 impl Run {
     /// The earlier versions whose people can move, by number.
     fn movable_versions(&self) -> Result<BTreeMap<u16, Journey<'_>>> {
@@ -119,8 +134,14 @@ impl Run {
         Ok(versions)
     }
 
-    /// The number of entries that can move.
+    /// The number of entries that can move. Before a move is requested, it is a maximum.
     pub(super) fn movable_people(&self) -> Result<u64> {
+        let unmovable = self.unmovable.filter(|_| self.is_moving).unwrap_or(0);
+        Ok(self.people_at_kept_steps()?.saturating_sub(unmovable))
+    }
+
+    /// The number of entries whose version and step allow a move.
+    fn people_at_kept_steps(&self) -> Result<u64> {
         let movable = self.movable_versions()?;
         let versions = self.versions.iter();
         let versions = versions.filter(|version| movable.contains_key(&version.number));
@@ -140,16 +161,40 @@ impl Engine {
     pub async fn move_to_current_version(&self, name: &str) -> Result<CampaignInfo> {
         self.require_level(MOVES_LEVEL, "moving people to another version")?;
         self.adopt_edit(name).await?;
+        let unmovable = self.count_unmovable(name).await?;
         for attempt in 1.. {
-            let changes = self.stage_move(name)?;
+            let changes = self.stage_move(name, unmovable)?;
             if self.attempt_control(name, changes, attempt).await? {
                 break;
             }
         }
-        self.campaign(name)
+        let mut info = self.campaign(name)?;
+        if !info.is_moving {
+            info.movable_people = info.movable_people.saturating_sub(unmovable);
+        }
+        Ok(info)
     }
 
-    fn stage_move(&self, name: &str) -> Result<Vec<RecordChange>> {
+    /// The number of entries that cannot move, although their version and step can.
+    async fn count_unmovable(&self, name: &str) -> Result<u64> {
+        let Some((run, record)) = Run::read(&*self.host, name)? else {
+            return Ok(0);
+        };
+        let candidates = run.people_at_kept_steps()?;
+        if candidates == 0 {
+            return Ok(0);
+        }
+        let _one_at_a_time = self.campaigns.report.lock().await;
+        let mut members = Journal::<Member>::default();
+        members.load(&*self.host, Some(&record)).await?;
+        let movable = run.movable_versions()?;
+        let new = run.journey(run.version())?;
+        let all = members.items().iter();
+        let moving = all.filter(|member| version_to_leave(member, &movable, &new).is_some());
+        Ok(candidates.saturating_sub(moving.count() as u64))
+    }
+
+    fn stage_move(&self, name: &str, unmovable: u64) -> Result<Vec<RecordChange>> {
         let records = CampaignRecords::read(&*self.host, name);
         let saved = records.stored(name)?.spec;
         let run = records.decode_run()?.filter(|run| !run.has_ended());
@@ -167,10 +212,11 @@ impl Engine {
                 name
             )));
         }
-        if run.is_moving || run.movable_people()? == 0 {
+        if run.is_moving || run.people_at_kept_steps()? <= unmovable {
             return Ok(Vec::new());
         }
         run.is_moving = true;
+        run.unmovable = (unmovable > 0).then_some(unmovable);
         let objects = record.objects.iter().cloned().collect();
         let expected = unchanged(Some(record));
         Ok(vec![put_record(run_key(name), expected, &run, objects)])
@@ -186,15 +232,9 @@ impl Runner {
         let new = self.run.journey(version)?;
         let movable = self.run.movable_versions()?;
         for (index, member) in self.roster.members().iter().enumerate() {
-            let Some(old) = movable.get(&member.version) else {
+            let Some(old) = version_to_leave(member, &movable, &new) else {
                 continue;
             };
-            let has_place = member.is_active() && self.run.rank(version, member.step()).is_some();
-            let mut paths = member.earlier_paths.iter();
-            let knows_clicks = paths.all(|path| movable.contains_key(&path.0));
-            if !has_place || !knows_clicks || !(member.has_row() || has_inputs(old, &new)) {
-                continue;
-            }
             let moved = moved(member, old, &new, version, changes.time)?;
             if let Some(slot) = run.slot_mut(member) {
                 slot.moved_out += 1;
@@ -210,6 +250,7 @@ impl Runner {
             }
         }
         run.is_moving = changes.members.len() == MEMBERS_PER_COMMIT;
+        run.unmovable = run.unmovable.filter(|_| run.is_moving);
         let indexes = Vec::from_iter(changes.members.iter().map(|member| member.0));
         self.commit(run, changes).await?;
         // The new version can wait for something else, and read more of the row.

@@ -103,6 +103,9 @@ pub(crate) struct Run {
     /// Whether the members of earlier versions are to be moved to the current one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_moving: bool,
+    /// While they are: how many entries cannot move, although their version and step can.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unmovable: Option<u64>,
     /// The user who made the last edit that took effect, or empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) editor: String,

@@ -136,13 +136,13 @@ pub(super) fn print(campaign: Option<Campaign>, console: &mut Console) -> Result
     let movable = quantity(answer.movable_people, "person", "people");
     if answer.is_moving && answer.state == "paused" {
         console.note(&format!(
-            "moving up to {movable} to the current version when the campaign resumes"
+            "moving {movable} to the current version when the campaign resumes"
         ));
     } else if answer.is_moving {
-        console.note(&format!("moving up to {movable} to the current version"));
+        console.note(&format!("moving {movable} to the current version"));
     } else if answer.movable_people > 0 {
         console.note(&format!(
-            "to move {movable} to the current version: `tagma campaign move {}`",
+            "to move up to {movable} to the current version: `tagma campaign move {}`",
             answer.name
         ));
     }

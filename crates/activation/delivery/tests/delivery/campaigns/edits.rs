@@ -266,6 +266,35 @@ async fn moved_people_keep_their_step_and_their_waited_time_and_repeat_nothing()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_move_counts_only_the_entries_that_it_takes() {
+    let cluster = cluster_of(0, 2).await;
+    let on_order = |steps: Json| json!({"start": {"event": {"table": "orders"}}, "steps": steps});
+    let order = async |number: u32| {
+        cluster.add_event(number, "orders", json!({"store": "north"}));
+        sleep(SETTLE).await;
+    };
+    let wait = json!({"id": "rest", "wait": "1d"});
+    start(&cluster, on_order(json!([wait, send("a")]))).await;
+    order(0).await;
+    // Person 0 follows no row and has not stored the store, so only person 1 can move.
+    let store = send("{{ event.store }}");
+    let second = on_order(json!([wait, send("a"), store]));
+    save(&cluster, &second).await.unwrap();
+    order(1).await;
+    control(&cluster, "pause").await;
+    let third = on_order(json!([wait, send("a"), store, send("c")]));
+    save(&cluster, &third).await.unwrap();
+    let moving = cluster.engine().move_to_current_version("c").await.unwrap();
+    assert_eq!((moving.is_moving, moving.movable_people), (true, 1));
+    assert_eq!(info(&cluster).movable_people, 1);
+    control(&cluster, "resume").await;
+    sleep(SETTLE).await;
+    assert_eq!(rows(&cluster, "moved_in", ""), [1]);
+    let again = cluster.engine().move_to_current_version("c").await.unwrap();
+    assert_eq!((again.is_moving, again.movable_people), (false, 0));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_campaign_from_before_the_upgrade_can_be_edited_after_it() {
     let cluster = cluster_of(0, 2).await;
     cluster.people().feature_level = Some(JOURNEYS_LEVEL - 1);
