@@ -39,9 +39,13 @@ pub(super) async fn get_campaign(
     let access = context.delivery_access().await;
     let info = access.campaign(&engine, &request.name)?;
     let warnings = campaign_warnings(context, &info).await;
+    let caps = engine.campaign_caps_warnings(&info);
+    let (mut texts, mut details) = tagma_proto::messages_to_wire(&caps);
+    texts.extend(warning_texts(&warnings));
+    details.extend(warning_details(&warnings));
     let campaign = Some(pb::Campaign {
-        warnings: warning_texts(&warnings),
-        warning_details: warning_details(&warnings),
+        warnings: texts,
+        warning_details: details,
         ..campaign(context, info)
     });
     Ok(pb::GetCampaignResponse { campaign })
@@ -96,6 +100,8 @@ pub(super) async fn control_campaign(
         let spec = CampaignSpec::parse(&known.json)?;
         warnings = enforce_launch_check(context, Launch::Campaign(&spec)).await?;
         warnings.extend(engine.expiry_suggestions(&spec));
+    } else if ["start", "resume"].contains(&request.action.as_str()) {
+        warnings = engine.campaign_caps_warnings(&known);
     }
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     let (author, name) = (context.author(), &request.name);

@@ -161,7 +161,8 @@ pub(super) async fn get_delivery(
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;
     let view = access.delivery(&engine, &request.id)?;
-    let found = delivery_warnings(context, &view).await;
+    let mut found = delivery_warnings(context, &view).await;
+    found.extend(engine.delivery_caps_warning(&view));
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&found);
     let delivery = Some(pb::Delivery {
         warnings,
@@ -195,7 +196,13 @@ pub(super) async fn control_delivery(
             engine.review_delivery(&request.id, &review).await?
         }
     };
-    let delivery = Some(delivery(context, changed));
+    let found = Vec::from_iter(engine.delivery_caps_warning(&changed));
+    let (warnings, warning_details) = tagma_proto::messages_to_wire(&found);
+    let delivery = Some(pb::Delivery {
+        warnings,
+        warning_details,
+        ..delivery(context, changed)
+    });
     Ok(pb::ControlDeliveryResponse { delivery })
 }
 

@@ -20,7 +20,8 @@ use tagma_core::{
 
 use super::record::all;
 use crate::{
-    DeliveryPolicy, Engine, Error, Result,
+    DeliveryPolicy, DeliveryView, Engine, Error, Result,
+    campaign::{CampaignInfo, CampaignState, Step},
     codec::{from_record, to_json},
     spec::ChannelDocument,
 };
@@ -113,6 +114,31 @@ impl Engine {
         let restore = self.host.record(RESTORE_KEY);
         let policy = self.delivery_policy()?;
         incomplete_caps_warning(restore.as_ref(), channel, &policy, self.host.now())
+    }
+
+    /// [`Self::check_restored_caps`] for a campaign that has started. A restore pauses it, and it
+    /// resumes without a launch check.
+    pub fn campaign_caps_warnings(&self, campaign: &CampaignInfo) -> Vec<Message> {
+        if matches!(campaign.state, CampaignState::Draft | CampaignState::Ended) {
+            return Vec::new();
+        }
+        let messages = campaign.live_spec.steps.iter().flat_map(Step::messages);
+        let channels = BTreeSet::from_iter(messages.map(|one| one.channel.as_str()));
+        let channels = channels.into_iter();
+        Vec::from_iter(channels.filter_map(|name| self.channel_caps_warning(name)))
+    }
+
+    /// As [`Self::campaign_caps_warnings`], for a delivery.
+    pub fn delivery_caps_warning(&self, delivery: &DeliveryView) -> Option<Message> {
+        let warning = self.channel_caps_warning(&delivery.spec.channel);
+        warning.filter(|_| delivery.state.is_active())
+    }
+
+    /// A channel or a policy that cannot be read is reported when a message needs it.
+    fn channel_caps_warning(&self, name: &str) -> Option<Message> {
+        self.host.record(RESTORE_KEY)?;
+        let channel = self.channel_view(name).ok()?.document;
+        self.check_restored_caps(&channel).ok()?
     }
 
     /// Rejects a `delivery` or a `campaign` that [`mark_later_sends`] has marked.

@@ -178,3 +178,25 @@ async fn a_wrong_or_outdated_policy_is_rejected() {
     assert_eq!(outdated.await.unwrap_err().kind(), ErrorKind::Conflict);
     assert_eq!(engine.delivery_policy().unwrap().caps.len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn what_was_launched_before_a_restore_warns_of_incomplete_caps() {
+    let cluster = cluster_of(0, 1).await;
+    set_caps(&cluster, 1, &[]).await;
+    let steps = json!([{"wait": "1d"}, campaigns::send("a"), campaigns::send("b")]);
+    campaigns::start(&cluster, json!({"steps": steps})).await;
+    let paused = campaigns::control(&cluster, "pause").await;
+    let step = cluster.view(&paused.steps[1].deliveries[0]);
+    let engine = cluster.engine();
+    assert!(engine.campaign_caps_warnings(&paused).is_empty());
+
+    let body = json!({"restored_at": cluster.now()}).to_string();
+    let key = "sent-after-backup/restore";
+    cluster.commit(&[RecordChange::put(key, Expected::Any, body)]);
+    let warnings = engine.campaign_caps_warnings(&paused);
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    assert!(warnings[0].contains("channel `main`"), "{warnings:?}");
+    assert!(engine.delivery_caps_warning(&step).is_some());
+    cluster.skip(8 * DAY).await;
+    assert!(engine.campaign_caps_warnings(&paused).is_empty());
+}
