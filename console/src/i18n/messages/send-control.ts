@@ -41,7 +41,7 @@ export default {
   consent_value_absent: "“{column}”中未找到“{value}”，请检查拼写；其他取值均视为拒绝",
   why_maybe_reloaded:
     "可能曾以之前的 OneID 进入活动：撤销导入时移除了本活动的部分客户及其记录，以下仅针对当前 OneID",
-  why_reloaded: "撤销导入后被重新导入，此前已进入过活动；当时发出的消息不在此列出，也不会重发",
+  why_reloaded: "撤销导入后被重新导入，此前已进入过活动；当时发出的消息不会重发",
   why_recalled: "“{channel}”的任务已从员工处撤回；若员工恰在此时发送，新任务会造成重复",
   why_draft: "活动尚未启动",
   why_paused: "活动已暂停",
