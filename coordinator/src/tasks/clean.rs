@@ -80,7 +80,8 @@ async fn run(job: &Job, prefixes: &'static [&'static str], limits: CleanLimits) 
 
 /// Ends backups that nobody has extended.
 async fn end_expired(raft: &RaftNode) -> Result<()> {
-    let (catalog, now) = (raft.catalog(), now_micros());
+    let catalog = raft.catalog();
+    let now = catalog.expiry_time(now_micros());
     let expired = catalog.backups.iter().filter(|(_, at)| **at < now);
     let expired: Vec<LogIndex> = expired.map(|(backup, _)| *backup).collect();
     for backup in expired {

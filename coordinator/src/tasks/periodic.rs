@@ -42,7 +42,8 @@ pub(super) async fn store_refusals(context: &Context) -> Result<()> {
 #[boxed]
 pub(super) async fn advance_floor(context: &Context, kept: Duration) -> Result<()> {
     let catalog = context.catalog();
-    let oldest = now_micros() - i64::try_from(kept.as_micros()).unwrap_or(i64::MAX);
+    let now = catalog.expiry_time(now_micros());
+    let oldest = now - i64::try_from(kept.as_micros()).unwrap_or(i64::MAX);
     let newest_expired = catalog
         .stamps
         .iter()
@@ -64,7 +65,7 @@ pub(super) async fn expire_letters(context: &Context, kept: Duration) -> Result<
         return Ok(());
     }
     let kept_us = i64::try_from(kept.as_micros()).unwrap_or(i64::MAX);
-    let expired = catalog.due_letters(kept_us, now_micros());
+    let expired = catalog.due_letters(kept_us, catalog.expiry_time(now_micros()));
     if expired.is_some() {
         let command = Command::ExpireLetters { kept_us, expired };
         propose_accepted(&context.raft, command, None).await?;

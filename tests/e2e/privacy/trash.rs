@@ -172,17 +172,21 @@ fn a_clock_that_was_a_year_ahead_hides_no_row_after_its_correction() -> Result<(
     client.ask(&["apply", "-f", &write(&server, "visits.yaml", table)?])?;
     load(&server, "visits", VISITS, &[visit("ann", "", 20, 1)])?;
     let visitors = "EXISTS (SELECT 1 FROM visits)";
+    let sum = "aggregate: {table: visits, function: sum, column: amount, days: 30}";
+    let early = format!("tag: early\nlive: true\n{sum}\n");
+    client.ask(&["apply", "-f", &write(&server, "early.yaml", &early)?])?;
 
     let year_us = 365 * tagma_core::time::MICROS_PER_DAY;
     server.relaunch(Some(&format!("clock.ahead=return({year_us})")))?;
     server.wait_ready()?;
     wait_for_count(&client, visitors, 0)?;
+    client.until_done(&["tag", "run"])?;
     kill_and_restart(&mut server)?;
     wait_for_count(&client, visitors, 1)?;
+    wait_for_count(&client, "early > 0", 1)?;
 
     let report = load(&server, "visits", VISITS, &[visit("bob", "", 1, 2)])?;
     ensure!(report["expired_before"].is_null(), "{report}");
-    let sum = "aggregate: {table: visits, function: sum, column: amount, days: 30}";
     let tags = format!("tag: spent\n{sum}\n---\ntag: spent_live\nlive: true\n{sum}\n");
     client.ask(&["apply", "-f", &write(&server, "tags.yaml", &tags)?])?;
     client.until_done(&["tag", "run"])?;

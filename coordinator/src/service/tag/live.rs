@@ -41,8 +41,8 @@ pub(super) struct LiveRun {
 
 impl LiveRun {
     /// Sets the clocks from the log's time of the run's first entry. A `requested` time replaces it
-    /// until the next tick. The log's time stays ahead after a wrong clock is corrected: a tag that
-    /// has followed it returns to the wall clock with a manual run.
+    /// until the next tick. The log's time stays ahead after a wrong clock is corrected, so the
+    /// wall clock replaces it then.
     ///
     /// # Errors
     /// Invalid for an unknown time zone or a time that is out of range.
@@ -62,7 +62,9 @@ impl LiveRun {
             let version = catalog.version_at(tag.name.as_str(), index);
             let last = version.and_then(|version| Some(version.live.as_ref()?.clock?.now));
             let reference = if is_manual { requested } else { last };
-            let opened = if reference.is_some_and(|time| time.0 > wall_us) {
+            let logged_tick = tag.next_tick(logged, zone).map_err(invalid)?;
+            let is_wrong = catalog.is_from_wrong_clock(logged_tick.0, wall_us);
+            let opened = if !is_wrong && reference.is_some_and(|time| time.0 > wall_us) {
                 logged
             } else {
                 AsOf(logged.0.min(wall_us))

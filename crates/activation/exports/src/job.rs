@@ -129,7 +129,8 @@ impl Job {
     async fn expire(&mut self, export: &Export) -> Result<()> {
         let (host, now) = (self.host.as_ref(), self.host.now());
         let purge = purge_index(&host.catalog());
-        let mark = |state: &mut ExportState| mark_expired(state, export.definition(), purge, now);
+        let time = host.catalog().expiry_time(now);
+        let mark = |state: &mut ExportState| mark_expired(state, export.definition(), purge, time);
         let marked = export.update(host, &mark).await?;
         let inputs = (export.document_revision, purge);
         if now >= self.next_sweep || inputs != self.swept_for || marked.state != export.state {

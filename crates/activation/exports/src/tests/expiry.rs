@@ -50,6 +50,19 @@ async fn the_last_snapshot_expires_while_the_export_is_paused_or_failing() {
 }
 
 #[tokio::test]
+async fn a_leap_of_the_clock_deletes_no_snapshot_within_an_hour() {
+    let host = FakeHost::new("tags: all\nmax_age: 3d");
+    let mut job = host.job();
+    host.run(&mut job).await;
+    for (elapsed, snapshots) in [(365 * DAY, 1), (HOUR - 1, 1), (1, 0)] {
+        host.advance(elapsed);
+        host.0.lock().apply(Command::Barrier).unwrap();
+        job.poll().await.unwrap();
+        host.assert_snapshots(snapshots);
+    }
+}
+
+#[tokio::test]
 async fn only_the_exports_own_files_are_deleted_including_those_of_a_deposed_leader() {
     let host = FakeHost::new("tags: all\nkeep: 1");
     let mut job = host.job();

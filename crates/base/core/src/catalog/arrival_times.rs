@@ -1,4 +1,5 @@
-//! When rows arrived, after their log index is no longer readable.
+//! When rows arrived, after their log index is no longer readable, and what the log's times show of
+//! a wrong clock.
 //!
 //! A row stores only the index of its entry. This map keeps the time of the first entry with rows
 //! in each minute, and for older entries in each hour, so it grows by at most 8,784 items a year.
@@ -6,11 +7,16 @@
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{level::ROW_CHANGES_LEVEL, state::Catalog};
+use super::{grace_period::GRACE_PERIOD_LEVEL, level::ROW_CHANGES_LEVEL, state::Catalog};
 use crate::id::{AsOf, LogIndex, RowSeq};
 
 const MINUTE_MICROS: i64 = 60 * 1_000_000;
 const HOUR_MICROS: i64 = 60 * MINUTE_MICROS;
+
+/// No schedule records a time this far ahead: a live tag's next tick is at most 25 hours away.
+const AHEAD_MAX_MICROS: i64 = 48 * HOUR_MICROS;
+/// A longer time between two entries may be a leap of the clock.
+const GAP_MAX_MICROS: i64 = 7 * 24 * HOUR_MICROS;
 
 /// Minutes with writes that are kept: 30 days, if rows arrive all the time.
 const MINUTES_MAX: usize = 30 * 24 * 60;
@@ -95,6 +101,38 @@ impl Catalog {
         let exact = stamps.take_while(|(_, stamp)| **stamp < instant_us).last();
         let last_old = last_old.max(exact.map(|(index, _)| *index));
         last_old.map_or(0, |index| RowSeq::end_of(index).0)
+    }
+
+    /// Whether `time` was recorded by a clock that was ahead, or by the log's time, which stays
+    /// ahead after it. If `now` precedes the whole log, it is more likely that `now` is wrong.
+    pub fn is_from_wrong_clock(&self, time: i64, now: i64) -> bool {
+        let ArrivalTimes { minutes, hours } = &self.arrival_times;
+        let maps = [&self.stamps, minutes, hours, &self.old_stamps];
+        let firsts = maps
+            .into_iter()
+            .map(|times| times.values().find(|stamp| **stamp > 0));
+        self.level >= GRACE_PERIOD_LEVEL
+            && time.saturating_sub(now) > AHEAD_MAX_MICROS
+            && firsts.flatten().any(|first| *first <= now)
+    }
+
+    /// The time by which to delete old data that has no grace period. It is `now`, except for an
+    /// hour after a leap, in which the clock may be corrected: then it is the time before the leap.
+    pub fn expiry_time(&self, now: i64) -> i64 {
+        if self.stamp > now.saturating_add(HOUR_MICROS) {
+            return now;
+        }
+        let mut later = now;
+        for (_, &stamp) in self.stamps.iter().rev() {
+            if later.saturating_sub(stamp) > GAP_MAX_MICROS {
+                return stamp;
+            }
+            if now.saturating_sub(stamp) >= HOUR_MICROS {
+                break;
+            }
+            later = stamp;
+        }
+        now
     }
 
     /// Records the time of the current entry, which has rows. Older versions record nothing.

@@ -193,6 +193,7 @@ impl Catalog {
         !is_same
             || start < self.floor
             || clock.is_some_and(|clock| clock.next_tick.0 <= now.0)
+            || clock.is_some_and(|clock| self.is_from_wrong_clock(clock.next_tick.0, now.0))
             || inputs.values().any(is_newer)
             || (start < self.defined && self.reads_redefined(version))
     }

@@ -83,9 +83,13 @@ fn due_instant(catalog: &Catalog, schedule: &Schedule, due: &Due, now: i64) -> O
     if due.owed.is_some_and(|owed| is_running(owed.job)) {
         return None;
     }
-    let newest = schedule.last_until(now).filter(|newest| *newest > due.last);
-    let Some(newest) = newest else {
-        due.owed.filter(|owed| owed.not_before <= now)?;
+    let is_wrong = |time| catalog.is_from_wrong_clock(time, now);
+    // The second check is the one with which the catalog accepts an earlier instant.
+    let is_corrected = |newest| is_wrong(due.last) && catalog.is_from_wrong_clock(due.last, newest);
+    let newest = schedule.last_until(now);
+    let Some(newest) = newest.filter(|&newest| newest > due.last || is_corrected(newest)) else {
+        due.owed
+            .filter(|owed| owed.not_before <= now || is_wrong(owed.not_before))?;
         return Some((due.last, due.missed));
     };
     let (mut missed, mut at) = (u32::from(due.owed.is_some()), due.last);

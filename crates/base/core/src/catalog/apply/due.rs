@@ -73,7 +73,7 @@ impl Catalog {
             )));
         }
         let is_again = as_of == due.last && due.owed.is_some();
-        match as_of > due.last || is_again {
+        match as_of > due.last || is_again || self.is_from_wrong_clock(due.last, as_of) {
             true => Ok(definition),
             false => Err(conflict(format!(
                 "tag `{name}` has already run for this scheduled time"

@@ -217,3 +217,23 @@ fn a_cancelled_run_is_not_begun_again_and_blames_nobody() {
     assert_eq!((ended.opened, ended.ended), (10 * SECOND, 12 * SECOND));
     assert!(ended.is_due && ended.tags == [name("a")]);
 }
+
+#[test]
+fn schedules_and_retries_return_to_a_corrected_clock() {
+    const YEAR: i64 = 365 * 86_400;
+    let mut world = World::new(&["a"]);
+    let level = crate::catalog::GRACE_PERIOD_LEVEL;
+    world.at(2, Command::RaiseLevel { level });
+    let ahead = world.job(YEAR, YEAR, &["a"]);
+    world.publish(YEAR, ahead, &["a"]);
+    assert!(world.due(-YEAR).is_empty(), "a clock before the whole log");
+
+    assert_eq!(world.due(25), [(20, vec!["a"], 0)]);
+    let lost = world.job(25, 20, &["a"]);
+    world.fail(25, lost, JobEnd::Lost);
+    assert_eq!(world.due(26), [(20, vec!["a"], 0)]);
+    let retried = world.job(26, 20, &["a"]);
+    world.publish(26, retried, &["a"]);
+    assert!(world.due(29).is_empty());
+    assert_eq!(world.due(30), [(30, vec!["a"], 0)]);
+}
