@@ -25,6 +25,9 @@ impl Export {
             return Some(now);
         }
         let scheduled = schedule(definition, catalog);
+        if scheduled.is_some() && catalog.is_from_wrong_clock(state.served_until, now) {
+            return Some(now);
+        }
         let scheduled = scheduled.and_then(|schedule| schedule.next_after(state.served_until));
         scheduled.into_iter().chain(state.retry_at).min()
     }

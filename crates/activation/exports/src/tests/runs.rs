@@ -188,3 +188,14 @@ async fn the_next_leader_deletes_the_partial_snapshot_of_an_export_whose_files_a
     assert!(world.files.keys().eq(complete.keys()));
     assert!(world.node.catalog.records.is_empty() && world.node.catalog.pins.is_empty());
 }
+
+#[tokio::test]
+async fn a_schedule_continues_after_a_clock_that_was_ahead() {
+    let host = FakeHost::new("tags: all\nschedule: '@daily'");
+    host.node().catalog.level = tagma_core::catalog::GRACE_PERIOD_LEVEL;
+    for (elapsed, snapshots) in [(365 * DAY, 1), (HOUR - 365 * DAY, 2), (HOUR, 2)] {
+        host.advance(elapsed);
+        host.job().poll().await.unwrap();
+        host.assert_snapshots(snapshots);
+    }
+}
