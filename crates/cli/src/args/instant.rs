@@ -1,8 +1,13 @@
 //! Instants as flags: with an offset they are what they are, without one they are local.
 
-use std::str::FromStr;
+use std::{
+    str::FromStr,
+    time::{SystemTime, UNIX_EPOCH},
+};
 
 use tagma_core::time::{self, TimeError, TimestampText, Zone};
+
+use super::parse_duration;
 
 /// A timestamp or a date as it was written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +37,20 @@ impl FromStr for InstantArg {
     fn from_str(text: &str) -> Result<Self, TimeError> {
         time::parse_timestamp(text).map(Self)
     }
+}
+
+/// Microseconds since the Unix epoch, from an age or a point in time.
+pub(crate) fn parse_time(text: &str) -> Result<i64, String> {
+    if let Ok(age) = parse_duration(text) {
+        let now = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default();
+        return Ok(now.saturating_sub(age).as_micros() as i64);
+    }
+    let time = text
+        .parse::<InstantArg>()
+        .and_then(|time| time.micros(Zone::UTC));
+    time.map_err(|_| "expected an age such as 7d, a date, or a timestamp".to_owned())
 }
 
 #[cfg(test)]

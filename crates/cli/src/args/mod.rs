@@ -17,7 +17,7 @@ pub(crate) use self::csv::CsvArgs;
 pub(crate) use self::duration::{
     parse_backup_age, parse_duration, parse_duration_or_zero, parse_span,
 };
-pub(crate) use self::instant::InstantArg;
+pub(crate) use self::instant::{InstantArg, parse_time};
 pub(crate) use self::overwrite::OverwriteArgs;
 pub(crate) use self::person::{parse_person, resolve_person};
 pub(crate) use self::read_at::{ReadAtArgs, micros, parse_zone};

@@ -1,21 +1,18 @@
 //! `tagma audit …`.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Subcommand;
 use serde::Serialize;
 use serde_json::json;
 use tagma_client::{Connection, Failure};
-use tagma_core::{ErrorKind, time::Zone};
+use tagma_core::ErrorKind;
 use tagma_proto::pb::access::v1::{
     AuditChainHead, AuditRecord, ListAuditRecordsRequest, VerifyAuditLogRequest,
 };
 
 use crate::{
-    args::{InstantArg, parse_duration},
+    args::parse_time,
     console::Console,
     output::{Grid, Instant, quantity, text},
 };
@@ -232,20 +229,6 @@ async fn verify(
         quantity(result.objects, "object", "objects")
     ));
     Ok(())
-}
-
-/// Microseconds since the Unix epoch, from an age or a point in time.
-fn parse_time(text: &str) -> Result<i64, String> {
-    if let Ok(age) = parse_duration(text) {
-        let now = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .unwrap_or_default();
-        return Ok(now.saturating_sub(age).as_micros() as i64);
-    }
-    let time = text
-        .parse::<InstantArg>()
-        .and_then(|time| time.micros(Zone::UTC));
-    time.map_err(|_| "expected an age such as 7d, a date, or a timestamp".to_owned())
 }
 
 fn parse_head(text: &str) -> Result<AuditChainHead, String> {

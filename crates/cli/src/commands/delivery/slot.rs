@@ -12,7 +12,11 @@ use tagma_proto::pb::{
     },
 };
 
-use crate::{args::parse_person, console::Console, output::Grid};
+use crate::{
+    args::{parse_person, parse_time},
+    console::Console,
+    output::Grid,
+};
 
 /// Inspect slots, which choose an offer for each person; define them with `tagma apply`
 #[derive(Debug, Subcommand)]
@@ -39,6 +43,9 @@ pub(crate) enum SlotVerb {
     Report {
         /// Slot name
         name: String,
+        /// Earliest impression: an age such as 7d, or a date or timestamp (UTC without an offset)
+        #[arg(long, value_name = "TIME", value_parser = parse_time)]
+        since: Option<i64>,
     },
     /// Delete a slot; its impressions and clicks stay
     Delete {
@@ -58,7 +65,7 @@ pub(super) async fn run(
         SlotVerb::Show { name, yaml: true } => print_document(name, connection, console).await,
         SlotVerb::Show { name, yaml: false } => show(name, connection, console).await,
         SlotVerb::Decide { person, names } => decide(person, names, connection, console).await,
-        SlotVerb::Report { name } => report(name, connection, console).await,
+        SlotVerb::Report { name, since } => report(name, *since, connection, console).await,
         SlotVerb::Delete { name } => {
             let request = DeleteSlotRequest { name: name.clone() };
             connection.delete_slot(request).await?;
@@ -240,10 +247,15 @@ fn offer_results(offer: &OfferReport) -> Value {
     })
 }
 
-async fn report(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
+async fn report(
+    name: &str,
+    since: Option<i64>,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<(), Failure> {
     let request = GetSlotReportRequest {
         name: name.to_owned(),
-        since_unix_us: None,
+        since_unix_us: since,
     };
     let report = connection.get_slot_report(request).await?;
     let mut rows = Vec::from_iter(report.offers.iter().map(offer_results));
