@@ -786,8 +786,9 @@ export type OfferReport = Message<"tagma.slot.v1.OfferReport"> & {
   /**
    * `positive` or `negative` if the interval of `added_revenue` (without amounts: of
    * `added_conversion_rate`) excludes 0, and otherwise `unclear`. Without intervals: `no_goal`,
-   * `no_holdout` or `too_little_data` (a group has fewer than 30 people, or both together have
-   * fewer than 10 conversions).
+   * `no_holdout`, `too_little_data` (a group has fewer than 30 people, or both together have
+   * fewer than 10 conversions) or `holdout_changed` (a group is that small without the people
+   * whom a change of the hold-out has moved: set `since_unix_us` to a time after the change).
    *
    * @generated from field: string verdict = 11;
    */
