@@ -1,1 +1,1 @@
-import{j as e}from"./index.js";import{Fn as t}from"./vendor.js";var n=t();function r({children:t}){return n.jsx(`pre`,{className:e.code,children:t})}export{r as t};
+import{j as e}from"./index.js";import{In as t}from"./vendor.js";var n=t();function r({children:t}){return n.jsx(`pre`,{className:e.code,children:t})}export{r as t};

@@ -1,1 +1,1 @@
-import{d as e}from"./index.js";import{Fn as t}from"./vendor.js";var n=t();function r({count:t,people:r,title:i,style:a,...o}){return n.jsx(`div`,{...o,"aria-hidden":!0,"data-people":t?.toString(),style:{...a,cursor:t?`pointer`:void 0},onClick:()=>t&&e(r,i)})}export{r as t};
+import{d as e}from"./index.js";import{In as t}from"./vendor.js";var n=t();function r({count:t,people:r,title:i,style:a,...o}){return n.jsx(`div`,{...o,"aria-hidden":!0,"data-people":t?.toString(),style:{...a,cursor:t?`pointer`:void 0},onClick:()=>t&&e(r,i)})}export{r as t};

@@ -1,1 +1,1 @@
-import{a}from"./catalog.js";import{C as t,b as n,c as r}from"./index.js";import{Fn as i}from"./vendor.js";var e=i();function o({name:i}){let o=t(),s=a().data?.tables.find(a=>a.name===i);return s?e.jsx(r,{to:n.table(i),title:i,children:o.name(s)}):i}export{o as t};
+import{a}from"./catalog.js";import{C as t,b as n,c as r}from"./index.js";import{In as i}from"./vendor.js";var e=i();function o({name:i}){let o=t(),s=a().data?.tables.find(a=>a.name===i);return s?e.jsx(r,{to:n.table(i),title:i,children:o.name(s)}):i}export{o as t};

@@ -1,0 +1,1 @@
+function e(e,t){let n=new Date(e).toLocaleString(`sv-SE`,{timeZone:t});return Date.parse(`${n.replace(` `,`T`)}Z`)-e}function t(t,n,r=0){if(!/^[2-9]\d{3}-\d\d-\d\d$/.test(t))return;let i=Date.parse(t)+r*864e5;if(Number.isNaN(i))return;let a=i-e(i,n);return BigInt(i-e(a,n))*1000n}export{t};
