@@ -2,6 +2,7 @@
 
 use super::{
     change::{AccountChange, UserUpdate},
+    oidc::OidcChange,
     state::{Accounts, SecretHash, Token, User, check_account_name},
 };
 use crate::{
@@ -20,6 +21,29 @@ pub(super) const TOKENS_PER_USER_MAX: usize = 100;
 impl Accounts {
     /// Applies one change at the time `stamp`. A rejected change leaves the state as it was.
     pub fn apply(&mut self, change: &AccountChange, stamp: i64) -> Outcome {
+        let outcome = self.apply_without_pruning(change, stamp);
+        if !outcome.is_refusal() {
+            self.prune(stamp);
+        }
+        outcome
+    }
+
+    /// Like [`Self::apply`], but only a change that has a time of its own removes ended tokens, by
+    /// that time. After a clock was ahead, `stamp` stays ahead, and would end every new token.
+    pub(in crate::catalog) fn apply_by_own_time(
+        &mut self,
+        change: &AccountChange,
+        stamp: i64,
+    ) -> Outcome {
+        let time = match change {
+            AccountChange::CreateToken { token, .. } => token.created_at,
+            AccountChange::Oidc(OidcChange::Record { user, .. }) => user.confirmed_at,
+            _ => return self.apply_without_pruning(change, stamp),
+        };
+        self.apply(change, time.min(stamp))
+    }
+
+    fn apply_without_pruning(&mut self, change: &AccountChange, stamp: i64) -> Outcome {
         let mut next = self.clone();
         if let Err(refusal) = next.change(change, stamp) {
             return Outcome::Refused(refusal);
@@ -32,7 +56,6 @@ impl Accounts {
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
-        next.prune(stamp);
         *self = next;
         Outcome::Done
     }

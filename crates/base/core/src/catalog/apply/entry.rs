@@ -2,6 +2,7 @@
 
 use super::super::{
     command::{Command, CreateCluster, Entry},
+    grace_period::GRACE_PERIOD_LEVEL,
     outcome::Outcome,
     state::{Catalog, ClusterInfo, PeopleCounters},
     worker::Assignment,
@@ -124,6 +125,9 @@ impl Catalog {
             Command::Scale(change) => self.scale(index, change),
             Command::SetTimezone { zone } => self.set_timezone(index, zone),
             Command::FinishPurge { through } => self.finish_purge(*through),
+            Command::ChangeAccounts(change) if self.level >= GRACE_PERIOD_LEVEL => {
+                self.accounts.apply_by_own_time(change, self.stamp)
+            }
             Command::ChangeAccounts(change) => self.accounts.apply(change, self.stamp),
             Command::ChangeRecords(changes) => self.change_records(index, changes),
         }
