@@ -76,6 +76,8 @@ pub(crate) fn command_line() -> clap::Command {
     help::grouped(root)
 }
 
+const DEFAULT_ENDPOINT: &str = "http://127.0.0.1:7700";
+
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Global options")]
 struct GlobalArgs {
@@ -85,7 +87,7 @@ struct GlobalArgs {
         global = true,
         env = "TAGMA_ENDPOINT",
         value_name = "URL,…",
-        default_value = "http://127.0.0.1:7700"
+        default_value = DEFAULT_ENDPOINT
     )]
     endpoint: String,
     /// Output format
@@ -359,16 +361,18 @@ fn last_words(command: &Command) -> String {
     words.to_owned()
 }
 
-/// The connection of a command. One that calls no coordinator does not read the credentials.
+/// The connection of a command. One that calls no coordinator ignores endpoint and credentials.
 fn connect(cli: &Cli, console: &mut Console) -> Result<Connection, Failure> {
     let (endpoint, timeout) = (&cli.global.endpoint, cli.global.request_timeout);
     let is_local = match &cli.command {
         Command::Init(args) => args.is_local(),
         Command::Demo(args) => args.is_local(),
+        Command::Cluster(verb) => matches!(verb, ClusterVerb::Recover(_)),
+        Command::Backup(verb) => matches!(verb, BackupVerb::Restore(_)),
         other => matches!(other, Command::Validate(_) | Command::Completion(_)),
     };
     if is_local || cli.command.is_server() {
-        return Connection::new(endpoint, timeout);
+        return Connection::new(DEFAULT_ENDPOINT, timeout);
     }
     let saved_token = crate::commands::access::saved_token;
     let credentials = &cli.global.credentials;

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::{Client, Server, wait_until};
 
 use super::files;
 use crate::deliveries::shop::{Shop, phone, text};
@@ -12,9 +12,8 @@ use crate::deliveries::shop::{Shop, phone, text};
 pub(super) fn recover(server: &Server, flags: &[&str]) -> Result<Value> {
     let store = format!("--store={}/objects", server.data().display());
     let key = format!("--key={}/identity.key", server.data().display());
-    server
-        .client()
-        .ask(&[&["cluster", "recover", store.as_str(), key.as_str()], flags].concat())
+    // No coordinator runs, so a script may have no endpoint.
+    Client::new("").ask(&[&["cluster", "recover", store.as_str(), key.as_str()], flags].concat())
 }
 
 fn oneid(shop: &Shop, member: &str) -> Result<Value> {
