@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use anyhow::{Result, ensure};
 use arrow_flight::sql::client::FlightSqlServiceClient;
 use tagma_proto::channel::connect;
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::{Server, has_crash_points, wait_until};
 
 use super::shell::{PASSWORD, Shell, column, files, start};
 
@@ -207,5 +207,26 @@ fn an_open_server_says_how_to_turn_authentication_on() -> Result<()> {
         guest.fails(line, "start it with --auth")?;
     }
     assert!(!server.data().join("objects/audit").exists());
+    Ok(())
+}
+
+#[test]
+fn logins_and_new_tokens_work_after_a_clock_that_was_a_year_ahead() -> Result<()> {
+    if !has_crash_points()? {
+        println!("skipped: needs the binary with feature failpoints");
+        return Ok(());
+    }
+    let (mut server, password) = start(&[])?;
+    let guest = Shell::new(server.client().endpoint())?;
+    guest.logged_in("admin", &password)?;
+    let year_us = 365 * tagma_core::time::MICROS_PER_DAY;
+    server.relaunch(Some(&format!("clock.ahead=return({year_us})")))?;
+    guest.logged_in("admin", &password)?;
+    server.relaunch(None)?;
+    let admin = guest.logged_in("admin", &password)?;
+    let (_, secret) = admin.create_token("new --role engineer --expires-in 1d")?;
+    // Each new token removes those that have expired.
+    admin.create_token("other --role engineer")?;
+    assert_eq!(admin.with_token(&secret)?.ok("count TRUE")?["count"], 0);
     Ok(())
 }

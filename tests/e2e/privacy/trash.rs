@@ -185,22 +185,6 @@ fn a_clock_that_was_a_year_ahead_hides_no_row_after_its_correction() -> Result<(
     wait_for_count(&client, visitors, 1)?;
     wait_for_count(&client, "early > 0", 1)?;
 
-    let created = client.ask(&[
-        "token",
-        "create",
-        "new",
-        "--role=engineer",
-        "--expires-in=1d",
-    ])?;
-    client.ask(&["token", "create", "other", "--role=engineer"])?;
-    ensure!(created["secret"].is_string(), "{created}");
-    assert_eq!(
-        client
-            .with_token(created["secret"].as_str())
-            .count(visitors)?,
-        1
-    );
-
     let report = load(&server, "visits", VISITS, &[visit("bob", "", 1, 2)])?;
     ensure!(report["expired_before"].is_null(), "{report}");
     let tags = format!("tag: spent\n{sum}\n---\ntag: spent_live\nlive: true\n{sum}\n");
