@@ -531,9 +531,15 @@ async fn summaries_agree_with_the_sql_views() -> Result<()> {
 async fn an_event_that_lists_thousands_of_skus_breaks_no_summary() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    let skus = Vec::from_iter((0..3_000).map(|sku| format!("'sku{sku}'"))).join(", ");
-    let definitions = DEFINITIONS.replace("category <> 'sample'", &format!("category IN ({skus})"));
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", &definitions)?])?;
+    let with_skus = |count: u32| {
+        let skus = Vec::from_iter((0..count).map(|sku| format!("'sku{sku}'"))).join(", ");
+        let condition = format!("category IN ({skus})");
+        let definitions = DEFINITIONS.replace("category <> 'sample'", &condition);
+        store.file("shop.yaml", &definitions)
+    };
+    let rejected = admin.fails("invalid", &["apply", "-f", &with_skus(9_000)?])?;
+    assert!(rejected.contains("reference table"), "{rejected}");
+    admin.ask(&["apply", "-f", &with_skus(3_000)?])?;
     // With more than 10,000 orders, a summary reads the event's SQL view.
     let mut rows = "member,at,number,category,state,paid,back,currency\n".to_owned();
     for (member, orders) in [("ann", 2), ("till", 10_001)] {

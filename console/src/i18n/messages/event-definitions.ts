@@ -14,6 +14,7 @@ export default {
   event_wrong_type: "“{value}”的类型是{found:type}，此处应为{expected:types}",
   event_refund_key: "退款表的订单号字段数必须与订单表相同",
   event_list_too_long: "{key} 最多可以列出 {limit} 项",
+  event_too_large: "业务事件“{name}”过大，请将较长的取值列表导入为维表，再关联该表",
   event_edited_outside_file: "业务事件“{name}”来自配置文件，请同步修改文件，否则下次应用时会被还原",
   exactly_one_key: "以下各项必须且只能填写一项：{keys:list}",
   status_in_two_classes: "状态“{status}”被归入了两类，请只保留一类{first:omit}{second:omit}",

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
-    business_event::{MetricDefinition, resolve_metric},
+    business_event::{EventView, MetricDefinition, resolve_metric},
     catalog::{
         ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, DefinitionKind, DefinitionRef, Origin,
         RequestId,
@@ -15,7 +15,7 @@ use tagma_core::{
     segment::Scope,
 };
 use tagma_insight::events::check_sum;
-use tagma_sql::analyse::summarize;
+use tagma_sql::{analyse::summarize, guard};
 
 use super::{
     definitions::{CatalogService, rejection},
@@ -76,7 +76,33 @@ impl CatalogService {
                 super::table_changes::hidden(),
             ));
         }
+        self.check_view_sizes(view, documents, &zone).await?;
         Ok(edited_file_warnings(view.visible(), documents))
+    }
+
+    /// Rejects an event whose views exceed the limits of SQL, because every reader would fail.
+    async fn check_view_sizes(
+        &self,
+        view: &View,
+        documents: &ApplyDocuments,
+        zone: &str,
+    ) -> Result<()> {
+        for (name, sql) in largest_views(view.visible(), documents, zone) {
+            // The parser needs the stack of these threads.
+            let check = async move { guard::check_text(&sql) };
+            let checked = self.context.sql.run(check).await;
+            let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
+            if let Err(guard::Error::TooLong { .. } | guard::Error::TooMany { .. }) = checked {
+                let message = message!(
+                    "event_too_large",
+                    "business event `{name}` is too large: load its long lists of values as a \
+                     reference table, and add that to `lookups`",
+                    name
+                );
+                return Err(Error::new(ErrorKind::Invalid, message));
+            }
+        }
+        Ok(())
     }
 
     /// Rejects the deletion of an event that a saved SQL query reads.
@@ -224,6 +250,17 @@ fn event_problems(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> 
         }
     }
     problems
+}
+
+/// For each event of the documents, the query that repeats its conditions most often.
+fn largest_views(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> Vec<(Name, String)> {
+    let rest = catalog.without(&documents.removed);
+    let after = StagedCatalog::new(&rest, documents, zone);
+    let views = documents.business_events.iter().filter_map(|event| {
+        let sql = event.view_sql(EventView::Occurrences, &after).ok()?;
+        Some((event.name.clone(), sql))
+    });
+    views.collect()
 }
 
 fn edited_file_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
