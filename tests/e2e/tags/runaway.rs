@@ -6,14 +6,13 @@ use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
 
-/// For a person with 1,000 orders, the join has 10^12 rows.
+/// For a person with 2,000 orders, the join has 8 billion rows, and its hash tables fit in memory.
 const MISTAKE: &str = "
 tag: mistake
 kind: text
 sql: >
-  SELECT oneid, max(md5(concat_ws('', a.amount, b.amount, c.amount, d.amount))) AS value
-  FROM orders a JOIN orders b USING (oneid) JOIN orders c USING (oneid)
-  JOIN orders d USING (oneid) GROUP BY 1
+  SELECT oneid, max(md5(concat_ws('', a.amount, b.amount, c.amount))) AS value
+  FROM orders a JOIN orders b USING (oneid) JOIN orders c USING (oneid) GROUP BY 1
 ";
 
 const SPENT: &str = "
@@ -36,7 +35,7 @@ fn wait_for_run(shop: &Shop, tag: &str, state: &str) -> Result<()> {
 fn a_tag_is_published_beside_a_runaway_of_its_trigger() -> Result<()> {
     for trigger in ["refresh: on_load", "live: true"] {
         let mut shop = Shop::over(Server::start_with(&["--shards=1"])?, "")?;
-        let rows = (0..1_000).map(|amount| format!("a,2026-01-01,soap,{amount}"));
+        let rows = (0..2_000).map(|amount| format!("a,2026-01-01,soap,{amount}"));
         shop.sell(&Vec::from_iter(rows))?;
         shop.apply(&format!("{MISTAKE}{trigger}"))?;
         wait_for_run(&shop, "mistake", "running")?;
