@@ -537,7 +537,7 @@ async fn an_event_that_lists_thousands_of_skus_breaks_no_summary() -> Result<()>
         let definitions = DEFINITIONS.replace("category <> 'sample'", &condition);
         store.file("shop.yaml", &definitions)
     };
-    let rejected = admin.fails("invalid", &["apply", "-f", &with_skus(9_000)?])?;
+    let rejected = admin.fails("invalid", &["apply", "-f", &with_skus(9_950)?])?;
     assert!(rejected.contains("reference table"), "{rejected}");
     admin.ask(&["apply", "-f", &with_skus(3_000)?])?;
     // With more than 10,000 orders, a summary reads the event's SQL view.
