@@ -124,7 +124,9 @@ async fn purge_trash(
     request: pb::PurgeTrashRequest,
 ) -> Result<pb::PurgeTrashResponse> {
     let (table, index) = trash_item(context, &request.table, request.deleted_log_index)?;
-    let log_index = trash::purge(context, &table, index).await?.0;
+    let log_index = trash::purge(context, &table, index, request.expired_rows)
+        .await?
+        .0;
     Ok(pb::PurgeTrashResponse { log_index })
 }
 

@@ -56,7 +56,11 @@ pub enum Error {
         source: codec::Error,
     },
     /// The folder belongs to somebody else.
-    #[error("{path} belongs to {found}, but this node is {expected}", path = path.display())]
+    #[error(
+        "{path} belongs to {found}, but this node is {expected}: check --data, which must be empty \
+         after a recovery",
+        path = path.display()
+    )]
     Foreign {
         /// The file.
         path: PathBuf,

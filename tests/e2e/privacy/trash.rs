@@ -122,6 +122,30 @@ fn a_deleted_table_returns_after_its_name_was_reused_but_no_erased_person() -> R
 }
 
 #[test]
+fn a_purge_removes_only_the_chosen_one_of_several_items_with_a_name() -> Result<()> {
+    let server = start_with_grace()?;
+    let client = server.client();
+    create_notes(&server, &["ann,1,".to_owned()])?;
+    let first = run(client, "table delete notes")?;
+    create_notes(&server, &["bob,2,".to_owned()])?;
+    run(client, "max-age table notes 4d --yes")?;
+    let check_is_ambiguous = || {
+        let several = client.refused(&["trash", "purge", "notes"])?;
+        ensure!(several.message.contains("several items"), "{several:?}");
+        Ok(())
+    };
+    check_is_ambiguous()?;
+    run(client, "trash purge notes --expired-rows")?;
+    let second = run(client, "table delete notes")?;
+    check_is_ambiguous()?;
+    let (first, second) = (&first["index"], &second["index"]);
+    run(client, &format!("trash purge notes --index {second}"))?;
+    run(client, &format!("trash restore notes --index {first}"))?;
+    assert_eq!(numbers(client)?, json!([{"number": 1}]));
+    Ok(())
+}
+
+#[test]
 fn rows_tables_and_anonymous_people_are_removed_when_the_grace_period_ends() -> Result<()> {
     let server = start_with_grace()?;
     let client = server.client();

@@ -155,6 +155,14 @@ fn lines_expire_with_their_order() -> Result<()> {
     shop.run("max-age table orders 500d")?;
     assert_eq!(shop.items()?, "1, 2, 3, 4, 5");
     shop.run("max-age table orders 90d --yes")?;
+    for (alone, reason) in [
+        ("max-age table items 500d", "set the limit on `orders`"),
+        ("trash purge items", "not in the trash"),
+        ("trash restore orders", "raise its limit"),
+    ] {
+        let error = format!("{:?}", shop.run(alone).err());
+        assert!(error.contains(reason), "{alone}: {error}");
+    }
     shop.run("trash purge orders")?;
     shop.run("max-age table orders 500d")?;
     assert_eq!(

@@ -77,9 +77,10 @@ export function Trash({ onlyTables = false }: { onlyTables?: boolean }) {
 function Confirmation({ action, item, onClose }: Choice & { onClose(): void }) {
   const t = useT();
   const request = { table: item.table, deletedLogIndex: item.deletedLogIndex };
+  const expiredRows = !item.deletedLogIndex;
   async function confirm() {
     if (action === "restore") await write(RetentionService.method.restoreTable, request);
-    else await write(RetentionService.method.purgeTrash, request);
+    else await write(RetentionService.method.purgeTrash, { ...request, expiredRows });
   }
   return (
     <ConfirmDialog

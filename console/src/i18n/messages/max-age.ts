@@ -19,6 +19,8 @@ export default {
   not_in_trash: "回收站中没有数据表“{table}”",
   table_in_trash: "数据表“{table}”在回收站中，请先恢复或永久删除",
   table_being_undone: "数据表“{table}”有导入记录正在撤销，请稍后重试",
+  trash_purge_ambiguous: "回收站中有多项名为“{table}”的内容，请选择其中一项",
+  trash_has_only_rows: "数据表“{table}”未被删除，如需找回过期数据，请延长其保留期限",
   trash_ambiguous: "回收站中有多张名为“{table}”的数据表，请选择其中一张",
   restored_name_taken: "名称“{table}”已被使用，无法恢复数据表：请先删除占用该名称的对象",
   restored_parent_missing: "无法恢复数据表“{table}”：请先恢复其父表“{parent}”",

@@ -55,8 +55,10 @@ pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
         });
     }
     for (table, cutoff) in &catalog.row_cutoffs {
-        let is_visible = visible.table_at(table.as_str(), visible.applied).is_some();
-        if let Some(left_us) = cutoff.grace_left_us(grace).filter(|_| is_visible) {
+        // A child's rows expire, return and are purged with those of its parent.
+        let schema = visible.table_at(table.as_str(), visible.applied);
+        let is_listed = schema.is_some_and(|schema| schema.parent.is_none());
+        if let Some(left_us) = cutoff.grace_left_us(grace).filter(|_| is_listed) {
             items.push(TrashItem {
                 table: table.clone(),
                 contents: TrashContents::ExpiredRows(cutoff.max_age),
@@ -65,6 +67,12 @@ pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
         }
     }
     items
+}
+
+async fn has_expired_rows(context: &Context, name: &Name) -> bool {
+    let items = list(context).await;
+    let mut named = items.iter().filter(|item| item.table == *name);
+    named.any(|item| matches!(item.contents, TrashContents::ExpiredRows(_)))
 }
 
 /// The tables in the trash whose columns the caller may see, oldest first.
@@ -98,6 +106,15 @@ pub(crate) async fn restore(
 ) -> Result<LogIndex> {
     context.leads().await;
     let mut names = stored_names(context, name, index);
+    if names.is_empty() && index.is_none() && has_expired_rows(context, name).await {
+        let message = message!(
+            "trash_has_only_rows",
+            "table `{table}` was not deleted: to restore its expired rows, raise its limit with \
+             `tagma max-age table`",
+            table = name
+        );
+        return Err(Error::new(ErrorKind::NotFound, message));
+    }
     let stored = names.pop().ok_or_else(|| Catalog::not_in_trash(name))?;
     if !names.is_empty() {
         let message = message!(
@@ -113,40 +130,37 @@ pub(crate) async fn restore(
     Ok(context.sequencer.change(change, request_id()).await?.index)
 }
 
-/// Ends the grace period of the deleted tables with a name and, without `index`, of the expired
-/// rows of the table that has it now. Returns the last entry, after identities are repaired.
+/// Ends the grace period of one item with a name: the table that was deleted at `index`, the
+/// current table's rows if `expired_rows` is set, or else the only one. Returns the last entry,
+/// after identities are repaired.
 ///
 /// # Errors
-/// NotFound if there is nothing to purge; those of the sequencer.
+/// NotFound if no item matches, Conflict if several do; those of the sequencer.
 pub(crate) async fn purge(
     context: &Context,
     name: &Name,
     index: Option<LogIndex>,
+    expired_rows: bool,
 ) -> Result<LogIndex> {
     context.leads().await;
     let _waiting = MergeWaiters::shared(context).wait();
-    let items = list(context).await;
-    let has_rows = items
-        .iter()
-        .any(|item| item.table == *name && matches!(item.contents, TrashContents::ExpiredRows(_)));
-    let mut last = None;
-    if has_rows && index.is_none() {
-        let catalog = context.catalog();
-        let children = catalog.all_children_of(name, catalog.applied);
-        let mut cutoffs = vec![(name.clone(), RowCutoff::default())];
-        for child in children {
-            cutoffs.push((child.name.clone(), RowCutoff::default()));
+    let has_rows = index.is_none() && has_expired_rows(context, name).await;
+    let mut tables = stored_names(context, name, index);
+    tables.retain(|_| !expired_rows);
+    let last = match (tables.as_slice(), has_rows) {
+        ([], false) => return Err(Catalog::not_in_trash(name).into()),
+        ([], true) => purge_rows(context, name).await?,
+        ([stored], false) => purge_table(context, stored.clone()).await?,
+        _ => {
+            let message = message!(
+                "trash_purge_ambiguous",
+                "the trash has several items named `{table}`: choose a deleted table with \
+                 --index, or the expired rows with --expired-rows",
+                table = name
+            );
+            return Err(Error::new(ErrorKind::Conflict, message));
         }
-        let documents = ApplyDocuments {
-            cutoffs,
-            ..ApplyDocuments::default()
-        };
-        last = Some(context.sequencer.define(documents, request_id()).await?.0);
-    }
-    for stored in stored_names(context, name, index) {
-        last = Some(purge_table(context, stored).await?);
-    }
-    let last = last.ok_or_else(|| Catalog::not_in_trash(name))?;
+    };
     let is_repaired = || {
         context
             .catalog()
@@ -172,6 +186,19 @@ pub(crate) async fn purge_due(context: &Context) -> Result<()> {
         purge_table(context, table.schema.name.clone()).await?;
     }
     Ok(())
+}
+
+async fn purge_rows(context: &Context, name: &Name) -> Result<LogIndex> {
+    let catalog = context.catalog();
+    let mut cutoffs = vec![(name.clone(), RowCutoff::default())];
+    for child in catalog.all_children_of(name, catalog.applied) {
+        cutoffs.push((child.name.clone(), RowCutoff::default()));
+    }
+    let documents = ApplyDocuments {
+        cutoffs,
+        ..ApplyDocuments::default()
+    };
+    Ok(context.sequencer.define(documents, request_id()).await?.0)
 }
 
 async fn purge_table(context: &Context, stored: Name) -> Result<LogIndex> {

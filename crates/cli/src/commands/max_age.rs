@@ -160,6 +160,9 @@ async fn set_table(
              if you keep one"
         ),
     });
+    if change.is_shortened && change.index.is_some() {
+        console.note("`tagma trash list` shows until when a longer limit restores the rows");
+    }
     Ok(())
 }
 

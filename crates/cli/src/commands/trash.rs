@@ -20,7 +20,7 @@ pub(crate) enum TrashVerb {
     /// Restore a deleted table with its rows. To restore expired rows, raise the table's limit
     Restore(ItemArgs),
     /// Permanently remove a deleted table, or the expired rows of a table, now
-    Purge(ItemArgs),
+    Purge(PurgeArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -30,6 +30,15 @@ pub(crate) struct ItemArgs {
     /// Log index of the deletion, to choose among deleted tables with the same name
     #[arg(long)]
     index: Option<u64>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct PurgeArgs {
+    #[command(flatten)]
+    item: ItemArgs,
+    /// Purge the expired rows of the current table, if a deleted one has the same name
+    #[arg(long, conflicts_with = "index")]
+    expired_rows: bool,
 }
 
 pub(crate) async fn run(
@@ -47,13 +56,14 @@ pub(crate) async fn run(
             let response = connection.restore_table(request).await?;
             (&args.table, response.log_index, "restored table")
         }
-        TrashVerb::Purge(args) => {
+        TrashVerb::Purge(PurgeArgs { item, expired_rows }) => {
             let request = PurgeTrashRequest {
-                table: args.table.clone(),
-                deleted_log_index: args.index.unwrap_or(0),
+                table: item.table.clone(),
+                deleted_log_index: item.index.unwrap_or(0),
+                expired_rows: *expired_rows,
             };
             let response = connection.purge_trash(request).await?;
-            (&args.table, response.log_index, "purged the trash of table")
+            (&item.table, response.log_index, "purged the trash of table")
         }
     };
     connection.wait_served(index).await?;
@@ -74,11 +84,14 @@ async fn list(connection: &Connection, console: &mut Console) -> Result<(), Fail
         let table = &item.table;
         let (contents, command) = match item.deleted_log_index {
             0 => (
-                format!("any rows that have just passed {}", item.max_age),
+                format!("its hidden rows older than {}, if any", item.max_age),
                 format!("tagma max-age table {table} AGE"),
             ),
             index => (
-                format!("the table, with {}", quantity(item.rows, "row", "rows")),
+                format!(
+                    "the table, which had received {}",
+                    quantity(item.rows, "row", "rows")
+                ),
                 format!("tagma trash restore {table} --index {index}"),
             ),
         };

@@ -127,7 +127,8 @@ pub(crate) async fn run(args: &RecoverArgs, console: &mut Console) -> Result<(),
             report.index = Some(old.applied.0);
             let time = report.as_of.insert(Instant::new(old.stamp));
             format!(
-                "cluster {} can be recovered up to index {} ({}): pass --yes to replace it",
+                "cluster {} can be recovered up to index {} ({}): once it has stopped, pass --yes \
+                 to replace it",
                 old.cluster_id(),
                 old.applied,
                 time.0

@@ -116,10 +116,10 @@ fn lines(answer: &Answer) -> Vec<String> {
     if answer.in_trash {
         return vec![
             format!("table `{table}` moved to the trash at index {index}"),
-            format!("to take this back, run `tagma trash restore {table}`"),
+            format!("to take this back, run `tagma trash restore {table} --index {index}`"),
             format!(
                 "its people and their merges remain until it is purged: to do that now, run \
-                 `tagma trash purge {table}`"
+                 `tagma trash purge {table} --index {index}`"
             ),
         ];
     }

@@ -207,7 +207,7 @@ pub struct MaxAgeChange {
 /// Sets or removes the maximum age of a table's rows.
 ///
 /// # Errors
-/// As for `Apply`.
+/// Invalid for a child table, and as for `Apply`.
 #[tagma_macros::boxed]
 pub async fn set_max_age(
     connection: &Connection,
@@ -218,6 +218,13 @@ pub async fn set_max_age(
     let listed = connection.list_segments(ListSegmentsRequest::default());
     let planned_definitions_index = listed.await?.definitions_index;
     let mut new = definition(connection, table).await?;
+    // Its document would omit the limit.
+    if let Some(parent) = &new.parent {
+        return Err(Failure::invalid(format!(
+            "the rows of table `{table}` expire with their parent: set the limit on `{}`",
+            parent.table
+        )));
+    }
     let is_shortened = MaxAge::is_shortened(new.max_age, max_age);
     new.max_age = max_age;
     let files = vec![SourceFile {
