@@ -63,6 +63,10 @@ function OfferMenu({ name, edits }: { name: string; edits: Edits }) {
   );
 }
 
+/** The people who qualify and have no higher offer, but still do not get this one. */
+const othersOf = ({ eligible, lost, people }: OfferCount) =>
+  (eligible?.count ?? 0n) - (lost?.count ?? 0n) - (people?.count ?? 0n);
+
 interface ItemProps {
   offer: Offer;
   hasPeers: boolean;
@@ -81,6 +85,7 @@ function OfferItem({ offer, hasPeers, count, edits, onToggle, children }: ItemPr
   });
   const name = titleOf(offer) || t("offer.new");
   const Chevron = children ? ChevronDown : ChevronRight;
+  const others = count ? othersOf(count) : 0n;
   function moveByKey(event: KeyboardEvent) {
     const step = ARROWS[event.key];
     if (!step) return;
@@ -133,6 +138,11 @@ function OfferItem({ offer, hasPeers, count, edits, onToggle, children }: ItemPr
               [t("count.people"), count?.people],
             ]}
           />
+          {others > 0n && (
+            <Text size="xs" c="dimmed" w="100%">
+              {t(hasPeers ? "count.others.split" : "count.others", { count: others })}
+            </Text>
+          )}
         </Group>
         {edits && <OfferMenu name={name} edits={edits} />}
       </Group>

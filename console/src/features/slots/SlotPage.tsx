@@ -1,6 +1,6 @@
 // The page of a saved or new slot: its editor, its report, and saving or deleting it.
-import { Badge, Button, Stack } from "@mantine/core";
-import { useState } from "react";
+import { Badge, Box, Button, Stack } from "@mantine/core";
+import { useRef, useState } from "react";
 import { refresh, useWrite, write } from "@/api";
 import { type Slot, SlotService } from "@/api/gen/tagma/slot/v1/slot_service_pb";
 import { useSession } from "@/api/session";
@@ -71,6 +71,7 @@ export function SlotPage({ listed, start }: { listed?: Slot; start?: SlotDocumen
   const edited = editable && isOwn ? stored : undefined;
   const draft = edited ?? draftOf(saved ? JSON.parse(saved.json) : start, saved?.revision ?? 0n);
   const [checked, setChecked] = useState(false);
+  const top = useRef<HTMLDivElement>(null);
   const [chosen, setTab] = useFragment("tab", "offers");
   const tabs = [
     { value: "offers", label: t("offers") },
@@ -81,12 +82,15 @@ export function SlotPage({ listed, start }: { listed?: Slot; start?: SlotDocumen
   const title = saved ? titleOf(saved) : t("new");
   const json = JSON.stringify(documentOf(draft));
 
+  // The save button stays in view, but errors appear at the top of a long form.
+  const revealErrors = () => top.current?.scrollIntoView({ block: "center" });
   function submit() {
     setChecked(true);
-    if (!slotName(draft) || !isComplete(draft)) return;
+    if (!slotName(draft) || !isComplete(draft)) return revealErrors();
     save.mutate(
       { json, revision: BigInt(draft.revision) },
       {
+        onError: revealErrors,
         onSuccess({ slot }) {
           // The revision is the index of the write, which a follower's list may not include yet.
           refresh(slot?.revision);
@@ -129,7 +133,8 @@ export function SlotPage({ listed, start }: { listed?: Slot; start?: SlotDocumen
         )
       }
     >
-      <Stack>
+      <Stack pos="relative">
+        <Box ref={top} pos="absolute" top={0} />
         <ErrorNotice error={problem} />
         {tab === "offers" && (
           <Editor

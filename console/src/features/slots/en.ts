@@ -60,6 +60,9 @@ export const en = {
   "count.eligible": "Qualify",
   "count.lost": "Lost to a higher offer",
   "count.people": "Get it",
+  "count.others": "Held out, or lacking a tag that the content needs: {{count}}",
+  "count.others.split":
+    "Split to another offer, held out, or lacking a tag that the content needs: {{count}}",
   "count.default": "Get the default",
   "count.heldOut": "Of them, held out",
   "count.refusing_one":

@@ -60,6 +60,8 @@ export const zh: Translation<typeof en> = {
   "count.eligible": "符合条件",
   "count.lost": "被靠前方案占用",
   "count.people": "将看到",
+  "count.others": "另有 {{count}} 人属于对照组，或缺少内容所需的标签值",
+  "count.others.split": "另有 {{count}} 人分到其他方案、属于对照组，或缺少内容所需的标签值",
   "count.default": "将看到默认内容",
   "count.heldOut": "其中对照组",
   "count.refusing_other":
