@@ -11,7 +11,9 @@ use tagma_core::{ErrorKind, ToMessage, message, time};
 use tagma_proto::pb::ingest::v1::{OpenProducerRequest, WriteRequest};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::{InboundRequest, RecentRequest, RecentRequests, RequestOutcome};
+use super::{
+    InboundRequest, RecentRequest, RecentRequests, RequestOutcome, missing_fields::MissingFields,
+};
 use crate::{
     connector::{ConnectorJob, job::is_fenced},
     stream::json_write,
@@ -34,6 +36,7 @@ pub struct Inbox {
     recent: Arc<RecentRequests>,
     budget: Arc<Semaphore>,
     queue: Mutex<VecDeque<PendingRows>>,
+    missing_fields: Mutex<MissingFields>,
     /// `None` until it is opened, and after a write whose outcome is unknown.
     producer: tokio::sync::Mutex<Option<ProducerState>>,
 }
@@ -72,6 +75,7 @@ impl Inbox {
             recent,
             budget: Arc::new(Semaphore::new(PENDING_BYTES_MAX)),
             queue: Mutex::default(),
+            missing_fields: Mutex::default(),
             producer: tokio::sync::Mutex::default(),
         }
     }
@@ -180,6 +184,7 @@ impl Inbox {
         if senders.is_empty() {
             return;
         }
+        self.warn_of_missing_fields(&rows);
         let mut result = self.write(&mut producer, rows.clone()).await;
         for _ in 1..ATTEMPTS {
             if result.as_ref().is_err_and(is_fenced) {
@@ -196,6 +201,19 @@ impl Inbox {
         for (reply, _permit) in senders {
             let _disconnected = reply.send(result.clone().map_err(retryable));
         }
+    }
+
+    fn warn_of_missing_fields(&self, rows: &[String]) {
+        let fields = self.missing_fields.lock();
+        let mut fields = fields.unwrap_or_else(PoisonError::into_inner);
+        let earlier = fields.warning();
+        for row in rows {
+            fields.add(row);
+        }
+        self.job.monitor.update(|status| {
+            status.warnings.retain(|one| Some(one) != earlier.as_ref());
+            status.warnings.extend(fields.warning());
+        });
     }
 
     #[tagma_macros::boxed]

@@ -3,6 +3,7 @@
 //! A kind only verifies a request and converts it to rows, as a [`Receiver`].
 
 mod inbox;
+mod missing_fields;
 mod receiver;
 mod recent;
 

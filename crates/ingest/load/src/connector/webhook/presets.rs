@@ -20,9 +20,12 @@ pub(super) struct Preset {
     pub(super) identifiers: &'static [(&'static str, &'static str)],
     /// The name, type and path of each column. An identifier that is not stored has no type.
     pub(super) columns: &'static [[&'static str; 3]],
-    /// The name and type of each key in the column `lines`.
-    pub(super) lines: &'static [(&'static str, &'static str)],
+    /// Each column that is an array of objects, and its keys.
+    pub(super) arrays: &'static [(&'static str, Keys)],
 }
+
+/// The name and type of each key.
+type Keys = &'static [(&'static str, &'static str)];
 
 pub(super) const MONEY: &str = "decimal(18,4)";
 
@@ -48,19 +51,27 @@ pub(super) static PRESETS: [Preset; 2] = [
             ["paid_at", "timestamp", "date_paid_gmt"],
             ["updated_at", "timestamp", "date_modified_gmt"],
             ["email", "", "billing.email"],
+            // They do not lower `total`. Their own totals are negative.
+            ["refunds", "text", "refunds[id,total]"],
             [
                 "lines",
                 "text",
                 "line_items[product_id,variation_id,sku,name,quantity,total]",
             ],
         ],
-        lines: &[
-            ("product_id", "int"),
-            ("variation_id", "int"),
-            ("sku", "text"),
-            ("name", "text"),
-            ("quantity", "int"),
-            ("total", MONEY),
+        arrays: &[
+            (
+                "lines",
+                &[
+                    ("product_id", "int"),
+                    ("variation_id", "int"),
+                    ("sku", "text"),
+                    ("name", "text"),
+                    ("quantity", "int"),
+                    ("total", MONEY),
+                ],
+            ),
+            ("refunds", &[("id", "int"), ("total", MONEY)]),
         ],
     },
     Preset {
@@ -79,7 +90,11 @@ pub(super) static PRESETS: [Preset; 2] = [
         delete_events: &["orders/delete"],
         restores: false,
         ping: None,
-        identifiers: &[("shopify_customer", "customer_id"), ("email", "email")],
+        identifiers: &[
+            ("shopify_customer", "customer_id"),
+            ("email", "email"),
+            ("phone", "phone"),
+        ],
         columns: &[
             ["order_id", "int", "id"],
             ["number", "text", "name"],
@@ -91,20 +106,24 @@ pub(super) static PRESETS: [Preset; 2] = [
             ["updated_at", "timestamp", "updated_at"],
             ["customer_id", "", "customer.id"],
             ["email", "", "email|customer.email"],
+            ["phone", "", "phone|customer.phone"],
             [
                 "lines",
                 "text",
                 "line_items[product_id,variant_id,sku,title,quantity,current_quantity,price]",
             ],
         ],
-        lines: &[
-            ("product_id", "int"),
-            ("variant_id", "int"),
-            ("sku", "text"),
-            ("title", "text"),
-            ("quantity", "int"),
-            ("current_quantity", "int"),
-            ("price", MONEY),
-        ],
+        arrays: &[(
+            "lines",
+            &[
+                ("product_id", "int"),
+                ("variant_id", "int"),
+                ("sku", "text"),
+                ("title", "text"),
+                ("quantity", "int"),
+                ("current_quantity", "int"),
+                ("price", MONEY),
+            ],
+        )],
     },
 ];

@@ -103,13 +103,25 @@ fn wrapper(body: &str) -> Option<String> {
     })
 }
 
+/// `path` with `_` between the words of camel case, as in `updated_At`.
+fn separated(path: &str) -> String {
+    let mut words = String::new();
+    for letter in path.chars() {
+        if letter.is_ascii_uppercase() && words.ends_with(|last: char| last.is_ascii_lowercase()) {
+            words.push('_');
+        }
+        words.push(letter);
+    }
+    words
+}
+
 /// The fields of an object with their values. Those that no path can name are omitted.
 fn fields_of(object: &str) -> Result<Vec<(Field, Cell<'_>)>, Failure> {
     let mut found = Vec::new();
     cells(object, &mut found).map_err(Failure::invalid)?;
     let mut fields: Vec<(Field, Cell<'_>)> = Vec::new();
     for (path, cell) in found {
-        let Some(name) = key_column(&path).map(String::from) else {
+        let Some(name) = key_column(&separated(&path)).map(String::from) else {
             continue;
         };
         let is_reserved = name.starts_with('_') || is_in("oneid ts event", &name);
@@ -166,10 +178,10 @@ impl Field {
 impl Model {
     fn of_preset(preset: &Preset) -> Self {
         let fields = preset.columns.iter();
-        let lines = preset
-            .lines
-            .iter()
-            .map(|&(name, own)| Field::new(name, own, name));
+        let arrays = preset.arrays.iter().map(|&(column, keys)| {
+            let keys = keys.iter().map(|&(name, own)| Field::new(name, own, name));
+            (column.to_owned(), Vec::from_iter(keys))
+        });
         let identifiers = preset.identifiers.iter();
         Self {
             fields: fields
@@ -181,7 +193,7 @@ impl Model {
             identifiers: identifiers
                 .map(|&(kind, column)| (kind.into(), column.into()))
                 .collect(),
-            arrays: BTreeMap::from([("lines".to_owned(), lines.collect())]),
+            arrays: arrays.collect(),
         }
     }
 
@@ -233,7 +245,11 @@ impl Model {
         if !lines.is_empty() {
             let keys = Vec::from_iter(lines.iter().map(|(line, _)| line.path.as_str()));
             field.path = format!("{}[{}]", field.path, keys.join(","));
-            let lines = lines.into_iter().map(|(line, _)| line);
+            // An array table has no paths, so its columns keep the names of the keys.
+            let lines = lines.into_iter().filter_map(|(line, _)| {
+                let name = String::from(key_column(&line.path)?);
+                Some(Field { name, ..line })
+            });
             self.arrays.insert(field.name.clone(), lines.collect());
         }
         Ok(())
@@ -251,7 +267,9 @@ impl Model {
     /// The paths that differ from their column's name.
     fn mapping(&self, existing: Option<&TableSchema>) -> Map<String, Json> {
         let field_of = |name: &str| {
-            let exact = self.fields.iter().find(|field| field.name == name);
+            let mut fields = self.fields.iter();
+            let exact =
+                fields.find(|field| field.name == name || field.name.replace('_', "") == name);
             exact.or_else(|| self.fields.iter().find(|field| field.ends_with(name)))
         };
         let names: Vec<&str> = match existing {

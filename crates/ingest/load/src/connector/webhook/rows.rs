@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use arrow::{array::AsArray, datatypes::TimestampMicrosecondType};
+use serde_json::Value as Json;
 use tagma_cells::{CellRules, ColumnBuilder, Members, Spelling};
 use tagma_client::Failure;
 use tagma_core::{
@@ -70,6 +71,13 @@ pub(super) fn convert(
             let mut value = fields.get(source.path(name));
             if let Some(column) = version.filter(|column| column.name == *name) {
                 value = ranked_version(source, &fields, change, column, value, zone)?;
+            }
+            // An object would become further columns, and leave this one null without an error.
+            if let Some(object) = value.as_deref().filter(|value| value.starts_with('{')) {
+                let column = table.column(name.as_str());
+                if column.is_some_and(|column| column.column_type != ColumnType::Text) {
+                    value = Some(Cow::Owned(Json::from(object).to_string()));
+                }
             }
             members.extend(value.map(|value| format!("\"{name}\":{value}")));
         }

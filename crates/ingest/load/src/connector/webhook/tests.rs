@@ -81,10 +81,12 @@ fn a_woocommerce_order_has_utc_times_and_only_the_keys_of_its_lines() {
     let shop = proposed(json!({"preset": "woocommerce"}), "");
     let order = r#"{"id": 7, "customer_id": 0, "total": "9.50", "date_paid_gmt": null,
         "date_modified_gmt": "2025-03-01T08:00:00", "billing": {"email": "a@example.com"},
+        "refunds": [{"id": 8, "reason": "for Ann", "total": "-2.00"}],
         "line_items": [{"sku": "A", "meta_data": [{"value": "for Ann"}], "quantity": 2}]}"#;
     let expected = json!({
         "order_id": 7, "total": "9.50", "updated_at": "2025-03-01T08:00:00Z",
         "email": "a@example.com", "lines": [{"sku": "A", "quantity": 2}],
+        "refunds": [{"id": 8, "total": "-2.00"}],
     });
     assert_eq!(rows(&shop, "order.updated", order), Ok(vec![expected]));
     assert_eq!(rows(&shop, "product.updated", order), Ok(Vec::new()));
@@ -153,6 +155,27 @@ fn a_proposal_finds_the_buyer_and_the_lines_and_omits_secrets() {
         "buyer_mobile": "13800138000", "items": [{"id": 1, "sku": "A", "price": "6.05"}],
     });
     assert_eq!(rows(&shop, "", SAMPLE), Ok(vec![expected]));
+}
+
+#[test]
+fn a_proposal_reads_the_words_of_camel_case() {
+    let sample = r#"{"orderId": 1, "updatedAt": "2025-05-01T10:00:00Z", "buyerEmail": "a@b.example",
+        "firstName": "Ann", "lineItems": [{"unitPrice": "6.05", "giftNote": "for Ann"}]}"#;
+    let shop = proposed(json!({}), sample);
+    assert_eq!(shop.1[0].rank_column().unwrap().as_str(), "updated_at");
+    assert!(shop.1[1].column("unitprice").is_some(), "{:?}", shop.1[1]);
+    let expected = json!({
+        "order_id": 1, "updated_at": "2025-05-01T10:00:00Z", "buyer_email": "a@b.example",
+        "line_items": [{"unitPrice": "6.05"}],
+    });
+    assert_eq!(rows(&shop, "", sample), Ok(vec![expected]));
+}
+
+#[test]
+fn an_object_in_place_of_a_number_is_passed_as_an_invalid_value() {
+    let shop = proposed(json!({}), r#"{"id": 1, "amount": 20}"#);
+    let rows = rows(&shop, "", r#"{"id": 1, "amount": {"value":5}}"#).unwrap();
+    assert_eq!(rows[0]["amount"], r#"{"value":5}"#);
 }
 
 #[test]
