@@ -187,6 +187,8 @@ test("a slot with three offers takes 20 actions, and its numbers follow their or
   const user = userOf(tab);
   await buildSlot(tab, user);
   expect(await user.actions()).toBeLessThanOrEqual(20);
+  const code = page.getByRole("textbox", { name: t("code"), exact: true });
+  await expect.poll(() => code.inputValue()).toBe("home_banner");
 
   // A new slot holds out some people. The apps' decisions say who they are.
   const order = [GIFT, LOCAL, SHIPPING];

@@ -371,6 +371,8 @@ fn check_definitions(store: &Store) -> Result<()> {
         let path = store.file("wrong.yaml", &document)?;
         let text = admin.fails("invalid", &["apply", "-f", &path])?;
         assert!(text.contains(cause), "{text}");
+        let names_offer = text.contains("slot `wrong`: offer `a`: ");
+        assert_eq!(names_offer, cause != "`sensitivity`", "{text}");
     }
     let before = admin.ask(&["slot", "show", "home", "--yaml"])?;
     apply(store, before["yaml"].as_str().context("no YAML")?)?;

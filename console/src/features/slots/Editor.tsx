@@ -1,7 +1,6 @@
 // The form of a slot, with live counts and a preview for one person.
 import { Box, Fieldset, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useSession } from "@/api/session";
-import { Advanced } from "@/app/advanced";
 import { MeasurementFields } from "@/features/delivery-form/MeasurementFields";
 import { SENSITIVITIES } from "@/features/tags/document";
 import { useT as useTagT } from "@/features/tags/texts";
@@ -23,30 +22,30 @@ interface FormProps {
   checked: boolean;
 }
 
-function NameFields({ draft, set, checked }: FormProps) {
+function NameFields({ draft, set, checked, editable }: FormProps & { editable: boolean }) {
   const t = useT();
   const isNew = draft.revision === "0";
   return (
     <Stack gap="sm" maw={640}>
-      <TextInput
-        autoFocus={isNew}
-        withAsterisk={isNew}
-        label={t("slot.title")}
-        placeholder={t("slot.title.example")}
-        error={checked && !slotName(draft) && t("slot.title.missing")}
-        value={draft.title ?? ""}
-        onChange={({ target }) => set({ title: target.value || undefined })}
-      />
-      <Advanced>
+      {editable && (
         <TextInput
-          label={t("code")}
-          description={t("slot.code.note")}
-          readOnly={!isNew}
-          placeholder={slotName(draft)}
-          value={draft.slot}
-          onChange={({ target }) => set({ slot: target.value.trim().toLowerCase() })}
+          autoFocus={isNew}
+          withAsterisk={isNew}
+          label={t("slot.title")}
+          placeholder={t("slot.title.example")}
+          error={checked && !slotName(draft) && t("slot.title.missing")}
+          value={draft.title ?? ""}
+          onChange={({ target }) => set({ title: target.value || undefined })}
         />
-      </Advanced>
+      )}
+      <TextInput
+        label={t("code")}
+        description={t("slot.code.note")}
+        readOnly={!isNew || !editable}
+        placeholder={slotName(draft)}
+        value={draft.slot}
+        onChange={({ target }) => set({ slot: target.value.trim().toLowerCase() })}
+      />
     </Stack>
   );
 }
@@ -91,11 +90,9 @@ export function Editor({ unchanged, editable, ...form }: Props) {
   return (
     <div className={classes.editor}>
       <Stack miw={0} aria-busy={isCounting}>
-        {editable && (
-          <Section>
-            <NameFields {...form} />
-          </Section>
-        )}
+        <Section>
+          <NameFields {...form} editable={editable} />
+        </Section>
         <Section flush title={t("offers")} description={t("offers.note")}>
           {query.error && (
             <Box px="md" pb="sm">

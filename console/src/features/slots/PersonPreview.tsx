@@ -9,6 +9,7 @@ import { PersonLink } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { Explanation } from "./Explanation";
 import type { Subject } from "./queries";
+import classes from "./Slots.module.css";
 import { useT } from "./texts";
 
 function Result({ oneid, subject: { name, json } }: { oneid: bigint; subject: Subject }) {
@@ -32,7 +33,7 @@ export function PersonPreview({ subject }: { subject: Subject }) {
   const [oneid, setOneid] = useState<bigint>();
   return (
     <Section title={t("preview")} description={t("preview.note")}>
-      <Stack gap="xs">
+      <Stack gap="xs" className={classes.preview}>
         <PersonFinder onFound={setOneid} />
         {oneid !== undefined && subject.isComplete && (
           <Result key={oneid} oneid={oneid} subject={subject} />

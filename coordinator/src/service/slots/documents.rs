@@ -245,14 +245,22 @@ fn bind_inputs(
 ) -> Result<()> {
     let rest = catalog.without(&documents.removed);
     let staged = StagedCatalog::new(&rest, documents, zone);
-    let DeliveryInputs(texts) = slot.inputs();
-    for text in texts {
-        let expr = ExpressionInput::Text(text).read()?;
-        bind(&expr, &staged, AsOf(now_micros()), zone).map_err(|error| {
-            Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
-        })?;
-    }
-    Ok(())
+    let bind_all = |DeliveryInputs(texts): DeliveryInputs| -> Result<()> {
+        for text in texts {
+            let expr = ExpressionInput::Text(text).read()?;
+            bind(&expr, &staged, AsOf(now_micros()), zone).map_err(|error| {
+                Error::wrap(ErrorKind::Invalid, &error).with_diagnostic(error.diagnostic())
+            })?;
+        }
+        Ok(())
+    };
+    // Binding each offer again is needed only to name the one that fails.
+    bind_all(slot.inputs()).or_else(|slot_error| {
+        for offer in &slot.offers {
+            bind_all(offer.inputs()).map_err(|error| error.about("offer", &offer.name))?;
+        }
+        Err(slot_error)
+    })
 }
 
 pub(super) fn above_sensitivity(slot: &SlotDocument) -> Error {

@@ -32,7 +32,14 @@ fn compile(content: &Content) -> Result<ContentTemplate> {
 /// Compiles content that is about to be saved.
 pub(crate) fn checked(content: &Content) -> Result<ContentTemplate> {
     for (name, value) in content {
-        let checked = ContentTemplate::check(name, value.as_str().unwrap_or_default());
+        let Some(source) = value.as_str() else {
+            return Err(invalid(message!(
+                "slot_content_not_string",
+                "the content field `{name}` must be a string: put its value in quotes",
+                name = name.as_str()
+            )));
+        };
+        let checked = ContentTemplate::check(name, source);
         checked.map_err(tagma_delivery::Error::from)?;
     }
     let template = compile(content)?;

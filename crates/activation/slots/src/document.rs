@@ -88,6 +88,7 @@ pub struct Offer {
 /// The maximum number of impressions of an offer per person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[serde(expecting = "a map such as {impressions: 3, within: 7d}")]
 pub struct Cap {
     /// The maximum.
     pub impressions: u32,
@@ -182,21 +183,12 @@ impl SlotDocument {
 
     /// What a decision can reveal: the audiences, and the tags of the content.
     pub fn revealed(&self) -> DeliveryInputs {
-        self.inputs_with(None)
+        inputs_of(&self.offers, None)
     }
 
     /// The same, and what the goal reads.
     pub fn inputs(&self) -> DeliveryInputs {
-        self.inputs_with(self.goal.as_ref())
-    }
-
-    fn inputs_with(&self, goal: Option<&Goal>) -> DeliveryInputs {
-        let audiences = self.offers.iter().map(|offer| offer.audience.as_str());
-        let audiences = audiences.filter(|text| !text.trim().is_empty());
-        let sources = self.offers.iter().flat_map(|offer| offer.content.values());
-        let sources = sources.filter_map(Json::as_str);
-        let tags = Vec::from_iter(sources.flat_map(ContentTemplate::tags_of));
-        DeliveryInputs::new(audiences.collect(), &tags, goal)
+        inputs_of(&self.offers, self.goal.as_ref())
     }
 
     /// The document as a JSON object.
@@ -211,13 +203,29 @@ impl SlotDocument {
 }
 
 impl Offer {
+    /// What its audience and its content read.
+    pub fn inputs(&self) -> DeliveryInputs {
+        inputs_of(std::slice::from_ref(self), None)
+    }
+
     fn check(&self) -> Result<()> {
-        let has_zero = self.priority == Some(0) || self.cap.is_some_and(|cap| cap.impressions == 0);
-        if has_zero || !(1..=WEIGHT_MAX).contains(&self.weight) {
+        let impressions = self.cap.map(|cap| cap.impressions);
+        for (key, number) in [
+            ("priority", self.priority),
+            ("cap.impressions", impressions),
+        ] {
+            if number == Some(0) {
+                return Err(invalid(message!(
+                    "slot_offer_zero",
+                    "`{key}` must be at least 1",
+                    key
+                )));
+            }
+        }
+        if !(1..=WEIGHT_MAX).contains(&self.weight) {
             return Err(invalid(message!(
-                "slot_offer_numbers",
-                "`priority` and `cap.impressions` must be at least 1, and `weight` from 1 to \
-                 {limit}",
+                "slot_offer_weight",
+                "`weight` must be from 1 to {limit}",
                 limit = WEIGHT_MAX
             )));
         }
@@ -237,6 +245,15 @@ impl Offer {
         }
         ExpressionInput::Text(self.audience.clone()).read()
     }
+}
+
+fn inputs_of(offers: &[Offer], goal: Option<&Goal>) -> DeliveryInputs {
+    let audiences = offers.iter().map(|offer| offer.audience.as_str());
+    let audiences = audiences.filter(|text| !text.trim().is_empty());
+    let sources = offers.iter().flat_map(|offer| offer.content.values());
+    let sources = sources.filter_map(Json::as_str);
+    let tags = Vec::from_iter(sources.flat_map(ContentTemplate::tags_of));
+    DeliveryInputs::new(audiences.collect(), &tags, goal)
 }
 
 fn too_large() -> Error {

@@ -35,12 +35,27 @@ fn a_wrong_document_is_rejected_with_its_cause() {
         ),
         (
             with_offer(&json!({"content": {"a": ["b"]}})),
-            "map of strings",
+            "field `a` must be a string",
         ),
-        (with_offer(&json!({"weight": 0})), "`weight`"),
+        (
+            with_offer(&json!({"content": {"price": 20}})),
+            "field `price` must be a string",
+        ),
+        (
+            with_offer(&json!({"cap": 3})),
+            "{impressions: 3, within: 7d}",
+        ),
+        (
+            with_offer(&json!({"priority": 0})),
+            "`gift`: `priority` must be at least 1",
+        ),
+        (
+            with_offer(&json!({"weight": 0})),
+            "`gift`: `weight` must be from 1 to 100",
+        ),
         (
             with_offer(&json!({"cap": {"impressions": 0}})),
-            "`cap.impressions`",
+            "`gift`: `cap.impressions` must be at least 1",
         ),
         (with_offer(&json!({"from": "soon"})), "soon"),
         (
@@ -62,6 +77,21 @@ fn a_wrong_document_is_rejected_with_its_cause() {
         let error = SlotDocument::from_json(&document.to_string()).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::Invalid, "{document}");
         assert!(error.to_string().contains(cause), "{document}: {error}");
+    }
+}
+
+#[test]
+fn an_offer_has_only_its_own_inputs() {
+    let offers = json!([
+        {"name": "a", "audience": "spend > 0"},
+        {"name": "b", "content": {"title": "{{ city }}"}},
+    ]);
+    let json = json!({"slot": "home", "offers": offers});
+    let slot = SlotDocument::from_json(&json.to_string()).unwrap();
+    for (offer, reads_spend) in slot.offers.iter().zip([true, false]) {
+        let inputs = offer.inputs().0.join(" ");
+        assert_eq!(inputs.contains("spend"), reads_spend, "{inputs}");
+        assert_eq!(inputs.contains("city"), !reads_spend, "{inputs}");
     }
 }
 

@@ -150,6 +150,20 @@ fn offer_counts(offer: &OfferCount) -> Value {
     })
 }
 
+/// Accounts for the eligible people who are in neither `lost` nor `people`.
+fn remainder_note(offer: &OfferCount) -> Option<String> {
+    let numbers = [&offer.eligible, &offer.lost, &offer.people];
+    let [eligible, lost, getting] = numbers.map(|one| one.as_ref().map_or(0, |set| set.count));
+    let others = eligible.saturating_sub(lost + getting);
+    (others > 0).then(|| {
+        format!(
+            "{}: {others} of the eligible people are held out, lack a tag that its content needs, \
+             or draw another offer of its priority",
+            offer.name
+        )
+    })
+}
+
 async fn show(name: &str, connection: &Connection, console: &mut Console) -> Result<(), Failure> {
     let request = PreviewSlotRequest {
         name: name.to_owned(),
@@ -173,6 +187,9 @@ async fn show(name: &str, connection: &Connection, console: &mut Console) -> Res
         ["offer", "active", "eligible", "lost", "people"],
         console,
     )?;
+    for note in counts.offers.iter().filter_map(remainder_note) {
+        console.line(&note)?;
+    }
     console.line(&format!(
         "{} of {} people get the default: {} are held out, and {} refuse personalization",
         cell(&all["default"]),
@@ -195,6 +212,14 @@ fn explanation(slot: &SlotExplanation) -> Value {
         "probability": slot.probability,
         "offers": offers,
     })
+}
+
+/// An offer's status for a reader. `reason` is that of the slot's decision.
+fn status_text<'a>(status: &'a str, reason: &str) -> &'a str {
+    if status == "chosen" && reason != "offer" {
+        return "withheld";
+    }
+    status
 }
 
 async fn decide(
@@ -223,7 +248,8 @@ async fn decide(
             json["content"]
         ))?;
         for offer in &slot.offers {
-            console.line(&format!("  {}: {}", offer.name, offer.status))?;
+            let status = status_text(&offer.status, &slot.reason);
+            console.line(&format!("  {}: {status}", offer.name))?;
         }
     }
     Ok(())
@@ -276,4 +302,35 @@ async fn report(
         "verdict",
     ];
     print_rows(&rows, columns, console)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{OfferCount, PeopleNumber, remainder_note, status_text};
+
+    #[test]
+    fn a_note_accounts_for_the_other_eligible_people() {
+        let number = |count| PeopleNumber {
+            count,
+            ..PeopleNumber::default()
+        };
+        let offer = |lost| OfferCount {
+            name: "gift".to_owned(),
+            active: true,
+            eligible: Some(number(572)),
+            lost: Some(number(lost)),
+            people: Some(number(328)),
+        };
+        let note = remainder_note(&offer(0)).unwrap();
+        assert!(note.starts_with("gift: 244 of the eligible"), "{note}");
+        assert_eq!(remainder_note(&offer(244)), None);
+    }
+
+    #[test]
+    fn a_chosen_offer_that_is_not_shown_is_withheld() {
+        assert_eq!(status_text("chosen", "offer"), "chosen");
+        assert_eq!(status_text("chosen", "missing_value"), "withheld");
+        assert_eq!(status_text("chosen", "held_out"), "withheld");
+        assert_eq!(status_text("outranked", "held_out"), "outranked");
+    }
 }
