@@ -32,14 +32,14 @@ fn compile(content: &Content) -> Result<ContentTemplate> {
 /// Compiles content that is about to be saved.
 pub(crate) fn checked(content: &Content) -> Result<ContentTemplate> {
     for (name, value) in content {
-        let Some(source) = value.as_str() else {
+        if matches!(value, Json::Null | Json::Array(_) | Json::Object(_)) {
             return Err(invalid(message!(
                 "slot_content_not_string",
                 "the content field `{name}` must be a string: put its value in quotes",
                 name = name.as_str()
             )));
-        };
-        let checked = ContentTemplate::check(name, source);
+        }
+        let checked = ContentTemplate::check(name, value.as_str().unwrap_or_default());
         checked.map_err(tagma_delivery::Error::from)?;
     }
     let template = compile(content)?;

@@ -38,7 +38,7 @@ fn a_wrong_document_is_rejected_with_its_cause() {
             "field `a` must be a string",
         ),
         (
-            with_offer(&json!({"content": {"price": 20}})),
+            with_offer(&json!({"content": {"price": {"amount": 20}}})),
             "field `price` must be a string",
         ),
         (
@@ -78,6 +78,12 @@ fn a_wrong_document_is_rejected_with_its_cause() {
         assert_eq!(error.kind(), ErrorKind::Invalid, "{document}");
         assert!(error.to_string().contains(cause), "{document}: {error}");
     }
+}
+
+#[test]
+fn content_can_have_numbers_and_booleans() {
+    let json = with_offer(&json!({"content": {"price": 20, "new": true}}));
+    SlotDocument::from_json(&json.to_string()).unwrap();
 }
 
 #[test]
