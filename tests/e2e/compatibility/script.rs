@@ -129,7 +129,13 @@ impl<'a> ScriptRunner<'a> {
         let succeeded =
             |result: Result<Value, Value>| result.map_err(|failure| anyhow!("failed: {failure}"));
         match words {
-            ["tagma", arguments @ ..] => succeeded(self.tagma(arguments, Stdio::null())?),
+            // On a busy machine, a query can return before the checks of its event have ended.
+            ["tagma", arguments @ ..] => wait_until("the event is checked", || {
+                let output = succeeded(self.tagma(arguments, Stdio::null())?)?;
+                let warnings = output["warnings"].to_string();
+                let is_checked = !warnings.contains("repeat the request later");
+                Ok(is_checked.then_some(output).ok_or(warnings))
+            }),
             ["@input", name, "tagma", arguments @ ..] => {
                 succeeded(self.tagma(arguments, File::open(self.work.join(name))?.into())?)
             }
