@@ -188,6 +188,9 @@ fn may_give(own: &Grant, grant: &Grant, permission: Permission) -> bool {
             Permission::Deliver => is_from_role && own.allows(Permission::Export),
             Permission::Upload => own.allows(Permission::Load),
             Permission::Tasks => is_from_role && own.allows(Permission::Lookup),
+            Permission::Decide => {
+                is_from_role && own.allows(Permission::Lookup) && own.allows(Permission::Load)
+            }
             _ => {
                 permission.level() == GOVERNANCE_LEVEL
                     && is_from_role
