@@ -18,6 +18,7 @@ import {
 } from "./mapping";
 import classes from "./sources.module.css";
 import { identifierRole, typeName, useT } from "./texts";
+import { useScrollAnchor } from "./useScrollAnchor";
 
 const TYPES = ["text", "int", "decimal(18,2)", "float", "bool", "date", "timestamp"];
 
@@ -105,6 +106,8 @@ export function MappingGrid({
   ...props
 }: Props & { rows: UploadRow[]; invalid: InvalidRow[] }) {
   const [t, f] = [useT(), useFormat()];
+  // The results of checking the file appear above the grid, at any moment.
+  const anchor = useScrollAnchor();
   const wrong = new Map(invalid.map(({ row, column }) => [row, column]));
   const number: Column<UploadRow> = {
     key: "#",
@@ -133,12 +136,14 @@ export function MappingGrid({
     }),
   );
   return (
-    <DataTable
-      label={t("map.title")}
-      rows={rows}
-      rowKey={(row) => row.row}
-      columns={[number, ...columns]}
-      maxHeight={480}
-    />
+    <div ref={anchor}>
+      <DataTable
+        label={t("map.title")}
+        rows={rows}
+        rowKey={(row) => row.row}
+        columns={[number, ...columns]}
+        maxHeight={480}
+      />
+    </div>
   );
 }
