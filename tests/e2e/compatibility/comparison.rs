@@ -164,7 +164,9 @@ impl Comparison<'_> {
                     };
                     match current.get(key) {
                         Some(now) if self.is_replayed_again(key, now) => {}
-                        Some(now) => self.compare(&path, value, now, inner),
+                        Some(now) => {
+                            self.compare(&path, value, &without_additions(key, now), inner)
+                        }
                         None => self.report(&path, "is missing"),
                     }
                 }
@@ -214,6 +216,18 @@ impl Comparison<'_> {
     fn report(&mut self, path: &str, what: &str) {
         self.found.push(format!("`{}`: {path} {what}", self.step));
     }
+}
+
+/// The current value of `key` without what was added to it after the releases: an erasure's last
+/// reminder, about names, and the outcome of people who move to a journey's next version.
+fn without_additions(key: &str, current: &Value) -> Value {
+    let mut value = current.clone();
+    match (key, &mut value) {
+        ("copies", Value::Array(copies)) => drop(copies.pop_if(|last| last["kind"] == "names")),
+        ("waiting_expr", Value::String(text)) => *text = text.replace("'moved_out', ", ""),
+        _ => {}
+    }
+    value
 }
 
 /// The last digits of a statistic depend on the platform's math library.
