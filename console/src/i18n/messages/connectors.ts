@@ -24,7 +24,8 @@ export default {
   webhook_not_json: "请求体必须是 JSON（{problem}）",
   webhook_too_deep: "请求体中的数组和对象最多嵌套 {limit} 层",
   webhook_no_records: "“{path}”必须是对象，或最多包含 {limit} 个对象的数组。请检查记录的路径",
-  request_fields_missing: "最近的请求中 {columns} 没有值，已存为空值。如果发送方修改了字段名，请更正字段映射",
+  request_fields_missing:
+    "最近的请求中 {columns} 没有值，已存为空值。如果发送方修改了字段名，请更正字段映射",
   webhook_no_event: "请求的“{path}”中没有事件名称",
   webhook_rows_too_large: "一次请求的数据最多 4 MiB，请减少记录数",
   webhook_whole_deletion: "该发送方的删除请求只能包含 ID",
