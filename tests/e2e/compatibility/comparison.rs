@@ -164,6 +164,7 @@ impl Comparison<'_> {
                     };
                     match current.get(key) {
                         Some(now) if self.is_replayed_again(key, now) => {}
+                        Some(now) if self.is_defined_by_upgrade(key, now) => {}
                         Some(now) => {
                             self.compare(&path, value, &without_additions(key, now), inner)
                         }
@@ -213,16 +214,22 @@ impl Comparison<'_> {
         self.step == "tagma load list" && key == "last_index" && is_new_entry
     }
 
+    /// The upgrade declares `consent_history`, which is then the last change of a definition.
+    fn is_defined_by_upgrade(&self, key: &str, current: &Value) -> bool {
+        key == "definitions_index" && current.as_u64() > Some(self.end.index)
+    }
+
     fn report(&mut self, path: &str, what: &str) {
         self.found.push(format!("`{}`: {path} {what}", self.step));
     }
 }
 
-/// The current value of `key` without what was added to it after the releases: an erasure's last
-/// reminder, about names, and the outcome of people who move to a journey's next version.
+/// The current value of `key` without what was added to it after the releases: a built-in table,
+/// an erasure's reminder about names, and the outcome of people who move to a journey's version.
 fn without_additions(key: &str, current: &Value) -> Value {
     let mut value = current.clone();
     match (key, &mut value) {
+        ("tables", Value::Array(tables)) => tables.retain(|one| one["name"] != "consent_history"),
         ("copies", Value::Array(copies)) => drop(copies.pop_if(|last| last["kind"] == "names")),
         ("waiting_expr", Value::String(text)) => *text = text.replace("'moved_out', ", ""),
         _ => {}
