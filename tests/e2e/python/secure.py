@@ -45,6 +45,8 @@ def check_tokens() -> None:
     auditor = (DIRECTORY / "auditor.token").read_text()
     error = failure(tagma.Client(URL, token=auditor, ca_cert=CA))
     assert isinstance(error, tagma.PermissionDeniedError), error
+    # The wait after a write must not fail it for a caller who may not count.
+    assert tagma.Client(URL, token=auditor, ca_cert=CA)._wait_served(1) is None
 
     line = Line("listed.test:1", 1.0, Credentials())
     line.credentials = Credentials("secret")

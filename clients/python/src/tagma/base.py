@@ -6,12 +6,14 @@ import os
 import uuid
 import warnings
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any, TypeVar
 
 import grpc
 from google.protobuf.message import Message
 
+from tagma.errors import PermissionDeniedError
 from tagma.line import Line
 from tagma.segment.v1.expression_pb2 import Expression
 from tagma.segment.v1.segment_service_pb2 import CountRequest, CountResponse, ReadAt
@@ -39,9 +41,10 @@ class ClientBase:
         return response
 
     def _wait_served(self, log_index: int) -> None:
-        """Returns when queries see the change at this index."""
+        """Returns when queries see the change at this index, or at once without `count`."""
         request = CountRequest(expr="TRUE", at=ReadAt(at_least=log_index))
-        self._call(SegmentServiceStub, "Count", request, CountResponse)
+        with suppress(PermissionDeniedError):
+            self._call(SegmentServiceStub, "Count", request, CountResponse)
 
 
 def expression_field(expr: str | Expression) -> dict[str, Any]:

@@ -199,7 +199,8 @@ impl Connection {
         })
     }
 
-    /// Returns once plain reads run at `log_index` or later.
+    /// Returns once plain reads run at `log_index` or later, or at once if the caller may not
+    /// count: the change that it waits for has been made, and must not be reported as failed.
     ///
     /// # Errors
     /// As for every call.
@@ -213,7 +214,10 @@ impl Connection {
             at: Some(at),
             waterfall: false,
         };
-        self.count(request).await.map(|_| ())
+        match self.count(request).await {
+            Err(error) if error.kind != ErrorKind::PermissionDenied => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// One call, repeated where that helps.
