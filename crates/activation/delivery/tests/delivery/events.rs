@@ -378,6 +378,8 @@ async fn crashes_neither_lose_nor_repeat_an_event() {
         }
         until(|| (info(&cluster).entered, info(&cluster).active) == (40, 30)).await;
         cluster.state().faults = Faults::default();
+        // A crash can separate an entry from its first step, at which the day begins.
+        sleep(SETTLE).await;
         cluster.skip(DAY).await;
         let missed = (0..40).filter(|id| id % 4 != 0);
         let mut expected =
