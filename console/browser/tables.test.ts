@@ -9,7 +9,9 @@ import { cliOf, open, startServer } from "./harness";
 import { builderOf } from "./harness/builder";
 import { chooseFile, fact } from "./harness/uploads";
 
-const [t, common, trash] = [useT.in("zh"), useCommon.in("zh"), useTrash.in("zh")];
+const t = useT.in("zh");
+const common = useCommon.in("zh");
+const trash = useTrash.in("zh");
 
 const MEMBERS = `姓名,手机号,会员等级,家庭地址,生日,注册日期
 王芳,19900000001,金卡,甲路1号,1990-01-01,2025-01-01

@@ -22,7 +22,8 @@ const FRAME: &str = "\0\0\0\0*";
 fn framed_json_is_read_and_tombstones_delete_only_if_that_is_turned_on() -> Result<()> {
     let server = Server::start()?;
     declare(&server)?;
-    let (client, broker) = (server.client(), KafkaDouble::start("orders", 1)?);
+    let client = server.client();
+    let broker = KafkaDouble::start("orders", 1)?;
     let path = server.folder().join("orders.yaml");
     std::fs::write(&path, TABLES)?;
     client.ask(&["apply", "-f", &path.to_string_lossy()])?;

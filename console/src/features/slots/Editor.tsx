@@ -51,7 +51,8 @@ function NameFields({ draft, set, checked, editable }: FormProps & { editable: b
 }
 
 function SettingFields({ draft, set }: Pick<FormProps, "draft" | "set">) {
-  const [t, tagText] = [useT(), useTagT()];
+  const t = useT();
+  const tagText = useTagT();
   return (
     <Stack>
       <MeasurementFields

@@ -16,7 +16,10 @@ interface Props {
 }
 
 export function Explanation({ of: { decision, reason, offers, probability }, open }: Props) {
-  const [t, f, codeText, advanced] = [useT(), useFormat(), useCodeText(), useAdvanced()];
+  const t = useT();
+  const f = useFormat();
+  const codeText = useCodeText();
+  const advanced = useAdvanced();
   const shown = offers.find(({ name }) => name === decision?.offer);
   const content = decision?.content ?? {};
   const reasons = offers.map((offer, index) => ({

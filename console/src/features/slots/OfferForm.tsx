@@ -19,7 +19,9 @@ interface PartProps {
 const WHOLE_NUMBER = { min: 1, allowDecimal: false, allowNegative: false, w: 200 };
 
 function AudienceFields({ offer: { audience }, set }: PartProps) {
-  const [t, common, groups] = [useT(), useCommon(), useOptionGroups(undefined)];
+  const t = useT();
+  const common = useCommon();
+  const groups = useOptionGroups(undefined);
   const saved = /^(segment|list)\('([^']+)'\)$/.exec(audience ?? "");
   return (
     <>

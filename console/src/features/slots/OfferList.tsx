@@ -44,7 +44,8 @@ interface Edits {
 }
 
 function OfferMenu({ name, edits }: { name: string; edits: Edits }) {
-  const [t, common] = [useT(), useCommon()];
+  const t = useT();
+  const common = useCommon();
   return (
     <Menu>
       <Menu.Target>
@@ -79,7 +80,8 @@ interface ItemProps {
 }
 
 function OfferItem({ offer, hasPeers, count, edits, onToggle, children }: ItemProps) {
-  const [t, common] = [useT(), useCommon()];
+  const t = useT();
+  const common = useCommon();
   const { listeners, setNodeRef, transform, transition, isDragging } = useSortable({
     id: String(offer.id),
   });

@@ -26,7 +26,10 @@ const SENTENCES = ["no_goal", "no_holdout", "holdout_changed", "too_little_data"
 
 /** It claims a gain or a loss only if the server's verdict does. */
 function Headline({ total, hasRevenue }: { total: OfferReport; hasRevenue: boolean }) {
-  const [t, deliveryText, f, words] = [useT(), useDeliveryT(), useFormat(), useWords()];
+  const t = useT();
+  const deliveryText = useDeliveryT();
+  const f = useFormat();
+  const words = useWords();
   const { verdict, addedRevenue, addedConversionRate } = total;
   const amount = (value: number) => f.number(value.toFixed(value < 100 ? 2 : 0));
   function sentence() {
@@ -76,8 +79,12 @@ function Headline({ total, hasRevenue }: { total: OfferReport; hasRevenue: boole
 }
 
 function OfferTable({ report, title }: { report: GetSlotReportResponse; title: string }) {
-  const [t, deliveryText, f, words] = [useT(), useDeliveryT(), useFormat(), useWords()];
-  const [codeText, advanced] = [useCodeText(), useAdvanced()];
+  const t = useT();
+  const deliveryText = useDeliveryT();
+  const f = useFormat();
+  const words = useWords();
+  const codeText = useCodeText();
+  const advanced = useAdvanced();
   const { offers, total, hasGoal, hasRevenue } = report;
   const nameOf = (row: OfferReport) => titleOf(row) || t("report.all");
   const figure = (key: string, header: string, cell: Column<OfferReport>["cell"]) =>

@@ -21,7 +21,10 @@ import { SlotPage } from "./SlotPage";
 import { useT } from "./texts";
 
 function SlotTable({ slots }: { slots: Slot[] }) {
-  const [t, formText, common, f] = [useT(), useFormT(), useCommon(), useFormat()];
+  const t = useT();
+  const formText = useFormT();
+  const common = useCommon();
+  const f = useFormat();
   const columns: (Column<Draft> | false)[] = [
     {
       key: "title",
@@ -58,7 +61,10 @@ function SlotTable({ slots }: { slots: Slot[] }) {
 }
 
 export default function Screen() {
-  const [t, name, query, canDefine] = [useT(), useParam("name"), useSlots(), useCanDefine()];
+  const t = useT();
+  const name = useParam("name");
+  const query = useSlots();
+  const canDefine = useCanDefine();
   if (name !== undefined) {
     const slot = query.data?.slots.find((each) => each.name === name.toLowerCase());
     if (slot) return <SlotPage key={slot.name} listed={slot} />;

@@ -31,7 +31,8 @@ import { Report } from "./Report";
 import { useT } from "./texts";
 
 function DeleteButton({ slot }: { slot: Slot }) {
-  const [t, common] = [useT(), useCommon()];
+  const t = useT();
+  const common = useCommon();
   const [opened, setOpened] = useState(false);
   async function remove() {
     await write(SlotService.method.deleteSlot, { name: slot.name });

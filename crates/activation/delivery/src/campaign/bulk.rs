@@ -79,7 +79,8 @@ impl Runner {
     /// Whether a load of a keyed table, which has caused `entries`, has a usual number of starting
     /// events. Its size says nothing: a complete export repeats the unchanged rows.
     async fn has_usual_starts(&self, load: u64, entries: u64) -> Result<bool> {
-        let (host, spec) = (&self.engine.host, &self.run.spec);
+        let host = &self.engine.host;
+        let spec = &self.run.spec;
         let since = self.now() - HISTORY;
         let mut starts = host.rows_by_keyed_load(load, since, &[]);
         // The load itself, and at least two to compare it with.

@@ -288,7 +288,8 @@ fn may_call(engine: &Engine, gate: &Gate<'_>) -> bool {
 
 /// A message that still waits at the service when quiet hours begin must not be sent.
 fn send_options(engine: &Engine, channel: &OpenChannel) -> SendOptions {
-    let (now, zone) = (engine.host.now(), engine.host.zone());
+    let now = engine.host.now();
+    let zone = engine.host.zone();
     let hours = channel.document.quiet_hours.as_ref();
     let start = hours.and_then(|hours| hours.next_start(now, zone));
     let base = engine.host.public_url();

@@ -206,7 +206,8 @@ async fn a_person_whom_an_undo_removed_keeps_their_entry() {
     assert_eq!(info(&cluster).entered, 3);
 
     // An explanation has the messages to the earlier OneID too.
-    let (engine, campaign) = (cluster.engine(), info(&cluster));
+    let engine = cluster.engine();
+    let campaign = info(&cluster);
     for (number, messages, is_reloaded) in [(10, 2, true), (11, 2, true), (12, 1, false)] {
         let facts = engine.explain_campaign("ann", &campaign, oneid(number));
         let facts = facts.await.unwrap();

@@ -183,7 +183,8 @@ impl Catalog {
     }
 
     pub(super) fn trash_table(&mut self, index: LogIndex, chain: u64, delete: &DeleteTable) {
-        let (name, stored) = (&delete.table, TrashedTable::stored_name(chain));
+        let name = &delete.table;
+        let stored = TrashedTable::stored_name(chain);
         let Some(mut schema) = self.tables.get(name).and_then(History::current).cloned() else {
             return;
         };

@@ -18,7 +18,8 @@ use crate::{checks::summary, host::Cluster};
 
 /// The warnings and suggestions about the variables of `content`, as one text.
 async fn variable_warnings(cluster: &Cluster, content: &Json) -> String {
-    let (engine, spec) = (cluster.engine(), Cluster::spec(json!({"content": content})));
+    let engine = cluster.engine();
+    let spec = Cluster::spec(json!({"content": content}));
     let mut found = engine.check_variables("ann", &spec).await.unwrap().unwrap();
     // A strict policy rejects a launch with a warning, so only a certain rejection is one.
     assert!(found.iter().all(|one| one.text.contains("rejects that")));
@@ -28,7 +29,8 @@ async fn variable_warnings(cluster: &Cluster, content: &Json) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
-    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    let cluster = real_cluster();
+    let server = Server::start(Gateway::default());
     (0..3).for_each(|number| cluster.people().add_contact(number, &phone(number), "amy"));
     let mut without_token = document("tencent_sms", &server);
     without_token["settings"]["callback_token"] = "".into();
@@ -61,7 +63,8 @@ async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
 
 #[tokio::test(start_paused = true)]
 async fn a_number_on_tencents_block_list_is_not_tried_again() {
-    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    let cluster = real_cluster();
+    let server = Server::start(Gateway::default());
     cluster.people().add_contact(0, &phone(0), "amy");
     let document = document("tencent_sms", &server);
     cluster.channel("main", document).await;
@@ -75,7 +78,8 @@ async fn a_number_on_tencents_block_list_is_not_tried_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_long_variable_is_skipped_only_if_the_channel_states_its_limit() {
-    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    let cluster = real_cluster();
+    let server = Server::start(Gateway::default());
     cluster.people().add_contact(0, &phone(0), "amy");
     for (limit, value, warning, outcome) in [
         (json!(""), "王女士", None, "accepted 1"),
@@ -110,7 +114,8 @@ async fn a_long_variable_is_skipped_only_if_the_channel_states_its_limit() {
 
 #[tokio::test(start_paused = true)]
 async fn the_code_of_a_link_in_an_aliyun_variable_gets_a_warning_until_the_limit_is_set() {
-    let (cluster, server) = (real_cluster(), Server::start(AliyunSms::default()));
+    let cluster = real_cluster();
+    let server = Server::start(AliyunSms::default());
     let params = json!({"name": "{{ link('https://shop.example/') }}"});
     let content = json!({"template_code": aliyun_sms::TEMPLATE, "params": params});
     for (limit, warns) in [(json!(""), true), (json!(35), false)] {
@@ -123,14 +128,16 @@ async fn the_code_of_a_link_in_an_aliyun_variable_gets_a_warning_until_the_limit
 }
 
 async fn rate_suggestions(cluster: &Cluster, people: u64) -> usize {
-    let (engine, spec) = (cluster.engine(), Cluster::spec(json!({})));
+    let engine = cluster.engine();
+    let spec = Cluster::spec(json!({}));
     let found = engine.limit_suggestions("ann", &spec, people).await;
     found.unwrap().len()
 }
 
 #[tokio::test(start_paused = true)]
 async fn twilio_needs_a_rate_and_reports_overflow_and_stop() {
-    let (cluster, server) = (real_cluster(), Server::start(Gateway::default()));
+    let cluster = real_cluster();
+    let server = Server::start(Gateway::default());
     cluster.people().add_contact(0, "+14155550100", "amy");
     let mut document = document("twilio_sms", &server);
     cluster.channel("main", document.clone()).await;

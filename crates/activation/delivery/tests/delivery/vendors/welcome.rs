@@ -16,7 +16,8 @@ const CALL: &str = "/externalcontact/send_welcome_msg";
 
 /// The callback URL is that of another channel of the corporation.
 async fn corporation() -> (Cluster, Server<Wecom>) {
-    let (cluster, server) = (real_cluster(), Server::start(Wecom::default()));
+    let cluster = real_cluster();
+    let server = Server::start(Wecom::default());
     for (name, kind) in [("main", "wecom_welcome"), ("other", "wecom_message")] {
         cluster.channel(name, document(kind, &server)).await;
     }
@@ -54,7 +55,8 @@ async fn only_a_consenting_customer_with_a_valid_code_is_greeted_and_only_once()
         .state()
         .welcomes
         .insert("wm2".to_owned(), by_another_app);
-    let (engine, addresses) = (cluster.engine(), ["wm3".to_owned()]);
+    let engine = cluster.engine();
+    let addresses = ["wm3".to_owned()];
     let opt_out = engine.set_consent("", "main", Consent::OptedOut, &addresses, &[]);
     opt_out.await.unwrap();
     assert_eq!(

@@ -266,7 +266,8 @@ fn a_deleted_table_keeps_its_name_until_it_is_dropped() {
     assert!(world.change(drop).is_refusal());
 
     assert!(!declare(&mut world).is_refusal());
-    let (catalog, orders) = (&world.log.catalog, name("orders"));
+    let catalog = &world.log.catalog;
+    let orders = name("orders");
     assert_eq!(catalog.table_generation(&orders, catalog.applied), dropped);
     assert_eq!(catalog.rows_of(&orders).rows, 0);
     assert_ne!(open(&mut world.log, "a").producer, load.producer);
@@ -310,7 +311,8 @@ fn a_table_in_the_trash_frees_its_name_and_returns_with_its_loads() {
     );
 
     assert!(!world.change(restore).is_refusal());
-    let (catalog, orders) = (&world.log.catalog, name("orders"));
+    let catalog = &world.log.catalog;
+    let orders = name("orders");
     assert_eq!(
         catalog.table_generation(&orders, catalog.applied),
         LogIndex::ZERO
