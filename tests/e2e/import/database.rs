@@ -4,10 +4,11 @@
 use std::{fmt::Write, fs};
 
 use anyhow::{Context, Result};
-use tagma_tests::harness::Server;
+use tagma_tests::harness::{Server, binary};
 
 use super::{Totals, check_purchase, import, is_skipped, table, table_count};
 use crate::databases::{MariaDb, Postgres};
+use crate::python::environment::{NEEDS, Python};
 
 /// Members 1 to 8 have the orders 1 to 24, of 180.00 each. Every third order is closed.
 const MALL: &str = "
@@ -94,6 +95,19 @@ fn mall_gets_connectors_that_read_neither_staff_nor_passwords() -> Result<()> {
         !query.contains("password") && !query.contains('*'),
         "{query}"
     );
+    Ok(())
+}
+
+#[test]
+fn the_commands_of_the_guide_import_a_database() -> Result<()> {
+    let (Some(database), Some(python)) = (Postgres::start()?, Python::prepare()?) else {
+        println!("skipped: needs {NEEDS}, and {}", Postgres::NEEDS);
+        return Ok(());
+    };
+    database.run(POSTGRES_SHOP)?;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/e2e/reference/guides.py");
+    let program = binary()?.to_string_lossy().into_owned();
+    python.run(&[script, &program, "--database", &database.url()])?;
     Ok(())
 }
 

@@ -1,28 +1,32 @@
 """Runs the commands of the READMEs and the guides, and parses those of the other pages.
 
-Usage: guides.py TAGMA [PAGE...]
+Usage: guides.py TAGMA [PAGE...] [--database URL]
+
+Every command block under docs/guides and docs/start must run, or be in `EXEMPTIONS`. With
+`--database`, only the section that imports a database runs. The URL includes the password.
 """
 
+import argparse
 import contextlib
-import http.server
 import itertools
-import json
 import os
 import re
 import shlex
 import shutil
 import subprocess
-import sys
 import tempfile
-import threading
+import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+import mocks
+from code_blocks import Block, blocks_of
+
 ROOT = Path(__file__).resolve().parents[3]
 TIMEOUT_SECONDS = 300
 
-# The pages whose commands run, and the directory in which the reader starts.
+# The pages whose `sh` blocks run, and the directory in which the reader starts.
 PAGES = {
     "README.md": ".",
     "README.zh-CN.md": ".",
@@ -49,13 +53,17 @@ PAGES = {
     "docs/guides/source-quality.md": ".",
     "docs/guides/tag-health.md": ".",
     "docs/guides/webhooks.md": ".",
+    "docs/guides/wechat-sources.md": ".",
     "docs/start/data-engineer.md": "docs/examples/shop",
     "docs/start/project-templates.md": ".",
     "docs/start/service-developer.md": ".",
     "docs/start/sre.md": ".",
+    "docs/start/tutorial.md": ".",
 }
 # The pages whose server runs with `--auth`.
 NEED_AUTH = {"docs/guides/mcp.md"}
+# The pages whose server may call the mock of WeCom.
+NEED_WECOM = {"docs/guides/wechat-sources.md"}
 ADMIN_TOKEN = "the-admin-token-of-the-guides-test"
 # The default address of the HTTP API. Commands get that of the test's server instead.
 DEFAULT_HTTP = "http://127.0.0.1:7780"
@@ -63,8 +71,79 @@ DEFAULT_HTTP = "http://127.0.0.1:7780"
 VARYING = re.compile(r"After a few seconds|For example")
 # A block with this command runs while the server is stopped.
 OFFLINE = "tagma cluster recover"
+# The test has no pod, so the command after this prefix runs against the test's server.
+IN_POD = "kubectl exec tagma-coordinator-0 -- "
+# A command that starts a server. The test's server gets its variables and flags.
+UP = re.compile(r"(?m)^((?:\w+=\S+ )*)tagma up\b(.*)\n")
 # Placeholders for any number of flags.
 OTHER_FLAGS = {"…", "$S3_FLAGS", "$TLS"}
+# The coverage check must report each of these on a page that does not run.
+UNTESTED_BLOCKS = [
+    "```sh\ntagma count TRUE\n```",
+    "```\ncurl localhost\n```",
+    "~~~text\n$ tagma count TRUE\n~~~",
+    "    NAME=value tagma up",
+    "1. Count:\n\n    ```bash\n    tagma count TRUE\n    ```",
+    "> ```sh\n> tagma count TRUE\n> ```",
+]
+
+
+class Section(NamedTuple):
+    """A section about the reader's own data. All its command blocks run, on a separate server."""
+
+    page: str
+    heading: str
+    # Creates what the section assumes.
+    setup: str
+    # Fails unless the commands had an effect.
+    check: str
+
+
+class Exemption(NamedTuple):
+    """Exempts the blocks in which every line starts with one of the prefixes."""
+
+    page: str
+    prefixes: tuple[str, ...]
+    reason: str
+
+
+# tests/e2e/import/database.rs starts PostgreSQL, and runs this section with `--database`.
+DATABASE_SECTION = Section(
+    "docs/guides/import.md",
+    "Import a database",
+    setup="",
+    check="tagma connector list | grep customers",
+)
+SECTIONS = [
+    DATABASE_SECTION,
+    Section(
+        "docs/guides/purchases.md",
+        "Converting definitions",
+        setup="""tagma import orders.csv --yes
+            echo '{tag: order_count, aggregate: {table: orders, function: count}}' > tag.yaml
+            tagma apply -f tag.yaml""",
+        check="tagma tag show order_count | grep purchase",
+    ),
+    Section(
+        "docs/start/project-templates.md",
+        "Use your tables",
+        setup="tagma import docs/examples/tutorial/{members.xlsx,orders.csv} --yes",
+        check="tagma count \"segment('layer_dormant')\"",
+    ),
+]
+EXEMPTIONS = [
+    Exemption(
+        "docs/guides/dlt.md",
+        ("pip install ", "export RUNTIME__"),
+        "It installs packages. tests/e2e/python/dlt_sources.py runs the first script with them.",
+    ),
+    Exemption("docs/guides/links.md", ("EXISTS (",), "It is an expression, not a command."),
+    Exemption(
+        "docs/start/sre.md",
+        ("docker ", "helm ", "kubectl create ", "kubectl get ", "kubectl wait "),
+        "It needs a registry and Kubernetes. deploy/test/scenario.py installs and upgrades there.",
+    ),
+]
 
 
 class Addresses(NamedTuple):
@@ -73,20 +152,21 @@ class Addresses(NamedTuple):
 
 
 class Step(NamedTuple):
-    """An `sh` block, and the `text` blocks between it and the next one."""
+    """A command block, and the `text` blocks between it and the next one."""
 
     script: str
     outputs: list[str]
 
 
 @contextlib.contextmanager
-def server(binary: Path, data: Path, more_flags: list[str]) -> Iterator[Addresses]:
+def server(directory: Path, command: list[str], variables: dict[str, str]) -> Iterator[Addresses]:
     ports = [f"--{name}=127.0.0.1:0" for name in ["listen", "metrics", "http"]]
     with subprocess.Popen(
-        [binary, "up", f"--data={data}", *ports, *more_flags],
+        [*command, *ports],
+        cwd=directory,
         stderr=subprocess.PIPE,
         text=True,
-        env={"RUST_LOG": "off"},
+        env={"RUST_LOG": "off"} | variables,
     ) as process:
 
         def address(label: str) -> str:
@@ -98,30 +178,6 @@ def server(binary: Path, data: Path, more_flags: list[str]) -> Iterator[Addresse
             yield Addresses(grpc=address("ready:"), http=address("console:"))
         finally:
             process.terminate()
-
-
-class LineageHandler(http.server.BaseHTTPRequestHandler):
-    """A mock of an OpenLineage server."""
-
-    def do_POST(self) -> None:
-        event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        is_valid = self.path == "/api/v1/lineage" and "eventTime" in event
-        self.send_response(201 if is_valid else 400)
-        self.end_headers()
-
-    def log_message(self, format: str, *args: object) -> None:
-        """Keeps the requests out of the test's output."""
-
-
-@contextlib.contextmanager
-def lineage_server() -> Iterator[str]:
-    """Yields the URL."""
-    with http.server.HTTPServer(("127.0.0.1", 0), LineageHandler) as mock:
-        threading.Thread(target=mock.serve_forever).start()
-        try:
-            yield f"http://127.0.0.1:{mock.server_port}"
-        finally:
-            mock.shutdown()
 
 
 def words(text: str, has_sample_data: bool) -> str:
@@ -138,50 +194,105 @@ def words(text: str, has_sample_data: bool) -> str:
     return " ".join(text.split())
 
 
-def steps_of(text: str) -> list[Step]:
-    steps = []
-    for script, rest in re.findall(r"(?ms)^```sh\n(.*?)^```\n(.*?)(?=^```sh\n|\Z)", text):
-        blocks = re.findall(r"(?ms)^([^\n]*)\n\n```text\n(.*?)^```", "\n" + rest)
-        steps.append(Step(script, [block for lead, block in blocks if not VARYING.search(lead)]))
+def read(page: str) -> str:
+    return (ROOT / page).read_text(encoding="utf-8")
+
+
+def section_of(page: str, block: Block) -> Section | None:
+    return next((one for one in SECTIONS if (one.page, one.heading) == (page, block.heading)), None)
+
+
+def is_run(page: str, block: Block) -> bool:
+    has_section = section_of(page, block) is not None
+    return page in PAGES and block.has_commands() and (block.language == "sh" or has_section)
+
+
+def steps_of(page: str, section: Section | None) -> list[Step]:
+    """The steps of the section or, for `None`, of the rest of the page."""
+    steps: list[Step] = []
+    for block in blocks_of(read(page)):
+        if section_of(page, block) != section:
+            continue
+        if is_run(page, block):
+            steps.append(Step(block.content.replace(IN_POD, ""), []))
+        elif steps and block.language == "text" and not VARYING.search(block.introduction):
+            steps[-1].outputs.append(block.content)
     return steps
 
 
-def run_page(binary: Path, page: str, work: Path) -> None:
-    """Does what the page says: installs its template, saves its files and runs its `sh` blocks.
+def with_database(script: str, url: str) -> str:
+    """Replaces the placeholders. `--yes` answers the questions that a terminal would ask."""
+    parts = urllib.parse.urlsplit(url)
+    example = f"{parts.scheme}://tagma@db.example.com/shop"
+    assert example in script, f"the guide does not import {example}:\n{script}"
+    script = script.replace(example, url.replace(f":{parts.password}@", "@") + " --yes")
+    return script.replace("db.example.com", str(parts.hostname)).replace("…", str(parts.password))
 
-    The `text` blocks that follow them must be in the output.
-    """
-    for directory in ["docs/examples", "proto"]:
-        shutil.copytree(ROOT / directory, work / directory)
-    (work / "bin").mkdir()
-    (work / "bin/tagma").symlink_to(binary)
-    text = (ROOT / page).read_text(encoding="utf-8")
-    steps = steps_of(text)
+
+def with_wecom_mock(document: str, url: str) -> str:
+    mocked, count = re.subn(r"(?m)^wecom:\n", f"wecom:\n  endpoint: {url}\n", document)
+    accounts = re.findall(r"\b(?:corp_id|app_id):", document)
+    assert count == len(accounts), f"this document would call the real service:\n{document}"
+    return mocked
+
+
+def run_page(binary: Path, page: str, section: Section | None = None, database: str = "") -> None:
+    """Does what the page says: installs its template, saves its files and runs its commands."""
+    text = read(page)
+    steps = steps_of(page, section)
     assert steps, f"{page} has no commands"
+    if database:
+        steps[0] = steps[0]._replace(script=with_database(steps[0].script, database))
     install = re.search(r"`(tagma init --template \w+ --install)`", text.rpartition("```sh")[0])
-    if install:
+    if section:
+        steps = [Step(f"{section.setup}\n", []), *steps, Step(f"{section.check}\n", [])]
+    elif install:
         steps.insert(0, Step(f"{install[1]}\n", []))
-    for name, content in re.findall(r"(?s)Save (?:this|it) as\s`(\S+)`.*?```yaml\n(.*?)```", text):
-        (work / PAGES[page] / name).write_text(content, encoding="utf-8")
-    data = re.search(r"tagma up --data ([\w-]+)", text)
+    with tempfile.TemporaryDirectory() as directory, mocks.serve(mocks.WecomHandler) as wecom:
+        work = Path(directory)
+        for copied in ["docs/examples", "proto"]:
+            shutil.copytree(ROOT / copied, work / copied)
+        (work / "bin").mkdir()
+        (work / "bin/tagma").symlink_to(binary)
+        saved = re.findall(r"(?s)[Ss]ave (?:this|it) as\s`(\S+)`.*?```yaml\n(.*?)```", text)
+        for name, document in saved:
+            mocked = with_wecom_mock(document, wecom)
+            (work / PAGES[page] / name).write_text(mocked, encoding="utf-8")
+        run_steps(page, steps, work, has_sample_data=bool(install))
+    print(f"ran {page}" + (f": {section.heading}" if section else ""), flush=True)
+
+
+def run_steps(page: str, steps: list[Step], work: Path, has_sample_data: bool) -> None:
+    """The `text` blocks that follow the commands must be in the output."""
     environment = {name: value for name, value in os.environ.items() if "TAGMA_" not in name}
     environment |= {"PATH": f"{work}/bin:{os.environ['PATH']}", "TMPDIR": str(work)}
-    flags = []
+    command = [f"{work}/bin/tagma", "up"]
+    variables = {}
+    if up := UP.search("".join(step.script for step in steps)):
+        variables = {name: value for name, value in re.findall(r"(\w+)=(\S+)", up[1])}
+        command += shlex.split(up[2], comments=True)
+    elif data := re.search(r"tagma up --data ([\w-]+)", read(page)):
+        command.append(f"--data={data[1]}")
     if page in NEED_AUTH:
         (work / "admin-token").write_text(ADMIN_TOKEN, encoding="utf-8")
-        flags = ["--auth", f"--admin-token-file={work}/admin-token"]
+        command += ["--auth", f"--admin-token-file={work}/admin-token"]
         environment["TAGMA_TOKEN"] = ADMIN_TOKEN
+    if page in NEED_WECOM:
+        command.append("--channel-hosts=127.0.0.1")
+        variables |= mocks.WECOM_SECRETS
     for is_offline, group in itertools.groupby(steps, lambda step: OFFLINE in step.script):
         scripts, outputs = zip(*group, strict=True)
-        script = "".join(scripts)
+        script = UP.sub("", "".join(scripts), count=1)
+        assert not UP.search(script), f"{page} starts a second server: add a `Section`"
         with contextlib.ExitStack() as stack:
             if not is_offline:
-                started = server(binary, work / (data[1] if data else "tagma-data"), flags)
-                addresses = stack.enter_context(started)
+                addresses = stack.enter_context(server(work, command, variables))
                 environment["TAGMA_ENDPOINT"] = addresses.grpc
                 script = script.replace(DEFAULT_HTTP, addresses.http)
             if "$OPENLINEAGE_URL" in script:
-                environment["OPENLINEAGE_URL"] = stack.enter_context(lineage_server())
+                environment["OPENLINEAGE_URL"] = stack.enter_context(
+                    mocks.serve(mocks.LineageHandler)
+                )
             result = subprocess.run(
                 ["bash", "-ec", script],
                 cwd=work / PAGES[page],
@@ -194,25 +305,55 @@ def run_page(binary: Path, page: str, work: Path) -> None:
                 check=False,
             )
         assert result.returncode == 0, f"{page} failed:\n{result.stdout}"
-        printed = words(result.stdout, bool(install))
+        printed = words(result.stdout, has_sample_data)
         for output in itertools.chain.from_iterable(outputs):
-            assert words(output, bool(install)) in printed, f"{page}:\n{output}\n{result.stdout}"
+            assert words(output, has_sample_data) in printed, f"{page}:\n{output}\n{result.stdout}"
         for model, recency in re.findall(r"AUC (\S+) .* by recency: (\S+)", result.stdout):
             assert float(model) > float(recency), f"{page}: recency wins:\n{result.stdout}"
 
 
-def check_translations() -> None:
-    """A Chinese guide has the commands of the English one, so it need not run as well."""
+def coverage_problems(pages: dict[str, str]) -> list[str]:
+    """The command blocks that neither run nor are exempt, and the entries that match no block."""
+    problems = []
+    unused: set[Section | Exemption | None] = {*SECTIONS, *EXEMPTIONS}
+    for page, text in pages.items():
+        for block in filter(Block.has_commands, blocks_of(text)):
+            lines = list(filter(None, block.content.replace("\\\n", " ").splitlines()))
+            exemptions = {
+                one
+                for one in EXEMPTIONS
+                if one.page == page and all(line.startswith(one.prefixes) for line in lines)
+            }
+            if is_run(page, block):
+                unused.discard(section_of(page, block))
+            elif exemptions:
+                unused -= exemptions
+            else:
+                problems.append(
+                    f"{page}:{block.line}: no test runs this block. Fence it as `sh` and list the "
+                    f"page in PAGES, or add it to SECTIONS or EXEMPTIONS:\n{block.content}"
+                )
+    return problems + [f"no block matches {entry}" for entry in unused]
 
-    def commands(page: Path) -> list[str]:
-        steps = steps_of(page.read_text(encoding="utf-8"))
-        return [re.sub(r" +# .*", "", step.script) for step in steps]
 
-    translations = list(ROOT.glob("docs/guides/*.zh-CN.md"))
-    assert translations
-    for page in translations:
-        english = page.with_name(page.name.replace(".zh-CN", ""))
-        assert commands(page) == commands(english), f"{page} has other commands than {english}"
+def check_coverage() -> None:
+    """A Chinese page has the commands of the English one, so it need not run as well."""
+
+    def commands(text: str) -> list[str]:
+        blocks = filter(Block.has_commands, blocks_of(text))
+        return [re.sub(r" +# .*", "", block.content) for block in blocks]
+
+    paths = [*ROOT.glob("docs/guides/*.md"), *ROOT.glob("docs/start/*.md")]
+    names = sorted(path.relative_to(ROOT).as_posix() for path in paths)
+    pages = {name: read(name) for name in names if ".zh-CN" not in name}
+    problems = coverage_problems(pages)
+    for name in names:
+        english = name.replace(".zh-CN", "")
+        if commands(read(name)) != commands(pages[english]):
+            problems.append(f"{name} has other commands than {english}")
+    assert not problems, "\n".join(problems)
+    for block in UNTESTED_BLOCKS:
+        assert coverage_problems(pages | {"new.md": f"Run:\n\n{block}\n"}), f"missed:\n{block}"
 
 
 def usage_error(binary: Path, line: str) -> str:
@@ -236,13 +377,22 @@ def parse_guides(binary: Path) -> None:
 
 
 def main() -> None:
-    binary = Path(sys.argv[1]).resolve()
+    parser = argparse.ArgumentParser()
+    parser.add_argument("binary", type=Path)
+    parser.add_argument("pages", nargs="*", default=list(PAGES))
+    parser.add_argument("--database")
+    arguments = parser.parse_args()
+    binary = arguments.binary.resolve()
+    if arguments.database:
+        run_page(binary, DATABASE_SECTION.page, DATABASE_SECTION, arguments.database)
+        return
+    check_coverage()
     parse_guides(binary)
-    check_translations()
-    for page in sys.argv[2:] or PAGES:
-        with tempfile.TemporaryDirectory() as work:
-            run_page(binary, page, Path(work))
-        print(f"ran {page}", flush=True)
+    for page in arguments.pages:
+        run_page(binary, page)
+        for section in SECTIONS:
+            if section.page == page and section != DATABASE_SECTION:
+                run_page(binary, page, section)
 
 
 if __name__ == "__main__":
