@@ -81,6 +81,7 @@ steps:
   - send: {channel: sandbox, content: {text: "该做护理了，本月预约赠送一次修复面膜。"}}
   - if: visit_days >= 8 AND consultant IS NOT NULL
     task:
+      purpose: marketing
       assignee: consultant
       reason: "常客已有 {{ recency }} 天未到店"
       text: "您好，上次的护理效果还满意吗？这周我可以帮您约个复查。"

@@ -45,6 +45,7 @@ steps:
     next: end
   - id: call
     task:
+      purpose: marketing
       assignee: consultant
       reason: "预约{{ event.project }}未完成，两天内没有点击短信"
       due: 1d

@@ -395,6 +395,7 @@ holdout: 10
 goal: {table: "${purchase}", within: 30d}
 steps:
   - task:
+      purpose: marketing
       assignee: ${consultant|home_store|task_owner}
       reason: {zh: "新客：询问首次体验，邀请再次$(visit_zh)", en: "New customer: ask about the first visit, and invite to a second"}
       text:
@@ -416,6 +417,7 @@ holdout: 10
 goal: {table: "${purchase}", within: 30d}
 steps:
   - task:
+      purpose: marketing
       assignee: ${consultant|home_store|task_owner}
       reason: {zh: "高潜客户：推荐适合的$(item_zh)", en: "High potential: suggest a suitable $(item_en)"}
       text:
@@ -437,6 +439,7 @@ holdout: 10
 goal: {table: "${purchase}", within: 30d}
 steps:
   - task:
+      purpose: marketing
       assignee: ${consultant|home_store|task_owner}
       reason: {zh: "活跃客户：致谢，并约好下一次", en: "Active customer: say thank you, and arrange the next visit"}
       text:
@@ -458,6 +461,7 @@ holdout: 10
 goal: {table: "${purchase}", within: 30d}
 steps:
   - task:
+      purpose: marketing
       assignee: ${consultant|home_store|task_owner}
       reason: {zh: "已有 $(active_days) 天以上没有$(visit_zh)：了解原因，邀请回来", en: "No visit for $(active_days) days or more: ask why, and invite back"}
       text:
@@ -479,6 +483,7 @@ holdout: 10
 goal: {table: "${purchase}", within: 30d}
 steps:
   - task:
+      purpose: marketing
       assignee: ${consultant|home_store|task_owner}
       reason: {zh: "已有 $(lapse_days) 天以上没有$(visit_zh)：邀请回来", en: "No visit for $(lapse_days) days or more: invite back"}
       text:

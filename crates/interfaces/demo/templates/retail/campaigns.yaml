@@ -12,6 +12,7 @@ goal: {table: retail_order, where: "source = 'store_sales'", within: 14d}
 steps:
   - send: {channel: sandbox, content: {text: "{{ home_store }}为您留了一份会员礼，欢迎到店领取。"}}
   - task:
+      purpose: marketing
       assignee: home_store
       reason: "年消费 {{ total_spend }} 元，已有 {{ days_since_purchase }} 天未购买"
       text: "您好，店里新到了一批{{ next_store_category }}商品，需要为您预留吗？"
