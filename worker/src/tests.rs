@@ -563,6 +563,7 @@ async fn the_newest_rows_of_a_person_are_those_of_the_index() {
             tables: vec![orders()],
             limit: 1,
             before: None,
+            includes_trash: false,
         };
         let shard = (shard_id(1), ShardEpoch(1));
         let found = service.recent_rows(address(index), shard, recent).await;

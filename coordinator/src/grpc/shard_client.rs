@@ -245,6 +245,7 @@ impl ShardCalls for ShardClients {
             oneid: recent.person.get(),
             tables: codec::encode(&recent.tables).into(),
             limit: recent.limit,
+            includes_trash: recent.includes_trash,
             before: recent.before.map(|before| pb::RowPosition {
                 at_unix_us: before.at,
                 sequence: before.sequence,

@@ -104,6 +104,8 @@ pub(crate) struct Recent {
     pub(crate) limit: u32,
     /// Only rows that are older than this.
     pub(crate) before: Option<tagma_sql::person_rows::RowPosition>,
+    /// Whether the expired rows in the trash count too.
+    pub(crate) includes_trash: bool,
 }
 
 /// A row of somebody.

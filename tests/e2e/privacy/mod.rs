@@ -16,3 +16,4 @@ mod remainders;
 mod suppression;
 mod tag_values;
 mod trash;
+mod trash_requests;

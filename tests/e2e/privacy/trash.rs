@@ -138,7 +138,8 @@ fn a_purge_removes_only_the_chosen_one_of_several_items_with_a_name() -> Result<
     run(client, "trash purge notes --expired-rows")?;
     let second = run(client, "table delete notes")?;
     check_is_ambiguous()?;
-    let (first, second) = (&first["index"], &second["index"]);
+    let first = &first["index"];
+    let second = &second["index"];
     run(client, &format!("trash purge notes --index {second}"))?;
     run(client, &format!("trash restore notes --index {first}"))?;
     assert_eq!(numbers(client)?, json!([{"number": 1}]));

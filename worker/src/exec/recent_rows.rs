@@ -8,6 +8,7 @@ use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray};
 use futures::{StreamExt, TryStreamExt, stream};
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use tagma_core::id::RowSeq;
+use tagma_core::row_changes::RowChange;
 use tagma_core::schema::{HIDDEN_COLUMNS, TableSchema};
 use tagma_core::segment::LinePlan;
 use tagma_core::time::Zone;
@@ -40,6 +41,8 @@ pub struct Recent {
     pub limit: usize,
     /// Only rows that are older than this.
     pub before: Option<RowPosition>,
+    /// Whether the expired rows in the trash count too.
+    pub includes_trash: bool,
 }
 
 /// The newest rows at the snapshot's index, per table.
@@ -56,10 +59,14 @@ pub async fn recent_rows(
         tables,
         limit,
         before,
+        includes_trash,
     } = recent;
     let mut found = Vec::with_capacity(tables.len());
     for schema in tables {
-        let table = snapshot.table(Arc::new(schema), Zone::UTC)?;
+        let mut table = snapshot.table(Arc::new(schema), Zone::UTC)?;
+        if includes_trash {
+            show_restorable_rows(&mut table);
+        }
         let sql = threads.sql().clone();
         let rows = async move {
             let table = in_memory(sql.reader(), &table, person)
@@ -70,6 +77,16 @@ pub async fn recent_rows(
         found.push(threads.run(rows).await??);
     }
     Ok(found)
+}
+
+/// Makes `table` omit only the expired rows that can no longer be restored.
+fn show_restorable_rows(table: &mut TableAt) {
+    let cutoff = table.hidden.cutoff();
+    let change = RowChange {
+        cutoff: cutoff.map(|cutoff| cutoff.removable().clone()),
+        ..RowChange::new(table.schema.name.clone())
+    };
+    table.hidden.apply(table.index, &change);
 }
 
 /// See [`person_rows::person_lines`].

@@ -173,6 +173,7 @@ impl pb::shard_service_server::ShardService for ShardGrpc {
                 at: before.at_unix_us,
                 sequence: before.sequence,
             }),
+            includes_trash: request.includes_trash,
         };
         let found = self.service.recent_rows(address, shard, recent).await;
         let found = answer("recent_rows", start, found)?;

@@ -48,22 +48,14 @@ struct TableRemoval {
     plan: Option<(LogIndex, ExpiredRemoval)>,
 }
 
-/// The dead letters of `batch` that are not older than the maximum age of their table.
+/// The dead letters of `batch` that have not expired for good under their table's maximum age.
+/// They stay visible during the grace period, so that an erasure and a person's export find them.
 ///
 /// # Errors
 /// `SchemaError` if `_seq` or `table_name` is missing.
 pub fn unexpired_letters(
     hidden: &BTreeMap<Name, HiddenRows>,
     batch: RecordBatch,
-) -> Result<RecordBatch, ArrowError> {
-    letters_without(hidden, batch, |cutoff| cutoff)
-}
-
-/// The dead letters of `batch` that a `part` of their table's cutoff does not cover.
-fn letters_without(
-    hidden: &BTreeMap<Name, HiddenRows>,
-    batch: RecordBatch,
-    part: fn(&RowCutoff) -> &RowCutoff,
 ) -> Result<RecordBatch, ArrowError> {
     if hidden.values().all(|rows| rows.cutoff().is_none()) {
         return Ok(batch);
@@ -72,7 +64,7 @@ fn letters_without(
     let (seqs, tables) = (numbers(&batch, seq)?, texts(&batch, "table_name")?);
     let stays = (0..batch.num_rows()).map(|row| {
         let cutoff = hidden.get(tables.value(row)).and_then(HiddenRows::cutoff);
-        cutoff.is_none_or(|cutoff| !part(cutoff).covers(seqs.value(row), None))
+        cutoff.is_none_or(|cutoff| !cutoff.removable().covers(seqs.value(row), None))
     });
     filter_record_batch(&batch, &BooleanArray::from(Vec::from_iter(stays)))
 }
@@ -98,7 +90,8 @@ pub async fn remove_expired(
         let removal = removal.or_default();
         let due = removal.due_runs(table, cutoff);
         if !due.is_empty() {
-            let (table, cutoff) = (table.clone(), Arc::new(cutoff.clone()));
+            let table = table.clone();
+            let cutoff = Arc::new(cutoff.clone());
             return removal.step(upkeep, &table, cutoff, due).await;
         }
     }
@@ -296,7 +289,7 @@ async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result
         return Ok(false);
     };
     let (schema, hidden) = (table.schema.clone(), Arc::new(manifest.hidden.clone()));
-    let stays = move |batch| letters_without(&hidden, batch, RowCutoff::removable);
+    let stays = move |batch| unexpired_letters(&hidden, batch);
     let mut put = Vec::new();
     let new = rewrite_all(upkeep, &schema, &old, stays, &mut put).await;
     let new = or_take_back(upkeep, &put, new).await?;

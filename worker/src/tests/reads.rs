@@ -134,6 +134,7 @@ async fn newest_rows(worker: &WorkerHandle) -> Vec<Vec<RecentRow>> {
                 tables: vec![orders()],
                 limit: 3,
                 before: None,
+                includes_trash: false,
             };
             let shard = (shard_id(1), ShardEpoch(1));
             let rows = worker.service().recent_rows(address(index), shard, recent);

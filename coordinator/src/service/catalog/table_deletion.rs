@@ -80,7 +80,8 @@ impl CatalogService {
             crate::service::delivery::record_refusals(&self.context, name).await?;
             own = Some(self.start_deletion(name, tags, request, purge).await?);
         }
-        let (catalog, at) = (self.context.catalog(), started.or(own));
+        let catalog = self.context.catalog();
+        let at = started.or(own);
         if let Some(table) = find_trashed(&catalog, name, at) {
             if purge {
                 catalog.check_not_trashed(&table.schema.name)?;

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use tagma_core::{
     LogIndex,
-    catalog::RequestId,
+    catalog::{Catalog, RequestId, TrashedTable},
     row_changes::{KeyScan, RelatedRows, RelatedScan, ScannedRows},
-    schema::Name,
+    schema::{Name, TableSchema},
 };
 use tagma_journal::{ErasedChildren, Erasure, KeyReader};
 
@@ -19,19 +19,20 @@ use crate::{
     },
 };
 
-/// Passes the parents that are in effect to `children`.
-struct LiveParents {
+/// Passes the result of one scan of the parent to `children`.
+struct ParentReader {
     scan: Option<KeyScan>,
     children: ErasedChildren,
+    add_rows: fn(&mut ErasedChildren, Bytes) -> Result<()>,
 }
 
-impl KeyReader for LiveParents {
+impl KeyReader for ParentReader {
     fn next_scan(&mut self) -> Option<KeyScan> {
         self.scan.take()
     }
 
     fn add(&mut self, rows: Bytes) -> Result<()> {
-        self.children.add_live_parents(rows)
+        (self.add_rows)(&mut self.children, rows)
     }
 }
 
@@ -50,24 +51,92 @@ pub(crate) async fn erase_children(context: &Context, child: &Name) -> Result<Lo
     let Some(tables) = tables.filter(|_| map.has_suppressions()) else {
         return Ok(LogIndex::ZERO);
     };
-    let reader = LiveParents {
+    let children = ErasedChildren::new(tables.parent, tables.child, &map, context.directory.key());
+    erase_orphans(context, &catalog, tables.parent, tables.child, children).await
+}
+
+/// Erases the children in the trash whose parent is gone with an erased person. They do not follow
+/// their parents there, so they may be stored with another person. Must run before the shards are
+/// purged, because it reads the keys from the erased rows.
+///
+/// # Errors
+/// As [`erase_children`].
+#[tagma_macros::boxed]
+pub(in crate::service) async fn erase_trashed_children(context: &Context) -> Result<()> {
+    let catalog = context.catalog();
+    let shards = Vec::from_iter(catalog.shards.keys().copied());
+    let trashed = Vec::from_iter(catalog.trashed_tables());
+    for table in trashed {
+        let child = &table.schema;
+        let Some((link, parent)) = child.parent.as_ref().zip(parent_of(&catalog, table)) else {
+            continue;
+        };
+        // A key's hash contains the name that the child uses, not the parent's stored name.
+        let named = TableSchema {
+            name: link.table.clone(),
+            ..parent.clone()
+        };
+        let map = context.directory.snapshot();
+        let reader = ParentReader {
+            scan: Some(KeyScan {
+                table: parent.clone(),
+                from: 0,
+                rows: ScannedRows::Erased,
+                places: false,
+            }),
+            children: ErasedChildren::new(&named, child, &map, context.directory.key()),
+            add_rows: ErasedChildren::add_erased_parents,
+        };
+        let reader = context.router.read_keys(&catalog, &shards, reader).await?;
+        if reader.children.has_erased_parents() {
+            erase_orphans(context, &catalog, parent, child, reader.children).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The parent of a stored child in the trash, which may be in the trash too. `None` for any other
+/// table, and if the parent is purged or has lost its table-wide keys.
+fn parent_of<'a>(catalog: &'a Catalog, child: &TrashedTable) -> Option<&'a TableSchema> {
+    child.schema.parent_key()?;
+    let name = &child.schema.parent.as_ref()?.table;
+    let generation = catalog.table_generation(name, child.index);
+    let mut trashed = catalog.trashed_tables();
+    let trashed = trashed.find(|table| table.name == *name && table.generation == generation);
+    let current = catalog.table_at(name.as_str(), catalog.applied);
+    let current = current.filter(|_| catalog.table_generation(name, catalog.applied) == generation);
+    let parent = trashed.map(|table| &table.schema).or(current)?;
+    parent.has_table_keys().then_some(parent)
+}
+
+/// Erases the rows that `children` finds among the parents in effect and all versions of `child`.
+/// Returns the entry's index, or 0 if there is no such row.
+async fn erase_orphans(
+    context: &Context,
+    catalog: &Catalog,
+    parent: &TableSchema,
+    child: &TableSchema,
+    children: ErasedChildren,
+) -> Result<LogIndex> {
+    let reader = ParentReader {
         scan: Some(KeyScan {
-            table: tables.parent.clone(),
-            from: catalog.replaced_before(&tables.parent.name, None),
+            table: parent.clone(),
+            from: catalog.replaced_before(&parent.name, None),
             rows: ScannedRows::NotOutranked,
             places: false,
         }),
-        children: ErasedChildren::new(tables.parent, tables.child, &map, context.directory.key()),
+        children,
+        add_rows: ErasedChildren::add_live_parents,
     };
     let shards = Vec::from_iter(catalog.shards.keys().copied());
-    let reader = context.router.read_keys(&catalog, &shards, reader).await?;
+    let reader = context.router.read_keys(catalog, &shards, reader).await?;
     let mut children = reader.children;
     let scan = RelatedScan {
-        parent: tables.parent.clone(),
-        child: Some(tables.child.clone()),
+        parent: parent.clone(),
+        child: Some(child.clone()),
         rows: RelatedRows::ChildVersions,
     };
-    let mut versions = context.router.scan_related(&catalog, &scan).await?;
+    let mut versions = context.router.scan_related(catalog, &scan).await?;
     while let Some(rows) = versions.try_next().await? {
         children = blocking(move || children.add_children(rows).map(|()| children)).await?;
     }

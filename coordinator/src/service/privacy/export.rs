@@ -219,6 +219,7 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
             tables: vec![table.clone()],
             limit: PAGE_ROWS,
             before: None,
+            includes_trash: true,
         };
         loop {
             let read = (context.router).recent_rows(&point.catalog, point.index, &page);

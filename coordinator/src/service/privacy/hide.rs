@@ -17,7 +17,7 @@ use tagma_privacy::Hide;
 use crate::{
     error::Result,
     keys::blocking,
-    service::{Context, identity::erase::erase},
+    service::{Context, identity::erase::erase, ingest::erased_children::erase_trashed_children},
 };
 
 /// The rows of the erased people whose hashes are suppressed.
@@ -47,6 +47,10 @@ pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> R
         && let Err(error) = add_late_rows(context, search, before.applied, &request).await
     {
         tracing::warn!(%error, "cannot search the rows that arrived during an erasure");
+    }
+    // The purge repeats this.
+    if let Err(error) = erase_trashed_children(context).await {
+        tracing::warn!(%error, "cannot search the child tables in the trash for an erasure");
     }
     Ok(index)
 }

@@ -28,7 +28,7 @@ use crate::{
             child_placement::{children_placed, related_tables},
             erase::erase,
         },
-        ingest::erased_children::erase_children,
+        ingest::erased_children::{erase_children, erase_trashed_children},
     },
 };
 
@@ -121,6 +121,7 @@ async fn start(context: &Context, through: LogIndex) -> Result<ShardPurge> {
     for tables in related_tables(&catalog) {
         erase_children(context, &tables.child.name).await?;
     }
+    erase_trashed_children(context).await?;
     let erased = erase_older_versions(context).await?;
     let catalog = context.catalog();
     Ok(ShardPurge {

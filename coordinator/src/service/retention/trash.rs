@@ -40,7 +40,8 @@ pub(crate) enum TrashContents {
 
 /// The items that the caller may see.
 pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
-    let (visible, catalog) = (context.listed_catalog().await, context.catalog());
+    let visible = context.listed_catalog().await;
+    let catalog = context.catalog();
     let grace = catalog.grace_period();
     let mut items = Vec::new();
     for table in visible_tables(context, &catalog) {

@@ -291,6 +291,7 @@ impl History {
                     tables: vec![orders()],
                     limit: 1_000,
                     before: None,
+                    includes_trash: false,
                 };
                 let rows = recent_rows(&sql.threads, &snapshot(shard, *index), recent).await;
                 let expected = counts.get(&person(*who).get()).copied().unwrap_or(0);

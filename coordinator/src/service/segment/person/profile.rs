@@ -208,6 +208,7 @@ impl ProfileService {
             tables: shown.tables.clone(),
             limit,
             before: None,
+            includes_trash: false,
         };
         let (router, catalog) = (&self.context.router, &point.catalog);
         let mut found = router.recent_rows(catalog, point.index, &recent).await?;

@@ -105,6 +105,7 @@ impl ProfileService {
             // One more row shows whether there is another page.
             limit: page_size + 1,
             before,
+            includes_trash: false,
         };
         let (router, catalog) = (&context.router, &point.catalog);
         let mut rows = Vec::new();

@@ -92,13 +92,16 @@ pub fn parent_key_hashes(
     Ok(Vec::from_iter(hashes))
 }
 
-/// Finds the versions of children whose parent key is suppressed and has no parent in effect.
+/// Finds the versions of children whose parent key is erased and has no parent in effect. A key is
+/// erased if it is suppressed, or was added with [`ErasedChildren::add_erased_parents`].
 pub struct ErasedChildren {
     parent: TableSchema,
     child: TableSchema,
     map: IdentityMap,
     key: HashKey,
-    /// The suppressed keys that have a parent in effect.
+    /// The keys of erased people's parents, which need not be suppressed.
+    erased: BTreeSet<IdentifierHash>,
+    /// The erased keys that have a parent in effect.
     live: BTreeSet<IdentifierHash>,
     children: Vec<SuppressedChild>,
 }
@@ -109,7 +112,7 @@ struct SuppressedChild {
 }
 
 impl ErasedChildren {
-    /// The scans may be added in any order, and must be at the same index.
+    /// The scans must be at the same index. After the erased parents, they may come in any order.
     pub fn new(
         parent: &TableSchema,
         child: &TableSchema,
@@ -121,9 +124,29 @@ impl ErasedChildren {
             child: child.clone(),
             map: map.clone(),
             key: key.clone(),
+            erased: BTreeSet::new(),
             live: BTreeSet::new(),
             children: Vec::new(),
         }
+    }
+
+    /// Adds a stream of a key scan of the parent's rows that belong to erased people.
+    ///
+    /// # Errors
+    /// As [`ErasedChildren::add_live_parents`].
+    pub fn add_erased_parents(&mut self, rows: Bytes) -> Result<()> {
+        let hashes = parent_key_hashes(&self.parent, &self.key, rows)?;
+        self.erased.extend(hashes);
+        Ok(())
+    }
+
+    /// Whether [`ErasedChildren::add_erased_parents`] has added a key.
+    pub fn has_erased_parents(&self) -> bool {
+        !self.erased.is_empty()
+    }
+
+    fn is_erased(&self, parent_key: IdentifierHash) -> bool {
+        self.erased.contains(&parent_key) || self.map.suppression(parent_key).is_some()
     }
 
     /// Adds a stream of a key scan of the parent's rows that are not outranked.
@@ -138,8 +161,8 @@ impl ErasedChildren {
         let mut keys = ParentKeys::of_parents(&self.parent, &self.key, &rows)?;
         for row in (0..rows.num_rows()).filter(is_live) {
             let hash = keys.hash(row);
-            let suppressed = hash.filter(|hash| self.map.suppression(*hash).is_some());
-            self.live.extend(suppressed);
+            let erased = hash.filter(|hash| self.is_erased(*hash));
+            self.live.extend(erased);
         }
         Ok(())
     }
@@ -155,7 +178,7 @@ impl ErasedChildren {
         let mut keys = ParentKeys::of_children(&self.child, &self.key, &rows)?;
         for (row, seq) in seqs.values().iter().copied().enumerate() {
             if let Some(parent_key) = keys.hash(row)
-                && self.map.suppression(parent_key).is_some()
+                && self.is_erased(parent_key)
             {
                 self.children.push(SuppressedChild { parent_key, seq });
             }
