@@ -27,6 +27,8 @@ import { useT } from "./texts";
 const TYPING_PAUSE_MS = 400;
 const ENTRY_PROBLEMS = ["not_in_audience", "not_in_segment", "no_event"] as const;
 const CAUSES = ["skipped", "exit", "condition"] as const;
+/** The causes for which a step assigns no task and sets no tag. */
+const SKIP_REASONS = ["no_consent", "control_group"];
 
 interface Request {
   /** 0: the server chooses a member of the audience. */
@@ -103,6 +105,7 @@ interface Props {
 
 function Stop({ tested, trial, journey }: Props & { tested: TestedStep }) {
   const [t, f, names] = [useT(), useFormat(), useStepNames(journey)];
+  const words = useWords();
   const { id, task, untilUnixUs } = tested;
   const step = journey.steps.find((each) => each.id === id);
   if (!step) return null;
@@ -124,6 +127,9 @@ function Stop({ tested, trial, journey }: Props & { tested: TestedStep }) {
           </Text>
         </div>
         {cause && <Text c="dimmed">{t(`trial.${cause}`)}</Text>}
+        {SKIP_REASONS.includes(tested.cause) && (
+          <Problem text={t("trial.omitted", { reason: words.name("reason", tested.cause) })} />
+        )}
         {choices.length > 0 && (
           <Group gap={6} role="radiogroup" aria-label={names.full(id)}>
             {choices.map((edge) => (

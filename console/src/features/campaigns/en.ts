@@ -156,6 +156,7 @@ export const en = {
   "trial.exit": "The customer matches the exit rule, and leaves here.",
   "trial.condition": "The customer does not match, and leaves here.",
   "trial.unsent": "Would not be sent: {{reason}}",
+  "trial.omitted": "Would be skipped: {{reason}}",
   "trial.assignee": "Assigned to {{name}}",
   "trial.unassigned": "Has no assignee, so all staff see it",
 };

@@ -149,6 +149,7 @@ export const zh: Translation<typeof en> = {
   "trial.exit": "客户满足退出条件，在此退出。",
   "trial.condition": "客户不满足条件，在此退出。",
   "trial.unsent": "不会发送：{{reason}}",
+  "trial.omitted": "将被跳过：{{reason}}",
   "trial.assignee": "分配给 {{name}}",
   "trial.unassigned": "没有负责人，所有员工可见",
 };

@@ -215,7 +215,9 @@ impl<'a> Walk<'a> {
         fields.extend(step.date_tag().cloned().map(Field::Tag));
         fields.extend(template.iter().flat_map(TaskTemplate::tags).map(Field::Tag));
         let arrived = self.read(members, &fields).await?;
-        let omitted = self.omitted(step, &arrived).await?;
+        let oneids = Vec::from_iter(arrived.iter().map(|(_, person)| person.oneid));
+        let spec = &self.before.spec;
+        let omitted = self.engine.omitted_at_step(spec, step, &oneids).await?;
         let mut subjects = Vec::new();
         for (member, mut person) in arrived {
             let mut values = std::mem::take(&mut person.values).into_iter();
@@ -258,25 +260,6 @@ impl<'a> Walk<'a> {
             self.take(rank, subject);
         }
         Ok(())
-    }
-
-    /// The people for whom a step assigns no task and sets no tag, each with the reason.
-    async fn omitted(&self, step: &Step, all: &[Subject]) -> Result<HashMap<OneId, &'static str>> {
-        let people = || all.iter().map(|(_, person)| person.oneid);
-        let mut omitted = HashMap::new();
-        if let Some(group) = self
-            .engine
-            .control_group_for_step(&self.before.spec, step)?
-        {
-            let members = people().filter(|one| group.contains(*one));
-            omitted.extend(members.map(|one| (one, reason::CONTROL_GROUP)));
-        }
-        if step.task.as_ref().and_then(|task| task.purpose) == Some(DeliveryPurpose::Marketing) {
-            let oneids = Vec::from_iter(people());
-            let refusing = self.engine.refusing(Medium::Call, &oneids).await?;
-            omitted.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
-        }
-        Ok(omitted)
     }
 
     /// Whether the step has no effect on a member: an edit has removed it, the member is held out,
@@ -423,5 +406,26 @@ impl<'a> Walk<'a> {
             self.engine.host.set_tag(author, &change, &people).await?;
         }
         Ok(())
+    }
+}
+
+impl Engine {
+    /// The people for whom a step assigns no task and sets no tag, each with the reason.
+    pub(super) async fn omitted_at_step(
+        &self,
+        spec: &CampaignSpec,
+        step: &Step,
+        people: &[OneId],
+    ) -> Result<HashMap<OneId, &'static str>> {
+        let mut omitted = HashMap::new();
+        if let Some(group) = self.control_group_for_step(spec, step)? {
+            let members = people.iter().filter(|one| group.contains(**one));
+            omitted.extend(members.map(|one| (*one, reason::CONTROL_GROUP)));
+        }
+        if step.task.as_ref().and_then(|task| task.purpose) == Some(DeliveryPurpose::Marketing) {
+            let refusing = self.refusing(Medium::Call, people).await?;
+            omitted.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
+        }
+        Ok(omitted)
     }
 }

@@ -15,7 +15,9 @@ use super::{
     graph::{MISSING, NEXT, THEN},
     in_step,
 };
-use crate::{Engine, Error, EventRow, Field, Outcome, Person, Preview, Result, task::TaskTemplate};
+use crate::{
+    Engine, Error, EventRow, Field, Outcome, Person, Preview, Result, reason, task::TaskTemplate,
+};
 
 /// Maximum number of people among whom one is chosen if the request names none.
 const CANDIDATES_MAX: usize = 1_000;
@@ -262,6 +264,8 @@ impl Walk<'_> {
                 (String::new(), "exit")
             } else if !self.matches(step.only_if.as_deref(), true).await? {
                 (NEXT.to_owned(), self.unless_changed(step, "skipped"))
+            } else if let Some(reason) = self.skip_reason(step).await? {
+                (NEXT.to_owned(), reason)
             } else {
                 if edges.len() > 1 {
                     result.choices = edges.iter().map(|edge| edge.name.clone()).collect();
@@ -269,7 +273,7 @@ impl Walk<'_> {
                 let taken = self.take(step, choices.get(id), &mut result).await;
                 taken.map_err(|error| in_step(id, &error))?
             };
-            if result.cause != "skipped" {
+            if !matches!(result.cause, "skipped" | reason::CONTROL_GROUP) {
                 let changed = step.set_tag.iter().map(|change| change.tag.as_str());
                 self.changed_tags.extend(changed);
             }
@@ -282,6 +286,13 @@ impl Walk<'_> {
             path.push(result);
         }
         Ok(path)
+    }
+
+    /// Why the step would assign no task or set no tag for the person.
+    async fn skip_reason(&self, step: &Step) -> Result<Option<&'static str>> {
+        let oneids = [self.oneid];
+        let omitted = self.engine.omitted_at_step(self.spec, step, &oneids);
+        Ok(omitted.await?.remove(&self.oneid))
     }
 
     /// Adds the effect of a step that applies to the person to `result`.

@@ -5,6 +5,7 @@ use tagma_channels::{Callback, CallbackEvent};
 use tagma_core::{catalog::Purpose, outbound::Medium, schema::Name};
 use tagma_delivery::{
     Action, Consent,
+    campaign::{CampaignSpec, TrialInput},
     channel::ConsentChange,
     consent::{ConsentColumn, Source},
     spec::ChannelDocument,
@@ -13,7 +14,7 @@ use tagma_delivery::{
 use tokio::time::sleep;
 
 use crate::{
-    campaigns::{SETTLE, cluster_of, recipients, rows, start},
+    campaigns::{SETTLE, cluster_of, document, recipients, rows, start},
     checks::summary,
     erasure::{admin, tasks},
     host::{Cluster, address, oneid},
@@ -212,5 +213,39 @@ async fn the_control_group_and_a_refusal_of_calls_drop_only_marketing_tasks() {
         let phones = vec![vec!["13800138000".to_owned()]; 40];
         let states = engine.phone_states(&viewer, &tasks, &phones).await;
         assert!(!states.unwrap().contains(&PhoneState::OptedOut));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_trial_skips_the_same_tasks_as_the_run() {
+    for purpose in ["marketing", "service"] {
+        let cluster = cluster_of(0, 40).await;
+        refuse_contact(&cluster, Medium::Call).await;
+        let engine = cluster.engine();
+        engine.set_control_group(50.0).await.unwrap();
+        let task = json!({"assignee": "owner", "reason": "Call", "purpose": purpose});
+        let journey = json!({"steps": [{"task": task}]});
+        let campaign = CampaignSpec::parse(&document(&journey)).unwrap();
+        start(&cluster, journey).await;
+        let refusing = rows(&cluster, "task_skipped", "no_consent");
+        let control = rows(&cluster, "task_skipped", "control_group");
+        assert_eq!(refusing.is_empty(), purpose == "service");
+        for number in 0..40 {
+            let input = TrialInput {
+                oneid: Some(oneid(number)),
+                ..TrialInput::default()
+            };
+            let trial = engine.test_campaign("ann", &campaign, &input).await;
+            let step = trial.unwrap().steps.remove(0);
+            let cause = if refusing.contains(&number) {
+                "no_consent"
+            } else if control.contains(&number) {
+                "control_group"
+            } else {
+                "done"
+            };
+            assert_eq!((step.cause, step.edge.as_str()), (cause, "next"));
+            assert_eq!(step.task.is_some(), cause == "done");
+        }
     }
 }

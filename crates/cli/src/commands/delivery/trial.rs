@@ -221,6 +221,9 @@ fn print(response: &TestResponse, console: &mut Console) -> Result<(), Failure> 
             if let Some(text) = &task.text {
                 console.line(&format!("text: {text}"))?;
             }
+        } else if matches!(step.cause.as_str(), "no_consent" | "control_group") {
+            let StepResponse { id, kind, .. } = step;
+            console.line(&format!("\nstep {id}: {kind} skipped: {}", step.cause))?;
         }
     }
     let oneid = response.oneid;

@@ -162,7 +162,8 @@ export type TestedStep = Message<"tagma.delivery.v1.TestedStep"> & {
   /**
    * Why: `done` (the step has one edge), `skipped` (its `if` does not match), `matched` or
    * `no_match` (a condition), `date` or `no_date` (a date tag), `chosen` (by the request),
-   * `assumed` (the default of a choice); without an edge, `exit` or `condition`.
+   * `assumed` (the default of a choice), `no_consent` or `control_group` (the step assigns no task
+   * or sets no tag); without an edge, `exit` or `condition`.
    *
    * @generated from field: string cause = 7;
    */
