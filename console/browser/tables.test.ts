@@ -52,10 +52,11 @@ test("a table is proposed, tagged, renamed, converted and deleted", async () => 
   expect(await count("年龄 >= 36")).toBe(2);
 
   await chooseFile(tab, t("next.orders"), "订单_20260107.csv", Buffer.from(LINES));
-  const useOfProduct = page.getByRole("combobox", { name: t("map.use", { column: "商品名称" }) });
-  expect(await useOfProduct.inputValue()).toBe(t("map.key"));
-  await useOfProduct.click();
-  await page.getByRole("option", { name: t("map.data") }).click();
+  const useOf = (column: string) => page.getByRole("combobox", { name: t("map.use", { column }) });
+  // An order can have a product twice, so the product is not proposed as part of a key.
+  expect(await useOf("商品名称").inputValue()).toBe(t("map.data"));
+  await useOf("订单号").click();
+  await page.getByRole("option", { name: t("map.key") }).click();
   await page.getByText(t("key.repeated", { count: 1 })).waitFor();
   await click(t("load.start"));
   expect(await fact(tab, t("report.total"))).toBe("2");

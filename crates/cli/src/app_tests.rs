@@ -64,6 +64,16 @@ async fn any_table_can_be_csv() {
     assert!(data.ends_with(",\"[0, 9.5]\",4,1,25.0%\n"), "{data}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn lifting_consent_needs_a_channel_or_a_reason() {
+    let server = Server::start().await;
+    let (code, _, rest) = server.tagma(&["consent", "lift", "--person=card:A1"]).await;
+    assert_eq!(code, 2, "{rest}");
+    for part in ["--reason", "CHANNEL"] {
+        assert!(rest.contains(part), "{rest}");
+    }
+}
+
 #[test]
 fn limits_for_tests_are_taken_and_not_in_the_help() {
     let flags = ["--flush-rows", "5", "--checkpoint-interval", "1s"];

@@ -189,7 +189,38 @@ fn postgres_is_imported_after_a_rollback_and_a_second_run_reads_new_rows() -> Re
         buyers: 9,
         sales_cents: 16 * 18_050 + 9_025,
     };
-    check_purchase(&import(&server, &url)?, &totals)?;
+    let second = client.ask(&["import", &url, "--yes", "--answer=orders.cents=yes"])?;
+    check_purchase(&second, &totals)?;
     assert_eq!(connector_count()?, 4);
+    let warnings = second["warnings"].to_string();
+    assert!(warnings.contains("tagma event show purchase"), "{warnings}");
+    // The figures are those of this import, and not of the connectors' lifetime.
+    assert_eq!(table(&second, "customers")?["effect"][0]["after"], "0");
+    assert_eq!(table(&second, "orders")?["effect"][0]["after"], "1");
     Ok(())
+}
+
+#[test]
+fn an_import_waits_for_recent_rows_and_fails_if_none_can_be_read() -> Result<()> {
+    let Some(database) = Postgres::start()? else {
+        println!("skipped: needs {}", Postgres::NEEDS);
+        return Ok(());
+    };
+    database.run(POSTGRES_SHOP)?;
+    database.run("ALTER TABLE orders ADD updated_at timestamptz DEFAULT now() + interval '1 h'")?;
+    let server = Server::start_with(&["--channel-hosts=127.0.0.1"])?;
+    let url = database.url();
+    let rejected = server.client().refused(&["import", &url, "--yes"])?;
+    for part in ["`orders` has rows", "nothing was imported"] {
+        assert!(rejected.message.contains(part), "{rejected:?}");
+    }
+    assert_eq!(table_count(&server)?, 0);
+
+    database.run("UPDATE orders SET updated_at = now()")?;
+    let totals = Totals {
+        orders: 16,
+        buyers: 8,
+        sales_cents: 16 * 18_050,
+    };
+    check_purchase(&import(&server, &url)?, &totals)
 }

@@ -37,7 +37,7 @@ fn a_load_creates_a_child_and_reports_guests_and_waiting_rows() -> Result<()> {
     let waiting = json!({"table": "items", "parent": "orders", "rows": 1, "of_deleted_parents": 0});
     assert_eq!(loaded["waiting"], json!([waiting]));
     let table = shell.json("table show items")?;
-    assert_eq!(table["key"], json!(["order_id", "product_id"]));
+    assert_eq!(table["key"], json!(["_row_key"]));
     assert_eq!(
         table["parent"],
         json!({"table": "orders", "on": ["order_id"]})
@@ -49,15 +49,21 @@ fn a_load_creates_a_child_and_reports_guests_and_waiting_rows() -> Result<()> {
     let loaded = shell.json("load late.csv --table orders")?;
     assert_eq!(loaded.get("waiting"), None);
     assert_eq!(shell.totals("items")?, "4,150");
-    shell.write("gone.csv", "order_id,product_id\n1,8\n")?;
-    shell.notes("load gone.csv --table items --delete", 0)?;
-    assert_eq!(shell.totals("items")?, "3,130");
+
+    // The next file has one line fewer for an order, and one product twice in another.
+    let next = "order_id,product_id,amount\n1,7,10\nA3,7,100\nA3,7,5\n";
+    shell.write("next.csv", next)?;
+    shell.notes("load next.csv --table items", 0)?;
+    assert_eq!(shell.totals("items")?, "5,235");
 
     // A payment has a key of its own, and one payment for each order so far.
     shell.write("payments.csv", "id,order_id,amount\n5,1,10\n6,A3,20\n")?;
     let load = "load payments.csv --table payments --create --parent orders --on order_id";
     shell.says(load, 0, "the key is `id`, which")?;
     assert_eq!(shell.totals("payments")?, "2,30");
+    shell.write("gone.csv", "id\n5\n")?;
+    shell.notes("load gone.csv --table payments --delete", 0)?;
+    assert_eq!(shell.totals("payments")?, "1,20");
     Ok(())
 }
 
@@ -71,8 +77,8 @@ fn a_detected_key_that_repeats_in_any_file_creates_no_table() -> Result<()> {
     shell.write("orders.csv", "id,customer,day\n1,ann,2026-03-01\n")?;
     shell.json(&format!("load orders.csv {ORDERS} --key-scope table"))?;
     let flags = "--table items --create --parent orders --on order_id";
-    let error = "`order_id` with `product_id` cannot be the key, because 1 of its rows";
-    let header = "order_id,product_id,amount\n";
+    let error = "`order_id` with `line_no` cannot be the key, because 1 of its rows";
+    let header = "order_id,line_no,amount\n";
 
     // Only the last row repeats a key.
     let rows = (0..250_000).map(|row| format!("{},{},1\n", row / 2 + 1, row % 2));
@@ -85,7 +91,7 @@ fn a_detected_key_that_repeats_in_any_file_creates_no_table() -> Result<()> {
     shell.write("second.csv", &format!("{header}1,9,80\n1,9,0\n"))?;
     shell.says(&format!("load first.csv second.csv {flags}"), 1, error)?;
 
-    let key = "--key order_id --key product_id --key amount";
+    let key = "--key order_id --key line_no --key amount";
     shell.json(&format!("load first.csv second.csv {flags} {key}"))?;
     assert_eq!(shell.totals("items")?, "4,110");
     Ok(())
@@ -119,7 +125,7 @@ async fn uploads_create_a_table_with_guests_and_its_child() -> Result<()> {
     assert_eq!(preview.replaced_count, 0);
     assert_eq!(files.load(&id, target).await?.rows, 2);
     let shown = client.ask(&["table", "show", "items"])?;
-    assert_eq!(shown["key"], json!(["order_id", "product_id"]));
+    assert_eq!(shown["key"], json!(["_row_key"]));
     let has_item = "EXISTS (SELECT 1 FROM items WHERE order_id = '1' AND amount = 20)";
     assert_eq!(client.count(has_item)?, 1);
     Ok(())

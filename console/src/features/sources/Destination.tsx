@@ -106,8 +106,8 @@ export function Destination({ mapping, catalog, choices, onChange }: Props) {
           <KeyField
             columns={candidates.map(({ name, header }) => ({ value: name, label: header }))}
             value={columns.filter(({ use }) => use === "key").map(({ name }) => name)}
-            isRequired={kind === "reference" || Boolean(mapping.parent)}
-            isComputed={deletesRows(mapping.nextFile)}
+            isRequired={kind === "reference" || Boolean(mapping.parent && !mapping.nextFile)}
+            isComputed={deletesRows(mapping.nextFile) || Boolean(mapping.parent)}
             onChange={(chosen) => onChange({ uses: withKey(mapping, chosen) })}
           />
         )}

@@ -10,7 +10,16 @@ import { Warnings } from "@/ui/Warnings";
 import { money } from "../business-events/metrics";
 import { useT } from "./texts";
 
-const FIGURES = ["rows", "rejected", "people", "merges", "sales", "orders", "refusals"] as const;
+const FIGURES = [
+  "rows",
+  "changed",
+  "rejected",
+  "people",
+  "merges",
+  "sales",
+  "orders",
+  "refusals",
+] as const;
 
 interface Props {
   of: { effect: LoadFigure[]; range?: RangeChange };

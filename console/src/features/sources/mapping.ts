@@ -159,8 +159,8 @@ function usesInNew({ columns, target }: ProposedFile, kind: Kind, parent: Mappin
   // Nothing is proposed for a kind that the user has chosen, but one date leaves no choice.
   const onlyDate = kind !== "attributes" && dates.length === 1 ? dates[0]?.name : undefined;
   const detected = columns.filter(({ isKey }) => isKey).map(({ name }) => name);
-  // An order has several lines, so its number alone is never their key.
-  const lineKey = detected.some((name) => !parent?.on.includes(name)) ? detected : [];
+  // Only a row's own ID is proposed. Otherwise, the load finds a line number or computes a key.
+  const lineKey = detected.length === 1 ? detected.filter((one) => !parent?.on.includes(one)) : [];
   const key = parent ? lineKey : target.key;
   const uses = columns.map(({ name, identifier, meaning }): Use => {
     if (target.exclude.includes(name)) return "skip";
@@ -388,7 +388,7 @@ export function missing({ existing, kind, columns, parent, nextFile }: Mapping):
   }
   const hasKey = existing
     ? existing.key.every((key) => key === ROW_KEY || has(`to:${key}`))
-    : has("key") || (kind === "keyed" && !parent && deletesRows(nextFile));
+    : has("key") || (parent ? Boolean(nextFile) : kind === "keyed" && deletesRows(nextFile));
   return (kind === "keyed" || kind === "reference") && !hasKey ? "key" : undefined;
 }
 

@@ -47,6 +47,14 @@ test("a child needs its link, and a key that is more than the link", () => {
   expect(missing(mapped(lines, { uses: { order_id: "skip" } }))).toBe("link");
 });
 
+test("an order and a product are not proposed as the key of a child", () => {
+  const columns = [column("order_id", "int", true), column("sku", "text", true)];
+  const file = { ...unproposed, columns, supportsNextFile: true };
+  const mapping = mappingOf("items.csv", file, { table: "" }, shop);
+  expect(missing(mapping)).toBeUndefined();
+  expect(targetOf(mapping, shop)).toMatchObject({ parent: "orders", key: [], nextFile: "changes" });
+});
+
 test("an existing child is loaded without identifiers, and an array table is not loaded", () => {
   const items = create(TableSchema, {
     name: "items",

@@ -10,6 +10,7 @@ export default {
   range_held:
     "“{file}”未导入：{reason}。如果导入，会替换{rows}（共 {total:number} 行）：新增 {added:number} 行，删除 {deleted:number} 行",
   range_older_export: "表中已有更晚的数据，这个文件可能是较早导出的",
+  range_older_file: "文件的修改时间或文件名中的日期早于表中已有的文件，这个文件可能是较早导出的",
   range_partial_parents:
     "文件缺少的已有明细可能仍然有效，例如同一订单此前的付款，或在另一个文件中的明细（请查看“{example}”）。如需保留，请选择“只追加，不删除”",
   range_partial_day: "文件从某一天的中途开始，而表中有当天更早的数据",

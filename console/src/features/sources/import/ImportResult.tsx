@@ -44,6 +44,11 @@ function Changes({ imported }: { imported: Imported[] }) {
     const count = BigInt(figure(one, "rejected")?.after ?? 0);
     return one.load ? <RejectedLink count={count} of={{ load: one.load }} /> : f.number(count);
   }
+  function rowsAfter(one: Imported) {
+    const changed = figure(one, "changed");
+    if (changed) return t("import.changed", { rows: f.number(changed.after) });
+    return f.number(figure(one, "rows")?.after);
+  }
   const columns: Column<Imported>[] = [
     { key: "source", header: t("import.source"), cell: ({ source }) => source },
     { key: "table", header: t("table"), cell: ({ table }) => table },
@@ -57,7 +62,7 @@ function Changes({ imported }: { imported: Imported[] }) {
       key: "after",
       header: t("import.rowsAfter"),
       align: "right",
-      cell: (one) => f.number(figure(one, "rows")?.after),
+      cell: rowsAfter,
     },
     { key: "rejected", header: t("effect.rejected"), align: "right", cell: rejected },
   ];

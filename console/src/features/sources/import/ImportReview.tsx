@@ -40,6 +40,7 @@ function ImportFailure({ outcome }: { outcome: Exclude<Outcome, { imported: unkn
   const { table, error, isCancelled, remaining } = outcome;
   function problem(reason: TableFailure["reason"]): string {
     if (reason === "exists") return t("import.exists");
+    if (reason === "unread") return t("import.unread");
     if (reason === "rejected") return t("report.none", { file: table });
     const { held, heldRange, message = "", detail } = reason;
     if (heldRange)

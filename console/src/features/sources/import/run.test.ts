@@ -1,6 +1,7 @@
 // The order of an import's calls, its rollback, and the size of its samples.
 import { create, toBinary } from "@bufbuild/protobuf";
-import { beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ConnectorSchema } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import { TableSampleSchema } from "@/api/gen/tagma/ingest/v1/sample_pb";
 import {
   ProposeImportResponseSchema,
@@ -20,13 +21,29 @@ interface Input {
   deleteTags?: string[];
 }
 
-const server = vi.hoisted(() => ({ calls: [] as string[], tables: [] as string[] }));
+const server = vi.hoisted(() => ({
+  calls: [] as string[],
+  tables: [] as string[],
+  rows: 0n,
+  pendingRows: 0n,
+  readableAtMs: 0,
+}));
 
 vi.mock("@/api", () => ({
   refresh: () => undefined,
   problemOf: () => ({ kind: "internal" }),
   async call({ name }: { name: string }, input: Input) {
     if (name === "ListTables") return { tables: server.tables.map((name) => ({ name })) };
+    if (name === "ListConnectors") {
+      const connector = { name: "shop", table: "orders", kind: "database", state: "waiting" };
+      return {
+        connectors: [create(ConnectorSchema, { ...connector, lagMs: 0n, rows: server.rows })],
+      };
+    }
+    if (name === "ControlConnector" && Date.now() >= server.readableAtMs) {
+      server.rows += server.pendingRows;
+      server.pendingRows = 0n;
+    }
     const tags = input.tags ?? input.deleteTags ?? [];
     server.calls.push([name, input.id ?? input.name ?? input.producer, ...tags].join(" "));
     const report = {
@@ -47,6 +64,41 @@ vi.mock("@/api", () => ({
 beforeEach(() => {
   server.calls = [];
   server.tables = ["members"];
+});
+
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+/** Imports a table whose `pendingRows` can be read after `delayMs`. `rows` were read earlier. */
+async function importDatabase({ rows = 0n, pendingRows = 0n, delayMs = 0 }) {
+  vi.useFakeTimers();
+  Object.assign(server, { rows, pendingRows, readableAtMs: Date.now() + delayMs });
+  const connectorJson = rows > 0n ? "" : '{"connector": "shop"}';
+  const tables = [
+    { samples: [0], target: { table: "orders", create: rows === 0n }, connectorJson },
+  ];
+  const outcome = runImport({
+    model: create(ProposeImportResponseSchema, { tables }),
+    sources: [{ sample: create(TableSampleSchema, { rowCount: rows + pendingRows }) }],
+    database: { databaseJson: "{}", secrets: {} },
+    tags: new Map(),
+    signal: new AbortController().signal,
+    onStep: () => undefined,
+  });
+  await vi.runAllTimersAsync();
+  return outcome;
+}
+
+const withFigure = (name: string, after: string) => ({
+  imported: [
+    {
+      effect: [
+        { name, after },
+        { name: "rejected", after: "0" },
+      ],
+    },
+  ],
 });
 
 function importFiles(...ids: string[]) {
@@ -105,6 +157,27 @@ test("a table that was created during the review is neither loaded nor deleted",
   server.tables.push("orders");
   expect(await importFiles("a", "b", "c")).toMatchObject({ error: { reason: "exists" } });
   expect(server.calls).toEqual([]);
+});
+
+test("rows that are younger than the connector's delay are waited for", async () => {
+  const outcome = await importDatabase({ pendingRows: 3n, delayMs: 10_000 });
+  expect(outcome).toMatchObject(withFigure("rows", "3"));
+});
+
+test("rows that stay unread fail the import, which removes its connector", async () => {
+  const outcome = await importDatabase({ pendingRows: 3n, delayMs: 60_000 });
+  expect(outcome).toMatchObject({ error: { reason: "unread" }, remaining: [] });
+  expect(server.calls.at(-1)).toBe("DeleteConnector shop");
+});
+
+test("an empty database table is read once", async () => {
+  expect(await importDatabase({})).toMatchObject(withFigure("rows", "0"));
+  expect(server.calls.filter((one) => one === "ControlConnector shop")).toHaveLength(1);
+});
+
+test("a second import from a database counts only its own rows", async () => {
+  const outcome = await importDatabase({ rows: 100n, pendingRows: 2n });
+  expect(outcome).toMatchObject(withFigure("changed", "2"));
 });
 
 test("only the largest samples are trimmed, and are then incomplete", () => {

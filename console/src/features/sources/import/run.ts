@@ -2,7 +2,7 @@
 import { create } from "@bufbuild/protobuf";
 import { call, newId, problemOf, refresh } from "@/api";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
-import { ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
+import { type Connector, ConnectorService } from "@/api/gen/tagma/ingest/v1/connector_service_pb";
 import {
   type LoadFigure,
   LoadFigureSchema,
@@ -20,6 +20,8 @@ import { retried } from "../sendFile";
 import { type Database, type Source, sourceName } from "./samples";
 
 const POLL_MS = 500;
+/** A connector's default `delay` of 10 seconds, and a margin for times that are rounded. */
+const CONNECTOR_DELAY_WAIT_MS = 12_000;
 
 /** What one file or connector did to a table. */
 export interface Imported {
@@ -36,7 +38,7 @@ export interface Imported {
 
 /** A table could not be filled, for a reason that is not the error of a call. */
 export class TableFailure extends Error {
-  readonly reason: Partial<UploadFailure> | "exists" | "rejected";
+  readonly reason: Partial<UploadFailure> | "exists" | "rejected" | "unread";
   constructor(reason: TableFailure["reason"]) {
     super("the table could not be imported");
     this.reason = reason;
@@ -65,8 +67,8 @@ interface Change {
 }
 
 const tableName = ({ target }: ImportTable) => target?.table ?? "";
-const figures = (rows: bigint, rejected: bigint) => [
-  create(LoadFigureSchema, { name: "rows", after: String(rows) }),
+const figures = (rows: bigint, rejected: bigint, name = "rows") => [
+  create(LoadFigureSchema, { name, after: String(rows) }),
   create(LoadFigureSchema, { name: "rejected", after: String(rejected) }),
 ];
 
@@ -101,14 +103,20 @@ async function loadFile(source: Source, table: ImportTable, job: Job, changes: C
 const listConnectors = async () =>
   (await call(ConnectorService.method.listConnectors, {})).connectors;
 
+async function sleep(durationMs: number, signal: AbortSignal) {
+  for (let waitedMs = 0; waitedMs < durationMs; waitedMs += POLL_MS) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    signal.throwIfAborted();
+  }
+}
+
 /** Runs a connector, and waits until its table has what the source had at the start. */
 async function catchUp(name: string, signal: AbortSignal) {
   const started = performance.now();
   const run = () => call(ConnectorService.method.controlConnector, { name, action: "run" });
   await run();
   for (;;) {
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    signal.throwIfAborted();
+    await sleep(POLL_MS, signal);
     const connector = (await retried(listConnectors, signal)).find((one) => one.name === name);
     if (!connector || ["failed", "retrying", "paused"].includes(connector.state)) {
       throw new TableFailure({ message: connector?.lastError });
@@ -119,6 +127,28 @@ async function catchUp(name: string, signal: AbortSignal) {
     // A new leader does not know of the request.
     await run();
   }
+}
+
+const hasReadRows = ({ position, rows, rejected, suppressed }: Connector) =>
+  position !== "" || rows + rejected + suppressed > 0n;
+
+/**
+ * Runs the connectors, and returns their new state. If all rows of the source are too recent for
+ * them, it waits and runs them again, because the purchase is proposed from the loaded rows.
+ */
+async function readSource(table: ImportTable, connectors: Connector[], { sources, signal }: Job) {
+  async function runAll() {
+    const states: Connector[] = [];
+    for (const { name } of connectors) states.push(await catchUp(name, signal));
+    return states;
+  }
+  const hasRows = table.samples.some((position) => sources[position]?.sample.rowCount);
+  const first = await runAll();
+  if (!hasRows || first.length === 0 || first.some(hasReadRows)) return first;
+  await sleep(CONNECTOR_DELAY_WAIT_MS, signal);
+  const second = await runAll();
+  if (!second.some(hasReadRows)) throw new TableFailure("unread");
+  return second;
 }
 
 async function connect(table: ImportTable, job: Job, changes: Change[]): Promise<Imported[]> {
@@ -133,14 +163,18 @@ async function connect(table: ImportTable, job: Job, changes: Change[]): Promise
       revert: () => call(ConnectorService.method.deleteConnector, created),
     });
   }
-  const imported: Imported[] = [];
-  for (const one of await listConnectors()) {
-    if (one.table !== name || one.kind !== "database" || one.state === "paused") continue;
-    const { rows, rejected } = await catchUp(one.name, job.signal);
+  const before = (await listConnectors()).filter(
+    (one) => one.table === name && one.kind === "database" && one.state !== "paused",
+  );
+  return (await readSource(table, before, job)).map(({ name: source, rows, rejected }, index) => {
     if (rows === 0n && rejected > 0n) throw new TableFailure("rejected");
-    imported.push({ table: name, source: one.name, effect: figures(rows, rejected) });
-  }
-  return imported;
+    // A connector counts from its creation. A new one may have run before it was listed.
+    const earlier = table.connectorJson ? undefined : before[index];
+    const effect = earlier
+      ? figures(rows - earlier.rows, rejected - earlier.rejected, "changed")
+      : figures(rows, rejected);
+    return { table: name, source, effect };
+  });
 }
 
 /** Reverts the changes, the last one first, and returns the names of those that remain. */

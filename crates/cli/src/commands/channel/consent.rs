@@ -95,7 +95,6 @@ pub(crate) struct LoadArgs {
 #[command(verbatim_doc_comment)]
 pub(crate) struct LiftArgs {
     /// Channel name [default: the bound columns]
-    #[arg(required_unless_present = "reason")]
     channel: Option<String>,
     /// Addresses, such as e-mail addresses
     #[arg(value_name = "ADDRESS", required_unless_present_any = ["people", "load", "column"])]
@@ -195,6 +194,10 @@ async fn lift(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    if args.channel.is_none() && args.reason.is_none() {
+        let rule = "add --reason TEXT to lift a refusal, or name a CHANNEL to lift a suppression";
+        return Err(Failure::Usage(rule.to_owned()));
+    }
     let status = if args.reason.is_some() {
         "lift_refusal"
     } else {
@@ -435,8 +438,10 @@ fn medium_text(medium: &str) -> &str {
 
 fn statement_cells(one: &ConsentStatement) -> [String; 7] {
     let by = format!("by {}", one.author);
+    let lacks_origin = one.recorded_unix_us.is_none() && one.source == "unknown";
     let notes = [
         (one.refuses, "in effect"),
+        (lacks_origin, "its time and source were not recorded"),
         (one.undone, "its load was undone"),
         (one.unordered, "not known to be later than the refusal"),
         (!one.author.is_empty(), by.as_str()),
@@ -473,4 +478,25 @@ fn statement_json(one: &ConsentStatement) -> Value {
         "undone": one.undone,
         "unordered": one.unordered,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_without_time_and_source_has_a_note() {
+        let mut statement = ConsentStatement {
+            choice: "agreed".to_owned(),
+            source: "unknown".to_owned(),
+            ..ConsentStatement::default()
+        };
+        let [.., note] = statement_cells(&statement);
+        assert_eq!(note, "its time and source were not recorded");
+
+        statement.source = "staff".to_owned();
+        statement.recorded_unix_us = Some(1);
+        let [.., note] = statement_cells(&statement);
+        assert_eq!(note, "");
+    }
 }

@@ -16,7 +16,7 @@ use super::{
     documents::write_documents,
     dry_run::dry_run,
     output::{ImportReport, describe_model},
-    purchase::{confirmed_purchase, propose_purchase},
+    purchase::{confirmed_purchase, describe_assumptions, propose_purchase},
     questions::{ask_open_question, confirm},
     rollback::ImportChanges,
     source::ImportSource,
@@ -252,6 +252,7 @@ async fn import(
     }
     if let Some(preview) = &purchase.preview {
         describe_preview(preview, &purchase.questions, session.console);
+        describe_assumptions(&purchase, session.console);
         report.set_purchase(preview, &purchase.questions);
     }
     describe_concepts(&purchase.concepts, session.console);

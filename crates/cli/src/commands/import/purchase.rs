@@ -20,7 +20,7 @@ use super::{
     questions::{ask_open_question, choose},
     tables::is_new_table,
 };
-use crate::{commands::event::all_questions, output::quantity};
+use crate::{commands::event::all_questions, console::Console, output::quantity};
 
 pub(super) async fn confirmed_purchase(
     connection: &Connection,
@@ -31,17 +31,46 @@ pub(super) async fn confirmed_purchase(
     Ok(events.find(|one| one.kind == "purchase" && one.confirmed))
 }
 
+fn reads_table(event: &BusinessEvent, table: &str) -> bool {
+    let mut sources = event.sources.iter();
+    sources.any(|one| one.table == table || one.lines_table == table || one.refunds == table)
+}
+
+/// The table that the key of a question is about.
+fn question_table(key: &str) -> &str {
+    key.split('.').next().unwrap_or_default()
+}
+
+/// How to change a decision of the confirmed purchase `name`.
+fn correction_advice(name: &str) -> String {
+    format!(
+        "edit the output of `tagma event show {name}`, and apply it with `tagma apply -f FILE`; or \
+         discard its definition with `tagma event delete {name}`, and import all of its tables \
+         again with --answer"
+    )
+}
+
+/// Explains the printed `--answer` flags, which a later import cannot apply to the purchase.
+pub(super) fn describe_assumptions(purchase: &ProposeBusinessEventResponse, console: &mut Console) {
+    let event = purchase.preview.as_ref().and_then(|one| one.event.as_ref());
+    if let Some(event) = event
+        && purchase.questions.iter().any(|question| question.open)
+    {
+        console.note(&format!(
+            "this import confirms the assumed answers. To change one afterwards, {}",
+            correction_advice(&event.name)
+        ));
+    }
+}
+
 /// Warns of existing tables of orders or refunds that `saved` does not read. They are not added:
 /// an interrupted import may have created them, but a user may also have removed them.
 fn unread_table_warnings(model: &ProposeImportResponse, saved: &BusinessEvent) -> Vec<String> {
     let mut warnings = Vec::new();
     for target in model.tables.iter().filter_map(|one| one.target.as_ref()) {
         let table = &target.table;
-        let mut sources = saved.sources.iter();
-        let is_read =
-            sources.any(|one| [&one.table, &one.lines_table, &one.refunds].contains(&table));
         let is_wanted = model.purchase_tables.contains(table) && target.kind != "reference";
-        if is_wanted && !target.create && !is_read {
+        if is_wanted && !target.create && !reads_table(saved, table) {
             warnings.push(format!(
                 "the figures of `{}` omit table `{table}`: to add it, see `tagma event propose \
                  {table}`",
@@ -63,16 +92,27 @@ pub(super) async fn propose_purchase(
     let mut tables = model.purchase_tables.clone();
     let mut hints = BTreeMap::from_iter(model.purchase_answers.clone());
     let mut statuses = model.purchase_statuses.clone();
+    let is_decided =
+        |key: &str| (saved.as_ref()).is_some_and(|event| reads_table(event, question_table(key)));
+    let (decided, undecided): (Vec<String>, Vec<String>) =
+        answers.keys().cloned().partition(|key| is_decided(key));
     if let Some(saved) = &saved {
+        for key in decided {
+            session.console.warn(vec![format!(
+                "--answer `{key}` does not change `{}`, which is already confirmed: {}",
+                saved.name,
+                correction_advice(&saved.name)
+            )]);
+        }
         session.console.warn(unread_table_warnings(model, saved));
         tables.retain(|table| is_new_table(model, table));
-        hints.retain(|key, _| is_new_table(model, key.split('.').next().unwrap_or_default()));
+        hints.retain(|key, _| is_new_table(model, question_table(key)));
         statuses.retain(|choice| is_new_table(model, &choice.source));
     }
     let saved = saved.map(|event| event.name);
     if tables.is_empty() && model.concept_tables.is_empty() {
-        let unused = answers
-            .keys()
+        let unused = undecided
+            .iter()
             .map(|key| format!("--answer `{key}` matches no question"));
         session.console.warn(unused.collect());
         return Ok(saved_figures(session, saved).await);

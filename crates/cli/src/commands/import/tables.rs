@@ -1,6 +1,6 @@
 //! Creates and fills the tables of an import, with loads or with connectors.
 
-use std::{mem, path::PathBuf, sync::Mutex};
+use std::{mem, path::PathBuf, sync::Mutex, time::Duration};
 
 use serde_json::Value;
 use tagma_client::{Connection, Failure, Progress, request_id, thousands};
@@ -12,7 +12,8 @@ use tagma_load::{
 use tagma_proto::pb::{
     catalog::v1::{ApplyRequest, ListTablesRequest, SourceFile},
     ingest::v1::{
-        ImportTable, ListConnectorsRequest, LoadFigure, ProposeImportResponse, SaveConnectorRequest,
+        Connector, ImportTable, ListConnectorsRequest, LoadFigure, ProposeImportResponse,
+        SaveConnectorRequest,
     },
 };
 
@@ -33,6 +34,9 @@ use crate::{
     },
     output::{Bars, quantity},
 };
+
+/// A connector's default `delay` of 10 seconds, and a margin for times that are rounded to seconds.
+const CONNECTOR_DELAY_WAIT: Duration = Duration::from_secs(12);
 
 pub(super) fn table_name(table: &ImportTable) -> &str {
     table.target.as_ref().map_or("", |target| &target.table)
@@ -245,7 +249,8 @@ async fn connect_table(
 ) -> Result<Vec<LoadFigure>, Failure> {
     let connection = session.connection;
     let name = table_name(table);
-    if !table.connector_json.is_empty() {
+    let is_new = !table.connector_json.is_empty();
+    if is_new {
         let document = serde_json::from_str::<Value>(&table.connector_json);
         let document = document.map_err(|error| Failure::internal("invalid connector", error))?;
         let request = SaveConnectorRequest {
@@ -260,10 +265,45 @@ async fn connect_table(
         let connector = document["connector"].as_str().unwrap_or_default();
         changes.record(ImportChange::Connector(connector.to_owned()));
     }
+    let before = runnable_connectors(session, source, name).await?;
+    let after = read_source(session, source, table, &before).await?;
+    let mut rows: u64 = after.iter().map(|one| one.rows).sum();
+    let mut rejected: u64 = after.iter().map(|one| one.rejected).sum();
+    if rows == 0 && rejected > 0 {
+        return Err(Failure::invalid(format!(
+            "every row of `{name}` was rejected"
+        )));
+    }
+    // A connector counts from its creation. A new one may have run before it was listed.
+    let written = if is_new {
+        quantity(rows, "row", "rows")
+    } else {
+        for connector in &before {
+            rows = rows.saturating_sub(connector.rows);
+            rejected = rejected.saturating_sub(connector.rejected);
+        }
+        quantity(rows, "new or changed row", "new or changed rows")
+    };
+    let counts = format!("{written}, {} rejected", thousands(rejected));
+    session.console.note(&format!("{name}: {counts}"));
+    let figure = |name: &str, count: u64| LoadFigure {
+        name: name.to_owned(),
+        after: Some(count.to_string()),
+        ..LoadFigure::default()
+    };
+    Ok(vec![figure("rows", rows), figure("rejected", rejected)])
+}
+
+/// The connectors that fill a table from `source`. Warns of the table's other connectors.
+async fn runnable_connectors(
+    session: &mut ImportSession<'_>,
+    source: &ImportSource,
+    name: &str,
+) -> Result<Vec<Connector>, Failure> {
+    let connection = session.connection;
     let listed = connection.list_connectors(ListConnectorsRequest {}).await?;
-    let mut rows = 0;
-    let mut rejected = 0;
-    for connector in &listed.connectors {
+    let mut runnable = Vec::new();
+    for connector in listed.connectors {
         if connector.table != name {
             continue;
         }
@@ -273,34 +313,67 @@ async fn connect_table(
                  not run",
                 connector.name
             )]);
-            continue;
-        }
-        if connector.state == "paused" {
+        } else if connector.state == "paused" {
             let warning = format!("connector `{}` is paused, and did not run", connector.name);
             session.console.warn(vec![warning]);
-            continue;
+        } else {
+            runnable.push(connector);
         }
-        let caught_up =
-            unless_stopped(session.stop, run_once(&connector.name, false, connection)).await?;
-        rows += caught_up.rows;
-        rejected += caught_up.rejected;
-        session.console.warn(caught_up.warnings);
     }
-    if rows == 0 && rejected > 0 {
-        return Err(Failure::invalid(format!(
-            "every row of `{name}` was rejected"
-        )));
+    Ok(runnable)
+}
+
+/// Runs the connectors, and returns their new state. If all rows of the source are too recent for
+/// them, it waits and runs them again, because the purchase is proposed from the loaded rows.
+async fn read_source(
+    session: &mut ImportSession<'_>,
+    source: &ImportSource,
+    table: &ImportTable,
+    connectors: &[Connector],
+) -> Result<Vec<Connector>, Failure> {
+    let has_rows = |sample: &u32| source.samples[*sample as usize].row_count > 0;
+    let expects_rows = !connectors.is_empty() && table.samples.iter().any(has_rows);
+    let caught_up = run_connectors(session, connectors).await?;
+    if !expects_rows || caught_up.iter().any(has_read_rows) {
+        return Ok(caught_up);
     }
-    let counts = format!(
-        "{}, {} rejected",
-        quantity(rows, "row", "rows"),
-        thousands(rejected)
-    );
-    session.console.note(&format!("{name}: {counts}"));
-    let figure = |name: &str, count: u64| LoadFigure {
-        name: name.to_owned(),
-        after: Some(count.to_string()),
-        ..LoadFigure::default()
+    let name = table_name(table);
+    session.console.note(&format!(
+        "{name}: waiting {} seconds, because a connector does not read rows that have just changed",
+        CONNECTOR_DELAY_WAIT.as_secs()
+    ));
+    let waiting = async {
+        tokio::time::sleep(CONNECTOR_DELAY_WAIT).await;
+        Ok(())
     };
-    Ok(vec![figure("rows", rows), figure("rejected", rejected)])
+    unless_stopped(session.stop, waiting).await?;
+    let caught_up = run_connectors(session, connectors).await?;
+    if caught_up.iter().any(has_read_rows) {
+        return Ok(caught_up);
+    }
+    Err(Failure::invalid(format!(
+        "the source of `{name}` has rows, but its connector read none: a row is read only once its \
+         time is older than the connector's `delay`, or its date is before today. If the times \
+         have no zone, add `?timezone=` to the URL; otherwise, import later, or omit the table \
+         with --skip"
+    )))
+}
+
+/// Whether a connector has ever read a row.
+fn has_read_rows(connector: &Connector) -> bool {
+    !connector.position.is_empty() || connector.rows + connector.rejected + connector.suppressed > 0
+}
+
+async fn run_connectors(
+    session: &mut ImportSession<'_>,
+    connectors: &[Connector],
+) -> Result<Vec<Connector>, Failure> {
+    let mut states = Vec::new();
+    for connector in connectors {
+        let running = run_once(&connector.name, false, session.connection);
+        let mut caught_up = unless_stopped(session.stop, running).await?;
+        session.console.warn(mem::take(&mut caught_up.warnings));
+        states.push(caught_up);
+    }
+    Ok(states)
 }

@@ -260,7 +260,10 @@ pub(crate) fn effect_line(figures: &[LoadFigure]) -> Option<String> {
 }
 
 fn label(figure: &LoadFigure) -> String {
-    if figure.event.is_empty() {
+    if figure.name == "refusals" {
+        // It counts the table's values. A recorded refusal can outlast a later yes.
+        "people whose latest value refuses marketing".to_owned()
+    } else if figure.event.is_empty() {
         figure.name.clone()
     } else {
         format!("{}.{}", figure.event, figure.name)
@@ -338,6 +341,10 @@ mod tests {
         figures.push(figure("sales", Some("10.50"), "8.00"));
         figures[1] = figure("merges", None, "2");
         let expected = "effect: merges 2, purchase.sales 10.50 -> 8.00";
+        assert_eq!(effect_line(&figures).as_deref(), Some(expected));
+
+        let figures = [figure("refusals", Some("2"), "1")];
+        let expected = "effect: people whose latest value refuses marketing 2 -> 1";
         assert_eq!(effect_line(&figures).as_deref(), Some(expected));
     }
 }

@@ -3,7 +3,7 @@
 use arrow::array::RecordBatch;
 use tagma_client::{Failure, thousands};
 use tagma_core::{
-    schema::{KeyScope, Name, TableKind, TableSchema},
+    schema::{KeyScope, Name, NextFile, TableKind, TableSchema},
     time::Zone,
 };
 
@@ -19,6 +19,7 @@ use crate::{
     },
     table::{
         key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_row_changes, unsupported},
+        next_file::row_key_name,
         plan::{self, FilePlan},
         related,
         row_key::{KeyFinder, RepeatedKeys, hash_rows},
@@ -100,7 +101,8 @@ impl Run<'_> {
         Ok(Some(scope))
     }
 
-    /// The options of a new table. A child's have what its parent decides, and its own key.
+    /// The options of a new table. A child's have what its parent decides, and its own key, which
+    /// is computed if none is given or detected.
     ///
     /// # Errors
     /// A parent that does not fit the options; those of inferring the table; a detected key that is
@@ -114,6 +116,15 @@ impl Run<'_> {
         let mut options = related::completed_options(connection, self.options).await?;
         if options.parent.is_some() && options.key.is_empty() {
             options.key = self.child_key(scanned, &options, scans).await?;
+            // A computed key depends on every value, so two versions of a row would both count.
+            if options.key.is_empty() && options.version.is_none() {
+                options.key.push(row_key_name());
+                options.next_file.get_or_insert(NextFile::Changes);
+                self.tell(LoadEvent::Note(
+                    "no row ID or line number was detected, so the key is computed from each \
+                     row's values, and every row is kept (--key)",
+                ));
+            }
         }
         Ok(options)
     }

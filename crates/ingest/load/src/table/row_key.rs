@@ -225,7 +225,8 @@ impl KeyFinder {
     }
 
     /// The most plausible key of a child table; empty if there is none. `parents` has a hash of
-    /// each row's values in `link`. The link alone is no key: a parent can get more rows later.
+    /// each row's values in `link`. The link is no key, alone or with a product: a later parent can
+    /// have several rows, and the same product twice.
     pub(crate) fn finish_child(&self, link: &[Name], mut parents: Vec<u64>) -> Vec<Name> {
         let Some(name) = link.first() else {
             return Vec::new();
@@ -256,7 +257,6 @@ impl KeyFinder {
         alone(&|one| one.name.as_str() == "id")
             .or_else(|| with_link(Role::Line))
             .or_else(|| alone(&is_row_id))
-            .or_else(|| with_link(Role::Shared))
             .unwrap_or_default()
     }
 

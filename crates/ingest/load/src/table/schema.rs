@@ -197,8 +197,8 @@ fn check_flags(options: &LoadOptions, kind: TableKind) -> Result<(), LoadError> 
     let name = kind.name();
     if options.parent.is_some() && options.key.is_empty() {
         return refuse(Message::from(
-            "no key was detected, and a table with --parent requires --key COLUMN: repeat it for \
-             each column that identifies a row, such as the order and the line number",
+            "no key was detected, and --parent with --version requires --key COLUMN: repeat it \
+             for each column that identifies a row, such as the order and the line number",
         ));
     }
     if kind.has_key() && options.key.is_empty() {

@@ -5,6 +5,7 @@
 mod columns;
 mod documents;
 mod existing;
+mod keys;
 mod links;
 mod model;
 mod names;

@@ -57,6 +57,11 @@ fn is_refunds(source: &Source<'_>) -> bool {
     words::REFUND_TABLE.rank(&names).is_some()
 }
 
+/// Whether an order can have several of its rows, even if none in the sample has.
+pub(super) fn is_payments_or_refunds(source: &Source<'_>) -> bool {
+    (source.noun.has(PAYMENTS) && !source.noun.ends_with("order 订单")) || is_refunds(source)
+}
+
 /// A table that the import loads, with its source.
 pub(super) struct LoadedTable<'s> {
     pub(super) source: &'s Source<'s>,

@@ -9,6 +9,7 @@ use tagma_core::{
 
 use super::{
     ColumnLink, ImportModel, PlannedTable, SkippedSource, TableLink, TableSample,
+    keys::{correct_guessed_keys, repeated_key_warning},
     links::link_sources,
     orders::{self, LoadedTable, PURCHASE_TOPIC},
     people,
@@ -50,7 +51,10 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
     };
     let mut sources = sources(request);
     link_sources(&mut sources, request.is_database, &mut asked)?;
-    let decisions = decide_roles(request, &sources, &mut asked)?;
+    let mut decisions = decide_roles(request, &sources, &mut asked)?;
+    if !request.is_database {
+        correct_guessed_keys(&mut sources, &mut decisions);
+    }
     let mut order = Vec::from_iter(0..sources.len());
     order.sort_by_key(|position| decisions[*position].role);
     let mut model = ImportModel::default();
@@ -68,6 +72,9 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
         let mut table = new_table(&sources, &decisions, position);
         if let Some(existing) = source.existing {
             keep_definition(&mut table, existing, request.tables);
+            let samples = source.samples.iter().map(|one| &request.samples[*one]);
+            let warnings = samples.filter_map(|sample| repeated_key_warning(existing, sample));
+            model.warnings.extend(warnings);
         }
         loaded.push(LoadedTable { source, table });
     }
@@ -112,6 +119,7 @@ fn new_table(sources: &[Source<'_>], decisions: &[Decision], position: usize) ->
         // A child is always keyed. If it has no key, a load computes one.
         Some(SourceRole::Lines) => TableKind::Keyed,
         _ if source.time().is_some() && !people::is_per_customer(source) => TableKind::Events,
+        _ if decision.needs_computed_key => TableKind::Keyed,
         _ => TableKind::Attributes,
     };
     let name_of = |field: usize| source.fields[field].name.clone();

@@ -71,6 +71,8 @@ pub(super) struct Decision {
     pub(super) role: Option<SourceRole>,
     pub(super) identifiers: Vec<PlannedIdentifier>,
     pub(super) parent: Option<Link>,
+    /// Whether its guessed key could repeat, and it has no other.
+    pub(super) needs_computed_key: bool,
     /// Why it is skipped.
     pub(super) reason: Message,
     is_doubtful: bool,

@@ -303,7 +303,7 @@ impl<'a> Source<'a> {
         Vec::from_iter(best)
     }
 
-    /// A link and a second link or a line number, which together identify the rows.
+    /// A link and a second link or a line number, which together identify the sampled rows.
     pub(super) fn pair_key(&self) -> Option<Vec<usize>> {
         let linked = Vec::from_iter(self.links.iter().map(|link| link.field));
         let mut seconds = self.fields_where(|one| one.rank(&words::LINE_NUMBER).is_some());
@@ -317,7 +317,7 @@ impl<'a> Source<'a> {
         })
     }
 
-    fn is_unique_pair(&self, first: usize, second: usize) -> bool {
+    pub(super) fn is_unique_pair(&self, first: usize, second: usize) -> bool {
         let first = &self.fields[first];
         let second = &self.fields[second];
         let pairs = first.sample.values.iter().zip(&second.sample.values);

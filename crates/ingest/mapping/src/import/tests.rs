@@ -1,6 +1,7 @@
 //! Models for made-up rows in the layouts of well-known sample shops.
 
 mod columns;
+mod keys;
 mod single_files;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,7 +162,7 @@ fn northwind_has_members_lines_and_two_lookups_in_any_order() {
         "products reference(productid) >categories",
         "customers attributes() member=customerid",
         "orders keyed(orderid) member=customerid @orderdate",
-        "order_details keyed(orderid,productid) <orders >products",
+        "order_details keyed() <orders >products",
     ];
     let mut samples = northwind();
     let found = model(&samples);

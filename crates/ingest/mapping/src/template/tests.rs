@@ -1,4 +1,4 @@
-//! The parts that read a member list.
+//! The parts that read a member list, and how they respect its consent.
 
 use serde_json::{Value, json};
 use tagma_core::{
@@ -6,7 +6,7 @@ use tagma_core::{
     document::{Document, parse_json_document},
 };
 
-use super::{Choices, DocumentState, TemplateRequest, plan};
+use super::{Choices, DocumentState, TemplateRequest, parts::Part, plan};
 
 /// The new document of a part for members with these columns; null if it is left out.
 fn part(name: &str, columns: &Value) -> Value {
@@ -61,4 +61,18 @@ fn consent_can_be_a_number_and_is_never_a_column_of_refusals() {
         let consent = part("marketing_consent", &json!({column: "bool"}));
         assert_eq!(consent, Value::Null, "{column}");
     }
+}
+
+/// The tag in a campaign's audience has only the latest value, which a refusal can outlast.
+#[test]
+fn the_tasks_of_the_layers_are_marketing() {
+    let mut tasks = 0;
+    for part in Part::all("clinic").unwrap() {
+        let steps = part.json["steps"].as_array().into_iter().flatten();
+        for task in steps.filter_map(|step| step.get("task")) {
+            assert_eq!(task["purpose"], "marketing", "{}", part.name);
+            tasks += 1;
+        }
+    }
+    assert_eq!(tasks, 5);
 }

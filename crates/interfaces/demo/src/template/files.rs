@@ -157,7 +157,8 @@ fn one_file_per_table(root: &Path) -> io::Result<Vec<SampleTable>> {
 
 #[cfg(test)]
 mod tests {
-    use tagma_core::document::{Document, parse_documents};
+    use serde_json::Value;
+    use tagma_core::document::{Document, parse_documents, yaml_to_json};
 
     use super::*;
 
@@ -174,5 +175,32 @@ mod tests {
                 }
             }
         }
+    }
+
+    /// An alert makes a campaign one of care, whose tasks include people who refuse marketing.
+    #[test]
+    fn a_task_is_marketing_unless_its_campaign_has_an_alert() {
+        let journeys = include_str!("../../../../../docs/examples/campaigns/journeys.yaml");
+        let mut texts = vec![journeys.to_owned()];
+        for template in ProjectTemplate::ALL {
+            let mut files = template.campaigns();
+            files.retain(|file| file.name == "campaigns.yaml");
+            texts.extend(files.into_iter().map(|file| file.text));
+        }
+        let mut marketing_tasks = 0;
+        for yaml in texts.iter().flat_map(|text| text.split("\n---\n")) {
+            let json = yaml_to_json(yaml, "campaigns.yaml").expect("valid YAML");
+            let document: Value = serde_json::from_str(&json).expect("valid JSON");
+            let Some(steps) = document["steps"].as_array() else {
+                continue;
+            };
+            let has_alert = steps.iter().any(|step| step.get("alert").is_some());
+            for task in steps.iter().filter_map(|step| step.get("task")) {
+                let is_marketing = task["purpose"] == "marketing";
+                assert_ne!(is_marketing, has_alert, "{}", document["campaign"]);
+                marketing_tasks += usize::from(is_marketing);
+            }
+        }
+        assert_eq!(marketing_tasks, 3);
     }
 }

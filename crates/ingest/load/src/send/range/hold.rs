@@ -147,6 +147,8 @@ pub(super) struct FileChange {
     pub(super) has_computed_key: bool,
     /// Whether the time column has dates without a time of day.
     pub(super) has_only_dates: bool,
+    /// Whether the table is a child table, for which the age of files is compared instead of rows.
+    pub(super) is_child: bool,
     /// Whether it would delete rows of a child table that it may only continue.
     pub(super) may_continue_parents: bool,
 }
@@ -178,7 +180,11 @@ impl FileChange {
                 || (self.has_only_dates && scope.shortens_last_day())
         };
         if scopes().any(is_older) {
-            Some(Hold::OlderExport)
+            Some(if self.is_child {
+                Hold::OlderFile
+            } else {
+                Hold::OlderExport
+            })
         } else if self.may_continue_parents {
             Some(Hold::PartialParents)
         } else if scopes().any(|scope| scope.deletes_before_start) {
@@ -202,6 +208,8 @@ impl FileChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Hold {
     OlderExport,
+    /// An older export by its name or modification time, whatever its rows are.
+    OlderFile,
     PartialParents,
     PartialDay,
     StrayDates,
@@ -215,7 +223,7 @@ impl Hold {
     /// The value of `RangeChange.held`.
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::OlderExport => OLDER_EXPORT,
+            Self::OlderExport | Self::OlderFile => OLDER_EXPORT,
             Self::PartialParents => "partial_parents",
             Self::PartialDay => "partial_day",
             Self::StrayDates => "stray_dates",
@@ -230,6 +238,11 @@ impl Hold {
             Self::OlderExport => message!(
                 "range_older_export",
                 "the table has later rows, so this looks like an older export"
+            ),
+            Self::OlderFile => message!(
+                "range_older_file",
+                "its modification time or the date in its name is earlier than that of a file in \
+                 the table, so this looks like an older export"
             ),
             Self::PartialParents => message!(
                 "range_partial_parents",

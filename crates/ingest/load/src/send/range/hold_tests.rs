@@ -23,6 +23,7 @@ fn change(file: &[DatedKey], stored: &[DatedKey], has_later_days: bool) -> FileC
         rejected: 0,
         has_computed_key: true,
         has_only_dates: false,
+        is_child: false,
         may_continue_parents: false,
     }
 }
@@ -55,6 +56,15 @@ fn an_older_export_may_only_fill_empty_days() {
     assert_eq!(same.hold(), older, "its values may be older");
     let morning = [row(1, 1, 9)];
     assert_eq!(hold(&morning, &[row(1, 1, 9), row(2, 1, 18)]), older);
+}
+
+#[test]
+fn an_older_file_of_a_child_table_is_held_for_its_age_even_if_it_only_adds_rows() {
+    let mut lines = change(&rows(0..3), &rows(0..2), true);
+    lines.is_child = true;
+    let held = lines.hold().expect("the file is older");
+    assert_eq!(held.name(), OLDER_EXPORT);
+    assert!(held.reason("").text.contains("modification time"));
 }
 
 #[test]

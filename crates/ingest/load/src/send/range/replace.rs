@@ -110,6 +110,7 @@ impl Run<'_> {
             rejected,
             has_computed_key: table.has_computed_key(),
             has_only_dates: time.is_some_and(|column| column.column_type == ColumnType::Date),
+            is_child: table.parent.is_some(),
             may_continue_parents: false,
         };
         let mut ranges = Vec::new();

@@ -39,13 +39,22 @@ fn orders_are_keyed_even_if_each_customer_has_one() {
 }
 
 #[test]
-fn order_lines_keep_their_detected_key_and_ignore_the_signup_date() {
-    let csv = "order_no,sku,customer_id,signup_date,day; A,S1,7,2026-01-01,2026-02-01; \
-        A,S2,7,2026-01-01,2026-02-01; B,S1,8,2026-01-02,2026-02-02";
-    let mut lines = sample("a.csv", csv);
-    lines.key = Vec::from(["order_no", "sku"].map(|name| Name::new(name).unwrap()));
-    let expected = "a keyed(order_no,sku) member=customer_id @day";
-    assert_eq!(summary(&model(&[lines])), [expected]);
+fn order_lines_are_keyed_only_by_a_line_number_and_ignore_the_signup_date() {
+    for (second, expected) in [
+        (
+            "line_no",
+            "a keyed(order_no,line_no) member=customer_id @day",
+        ),
+        ("sku", "a events() member=customer_id @day"),
+    ] {
+        let csv = format!(
+            "order_no,{second},customer_id,signup_date,day; A,1,7,2026-01-01,2026-02-01; \
+             A,2,7,2026-01-01,2026-02-01; B,1,8,2026-01-02,2026-02-02"
+        );
+        let mut lines = sample("a.csv", &csv);
+        lines.key = Vec::from(["order_no", second].map(|name| Name::new(name).unwrap()));
+        assert_eq!(summary(&model(&[lines])), [expected]);
+    }
 }
 
 #[test]

@@ -195,7 +195,11 @@ pub(super) fn failed_at(error: &Error, position: &str) -> Failure {
         let reason = chain(error);
         // The driver does not expose the kind of an error.
         let advice = [
-            ("password missing", "set the password, or PGPASSWORD"),
+            (
+                "password missing",
+                "set the password (`password` for a connector, --password for `tagma import`, \
+                 PGPASSWORD for `tagma load`)",
+            ),
             ("does not support TLS", "check `sslmode`"),
             ("channel binding", "check `channel_binding`"),
             ("received fatal alert", "check `sslcert` and `sslkey`"),
