@@ -116,4 +116,5 @@ test("a member number is neither a contact nor another system's long ID", () => 
   ];
   expect(memberNumber([...others, ...numbers], types)).toBe("KH100001");
   expect(memberNumber(others, types)).toBeUndefined();
+  expect(memberNumber([{ type: "member", value: "****" }], types)).toBeUndefined();
 });

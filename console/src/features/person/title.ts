@@ -6,6 +6,7 @@ import { useT } from "./texts";
 
 /** Longer values are those of other systems, such as a unionid, which no customer knows. */
 const MEMBER_NUMBER_LENGTH_MAX = 16;
+const FULLY_MASKED = /^\*+$/;
 
 interface Identifier {
   type: string;
@@ -21,7 +22,7 @@ export function memberNumber(
     .filter(({ normalize }) => !["phone", "email", "md5", "sha256"].includes(normalize))
     .toSorted((a, b) => a.priority - b.priority)
     .flatMap(({ name }) => identifiers.findLast(({ type }) => type === name)?.value ?? [])
-    .find((value) => value.length <= MEMBER_NUMBER_LENGTH_MAX);
+    .find((value) => value.length <= MEMBER_NUMBER_LENGTH_MAX && !FULLY_MASKED.test(value));
 }
 
 /** The name, or else the member number. Undefined while they load. */

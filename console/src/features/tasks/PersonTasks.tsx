@@ -25,7 +25,7 @@ function OpenTask({ task }: { task: Task }) {
         <TaskBadge task={task} />
       </Group>
       {task.text && (
-        <Group wrap="nowrap" align="start">
+        <Group wrap="nowrap" align="baseline">
           <Text flex={1} style={{ whiteSpace: "pre-wrap", overflowWrap: "anywhere" }}>
             {task.text}
           </Text>
