@@ -21,13 +21,15 @@ const HASH_PREFIXES: [&str; 7] = ["$2a$", "$2b$", "$2y$", "$argon2", "pbkdf2", "
 const BLOB_LENGTH_MIN: usize = 48;
 const ROW_NUMBER: &str = "row index unnamed 序号 行号";
 const BIRTHDAY: &str = "生日 出生 *birth dob";
-/// Dates that do not say when a row happened.
+/// Dates that do not say when a row happened, besides [`UPDATE_DATE`].
 const OTHER_DATE: &str = "注册 入会 开卡 办卡 建档 加入 关注 纪念 最近 最后 上次 首次 到期 有效期 \
-    更新 修改 *regist *signup signed *join since anniversary last first *expir *update *modif";
+    *regist *signup signed *join since anniversary last first *expir";
 const LATER_DATE: &str = "*ship *deliver *due *required *estimat *cancel *refund *return 发货 收货";
 pub(super) const ORDER_DATE: &str = "下单 *purchase *order 订单 *invoice *creat 创建 交易 消费 购买 成交 支付 \
     付款 paid payment 到店 visit";
-const UPDATE_DATE: &str = "*update *modif 更新 修改";
+/// `*update` would also match `signup_date` and `pickup_date`.
+const UPDATE_DATE: &str =
+    "update updatetime updateat *updated *lastupdate *dateupdate *modif 更新 修改";
 /// What shops write for a guest, besides zeros. Every identifier type blocks these values.
 const GUEST_VALUES: [&str; 7] = ["-1", "guest", "anonymous", "unknown", "无", "未知", "匿名"];
 
@@ -334,7 +336,10 @@ impl<'a> Source<'a> {
     /// The dates at which a row can have happened.
     pub(super) fn activity_dates(&self) -> Vec<usize> {
         let mut dates = self.dates();
-        dates.retain(|date| !self.fields[*date].phrase.has(OTHER_DATE));
+        dates.retain(|date| {
+            let phrase = &self.fields[*date].phrase;
+            !phrase.has(OTHER_DATE) && !phrase.has(UPDATE_DATE)
+        });
         dates
     }
 

@@ -58,6 +58,23 @@ fn order_lines_are_keyed_only_by_a_line_number_and_ignore_the_signup_date() {
 }
 
 #[test]
+fn a_date_after_a_word_that_ends_in_up_is_no_update_time() {
+    for (column, is_update) in [
+        ("signup_date", false),
+        ("pickup_datetime", false),
+        ("updated_at", true),
+        ("UpdateTime", true),
+        ("last_update", true),
+    ] {
+        let csv = format!("phone,{column}; 13700000001,2026-01-01; 13700000002,2026-01-02");
+        let model = model(&[sample("a.csv", &csv)]);
+        assert_eq!(model.tables[0].updated.is_some(), is_update, "{column}");
+    }
+    let top_ups = "phone,topup_date; 13700000001,2026-01-01; 13700000001,2026-01-02";
+    assert_eq!(table_for(top_ups), "a events() phone=phone @topup_date");
+}
+
+#[test]
 fn visits_are_events_even_if_each_customer_has_one() {
     let repeated = "手机号,日期; \
         13700000001,2026-01-01; 13700000001,2026-01-02; 13700000002,2026-01-02";
