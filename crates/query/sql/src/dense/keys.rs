@@ -3,6 +3,7 @@
 //! Keys are packed into 128 bits, from which their values can be restored.
 
 use std::hash::{BuildHasher, RandomState};
+use std::hint::black_box;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayData, ArrayRef, AsArray, StringArray, UInt32Array, make_array};
@@ -256,13 +257,22 @@ impl KeyNumbers {
         let known_groups = self.groups.as_mut_slice();
         let bits = slots.len().trailing_zeros();
         let mut numbers = vec![0_u32; packed.len()];
+        // The table has left the processor's cache since the last batch. In a loop without
+        // branches, many of its slots are fetched at once.
+        let mut fetched = 0;
+        for ((first, group), key) in numbers.iter_mut().zip(groups).zip(&packed) {
+            let slot = hasher.slot(*group as u32, *key, bits);
+            fetched ^= slots[slot];
+            *first = slot as u32;
+        }
+        black_box(fetched);
         // Whether a pair is new cannot be predicted. To avoid that branch, each pair is first
         // stored under the next number, and an empty slot refers to that number.
         for ((found, group), key) in numbers.iter_mut().zip(groups).zip(packed) {
             let group = *group as u32;
             known_keys[count] = key;
             known_groups[count] = group;
-            let mut slot = hasher.slot(group, key, bits);
+            let mut slot = *found as usize;
             let mut number = count.min(slots[slot] as usize);
             while known_keys[number] != key || known_groups[number] != group {
                 slot = (slot + 1) & (slots.len() - 1);

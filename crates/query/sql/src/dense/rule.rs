@@ -289,7 +289,8 @@ fn fits_inlined(calls: &[Call], projection: &ProjectionExec) -> bool {
 /// A plan with the same rows as `plan` in any order, whose scans are not merged by person. `None`
 /// if each of its scans is below an operator that needs their order.
 pub(crate) fn without_merges(plan: &Plan) -> Result<Option<Plan>> {
-    if let Some(unmerged) = in_windows(plan, WindowSize(WINDOW_PEOPLE_MAX as u32))? {
+    let size = WindowSize(WINDOW_PEOPLE_MAX as u32);
+    if let Some(unmerged) = with_scan(plan, &|scan| scan.in_any_order(size))? {
         return Ok(Some(unmerged));
     }
     if !ignores_order(plan) {
@@ -326,7 +327,7 @@ fn ignores_order(plan: &Plan) -> bool {
 /// `plan`, of which [`is_oneid`] holds, with each partition ordered only by windows of `size`. A
 /// scan stays merged below a join that is not a lookup.
 fn ordered_by_window(plan: &Plan, size: WindowSize) -> Result<Plan> {
-    if let Some(unmerged) = in_windows(plan, size)? {
+    if let Some(unmerged) = with_scan(plan, &|scan| scan.in_windows(size))? {
         return Ok(unmerged);
     }
     if let Some(join) = plan.downcast_ref::<HashJoinExec>() {
@@ -338,10 +339,13 @@ fn ordered_by_window(plan: &Plan, size: WindowSize) -> Result<Plan> {
     with_inputs(plan, inputs.collect::<Result<_>>()?)
 }
 
-/// `plan` over a scan in windows of `size`, if it is a table scan under rowwise operators.
-fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
+/// `plan` with a `changed` scan, if it is a table scan under rowwise operators.
+fn with_scan(
+    plan: &Plan,
+    changed: &dyn Fn(&ShardScanExec) -> ShardScanExec,
+) -> Result<Option<Plan>> {
     if let Some(scan) = plan.downcast_ref::<ShardScanExec>() {
-        return Ok(Some(Arc::new(scan.in_windows(size))));
+        return Ok(Some(Arc::new(changed(scan))));
     }
     let Some(input) = rowwise_input(plan) else {
         return Ok(None);
@@ -350,10 +354,10 @@ fn in_windows(plan: &Plan, size: WindowSize) -> Result<Option<Plan>> {
         && let Some(scan) = ShardScanExec::below(filter)
         && let Some(scan) = scan.absorbing(filter)?
     {
-        let scan = Arc::new(scan.in_windows(size));
+        let scan = Arc::new(changed(&scan));
         return Ok(Some(Arc::new(CooperativeExec::new(scan))));
     }
-    let input = in_windows(input, size)?;
+    let input = with_scan(input, changed)?;
     input
         .map(|input| with_inputs(plan, vec![input]))
         .transpose()

@@ -33,6 +33,7 @@ mod query;
 mod ranked;
 mod scalars;
 mod scan_fallback;
+mod shared_groups;
 mod split;
 #[cfg(test)]
 mod tests;
@@ -48,3 +49,4 @@ pub use self::part::{PartRows, answer_part};
 pub(crate) use self::plan_cache::PlanCache;
 pub use self::query::Question;
 pub use self::scan_fallback::{ScanFallback, ShardSource};
+pub(crate) use self::shared_groups::KeptGroups;

@@ -20,6 +20,7 @@ use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
+use super::shared_groups::{GroupsKey, SharedGroups};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
 use crate::session::{
     SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, running_session,
@@ -76,7 +77,22 @@ pub async fn answer_part(
             None => planned_part(&question, &part, &runtime, &session, &stop).await?,
         };
         let context = found.context;
-        let plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
+        let mut plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
+        let mut kept = None;
+        if let Some(shared) = &found.groups
+            && let Some(key) = GroupsKey::of(&runtime, &question, &shard)
+            && shared.are_in(&plan).map_err(Error::planning)?
+        {
+            if part.query == shared.query {
+                let recording = shared.recording(plan, key, runtime.groups(), &context, &stop);
+                plan = recording.await.map_err(Error::planning)?;
+            } else if [0, WHOLE_TAG_QUERY].contains(&part.query)
+                && let Some(groups) = runtime.groups().take(&key)
+            {
+                plan = shared.reading(plan, &groups).map_err(Error::planning)?;
+                kept = Some(groups);
+            }
+        }
         let plan = if found.has_order {
             physical_for_sorted(&context, plan, &stop).await
         } else {
@@ -90,10 +106,15 @@ pub async fn answer_part(
             let added = shared.parts.add(&part, &plan, batch_rows, &question);
             added.map_err(Error::planning)?;
         }
-        execute_stream(plan, task).map_err(Error::running)
+        let rows = execute_stream(plan, task).map_err(Error::running)?;
+        Ok::<_, Error>((rows, kept))
     });
-    let rows = planning.await.map_err(|_| crate::BrokenOff)??;
-    Ok(part_rows(rows))
+    let (rows, kept) = planning.await.map_err(|_| crate::BrokenOff)??;
+    let holding = part_rows(rows).inspect(move |_| {
+        // The memory of the groups stays reserved while they are read.
+        let _reserved = &kept;
+    });
+    Ok(holding.boxed())
 }
 
 /// The plan of a part, and the session in which it runs.
@@ -104,6 +125,8 @@ struct FoundPart {
     has_order: bool,
     /// Whether it comes from the cached plan.
     is_cached: bool,
+    /// The groups that the query and its thresholds both read.
+    groups: Option<SharedGroups>,
 }
 
 fn cached_part(
@@ -120,6 +143,7 @@ fn cached_part(
         plan,
         has_order: shared.has_order(),
         is_cached: true,
+        groups: None,
     })
 }
 
@@ -137,6 +161,8 @@ async fn planned_part(
         query,
     } = plan_in_session(runtime, question, session, stop).await?;
     let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
+    let groups = query.as_ref().map_or(Ok(None), SharedGroups::of);
+    let groups = groups.map_err(Error::planning)?;
     let mut found = query.and_then(|own| find_in_query(own, part).map_err(Error::planning));
     let is_missing = !matches!(found, Ok(Some(_)));
     if is_missing && is_cached {
@@ -153,6 +179,7 @@ async fn planned_part(
         plan: found?.ok_or(Error::OtherVersion)?.plan,
         has_order,
         is_cached: is_cached && !is_missing,
+        groups: groups.filter(|_| !is_missing),
     })
 }
 

@@ -156,7 +156,7 @@ impl PlanCache {
 }
 
 /// Whether two questions are equal apart from `as_of`.
-fn is_same(left: &Question, right: &Question) -> bool {
+pub(super) fn is_same(left: &Question, right: &Question) -> bool {
     let Question {
         sql,
         zone,

@@ -14,4 +14,5 @@ mod pushdown;
 mod ranks;
 mod same;
 mod scan_fallback;
+mod shared_groups;
 mod translation;

@@ -2,6 +2,8 @@
 //!
 //! No loop branches on whether a row starts a run, which a processor cannot predict.
 
+use std::hint::black_box;
+
 use arrow::array::{Array, StringArray};
 
 use super::cells::{Cells, InlineKey, Texts};
@@ -94,6 +96,7 @@ impl<'a> KeyReader<'a> {
                 }
             }
             Self::Strings(strings) => {
+                fetch_strings(strings, rows);
                 let count = runs_by_key(rows, places, runs, text_keys(strings));
                 join_long_keys(strings, rows, &mut runs[..count])
             }
@@ -104,6 +107,19 @@ impl<'a> KeyReader<'a> {
             Self::Composite => runs_by_key(rows, places, runs, |_| InlineKey::LONG),
         }
     }
+}
+
+/// Brings the strings of scattered `rows` into the processor's cache. In a loop this short, it
+/// waits for many of them at once.
+fn fetch_strings(strings: &StringArray, rows: &[u32]) {
+    let offsets = strings.value_offsets();
+    let data = strings.value_data();
+    let first_byte = |row: &u32| data.get(offsets[*row as usize] as usize);
+    black_box(
+        rows.iter()
+            .filter_map(first_byte)
+            .fold(0, |all, byte| all ^ byte),
+    );
 }
 
 /// The key of each string.

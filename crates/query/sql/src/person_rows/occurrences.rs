@@ -6,6 +6,7 @@
 //! be in several sections.
 
 use std::hash::BuildHasher;
+use std::hint::black_box;
 use std::ops::Range;
 
 use datafusion::common::HashMap;
@@ -192,6 +193,11 @@ impl Occurrences {
         let mut space = [Run::default(); BLOCK_ROWS];
         for (block, rows) in rows.chunks(BLOCK_ROWS).enumerate() {
             let count = keys.find_runs(rows, places, &mut space);
+            // In a loop without branches, the processor waits for many of the heads at once.
+            let heads = space[..count]
+                .iter()
+                .map(|run| self.heads[run.place as usize]);
+            black_box(heads.fold(0, |all, head| all ^ head.filter));
             for run in &space[..count] {
                 let at = run.at as usize;
                 let number = if run.key.is_value() {

@@ -13,7 +13,7 @@ use tagma_core::job::Workload;
 use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
-use crate::global::PlanCache;
+use crate::global::{KeptGroups, PlanCache};
 use crate::metrics;
 use crate::run::{BlockReader, ColumnCache};
 
@@ -42,6 +42,7 @@ pub struct SqlRuntime {
     workload: Workload,
     reader: BlockReader,
     plans: Arc<PlanCache>,
+    groups: Arc<KeptGroups>,
     time_limit: Duration,
 }
 
@@ -148,6 +149,7 @@ impl SqlRuntime {
             resources,
             workload: Workload::Batch,
             plans: Arc::default(),
+            groups: Arc::new(KeptGroups::new(options.memory_bytes)),
             time_limit: options.time_limit,
         })
     }
@@ -173,12 +175,18 @@ impl SqlRuntime {
         &self.plans
     }
 
-    /// Drops all cached plans and their SQL, whose literals may identify an erased person.
-    pub fn clear_plans(&self) {
-        self.plans.clear();
+    pub(crate) fn groups(&self) -> &Arc<KeptGroups> {
+        &self.groups
     }
 
-    pub(super) fn workload(&self) -> Workload {
+    /// Drops all cached plans and their SQL, whose literals may identify an erased person, and the
+    /// groups that wait for the second part of a tag.
+    pub fn clear_plans(&self) {
+        self.plans.clear();
+        self.groups.clear();
+    }
+
+    pub(crate) fn workload(&self) -> Workload {
         self.workload
     }
 
@@ -194,6 +202,7 @@ impl SqlRuntime {
             }
             memory.evict_unread();
             self.plans.trim(Instant::now());
+            self.groups.trim(Instant::now());
             if let Some(columns) = self.reader.column_cache() {
                 columns.trim(Instant::now());
                 let before = std::mem::replace(&mut reported, columns.bytes());

@@ -1,7 +1,7 @@
 //! `ShardScanExec`: the leaf of a plan that reads a table of a shard.
 //!
 //! Owns what the scan promises: one partition, ordered by (oneid, ts), unless its consumer
-//! has requested windows of ordinals, only the bounds of its times, or dictionary codes instead.
+//! has requested windows of ordinals, no order, only the bounds of its times, or dictionary codes.
 
 use std::fmt;
 use std::future::ready;
@@ -77,6 +77,8 @@ pub(crate) struct ShardScanExec {
     scan: Arc<ShardScan>,
     /// If set, rows are ordered only by their window of this size.
     windows: Option<WindowSize>,
+    /// If set, rows have no order, despite `windows`.
+    is_unordered: bool,
     /// If set, rows have no order, and those between these times may be skipped.
     seen: Option<Arc<SeenTimes>>,
     /// If set, rows have no order, and this output column is a dictionary.
@@ -91,6 +93,7 @@ impl ShardScanExec {
         Ok(Self {
             scan: Arc::new(scan),
             windows: None,
+            is_unordered: false,
             seen: None,
             coded: None,
             properties: properties(EquivalenceProperties::new_with_orderings(schema, ordering)),
@@ -157,6 +160,7 @@ impl ShardScanExec {
         Ok(Some(Self {
             scan: Arc::new(scan),
             windows: self.windows,
+            is_unordered: self.is_unordered,
             seen: None,
             coded: self.coded,
             properties: Arc::clone(&self.properties),
@@ -169,10 +173,19 @@ impl ShardScanExec {
         Self {
             scan: Arc::clone(&self.scan),
             windows: Some(size).filter(|_| self.scan.combine == Combine::Each),
+            is_unordered: false,
             seen: None,
             coded: self.coded,
             properties: properties(EquivalenceProperties::new(self.schema())),
         }
+    }
+
+    /// As [`Self::in_windows`], for a consumer that needs no order. Cached sections are then read
+    /// one after the other, which saves copying their rows into windows.
+    pub(crate) fn in_any_order(&self, size: WindowSize) -> Self {
+        let mut scan = self.in_windows(size);
+        scan.is_unordered = scan.windows.is_some() && self.scan.stored.is_cached();
+        scan
     }
 
     /// A scan that may skip rows whose `column` is between the `seen` times. `None` unless that is
@@ -186,6 +199,7 @@ impl ShardScanExec {
         (is_stored_time && is_plain && scan.stored.has_inner_times()).then(|| Self {
             scan: Arc::clone(scan),
             windows: None,
+            is_unordered: false,
             seen: Some(Arc::clone(seen)),
             coded: self.coded,
             properties: properties(EquivalenceProperties::new(self.schema())),
@@ -209,6 +223,7 @@ impl ShardScanExec {
         Some(Self {
             scan: Arc::clone(scan),
             windows: self.windows,
+            is_unordered: self.is_unordered,
             seen: None,
             coded: Some(column),
             properties: properties(EquivalenceProperties::new(Arc::new(Schema::new(fields)))),
@@ -221,6 +236,7 @@ impl ShardScanExec {
         let columns = &self.scan.columns;
         let mut rows = match (&self.seen, self.windows) {
             (Some(seen), _) => stored.beyond(columns, seen, context)?,
+            (None, _) if self.is_unordered => stored.unordered(columns, context)?,
             (None, Some(size)) => stored.in_windows(columns, size, context)?,
             (None, None) => stored.merged(columns, context)?,
         };
@@ -236,7 +252,8 @@ impl ShardScanExec {
     fn filtered_rows(&self, context: &TaskContext) -> Result<SendableRecordBatchStream> {
         let scan = &self.scan;
         let pool = context.memory_pool();
-        let windows = self.windows.filter(|_| self.coded.is_none());
+        let is_unordered = self.is_unordered || self.coded.is_some();
+        let windows = self.windows.filter(|_| !is_unordered);
         // The coded column is kept first.
         let coded = self.coded.map(|column| scan.projection[column]);
         let exposed = coded.iter().chain(&scan.projection);
@@ -266,7 +283,7 @@ impl ShardScanExec {
                 let parts: Result<Vec<_>> = parts.into_iter().map(filtered).collect();
                 Ok(windowed(parts?, &kept, size, pool))
             }
-            (None, None) if coded.is_some() => filtered(compact.unordered(&scan.columns, context)?),
+            (None, None) if is_unordered => filtered(compact.unordered(&scan.columns, context)?),
             (None, None) => filtered(scan.stored.merged(&scan.columns, context)?),
         }
     }

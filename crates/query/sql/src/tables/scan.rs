@@ -20,7 +20,7 @@ use super::event_filter::EventFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
 use super::hidden::HiddenSeqs;
-use super::hot::visible_hot;
+use super::hot::HotRows;
 use super::integer_column::is_integer;
 use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
@@ -73,6 +73,8 @@ pub(super) struct StoredRows {
     /// `None` if decoded columns are not kept. SQL reads a table without a key mostly in nightly
     /// runs, and then decoding in batches is faster.
     pub(super) cache_priority: Option<CachePriority>,
+    /// Whether the rows in memory are sorted for the consumer.
+    sorts_hot_rows: bool,
 }
 
 impl StoredRows {
@@ -99,6 +101,7 @@ impl StoredRows {
             null_columns: null_columns(filters, exposure),
             only: None,
             keeps_dictionaries: false,
+            sorts_hot_rows: true,
             cache_priority: match at.schema.kind {
                 TableKind::Reference => Some(CachePriority::High),
                 TableKind::Keyed => Some(CachePriority::Low),
@@ -124,6 +127,19 @@ impl StoredRows {
         // These filters read plain strings.
         rows.keeps_dictionaries = rows.at.schema.outcome_filter.is_none() && rows.only.is_none();
         Arc::new(rows)
+    }
+
+    /// The same rows, for a consumer of [`Self::parts`] that needs no order.
+    fn with_unsorted_hot_rows(&self) -> Arc<Self> {
+        Arc::new(Self {
+            sorts_hot_rows: false,
+            ..self.clone()
+        })
+    }
+
+    /// Whether its sections are read through the cache of decoded columns.
+    pub(super) fn is_cached(&self) -> bool {
+        self.cache_priority.is_some() && !self.is_derived()
     }
 
     /// Exactly those of the rows that pass `filter`.
@@ -176,8 +192,9 @@ impl StoredRows {
         derived_rows(read, context)
     }
 
-    /// One stream for each section and one for the hot rows, each in the table's order. In the
-    /// stream of a derived table, only the chunks ascend, and the OneIDs of each batch.
+    /// One stream for each section and one for the hot rows, each in the table's order, unless
+    /// the hot rows are left unsorted. In the stream of a derived table, only the chunks ascend,
+    /// and the OneIDs of each batch.
     pub(super) fn parts(
         self: &Arc<Self>,
         columns: &[usize],
@@ -254,13 +271,21 @@ impl StoredRows {
             let rows = with_schema(schema, scan.rows(BlockReader::clone(reader)));
             parts.push(if all_pass { rows } else { filtered(rows) });
         }
-        let oneids = self.ranges.get(ONEID).copied();
-        let hot = visible_hot(&self.at, &self.table, &self.hidden, &with_event, oneids);
-        if let Some(hot) = hot.map_err(|error| DataFusionError::External(Box::new(error)))? {
-            let rows = hot.num_rows();
-            let starts = (0..rows).step_by(BATCH_ROWS);
-            let batches = starts.map(move |at| Ok(hot.slice(at, BATCH_ROWS.min(rows - at))));
-            parts.push(filtered(with_schema(&unfiltered, stream::iter(batches))));
+        let hot = HotRows {
+            at: &self.at,
+            table: &self.table,
+            hidden: &self.hidden,
+            oneids: self.ranges.get(ONEID).copied(),
+        };
+        let hot = if self.sorts_hot_rows {
+            hot.sorted(&with_event)
+        } else {
+            hot.unsorted(&with_event)
+        };
+        let hot = hot.map_err(|error| DataFusionError::External(Box::new(error)))?;
+        if !hot.is_empty() {
+            let batches = stream::iter(hot).map(Ok);
+            parts.push(filtered(with_schema(&unfiltered, batches)));
         }
         Ok(parts)
     }
@@ -354,7 +379,8 @@ impl StoredRows {
         } else {
             // The hot rows come last.
             let times = self.section_times().chain([None]);
-            times.zip(self.parts(columns, context)?).collect()
+            let parts = self.with_unsorted_hot_rows().parts(columns, context)?;
+            times.zip(parts).collect()
         };
         let rows = Arc::clone(seen).uncovered(parts).flatten();
         Ok(with_schema(&self.projected(columns)?, rows))
@@ -407,7 +433,8 @@ impl StoredRows {
         columns: &[usize],
         context: &TaskContext,
     ) -> Result<SendableRecordBatchStream> {
-        let groups = stream::iter(self.parts(columns, context)?).chunks(OPENED_TOGETHER);
+        let parts = self.with_unsorted_hot_rows().parts(columns, context)?;
+        let groups = stream::iter(parts).chunks(OPENED_TOGETHER);
         let opened = groups.then(with_first_batches).flat_map(stream::iter);
         Ok(with_schema(&self.projected(columns)?, opened.flatten()))
     }

@@ -89,6 +89,12 @@ impl Cluster {
         one.shards.retain(|own| own.shard == shard);
         one
     }
+
+    /// The same, after `change` of each shard.
+    pub(super) fn with(mut self, change: impl FnMut(&mut ShardAt)) -> Self {
+        self.shards.iter_mut().for_each(change);
+        self
+    }
 }
 
 impl Gather for Cluster {

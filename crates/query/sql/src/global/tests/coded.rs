@@ -19,7 +19,7 @@ use crate::global::split::Splitter;
 use crate::session::{SessionSpec, Stop, build_session, on_deep_stack, scan_context};
 use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader, is_same_dictionary};
 use crate::tag_run::ShardAt;
-use crate::test_world::{DAY, MARCH, Row, World, block_on, name, row, shard, table};
+use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
 
 const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
 
@@ -219,7 +219,7 @@ fn a_union_is_grouped_by_codes() {
 
 /// A row scope, for queries that do not read `people`.
 #[derive(Debug)]
-struct RowScope(Arc<OrdinalSet>);
+pub(super) struct RowScope(pub(super) Arc<OrdinalSet>);
 
 impl PeopleSource for RowScope {
     fn alive(&self, _: u32, _: usize, _: &mut Vec<u32>) -> Result<(), PeopleError> {
@@ -283,4 +283,42 @@ fn a_condition_that_computes_stays_above_the_scan() {
     assert!(plan.contains("FilterExec"), "{plan}");
     let matches = |one: &&Row| one.event.is_some_and(|kind| kind.len() == 4) && one.qty > Some(1);
     assert_totals(&world, &sql, &totals(rows.iter().filter(matches)));
+}
+
+#[test]
+fn totals_of_a_keyed_table_count_its_sections_and_its_large_and_small_hot_batches() {
+    let line = |number: u32| Row {
+        row: number % 100,
+        qty: Some(number.into()),
+        amount: (number % 7 != 3).then_some(i128::from(number % 50) * 100),
+        ..row(
+            chance(number, 900),
+            u64::from(number / 100) + 1,
+            KINDS[number as usize % 6],
+        )
+    };
+    let rows = Vec::from_iter((0..12_000).map(line));
+    let mut schema = table("t", TableKind::Keyed);
+    schema.key = vec![name("qty")];
+    schema.key_scope = Some(KeyScope::Table);
+    let small = Vec::from_iter(rows[11_900..].chunks(30).map(|own| batch(&schema, own)));
+    let mut world = World::new();
+    let runs = [&rows[..1_000], &rows[1_000..2_000]];
+    world.add(schema, 120, &rows[2_000..11_900], &runs);
+    world.tables[0].hot.extend(small);
+
+    let cases: [(&str, Matches); 2] = [
+        ("", |_| true),
+        ("WHERE kind = 'paid'", |one| one.event == Some("paid")),
+    ];
+    for index in [120, 15, 25, 119] {
+        world.tables[0].index = LogIndex(index);
+        for (condition, matches) in cases {
+            let counted = || rows.iter().filter(|one| one.index <= index && matches(one));
+            let cents: i128 = counted().filter_map(|one| one.amount).sum();
+            let expected = vec![counted().count().to_string(), format!("{}.00", cents / 100)];
+            let sql = format!("SELECT count(*), sum(amount) FROM t {condition}");
+            assert_totals(&world, &sql, &[expected]);
+        }
+    }
 }

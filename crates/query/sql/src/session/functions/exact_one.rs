@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use arrow::array::{ArrayRef, AsArray, Decimal128Array};
+use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array};
 use arrow::datatypes::{DataType, Decimal128Type, UInt64Type};
 use datafusion::common::{DataFusionError, Result, ScalarValue};
 use datafusion::logical_expr::Accumulator;
@@ -44,10 +44,23 @@ impl ExactOne {
 impl Accumulator for ExactOne {
     fn update_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
         let values = unscaled(&values[0], &self.outcome.expression)?;
-        for value in valid(&values) {
-            self.sum = self.outcome.add(self.sum, value)?;
-            self.count += 1;
+        let numbers: &[i128] = values.values();
+        let mut sum = self.sum;
+        let mut has_overflowed = false;
+        let mut add = |number: i128| {
+            let (next, overflows) = sum.overflowing_add(number);
+            has_overflowed |= overflows;
+            sum = next;
+        };
+        match values.nulls() {
+            Some(nulls) => nulls.valid_indices().for_each(|row| add(numbers[row])),
+            None => numbers.iter().copied().for_each(add),
         }
+        if has_overflowed {
+            return Err(self.outcome.overflow());
+        }
+        self.sum = sum;
+        self.count += (values.len() - values.null_count()) as u64;
         Ok(())
     }
 
