@@ -6,6 +6,8 @@
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::filter_record_batch;
 use arrow::datatypes::DataType;
 use datafusion::common::Result;
 use tagma_core::Value;
@@ -16,7 +18,8 @@ use super::index::{KeyIndex, NO_MATCH, matched};
 use super::keys::KeyColumns;
 use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
 use super::window::Window;
-use crate::arrow_types::column_data_type;
+use crate::arrow_types::{ONEID, column_data_type};
+use crate::columns::numbers;
 use crate::person_rows::{Numbers, PlanReader, mask_where};
 
 /// The rows of a table with their facts.
@@ -169,12 +172,17 @@ impl Fact {
             sums: vec![None; if self.amount.is_some() { rows } else { 0 }],
         };
         for batch in self.other.rows(window)? {
-            let firsts = index.find(&self.other_key.read(&batch, None)?);
-            let candidates = matched(&firsts);
-            if !candidates.has_true() {
+            let of_people = index.has_people(numbers(&batch, ONEID)?.values());
+            let mut firsts = index.find(&self.other_key.read(&batch, Some(&of_people))?);
+            let candidates = BooleanArray::new(matched(&firsts), None);
+            if candidates.true_count() == 0 {
                 continue;
             }
-            let mut other = self.reader.read(&batch, candidates)?;
+            // The reader evaluates its conditions for all rows of a batch.
+            let batch = filter_record_batch(&batch, &candidates)?;
+            firsts.retain(|first| *first != NO_MATCH);
+            let all = BooleanBuffer::new_set(firsts.len());
+            let mut other = self.reader.read(&batch, all)?;
             for row in other.selected.set_indices() {
                 values.is_present[firsts[row] as usize] = true;
             }

@@ -109,6 +109,15 @@ impl<'k> KeyIndex<'k> {
         found
     }
 
+    /// For each of `oneids`, which are of the same window, whether that person has an entry.
+    pub(super) fn has_people(&self, oneids: &[i64]) -> BooleanBuffer {
+        let starts = self.starts.as_slice();
+        mask_where(oneids, |oneid| {
+            let person = (oneid - self.first_oneid) as usize;
+            starts[person] != starts[person + 1]
+        })
+    }
+
     #[inline]
     fn search(&self, oneid: i64, time: i64, key: Key<'_>) -> u32 {
         let person = (oneid - self.first_oneid) as usize;
