@@ -66,7 +66,7 @@ impl Service {
         }
         let is_replaced = |key: &str| !current.contains(key);
         self.threads.sql().reader().evict(&is_replaced);
-        self.threads.sql().clear_plans();
+        self.threads.sql().clear_caches();
         self.plans.clear();
     }
 }

@@ -113,7 +113,7 @@ pub(crate) async fn scrub_own_files(context: &Context) -> Result<()> {
         return Ok(());
     }
     if context.directory.is_purged(through) && context.uploads.purge(entry.0) {
-        context.sql.sql().clear_plans();
+        context.sql.sql().clear_caches();
         let keys = &context.sequencer.keys;
         keys.remove_unused(&context.catalog()).await?;
         let scrubbed = context.raft.scrub(entry).await;

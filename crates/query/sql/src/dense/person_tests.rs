@@ -53,7 +53,7 @@ fn distinct_counts_equal_those_of_the_general_operator() {
         for rest in ["", "WHERE qty <> 1"] {
             let plan = assert_same(&world, &by_person(&calls, rest));
             assert!(plan.contains("DenseAggregateExec"), "{plan}");
-            assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
+            assert_eq!(plan.contains("order=Table"), is_merged, "{plan}");
             assert_eq!(plan.contains(", direct"), list == numbered, "{plan}");
         }
     }
@@ -100,7 +100,7 @@ fn sums_over_several_sources_equal_those_of_the_general_operator() {
         let plan = assert_same(&world, &sql);
         assert!(plan.contains("DenseAggregateExec"), "{plan}");
         assert!(plan.contains("LookupExec"), "{plan}");
-        assert!(!plan.contains("windows=None"), "{plan}");
+        assert!(!plan.contains("order=Table"), "{plan}");
     }
 }
 
@@ -125,7 +125,7 @@ fn merged_rows_take_over_after_the_last_person_that_was_returned() {
     let distinct = "count(DISTINCT CAST(kind AS BIGINT)) FILTER (WHERE kind <> 'x')";
     let sql = by_person(&[distinct, "count(*)"].map(str::to_owned), "");
     let (plan, found) = run(&world, &sql, true);
-    assert!(plan.contains("windows=Some"), "{plan}");
+    assert!(plan.contains("order=Windows"), "{plan}");
     let found = found.expect("runs");
     let counts = |at: usize| {
         found

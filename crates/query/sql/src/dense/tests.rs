@@ -171,11 +171,11 @@ fn results_equal_those_of_the_general_operator() {
         for rest in ["", "WHERE kind = 'pay' AND ts >= '2026-03-05' AND qty <> 0"] {
             let plan = assert_same(&world, &by_person(&calls(), rest));
             assert!(plan.contains("DenseAggregateExec"), "{plan}");
-            assert_eq!(plan.contains("windows=Some"), kind == TableKind::Events);
+            assert_eq!(plan.contains("order=Windows"), kind == TableKind::Events);
         }
         let ungrouped = "SELECT count(*), sum(amount), max(ts) FROM t WHERE qty > 0";
         let plan = assert_same(&world, ungrouped);
-        assert_eq!(plan.contains("windows=Some"), kind == TableKind::Events);
+        assert_eq!(plan.contains("order=Windows"), kind == TableKind::Events);
     }
 }
 
@@ -255,7 +255,7 @@ fn other_shapes_keep_their_order_or_their_operator() {
     ] {
         let plan = assert_same(&world, sql);
         assert_eq!(plan.contains("DenseAggregateExec"), is_dense, "{plan}");
-        assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
+        assert_eq!(plan.contains("order=Table"), is_merged, "{plan}");
     }
 }
 
@@ -278,7 +278,7 @@ fn scans_below_an_ungrouped_aggregate_are_merged_only_if_their_order_matters() {
         ("sum(qty)", "(SELECT qty FROM t LIMIT 99)", true),
     ] {
         let plan = assert_same(&world, &format!("SELECT {columns} FROM {from} AS q"));
-        assert_eq!(plan.contains("windows=None"), is_merged, "{plan}");
+        assert_eq!(plan.contains("order=Table"), is_merged, "{plan}");
     }
 }
 

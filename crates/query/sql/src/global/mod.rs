@@ -49,4 +49,4 @@ pub use self::part::{PartRows, answer_part};
 pub(crate) use self::plan_cache::PlanCache;
 pub use self::query::Question;
 pub use self::scan_fallback::{ScanFallback, ShardSource};
-pub(crate) use self::shared_groups::KeptGroups;
+pub(crate) use self::shared_groups::GroupStore;

@@ -20,7 +20,7 @@ use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
-use super::shared_groups::{GroupsKey, SharedGroups};
+use super::shared_groups::{GroupsKey, SharedAggregate};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
 use crate::session::{
     SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, running_session,
@@ -126,7 +126,7 @@ struct FoundPart {
     /// Whether it comes from the cached plan.
     is_cached: bool,
     /// The groups that the query and its thresholds both read.
-    groups: Option<SharedGroups>,
+    groups: Option<SharedAggregate>,
 }
 
 fn cached_part(
@@ -161,7 +161,7 @@ async fn planned_part(
         query,
     } = plan_in_session(runtime, question, session, stop).await?;
     let has_order = query.as_ref().is_ok_and(|own| is_sorted(&own.plan));
-    let groups = query.as_ref().map_or(Ok(None), SharedGroups::of);
+    let groups = query.as_ref().map_or(Ok(None), SharedAggregate::of);
     let groups = groups.map_err(Error::planning)?;
     let mut found = query.and_then(|own| find_in_query(own, part).map_err(Error::planning));
     let is_missing = !matches!(found, Ok(Some(_)));

@@ -46,25 +46,25 @@ const MEMORY_PARTS: usize = 8;
 const KEPT_MAX: Duration = Duration::from_secs(60);
 
 /// An aggregation by person that is part of both a tag's plan and a combined subquery.
-pub(super) struct SharedGroups {
+pub(super) struct SharedAggregate {
     /// The [`super::PartRef::query`] of that subquery.
     pub(super) query: u32,
     aggregate: LogicalPlan,
 }
 
 /// The groups between the two parts, for all shards of a node.
-pub(crate) struct KeptGroups {
+pub(crate) struct GroupStore {
     entries: Mutex<Vec<Entry>>,
     budget: Arc<dyn MemoryPool>,
 }
 
 struct Entry {
     key: Arc<GroupsKey>,
-    groups: Groups,
+    groups: ShardGroups,
     since: Instant,
 }
 
-/// Everything that determines the rows of a [`SharedGroups`].
+/// Everything that determines the rows of a [`SharedAggregate`].
 pub(super) struct GroupsKey {
     question: Question,
     shard: ShardId,
@@ -74,14 +74,14 @@ pub(super) struct GroupsKey {
 }
 
 /// Rows in the order of their OneIDs.
-pub(super) struct Groups {
+pub(super) struct ShardGroups {
     schema: SchemaRef,
     batches: Vec<RecordBatch>,
     /// In the budget of all groups, and in the query's pool.
     memory: [MemoryReservation; 2],
 }
 
-impl SharedGroups {
+impl SharedAggregate {
     pub(super) fn of(planned: &PlannedQuery) -> Result<Option<Self>> {
         for (query, combined) in (FIRST_COMBINED_QUERY..).zip(&planned.combined) {
             if let Some(aggregate) = groups_by_person(combined)
@@ -105,7 +105,7 @@ impl SharedGroups {
         &self,
         plan: LogicalPlan,
         key: GroupsKey,
-        kept: &Arc<KeptGroups>,
+        kept: &Arc<GroupStore>,
         context: &SessionContext,
         stop: &Stop,
     ) -> Result<LogicalPlan> {
@@ -117,7 +117,7 @@ impl SharedGroups {
     }
 
     /// `plan`, the tag's own part, changed so that it reads `groups`.
-    pub(super) fn reading(&self, plan: LogicalPlan, groups: &Groups) -> Result<LogicalPlan> {
+    pub(super) fn reading(&self, plan: LogicalPlan, groups: &ShardGroups) -> Result<LogicalPlan> {
         let by_person = col(groups.schema.field(0).name()).sort(true, false);
         let table = MemTable::try_new(Arc::clone(&groups.schema), vec![groups.batches.clone()])?;
         self.replaced(plan, Arc::new(table.with_sort_order(vec![vec![by_person]])))
@@ -186,7 +186,7 @@ impl GroupsKey {
     }
 }
 
-impl KeptGroups {
+impl GroupStore {
     /// For a node with this much memory for SQL.
     pub(crate) fn new(memory_bytes: usize) -> Self {
         Self {
@@ -205,14 +205,14 @@ impl KeptGroups {
         self.entries().clear();
     }
 
-    fn keep(&self, key: Arc<GroupsKey>, groups: Groups) {
+    fn keep(&self, key: Arc<GroupsKey>, groups: ShardGroups) {
         let since = Instant::now();
         let mut entries = self.entries();
         entries.retain(|entry| !entry.key.matches(&key));
         entries.push(Entry { key, groups, since });
     }
 
-    pub(super) fn take(&self, key: &GroupsKey) -> Option<Groups> {
+    pub(super) fn take(&self, key: &GroupsKey) -> Option<ShardGroups> {
         let mut entries = self.entries();
         let position = entries.iter().position(|entry| entry.key.matches(key))?;
         Some(entries.swap_remove(position).groups)
@@ -223,9 +223,9 @@ impl KeptGroups {
     }
 }
 
-impl fmt::Debug for KeptGroups {
+impl fmt::Debug for GroupStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KeptGroups")
+        f.write_str("GroupStore")
     }
 }
 
@@ -235,7 +235,7 @@ struct Recorder {
     input: Arc<dyn ExecutionPlan>,
     schema: SchemaRef,
     key: Arc<GroupsKey>,
-    kept: Arc<KeptGroups>,
+    kept: Arc<GroupStore>,
 }
 
 /// One execution of a [`Recorder`].
@@ -243,14 +243,14 @@ struct Recording {
     recorder: Recorder,
     rows: SendableRecordBatchStream,
     /// `None` once they have become too large.
-    groups: Option<Groups>,
+    groups: Option<ShardGroups>,
     /// Several batches can be slices of the same buffers.
     counter: RecordBatchMemoryCounter,
     pool: Arc<dyn MemoryPool>,
 }
 
 impl Recorder {
-    fn new(input: Arc<dyn ExecutionPlan>, key: GroupsKey, kept: &Arc<KeptGroups>) -> Self {
+    fn new(input: Arc<dyn ExecutionPlan>, key: GroupsKey, kept: &Arc<GroupStore>) -> Self {
         let mut fields = Vec::new();
         for (number, field) in input.schema().fields().iter().enumerate() {
             fields.push(Field::clone(field).with_name(format!("column_{number}")));
@@ -272,7 +272,7 @@ impl Recorder {
         // Frees the groups of an earlier attempt.
         self.kept.take(&self.key);
         let pools = [&self.kept.budget, context.memory_pool()];
-        let groups = Groups {
+        let groups = ShardGroups {
             schema: Arc::clone(&self.schema),
             batches: Vec::new(),
             memory: pools.map(|pool| MemoryConsumer::new("groups of a tag").register(pool)),
@@ -303,7 +303,7 @@ impl Recording {
 
     /// The groups with `batch`; `None` if they do not fit. They cannot be spilled, so they leave at
     /// least half of the pool to operators.
-    fn added(&mut self, batch: &RecordBatch) -> Option<Groups> {
+    fn added(&mut self, batch: &RecordBatch) -> Option<ShardGroups> {
         let mut groups = self.groups.take()?;
         let bytes = self.counter.count_batch(batch);
         if let MemoryLimit::Finite(limit) = self.pool.memory_limit()

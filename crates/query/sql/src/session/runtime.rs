@@ -13,7 +13,7 @@ use tagma_core::job::Workload;
 use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
-use crate::global::{KeptGroups, PlanCache};
+use crate::global::{GroupStore, PlanCache};
 use crate::metrics;
 use crate::run::{BlockReader, ColumnCache};
 
@@ -42,7 +42,7 @@ pub struct SqlRuntime {
     workload: Workload,
     reader: BlockReader,
     plans: Arc<PlanCache>,
-    groups: Arc<KeptGroups>,
+    groups: Arc<GroupStore>,
     time_limit: Duration,
 }
 
@@ -149,7 +149,7 @@ impl SqlRuntime {
             resources,
             workload: Workload::Batch,
             plans: Arc::default(),
-            groups: Arc::new(KeptGroups::new(options.memory_bytes)),
+            groups: Arc::new(GroupStore::new(options.memory_bytes)),
             time_limit: options.time_limit,
         })
     }
@@ -175,13 +175,13 @@ impl SqlRuntime {
         &self.plans
     }
 
-    pub(crate) fn groups(&self) -> &Arc<KeptGroups> {
+    pub(crate) fn groups(&self) -> &Arc<GroupStore> {
         &self.groups
     }
 
     /// Drops all cached plans and their SQL, whose literals may identify an erased person, and the
     /// groups that wait for the second part of a tag.
-    pub fn clear_plans(&self) {
+    pub fn clear_caches(&self) {
         self.plans.clear();
         self.groups.clear();
     }

@@ -75,15 +75,22 @@ pub(super) struct ShardScan {
 #[derive(Debug)]
 pub(crate) struct ShardScanExec {
     scan: Arc<ShardScan>,
-    /// If set, rows are ordered only by their window of this size.
-    windows: Option<WindowSize>,
-    /// If set, rows have no order, despite `windows`.
-    is_unordered: bool,
-    /// If set, rows have no order, and those between these times may be skipped.
-    seen: Option<Arc<SeenTimes>>,
-    /// If set, rows have no order, and this output column is a dictionary.
+    order: RowOrder,
+    /// An output column that is a dictionary.
     coded: Option<usize>,
     properties: Arc<PlanProperties>,
+}
+
+/// The order in which a scan returns its rows.
+#[derive(Debug, Clone)]
+enum RowOrder {
+    /// By the table's sort columns.
+    Table,
+    /// Only by window of this size.
+    Windows(WindowSize),
+    Any,
+    /// Any, and rows between these times may be skipped.
+    Beyond(Arc<SeenTimes>),
 }
 
 impl ShardScanExec {
@@ -92,9 +99,7 @@ impl ShardScanExec {
         let ordering = ordering(&scan, &schema);
         Ok(Self {
             scan: Arc::new(scan),
-            windows: None,
-            is_unordered: false,
-            seen: None,
+            order: RowOrder::Table,
             coded: None,
             properties: properties(EquivalenceProperties::new_with_orderings(schema, ordering)),
         })
@@ -148,7 +153,7 @@ impl ShardScanExec {
     pub(crate) fn over(&self, table: &ShardTable) -> Result<Option<Self>> {
         let own = self.scan.as_ref();
         let is_same = *own.table == *table.definition();
-        if !is_same || self.seen.is_some() || own.rewind.is_some() {
+        if !is_same || matches!(self.order, RowOrder::Beyond(_)) || own.rewind.is_some() {
             return Ok(None);
         }
         let mut scan = table.shard_scan(Arc::clone(&own.request))?;
@@ -159,9 +164,7 @@ impl ShardScanExec {
         }
         Ok(Some(Self {
             scan: Arc::new(scan),
-            windows: self.windows,
-            is_unordered: self.is_unordered,
-            seen: None,
+            order: self.order.clone(),
             coded: self.coded,
             properties: Arc::clone(&self.properties),
         }))
@@ -170,22 +173,30 @@ impl ShardScanExec {
     /// The same rows, ordered only by their window of `size`, which needs no merge. A table whose
     /// rows replace each other is merged all the same.
     pub(crate) fn in_windows(&self, size: WindowSize) -> Self {
-        Self {
-            scan: Arc::clone(&self.scan),
-            windows: Some(size).filter(|_| self.scan.combine == Combine::Each),
-            is_unordered: false,
-            seen: None,
-            coded: self.coded,
-            properties: properties(EquivalenceProperties::new(self.schema())),
+        if self.scan.combine == Combine::Each {
+            self.with_order(RowOrder::Windows(size))
+        } else {
+            self.with_order(RowOrder::Table)
         }
     }
 
     /// As [`Self::in_windows`], for a consumer that needs no order. Cached sections are then read
     /// one after the other, which saves copying their rows into windows.
     pub(crate) fn in_any_order(&self, size: WindowSize) -> Self {
-        let mut scan = self.in_windows(size);
-        scan.is_unordered = scan.windows.is_some() && self.scan.stored.is_cached();
-        scan
+        if self.scan.combine == Combine::Each && self.scan.stored.is_cached() {
+            return self.with_order(RowOrder::Any);
+        }
+        self.in_windows(size)
+    }
+
+    /// The same scan, which promises its consumer no order.
+    fn with_order(&self, order: RowOrder) -> Self {
+        Self {
+            scan: Arc::clone(&self.scan),
+            order,
+            coded: self.coded,
+            properties: properties(EquivalenceProperties::new(self.schema())),
+        }
     }
 
     /// A scan that may skip rows whose `column` is between the `seen` times. `None` unless that is
@@ -196,25 +207,20 @@ impl ShardScanExec {
         let is_time = scan.exposure.time.as_ref() == Some(&exposed.source);
         let is_stored_time = is_time && exposed.how != How::Midnight;
         let is_plain = scan.combine == Combine::Each && scan.rewind.is_none();
-        (is_stored_time && is_plain && scan.stored.has_inner_times()).then(|| Self {
-            scan: Arc::clone(scan),
-            windows: None,
-            is_unordered: false,
-            seen: Some(Arc::clone(seen)),
-            coded: self.coded,
-            properties: properties(EquivalenceProperties::new(self.schema())),
-        })
+        let can_skip = is_stored_time && is_plain && scan.stored.has_inner_times();
+        can_skip.then(|| self.with_order(RowOrder::Beyond(Arc::clone(seen))))
     }
 
     /// The same rows in no order, with the text `column` as dictionaries with `Int32` codes. A
-    /// dictionary may repeat a string, or contain NULL. `None` unless this scan is in windows.
+    /// dictionary may repeat a string, or contain NULL. `None` if this scan is merged.
     pub(crate) fn with_codes(&self, column: usize) -> Option<Self> {
         let scan = &self.scan;
         let source = &scan.exposure.columns[scan.projection[column]].source;
         let stored = scan.stored.schema.field_with_name(source).ok()?;
         let mut fields = self.schema().fields().to_vec();
         let is_text = [stored.data_type(), fields[column].data_type()] == [&DataType::Utf8; 2];
-        if !is_text || self.windows.is_none() || scan.rewind.is_some() {
+        let is_unmerged = matches!(self.order, RowOrder::Windows(_) | RowOrder::Any);
+        if !is_text || !is_unmerged || scan.rewind.is_some() {
             return None;
         }
         let name = fields[column].name().clone();
@@ -222,9 +228,7 @@ impl ShardScanExec {
         fields[column] = Arc::new(coded);
         Some(Self {
             scan: Arc::clone(scan),
-            windows: self.windows,
-            is_unordered: self.is_unordered,
-            seen: None,
+            order: RowOrder::Any,
             coded: Some(column),
             properties: properties(EquivalenceProperties::new(Arc::new(Schema::new(fields)))),
         })
@@ -234,11 +238,11 @@ impl ShardScanExec {
     fn plain_rows(&self, context: &TaskContext) -> Result<Counting> {
         let stored = &self.scan.stored;
         let columns = &self.scan.columns;
-        let mut rows = match (&self.seen, self.windows) {
-            (Some(seen), _) => stored.beyond(columns, seen, context)?,
-            (None, _) if self.is_unordered => stored.unordered(columns, context)?,
-            (None, Some(size)) => stored.in_windows(columns, size, context)?,
-            (None, None) => stored.merged(columns, context)?,
+        let mut rows = match &self.order {
+            RowOrder::Table => stored.merged(columns, context)?,
+            RowOrder::Windows(size) => stored.in_windows(columns, *size, context)?,
+            RowOrder::Any => stored.unordered(columns, context)?,
+            RowOrder::Beyond(seen) => stored.beyond(columns, seen, context)?,
         };
         if let Some(rewind) = &self.scan.rewind {
             rows = rewind.apply(rows);
@@ -252,14 +256,13 @@ impl ShardScanExec {
     fn filtered_rows(&self, context: &TaskContext) -> Result<SendableRecordBatchStream> {
         let scan = &self.scan;
         let pool = context.memory_pool();
-        let is_unordered = self.is_unordered || self.coded.is_some();
-        let windows = self.windows.filter(|_| !is_unordered);
+        let has_windows = matches!(self.order, RowOrder::Windows(_));
         // The coded column is kept first.
         let coded = self.coded.map(|column| scan.projection[column]);
         let exposed = coded.iter().chain(&scan.projection);
         let sources = exposed.map(|number| scan.exposure.columns[*number].source.as_str());
         let mut kept = Vec::new();
-        for source in sources.chain(windows.map(|_| ONEID)) {
+        for source in sources.chain(has_windows.then_some(ONEID)) {
             let column = scan.stored.schema.index_of(source)?;
             if !kept.contains(&column) {
                 kept.push(column);
@@ -276,15 +279,15 @@ impl ShardScanExec {
             Ok(with_schema(&kept, rows))
         };
         let compact = Arc::clone(&scan.stored).with_dictionaries();
-        match (&self.seen, windows) {
-            (Some(seen), _) => filtered(compact.beyond(&scan.columns, seen, context)?),
-            (None, Some(size)) => {
-                let parts = compact.parts_for_windows(&scan.columns, size, context)?;
+        match &self.order {
+            RowOrder::Table => filtered(scan.stored.merged(&scan.columns, context)?),
+            RowOrder::Windows(size) => {
+                let parts = compact.parts_for_windows(&scan.columns, *size, context)?;
                 let parts: Result<Vec<_>> = parts.into_iter().map(filtered).collect();
-                Ok(windowed(parts?, &kept, size, pool))
+                Ok(windowed(parts?, &kept, *size, pool))
             }
-            (None, None) if is_unordered => filtered(compact.unordered(&scan.columns, context)?),
-            (None, None) => filtered(scan.stored.merged(&scan.columns, context)?),
+            RowOrder::Any => filtered(compact.unordered(&scan.columns, context)?),
+            RowOrder::Beyond(seen) => filtered(compact.beyond(&scan.columns, seen, context)?),
         }
     }
 }
@@ -342,8 +345,8 @@ impl DisplayAs for ShardScanExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "ShardScanExec: table={}, combine={:?}, windows={:?}",
-            self.scan.table.name, self.scan.combine, self.windows
+            "ShardScanExec: table={}, combine={:?}, order={:?}",
+            self.scan.table.name, self.scan.combine, self.order
         )?;
         if !self.scan.conditions.is_empty() {
             write!(f, ", conditions={}", self.scan.conditions.len())?;

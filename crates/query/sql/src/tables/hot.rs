@@ -5,15 +5,12 @@ use arrow::compute::{self, and, concat_batches, filter_record_batch};
 use tagma_core::schema::TableSchema;
 
 use super::hidden::HiddenSeqs;
-use super::scan::BATCH_ROWS;
+use super::scan::{BATCH_ROWS, UNCOPIED_ROWS_MIN};
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 use crate::columns;
 use crate::person_rows::mask_where;
 use crate::run::{Bounds, Error, as_read, sort_columns, sorted};
-
-/// Smaller batches, which single events produce, are concatenated.
-const UNCOPIED_ROWS_MIN: usize = BATCH_ROWS / 4;
 
 /// The visible hot rows within `oneids` that are not `hidden`.
 pub(super) struct HotRows<'a> {

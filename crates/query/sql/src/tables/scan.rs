@@ -40,6 +40,9 @@ use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
 /// The maximum number of rows in a batch.
 pub(crate) const BATCH_ROWS: usize = 8_192;
 
+/// A batch with this many rows is returned as it is, and not copied together with others.
+pub(super) const UNCOPIED_ROWS_MIN: usize = BATCH_ROWS / 4;
+
 /// A scan in windows holds a batch of every section. Its batches shrink, down to the minimum, so
 /// that together they have about this many rows and stay in the processor's cache.
 const WINDOWED_ROWS: usize = 65_536;

@@ -11,10 +11,7 @@ use datafusion::common::Result;
 use futures::{Stream, stream};
 
 use super::feed::Feeds;
-use super::scan::BATCH_ROWS;
-
-/// A slice with this many rows is returned as it is, and not copied together with others.
-const UNCOPIED_ROWS_MIN: usize = BATCH_ROWS / 4;
+use super::scan::{BATCH_ROWS, UNCOPIED_ROWS_MIN};
 
 /// The number of consecutive OneIDs in a window; not zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

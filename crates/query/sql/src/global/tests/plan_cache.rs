@@ -75,7 +75,7 @@ fn no_plan_is_reused_after_a_purge() {
     let personal = question("SELECT qty FROM events WHERE kind = 'ada'", MARCH);
     assert!(!is_cached(&world, &personal));
     assert!(is_cached(&world, &personal));
-    world.runtime.clear_plans();
+    world.runtime.clear_caches();
     assert!(!is_cached(&world, &personal));
 }
 

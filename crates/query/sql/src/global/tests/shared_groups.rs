@@ -84,7 +84,7 @@ fn values(
             .await
             .expect("runs")
     });
-    runtime.clear_plans();
+    runtime.clear_caches();
     assert_free(runtime);
     texts(&rows)
 }
@@ -108,7 +108,7 @@ fn the_values_of_rfm_come_from_the_groups_of_its_thresholds() {
         (", non_buyers: none", people().len()),
     ] {
         let all = rfm_shards(runtime, &people(), keys);
-        let expected = values(runtime, all.clone(), all.clone(), SqlRuntime::clear_plans);
+        let expected = values(runtime, all.clone(), all.clone(), SqlRuntime::clear_caches);
         assert_eq!(expected.len(), count, "{keys}");
 
         let without_rows = all.clone().with(|shard| shard.tables[0].hot.clear());
