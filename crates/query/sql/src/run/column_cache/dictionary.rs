@@ -16,6 +16,10 @@ const TEXT_BYTES_MAX: usize = 1 << 20;
 /// A column joins the dictionary if it has this many rows for each string that it adds.
 const ROWS_PER_NEW_STRING: usize = 4;
 
+/// Any column joins a dictionary that stays this small. A product may occur only once or twice in a
+/// month of a shard, and still be in every month.
+pub(super) const SMALL_STRINGS_MAX: usize = 8_192;
+
 /// Approximate bytes of an entry of the map, without its text.
 const ENTRY_BYTES: usize = 48;
 
@@ -69,8 +73,10 @@ impl SharedDictionary {
     fn append(&mut self, added: &[&str], rows: usize) -> Option<()> {
         let known = self.values.as_string::<i32>();
         let bytes = known.values().len() + added.iter().map(|text| text.len()).sum::<usize>();
-        let fits = known.len() + added.len() <= STRINGS_MAX && bytes <= TEXT_BYTES_MAX;
-        if !fits || added.len() * ROWS_PER_NEW_STRING > rows {
+        let strings = known.len() + added.len();
+        let fits = strings <= STRINGS_MAX && bytes <= TEXT_BYTES_MAX;
+        let repeats = added.len() * ROWS_PER_NEW_STRING <= rows;
+        if !fits || (!repeats && strings > SMALL_STRINGS_MAX) {
             return None;
         }
         let mut texts = Vec::from_iter(known.iter().flatten());

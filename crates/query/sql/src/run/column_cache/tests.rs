@@ -9,6 +9,7 @@ use arrow::array::{ArrayRef, AsArray, DictionaryArray, Int64Array, StringArray};
 use arrow::datatypes::Int32Type;
 
 use super::cache::{IDLE_MAX, PARTIAL_READS, PROTECTED};
+use super::dictionary::SMALL_STRINGS_MAX;
 use super::{CacheAccess, CachePriority, ColumnCache, GroupKey, Need};
 
 /// The bytes of a column of `numbers`.
@@ -157,25 +158,28 @@ fn reads_of_few_rows_are_admitted_after_some_misses_and_evict_nothing() {
 fn row_groups_share_a_growing_dictionary_and_keep_their_texts() {
     let cache = Arc::new(ColumnCache::new(|| usize::MAX));
     let now = Instant::now();
+    let order_numbers = Vec::from_iter((0..SMALL_STRINGS_MAX).map(|number| format!("E{number}")));
+    let order_numbers = Vec::from_iter(order_numbers.iter().map(|text| Some(text.as_str())));
     let columns = [
         coded(&[Some("tea"), None, Some("rice")], 10),
         coded(&[Some("salt"), Some("rice"), Some("")], 10),
         coded(&[None], 10),
         coded(&[Some("rice"), Some("tea")], 1),
-        // These do not repeat.
-        coded(&[Some("E1"), Some("E2")], 1),
+        // Neither of these repeats, but the first has few strings.
+        coded(&[Some("oil"), Some("flour")], 1),
+        coded(&order_numbers, 1),
     ];
     for (group, column) in columns.iter().enumerate() {
         let returned = insert(&cache, group, Arc::clone(column), now);
         assert_eq!(texts(&returned), texts(column));
     }
     let first = cached(&cache, 0, now).expect("cached");
-    assert_eq!(dictionary(&first).len(), 4);
+    assert_eq!(dictionary(&first).len(), 6);
     for (group, column) in columns.iter().enumerate() {
         let found = cached(&cache, group, now).expect("cached");
         assert_eq!(texts(&found), texts(column));
         let is_shared = Arc::ptr_eq(dictionary(&found), dictionary(&first));
-        assert_eq!(is_shared, group < 4, "{group}");
+        assert_eq!(is_shared, group < 5, "{group}");
     }
 }
 
