@@ -1,30 +1,35 @@
 //! Adds to each row what the same person's rows with the same key say about its order.
 //!
 //! The rows are indexed, and the other table is matched against them. Refunds are few, so that
-//! table's keys and conditions are mostly not evaluated.
+//! table's keys and conditions are mostly not evaluated. A small table has all months in one
+//! section, so its rows are first selected by their time.
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, BooleanArray, RecordBatch};
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, UInt32Array};
 use arrow::buffer::BooleanBuffer;
-use arrow::compute::filter_record_batch;
+use arrow::compute::take;
 use arrow::datatypes::DataType;
 use datafusion::common::Result;
 use tagma_core::Value;
 use tagma_core::schema::{Name, OrderFacts, TableSchema};
 use tagma_core::segment::{Node, NodeKind};
 
-use super::index::{KeyIndex, NO_MATCH, matched};
+use super::index::{KeyIndex, Matches, NO_MATCH};
 use super::keys::KeyColumns;
 use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
 use super::window::Window;
 use crate::arrow_types::{ONEID, column_data_type};
 use crate::columns::numbers;
 use crate::person_rows::{Numbers, PlanReader, mask_where};
+use crate::run::Bounds;
+use crate::tables::rows_within;
 
 /// The rows of a table with their facts.
 pub(super) struct FactJoin {
     rows: Operator,
+    /// The time column, if only the rows within these bounds are needed.
+    times: Option<(Name, Bounds)>,
     /// Those of which a column is requested.
     facts: Vec<Fact>,
 }
@@ -75,14 +80,25 @@ impl FactJoin {
             request.names.extend(fact.own_key.names());
             opened.push(fact);
         }
+        let times = rows.time.clone().zip(request.times);
+        if let Some((time, _)) = &times {
+            request.names.push(time.to_string());
+        }
         Ok(Self {
             rows: builder.open(rows, request).await?,
+            times,
             facts: opened,
         })
     }
 
     pub(super) fn rows(&self, window: &Window) -> Result<Vec<RecordBatch>> {
         let mut batches = self.rows.rows(window)?;
+        if let Some((time, bounds)) = &self.times {
+            for batch in &mut batches {
+                *batch = rows_within(batch, time.as_str(), *bounds)?;
+            }
+            batches.retain(|batch| batch.num_rows() > 0);
+        }
         if !batches.is_empty() {
             for fact in &self.facts {
                 batches = fact.added_to(&batches, window)?;
@@ -95,6 +111,17 @@ impl FactJoin {
 fn column_names(prefix: &Name) -> [String; 3] {
     let suffixes = [OrderFacts::PRESENT, OrderFacts::COUNTS, OrderFacts::AMOUNT];
     suffixes.map(|suffix| format!("{prefix}{suffix}"))
+}
+
+/// These `rows` of those columns of `batch` that are among `names`.
+fn taken(batch: &RecordBatch, names: &[String], rows: &UInt32Array) -> Result<RecordBatch> {
+    let mut columns = Vec::with_capacity(names.len());
+    for (field, column) in batch.schema_ref().fields().iter().zip(batch.columns()) {
+        if names.contains(field.name()) {
+            columns.push((field.name(), take(column.as_ref(), rows, None)?));
+        }
+    }
+    Ok(RecordBatch::try_from_iter(columns)?)
 }
 
 impl Fact {
@@ -171,16 +198,17 @@ impl Fact {
             counts: vec![false; rows],
             sums: vec![None; if self.amount.is_some() { rows } else { 0 }],
         };
+        let people = index.people();
+        let read_columns = [self.reader.columns(), vec![ONEID.to_owned()]].concat();
         for batch in self.other.rows(window)? {
-            let of_people = index.has_people(numbers(&batch, ONEID)?.values());
-            let mut firsts = index.find(&self.other_key.read(&batch, Some(&of_people))?);
-            let candidates = BooleanArray::new(matched(&firsts), None);
-            if candidates.true_count() == 0 {
+            let of_people = people.mask(numbers(&batch, ONEID)?.values());
+            let keys = self.other_key.read(&batch, Some(&of_people))?;
+            let Matches { rows, firsts } = index.matches(&keys);
+            if rows.is_empty() {
                 continue;
             }
             // The reader evaluates its conditions for all rows of a batch.
-            let batch = filter_record_batch(&batch, &candidates)?;
-            firsts.retain(|first| *first != NO_MATCH);
+            let batch = taken(&batch, &read_columns, &UInt32Array::from(rows))?;
             let all = BooleanBuffer::new_set(firsts.len());
             let mut other = self.reader.read(&batch, all)?;
             for row in other.selected.set_indices() {

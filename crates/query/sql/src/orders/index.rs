@@ -34,6 +34,21 @@ struct Entry {
     row: u32,
 }
 
+/// The rows of a batch that have a match, in ascending order.
+#[derive(Default)]
+pub(super) struct Matches {
+    pub(super) rows: Vec<u32>,
+    /// For each of them, what [`KeyIndex::find`] returns.
+    pub(super) firsts: Vec<u32>,
+}
+
+/// The people of a window who have an entry in an index.
+pub(super) struct IndexedPeople {
+    first_oneid: i64,
+    /// By person of the window.
+    has_entry: Vec<bool>,
+}
+
 impl<'k> KeyIndex<'k> {
     pub(super) fn new(window: &Window, batches: &'k [KeyedRows]) -> Self {
         let first_oneid = window.start;
@@ -88,8 +103,35 @@ impl<'k> KeyIndex<'k> {
     /// For each of `rows`, which are of the same window, the lowest position with its person, time
     /// and key. [`NO_MATCH`] if there is none, or the row is not selected.
     pub(super) fn find(&self, rows: &KeyedRows) -> Vec<u32> {
+        let mut found = vec![NO_MATCH; rows.oneids.len()];
+        self.search_each(rows, |row, position| found[row] = position);
+        found
+    }
+
+    /// As [`Self::find`], for rows of which few have a match.
+    pub(super) fn matches(&self, rows: &KeyedRows) -> Matches {
+        let mut matches = Matches::default();
+        self.search_each(rows, |row, position| {
+            if position != NO_MATCH {
+                matches.rows.push(row as u32);
+                matches.firsts.push(position);
+            }
+        });
+        matches
+    }
+
+    pub(super) fn people(&self) -> IndexedPeople {
+        let bounds = self.starts.iter().zip(&self.starts[1..]);
+        IndexedPeople {
+            first_oneid: self.first_oneid,
+            has_entry: bounds.map(|(start, end)| start != end).collect(),
+        }
+    }
+
+    /// Calls `found` with each selected row and the position of its match.
+    #[inline]
+    fn search_each(&self, rows: &KeyedRows, mut found: impl FnMut(usize, u32)) {
         let oneids: &[i64] = &rows.oneids;
-        let mut found = vec![NO_MATCH; oneids.len()];
         let mut last_oneid = i64::MIN;
         let mut last_time = 0;
         let mut last_key = Key::Number(0);
@@ -104,18 +146,8 @@ impl<'k> KeyIndex<'k> {
                 last_time = time;
                 last_key = key;
             }
-            found[row] = position;
+            found(row, position);
         }
-        found
-    }
-
-    /// For each of `oneids`, which are of the same window, whether that person has an entry.
-    pub(super) fn has_people(&self, oneids: &[i64]) -> BooleanBuffer {
-        let starts = self.starts.as_slice();
-        mask_where(oneids, |oneid| {
-            let person = (oneid - self.first_oneid) as usize;
-            starts[person] != starts[person + 1]
-        })
     }
 
     #[inline]
@@ -134,6 +166,15 @@ impl<'k> KeyIndex<'k> {
             }
         }
         NO_MATCH
+    }
+}
+
+impl IndexedPeople {
+    /// For each of `oneids`, which are of the same window, whether it is one of them.
+    pub(super) fn mask(&self, oneids: &[i64]) -> BooleanBuffer {
+        let has_entry = self.has_entry.as_slice();
+        let first = self.first_oneid;
+        mask_where(oneids, |oneid| has_entry[(oneid - first) as usize])
     }
 }
 

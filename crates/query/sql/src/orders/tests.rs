@@ -546,6 +546,33 @@ fn a_line_has_the_amount_of_its_persons_whole_order() {
 }
 
 #[test]
+fn rows_outside_the_times_are_skipped_within_a_section_and_still_give_facts() {
+    let line = |ordinal: u32, day: i64, price: i64| {
+        let row = StoredRow::default().with(ONEID, person(ordinal).get());
+        row.with("id", "a")
+            .with("at", day * DAY)
+            .with("price", price)
+    };
+    let rows = vec![
+        line(1, 1, 10),
+        line(2, 1, 7),
+        line(1, 90, 5),
+        line(3, 91, 2),
+    ];
+    let mut shop = Shop::new();
+    shop.store("flat", rows, 1);
+    let at = shop.derived("table: flat, occurrence: id, amount: price");
+    let (batches, _) = shop.scan(DerivedRead {
+        times: Some(Bounds {
+            min: 2 * DAY,
+            max: 90 * DAY,
+        }),
+        ..read(&at, &["price", "_own_amount", ONEID], WINDOWS)
+    });
+    assert_eq!(texts(&batches), [format!("5 15 {}", person(1).get())]);
+}
+
+#[test]
 fn a_filter_skips_rows_but_not_the_facts_of_the_others() {
     let oneid = person(1).get();
     let line = |day: i64, price: i64| {

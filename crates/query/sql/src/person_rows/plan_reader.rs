@@ -14,11 +14,10 @@ use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
 use tagma_core::Value;
 use tagma_core::schema::TableSchema;
-use tagma_core::segment::{LinePlan, Node, RowQuery, RowSource};
+use tagma_core::segment::{LinePlan, Node, NodeKind, RowQuery, RowSource};
 
 use super::batch::{PreparedNode, RowBatch};
 use super::cells::{Cell, Cells};
-use super::conditions::truth;
 use super::dictionary_cache::CodeResults;
 use super::error::Error;
 use super::filter::BatchFilter;
@@ -114,12 +113,14 @@ impl PlanRows<'_> {
     /// The selected rows for which `condition` is TRUE.
     pub(crate) fn passing(&self, condition: &Node) -> Result<BooleanBuffer> {
         if self.source.is_certain(condition) {
-            let results = truth(&self.batch, condition).map_err(scan_error)?;
-            let passed = &self.selected & results.values();
-            return Ok(match results.nulls() {
-                Some(valid) => &passed & valid.inner(),
-                None => passed,
-            });
+            // Only a test of a single column is evaluated once per dictionary code.
+            let tests = match &condition.kind {
+                NodeKind::And(parts) => parts.as_slice(),
+                _ => std::slice::from_ref(condition),
+            };
+            let mut codes = CodeResults::default();
+            let passed = BatchFilter::new(&self.batch, &mut codes).mask(tests);
+            return Ok(&self.selected & &passed.map_err(scan_error)?);
         }
         let prepared = PreparedNode::new(condition);
         let mut passed = BooleanBufferBuilder::new(self.selected.len());

@@ -79,6 +79,7 @@ pub(crate) use self::exposure::midnights;
 pub(crate) use self::feed::slice_bytes;
 pub use self::key_scan::scan_keys;
 pub use self::people::{PEOPLE, PeopleSource, PeopleTable, TagReader};
+pub(crate) use self::predicate::rows_within;
 pub use self::related_scan::scan_related;
 pub use self::retracted::{Retracted, RetractedLoad};
 pub(crate) use self::row_cache::people_batch;

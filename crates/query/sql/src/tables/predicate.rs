@@ -102,7 +102,7 @@ pub(super) fn is_stored_as_integer(data_type: &DataType) -> bool {
 }
 
 /// The rows of `batch` whose column `time`, a date or a timestamp, is within `bounds`.
-pub(super) fn rows_within(
+pub(crate) fn rows_within(
     batch: &RecordBatch,
     time: &str,
     bounds: Bounds,
