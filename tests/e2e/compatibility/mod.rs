@@ -9,6 +9,7 @@ mod fixture;
 mod http;
 mod month_partitions;
 mod record;
+mod refunds;
 mod refusals;
 mod script;
 mod services;

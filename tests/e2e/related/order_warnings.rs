@@ -138,6 +138,51 @@ fn an_order_in_two_sources_is_reported_until_one_yields() -> Result<()> {
 }
 
 #[test]
+fn orders_are_matched_in_the_zone_in_which_they_are_selected() -> Result<()> {
+    let table = |name: &str| {
+        format!(
+            "{{table: {name}, kind: events, time: at, timezone: America/Denver, \
+             identifiers: {{member: member}}, \
+             columns: {{at: timestamp, order_id: int, paid: int}}}}"
+        )
+    };
+    let source = "where: at >= '2025-03-01 00:00:00', occurrence: order_id, amount: paid";
+    let event = |yields_to: &str| {
+        format!(
+            "business_event: purchase\nkind: purchase\nsources:\n\
+             - {{table: web, {source}, \
+             refunds: {{table: refunds, occurrence: order_id, amount: paid}}}}\n\
+             - {{table: erp, {source}{yields_to}}}\n"
+        )
+    };
+    let [web, erp, refunds] = ["web", "erp", "refunds"].map(table);
+    let shop = Shop::start(&[TABLES, &web, &erp, &refunds, &event("")])?;
+    // In Denver, both orders are in February. The second is in March only east of UTC+8.
+    let rows = "ann,2025-03-01T01:00:00Z,1,100\nann,2025-02-28T15:30:00Z,2,7\n";
+    shop.load("web", &format!("{HEADER}{rows}"))?;
+    shop.load("erp", &format!("{HEADER}{rows}"))?;
+    shop.load(
+        "refunds",
+        &format!("{HEADER}ann,2025-03-05T00:00:00Z,1,30\n"),
+    )?;
+    shop.expect_warnings(&["counts orders twice that are in both `web` and `erp` (1"])?;
+
+    shop.apply(&[&event(", yields_to: web")])?;
+    shop.expect_warnings(&[])?;
+    assert_eq!(shop.totals("sales net_sales")?, "100 70");
+    let sql = "SELECT CAST(sum(net_amount) AS BIGINT) AS net FROM purchase";
+    assert_eq!(shop.sql(sql)?, "70");
+    let in_tokyo = shop.client.ask(&["sql", sql, "--timezone=Asia/Tokyo"])?;
+    assert_eq!(in_tokyo["rows"][0]["net"], 77);
+    let spent = "(SELECT sum(net_amount) FROM purchase) = 77";
+    let in_tokyo = shop
+        .client
+        .ask(&["count", spent, "--timezone=Asia/Tokyo"])?;
+    assert_eq!(in_tokyo["count"], 1);
+    Ok(())
+}
+
+#[test]
 fn a_sum_that_ignores_the_status_points_to_the_event() -> Result<()> {
     let shop = Shop::filled()?;
     let warning = "includes rows that the event `purchase` does not count";

@@ -1,7 +1,7 @@
 //! SQL over everybody at an index: the shards' rows come here, and what needs all of them is
 //! computed here.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
 use arrow::datatypes::SchemaRef;
 use tagma_core::{
@@ -123,14 +123,21 @@ impl SqlSnapshot {
     /// Adds or replaces derived tables, such as those of an event that is not saved, and the tables
     /// of their guests. Stored tables and array tables among `tables` are ignored.
     pub(in crate::service) fn declare(&mut self, tables: impl IntoIterator<Item = TableSchema>) {
-        for table in tables {
-            if table.derivation.is_some() && table.parent_array().is_none() {
-                for one in table.unowned(Owners::Guests).into_iter().chain([table]) {
-                    self.derived.retain(|known| known.name != one.name);
-                    self.derived.push(one);
-                }
-            }
+        replace_derived(&mut self.derived, tables);
+    }
+
+    /// The derived tables for a query in `zone`. They match orders by the
+    /// conditions of the events, and those can depend on the zone.
+    fn derived_in(&self, zone: &str, scope: &dyn Scope) -> Cow<'_, [TableSchema]> {
+        if !self.is_user_sql || zone == self.cluster_zone {
+            return Cow::Borrowed(&self.derived);
         }
+        let mut derived = self.derived.clone();
+        for event in &self.events {
+            let tables = event.derived_tables_in(scope, Some(zone));
+            replace_derived(&mut derived, tables.unwrap_or_default());
+        }
+        Cow::Owned(derived)
     }
 
     /// Gives the selected tables, and the tables of their guests, the column `_seq`.
@@ -271,7 +278,8 @@ impl SqlSnapshot {
         if self.metrics.is_some() {
             metrics = declare_metrics(&mut summary, &scope, context.catalog().level)?;
         }
-        let mut derived = Vec::from_iter(&self.derived);
+        let all_derived = self.derived_in(planned.zone.name(), &scope);
+        let mut derived = Vec::from_iter(all_derived.iter());
         derived.retain(|table| planned.tables.iter().all(|known| known.name != table.name));
         if self.is_user_sql
             && let Some(table) = derived
@@ -362,6 +370,18 @@ impl SqlSnapshot {
             segments: self.segments.clone(),
             comments: self.comments.clone(),
             workload: self.workload,
+        }
+    }
+}
+
+/// See [`SqlSnapshot::declare`].
+fn replace_derived(derived: &mut Vec<TableSchema>, tables: impl IntoIterator<Item = TableSchema>) {
+    for table in tables {
+        if table.derivation.is_some() && table.parent_array().is_none() {
+            for one in table.unowned(Owners::Guests).into_iter().chain([table]) {
+                derived.retain(|known| known.name != one.name);
+                derived.push(one);
+            }
         }
     }
 }

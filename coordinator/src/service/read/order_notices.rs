@@ -18,6 +18,7 @@ use tagma_cache::WeightedCache;
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     business_event::{BusinessEvent, EventSource},
+    catalog::RELATED_TABLES_LEVEL,
     event_notice::{OrderProblem, OrderProblemKind},
     job::SqlRowScope,
     message,
@@ -48,7 +49,7 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// A search that fails or outlasts the timeout is followed by a pause of this many durations.
 const PAUSE_FACTOR: u32 = 20;
 
-/// The last search by the caller's clearance and the event's definition.
+/// The last search by the caller's clearance, the feature level and the event's definition.
 struct LastSearches(WeightedCache<String, Arc<Mutex<Option<OrderSearch>>>>);
 
 impl Default for LastSearches {
@@ -126,7 +127,8 @@ pub(super) async fn order_problems(
         written: last_write(point, event).min(point.index),
         removal: last_removal(&point.whole),
     };
-    let key = format!("{:?} {:?}", point.caller.label_limit(), event.sources);
+    let clearance = point.caller.label_limit();
+    let key = format!("{clearance:?} {} {:?}", point.whole.level, event.sources);
     let searches = context.state::<LastSearches>();
     let last = searches.0.get_or_insert_with(key, 1, Arc::default);
     let mut search = current_search(context, point, &last, version, event)?;
@@ -162,8 +164,16 @@ fn queries_of(
 ) -> Result<Vec<OrderQuery>> {
     let scope = point.catalog.event_scope(point.index);
     let rows_of = |table: &Name| point.whole.rows_of(table).rows;
-    order_queries(event, &scope, &rows_of, with_guests)
-        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
+    let mut queries = order_queries(event, &scope, &rows_of, with_guests)
+        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
+    // Workers of an earlier release cannot compute derived tables.
+    if point.whole.level < RELATED_TABLES_LEVEL {
+        queries.retain(|query| query.derived.is_empty());
+        for query in &mut queries {
+            query.precheck = None;
+        }
+    }
+    Ok(queries)
 }
 
 fn is_same_problem(left: &OrderProblem, right: &OrderProblem) -> bool {
@@ -243,6 +253,10 @@ async fn run(
     query: &OrderQuery,
     within: Option<SqlRowScope>,
 ) -> Result<Vec<OrderProblem>> {
+    // Queries in all zones share the result.
+    let mut point = point.clone();
+    point.zone.clone_from(&point.cluster_zone);
+    let point = &point;
     let at = (point.index, point.as_of);
     let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
     snapshot.within = within;

@@ -1,11 +1,11 @@
 //! The SQL that finds the lines and refunds of an event that do not fit their orders, and the
-//! orders that two of its sources share. It reads stored tables wherever it can.
+//! orders that two of its sources share. It joins no lines to their orders unless it must.
 
 use tagma_core::{
     Value,
     business_event::{
-        Branch, BusinessEvent, EventRead, EventSource, Expansion, Lines, Refunds,
-        columns::{IS_COUNTED, OCCURRENCE, REFUND},
+        Branch, BusinessEvent, EventRead, EventSource, Expansion, Lines, Refunds, YIELDED,
+        columns::{CLASS, HAS_COUNTED_ORDER, HAS_ORDER, IS_COUNTED, OCCURRENCE, REFUND},
         expand,
     },
     event_notice::{OrderProblem, OrderProblemKind},
@@ -199,17 +199,14 @@ fn unmatched_refunds(
         return Ok(None);
     }
     let mut derived = Vec::new();
-    let read = EventRead::new(&[OCCURRENCE, REFUND], Lines::WithRefunds);
+    let columns = [OCCURRENCE, REFUND, IS_COUNTED, HAS_ORDER, HAS_COUNTED_ORDER];
+    let read = EventRead::new(&columns, Lines::All);
     let refunds = input.lines_sql(event, &read, true, &mut derived)?;
-    let read = EventRead::new(&[OCCURRENCE, IS_COUNTED], Lines::All);
-    let orders = input.lines_sql(event, &read, false, &mut derived)?;
-    // The join keeps its left side in memory, and refunds are fewer than orders.
     let states = format!(
-        "SELECT r.oneid, r.occurrence, max(r.line_count) AS line_count, max(r.total) AS total, \
-         max(CASE WHEN o.is_counted THEN 2 WHEN o.occurrence IS NOT NULL THEN 1 ELSE 0 END) AS \
-         order_state FROM (SELECT oneid, occurrence, count(*) AS line_count, sum(refund) AS total \
-         FROM ({refunds}) AS refund_lines GROUP BY oneid, occurrence) AS r LEFT JOIN ({orders}) \
-         AS o ON r.oneid = o.oneid AND r.occurrence = o.occurrence GROUP BY r.oneid, r.occurrence"
+        "SELECT count(*) AS line_count, sum(refund) AS total, \
+         max(CASE WHEN {HAS_COUNTED_ORDER} THEN 2 WHEN {HAS_ORDER} THEN 1 ELSE 0 END) AS \
+         order_state FROM ({refunds}) AS refund_lines \
+         WHERE {IS_COUNTED} GROUP BY oneid, occurrence"
     );
     let mut kinds = vec![OrderProblemKind::RefundWithoutOrder];
     if source.status.is_some() && !matches_refunds {
@@ -377,6 +374,15 @@ fn shared_orders(
             let has_guests = with_guests && first.has_guests && second.has_guests;
             let [left, right] =
                 sides.map(|branch| branch_sql(branch, &columns, has_guests, &mut derived));
+            let problems = vec![OrderProblem {
+                other: Some(second.source.clone()),
+                ..problem(OrderProblemKind::SharedOrders, &first.source)
+            }];
+            let input = QueryInput {
+                scope,
+                with_guests: has_guests,
+            };
+            let precheck = shared_lines(event, sides.map(source_of), &problems, input);
             queries.push(OrderQuery {
                 sql: format!(
                     "SELECT count(*) FROM (SELECT a.oneid, a.occurrence FROM (SELECT oneid, \
@@ -385,15 +391,36 @@ fn shared_orders(
                      GROUP BY a.oneid, a.occurrence) AS shared_orders"
                 ),
                 derived,
-                problems: vec![OrderProblem {
-                    other: Some(second.source.clone()),
-                    ..problem(OrderProblemKind::SharedOrders, &first.source)
-                }],
-                precheck: None,
+                problems,
+                precheck: precheck.ok().map(Box::new),
             });
         }
     }
     Ok(queries)
+}
+
+/// Counts the lines that the source `own` would lose if it yielded to `other`. A derived table
+/// finds them person by person, which is far cheaper than a join.
+fn shared_lines(
+    event: &BusinessEvent,
+    [own, other]: [&EventSource; 2],
+    problems: &[OrderProblem],
+    input: QueryInput<'_>,
+) -> Result<OrderQuery, BindError> {
+    let mut sources = vec![own.clone(), other.clone()];
+    sources[0].yields_to = Some(other.name.clone());
+    sources[1].yields_to = None;
+    let yielding = BusinessEvent::new(event.name.clone(), event.kind, sources);
+    let read = EventRead::new(&[CLASS], Lines::All);
+    let Expansion { columns, branches } = expand(&yielding, input.scope, &read)?;
+    let mut derived = Vec::new();
+    let lines = branch_sql(&branches[0], &columns, input.with_guests, &mut derived);
+    Ok(OrderQuery {
+        sql: format!("SELECT count(*) FROM ({lines}) AS own_lines WHERE {CLASS} = '{YIELDED}'"),
+        derived,
+        problems: problems.to_vec(),
+        precheck: None,
+    })
 }
 
 fn may_share_orders(first: &EventSource, second: &EventSource) -> bool {
@@ -467,6 +494,8 @@ mod tests {
             for table in ["_guests_web", "_guests_erp"] {
                 assert_eq!(queries[0].sql.contains(table), with_guests);
             }
+            let precheck = queries[0].precheck.as_ref().unwrap();
+            assert_eq!(precheck.sql.contains("_guests__order0_sale"), with_guests);
         }
     }
 
@@ -489,9 +518,10 @@ mod tests {
         for with_guests in [true, false] {
             let queries = queries_over_web("amount: paid, refunds: {where: paid < 0}", with_guests);
             assert_eq!(queries.len(), 2);
-            for query in queries {
-                assert_eq!(query.sql.contains("_guests_web"), with_guests);
-                assert_eq!(!query.derived.is_empty(), with_guests);
+            for (query, table) in queries.iter().zip(["_guests__refund0_sale", "_guests_web"]) {
+                let mut declared = query.derived.iter().map(|own| own.name.as_str());
+                assert_eq!(query.sql.contains(table), with_guests);
+                assert_eq!(declared.any(|name| name == table), with_guests);
             }
         }
     }

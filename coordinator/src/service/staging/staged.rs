@@ -539,6 +539,10 @@ impl Scope for StagedCatalog<'_> {
         Some(table)
     }
 
+    fn cluster_zone(&self) -> Option<&str> {
+        Some(self.zone)
+    }
+
     fn table_names(&self) -> Vec<String> {
         self.tables()
             .iter()

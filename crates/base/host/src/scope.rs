@@ -168,6 +168,10 @@ impl Scope for CatalogScope<'_> {
         Some(table)
     }
 
+    fn cluster_zone(&self) -> Option<&str> {
+        Some(self.zone)
+    }
+
     fn table_names(&self) -> Vec<String> {
         let names = self.catalog.table_names_at(self.index).into_iter();
         names.map(ToString::to_string).collect()

@@ -55,6 +55,18 @@ impl BusinessEvent {
     /// # Errors
     /// [`BindError::Definition`] if the event does not fit the tables of `scope`.
     pub fn derived_tables(&self, scope: &dyn Scope) -> Result<Vec<TableSchema>, BindError> {
+        self.derived_tables_in(scope, scope.cluster_zone())
+    }
+
+    /// [`Self::derived_tables`] for a query in `query_zone`; `None`: in the zone of each table.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn derived_tables_in(
+        &self,
+        scope: &dyn Scope,
+        query_zone: Option<&str>,
+    ) -> Result<Vec<TableSchema>, BindError> {
         let typed = TypedEvent::new(self, scope).map_err(|error| error.in_event(&self.name))?;
         let mut tables = Vec::new();
         for number in 0..self.sources.len() {
@@ -63,6 +75,7 @@ impl BusinessEvent {
                 typed: &typed,
                 number,
                 zone: DEFAULT_ZONE,
+                query_zone,
             };
             tables.extend(source.order_table()?);
             tables.extend(source.refund_table()?);
@@ -79,6 +92,8 @@ pub(super) struct EventPart<'a> {
     pub(super) number: usize,
     /// The zone of tables that have none.
     pub(super) zone: &'a str,
+    /// The zone in which the query evaluates conditions; `None`: that of each table.
+    pub(super) query_zone: Option<&'a str>,
 }
 
 impl<'a> EventPart<'a> {
@@ -149,7 +164,7 @@ impl<'a> EventPart<'a> {
             or_null(orders.refund_column.as_ref(), refund_type),
         ];
         let mut join = LineJoin {
-            orders: self.plan(&orders.tables, orders.filter.clone(), &values)?,
+            orders: self.plan(&orders.tables, orders.filter.clone(), &values, None)?,
             key: orders.key.iter().map(|one| one.name.clone()).collect(),
             time: orders.time.clone(),
             lines: None,
@@ -161,7 +176,7 @@ impl<'a> EventPart<'a> {
         let mut columns = own.columns.clone();
         if let Some(lines) = &orders.lines {
             let values = [or_null(lines.amount.as_ref(), amount_type)];
-            join.lines = Some(self.plan(&lines.tables, lines.filter.clone(), &values)?);
+            join.lines = Some(self.plan(&lines.tables, lines.filter.clone(), &values, None)?);
             columns.extend(lines.joined_columns());
         }
         columns.extend([
@@ -234,7 +249,8 @@ impl<'a> EventPart<'a> {
     /// The plan of a fact that says only whether a source has a row, and the type of its amount.
     fn presence_plan(&self, source: &TypedSource) -> Result<(LinePlan, ColumnType), BindError> {
         let values = [ColumnType::Bool, ColumnType::Int].map(|own| or_null(None, own));
-        let plan = self.plan(&source.tables, source.filter.clone(), &values)?;
+        let zone = self.zone_of_filter(source);
+        let plan = self.plan(&source.tables, source.filter.clone(), &values, zone)?;
         Ok((plan, ColumnType::Int))
     }
 
@@ -259,22 +275,31 @@ impl<'a> EventPart<'a> {
                 scalar: summed.map_or(NULL, |_| column(&fixed_name(LineJoin::AMOUNT))),
                 column_type: amount_type,
             };
-            self.plan(&tables, None, &[counts, amount])?
+            self.plan(&tables, None, &[counts, amount], self.query_zone)?
         } else {
             let mut conditions = Vec::from_iter(orders.filter.clone());
             conditions.extend(orders.refund_condition.as_ref().map(is_not_true));
             let filter = (!conditions.is_empty()).then(|| Scalar::And(conditions).normalize());
             let amount = or_null(summed.and(orders.amount.as_ref()), amount_type);
-            self.plan(&orders.tables, filter, &[counts, amount])?
+            let zone = self.zone_of_filter(orders);
+            self.plan(&orders.tables, filter, &[counts, amount], zone)?
         };
         Ok((plan, amount_type))
     }
 
+    /// A fact must select the same rows as a read of `source`, whose `where` a join evaluates in
+    /// the table's zone.
+    fn zone_of_filter(&self, source: &TypedSource) -> Option<&'a str> {
+        self.query_zone.filter(|_| source.link.is_none())
+    }
+
+    /// Without a `zone`, timestamps are compared in the table's.
     fn plan(
         &self,
         tables: &SourceTables,
         filter: Option<Scalar>,
         values: &[TypedValue],
+        zone: Option<&str>,
     ) -> Result<LinePlan, BindError> {
         let mut declared = Vec::new();
         let mut columns = BTreeMap::new();
@@ -284,7 +309,7 @@ impl<'a> EventPart<'a> {
             declared.push(named);
         }
         let branch = self.branch(self.orders(), tables, filter, columns);
-        let zone = tables.own.timezone.as_deref().unwrap_or(self.zone);
+        let zone = zone.or(tables.own.timezone.as_deref()).unwrap_or(self.zone);
         bind_lines(&branch, &declared, &Definitions::default(), AsOf(0), zone)
     }
 

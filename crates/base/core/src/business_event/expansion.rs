@@ -121,15 +121,17 @@ pub fn expand(
     scope: &dyn Scope,
     read: &EventRead,
 ) -> Result<Expansion, BindError> {
-    expand_in_zone(event, scope, read, DEFAULT_ZONE)
+    expand_in_zone(event, scope, read, DEFAULT_ZONE, scope.cluster_zone())
 }
 
-/// As [`expand`]. The inputs of derived tables get `zone` if they have none.
+/// As [`expand`], for a query in `query_zone`. The inputs of derived tables get `zone` if they have
+/// none.
 pub(crate) fn expand_in_zone(
     event: &BusinessEvent,
     scope: &dyn Scope,
     read: &EventRead,
     zone: &str,
+    query_zone: Option<&str>,
 ) -> Result<Expansion, BindError> {
     let typed = TypedEvent::new(event, scope).map_err(|error| error.in_event(&event.name))?;
     let mut columns = typed.columns(event);
@@ -155,6 +157,7 @@ pub(crate) fn expand_in_zone(
             typed: &typed,
             number,
             zone,
+            query_zone,
         };
         branches.push(BranchBuilder::of_orders(source, read).build(&columns)?);
         if let Some(refunds) = BranchBuilder::of_refunds(source, read) {

@@ -121,6 +121,10 @@ impl Scope for EventScope<'_> {
         names.map(ToString::to_string).collect()
     }
 
+    fn cluster_zone(&self) -> Option<&str> {
+        Some(self.catalog.zone_at(self.index))
+    }
+
     fn business_event(&self, name: &str) -> Option<BusinessEvent> {
         self.catalog.business_event_at(name, self.index).cloned()
     }

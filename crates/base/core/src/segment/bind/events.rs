@@ -142,7 +142,8 @@ impl Binder<'_> {
             let hint = "add the reference table to the event's `lookups` and `properties`";
             return Err(Self::misfit(call, problem, hint));
         }
-        let expansion = expand_in_zone(event, self.scope, read, self.outermost.name())?;
+        let query_zone = Some(self.zone.name());
+        let expansion = expand_in_zone(event, self.scope, read, self.outermost.name(), query_zone)?;
         if expansion.branches.is_empty() {
             return Err(Self::misfit(call, "the business event has no sources", ""));
         }

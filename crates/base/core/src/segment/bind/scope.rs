@@ -42,6 +42,10 @@ pub trait Scope {
     fn table(&self, name: &str) -> Option<TableSchema>;
     /// All table names, for hints.
     fn table_names(&self) -> Vec<String>;
+    /// The zone of a query that names none, if the scope knows it.
+    fn cluster_zone(&self) -> Option<&str> {
+        None
+    }
     /// The business event of that name. It is not among the tables.
     fn business_event(&self, _name: &str) -> Option<BusinessEvent> {
         None
