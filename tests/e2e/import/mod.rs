@@ -41,9 +41,12 @@ fn rows(server: &Server, query: &str) -> Result<Value> {
     Ok(server.client().ask(&["sql", query])?["rows"].clone())
 }
 
+/// Without the built-in `consent_history`, which appears a moment after a column is bound.
 fn table_count(server: &Server) -> Result<usize> {
     let listed = server.client().ask(&["table", "list"])?;
-    Ok(listed["tables"].as_array().context("no list")?.len())
+    let tables = listed["tables"].as_array().context("no list")?.iter();
+    let imported = tables.filter(|table| table["name"] != "consent_history");
+    Ok(imported.count())
 }
 
 /// A decimal of a report, in hundredths.
