@@ -179,7 +179,15 @@ fn orders_are_matched_in_the_zone_in_which_they_are_selected() -> Result<()> {
         .client
         .ask(&["count", spent, "--timezone=Asia/Tokyo"])?;
     assert_eq!(in_tokyo["count"], 1);
-    Ok(())
+
+    let warning = "a tag with its own `timezone` can miss orders";
+    let tag = "tag: spent\naggregate: {table: purchase, function: sum, column: net_amount}\n";
+    expect_no_text(&shop.apply(&[tag])?, warning)?;
+    let tag = format!("{tag}timezone: Asia/Tokyo\n");
+    expect_text(&shop.apply(&[&tag])?, warning)?;
+    let with_offset = event(", yields_to: web").replace(" 00:00:00'", "T00:00:00Z'");
+    expect_no_text(&shop.apply(&[&with_offset, &tag])?, warning)?;
+    expect_text(&shop.apply(&[&event(", yields_to: web")])?, warning)
 }
 
 #[test]

@@ -36,6 +36,34 @@ impl StagedCatalog<'_> {
         None
     }
 
+    /// Warns if the tag's own zone changes which orders an event selects. The tags of a run share
+    /// the derived tables, which match orders in the cluster's zone.
+    pub(super) fn zone_warning(&self, tag: &TagDefinition) -> Option<Message> {
+        let zone = tag.timezone.as_deref()?;
+        let shared = self.derived_tables(&[tag.executed_sql()]);
+        if shared.is_empty() {
+            return None;
+        }
+        let differs = |own: &TableSchema| {
+            let mut tables = shared.iter();
+            tables.any(|table| table.name == own.name && table != own)
+        };
+        let names = self.business_event_names();
+        let mut events = names.iter().filter_map(|name| self.business_event(name));
+        let event = events.find(|event| {
+            let tables = event.derived_tables_in(self, Some(zone));
+            tables.is_ok_and(|tables| tables.iter().any(differs))
+        })?;
+        let warning = message!(
+            "tag_zone_splits_orders",
+            "the conditions of event `{event}` depend on the time zone, so a tag with its own \
+             `timezone` can miss orders or count them twice: remove `timezone`, or give the \
+             event's timestamps an offset",
+            event = event.name
+        );
+        Some(warning.about("tag", &tag.name))
+    }
+
     /// The derived tables of the staged events that any of these SQL texts names.
     pub(in crate::service) fn derived_tables(&self, texts: &[&str]) -> Vec<TableSchema> {
         let mut tables = Vec::new();

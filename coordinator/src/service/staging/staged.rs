@@ -141,6 +141,7 @@ impl<'a> StagedCatalog<'a> {
         known: Option<Vec<String>>,
     ) -> Result<Vec<Message>> {
         let mut warnings = self.check_computation(sql, tag, known).await?;
+        warnings.extend(self.zone_warning(tag));
         if tag.live {
             warnings.extend(self.check_clock(tag)?);
             warnings.extend(Box::pin(input_warning(sql, self, tag)).await);
