@@ -13,7 +13,7 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Plug } from "lucide-react";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { call, useRpc, write } from "@/api";
 import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
@@ -29,6 +29,7 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { SidePanel } from "@/ui/SidePanel";
+import { addressesOf, firstTableRow } from "./addressList";
 import type { ChannelDocument } from "./document";
 import { useT } from "./texts";
 
@@ -200,12 +201,15 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
   const [fileText, setFileText] = useState<string>();
   const [asked, setAsked] = useState<Status>();
   const [result, setResult] = useState<RecordedList>();
-  const addresses = text.split(/[\r\n]+/).flatMap((line) => line.trim() || []);
+  const resetFile = useRef<() => void>(null);
+  const addresses = addressesOf(text);
+  const tableRow = firstTableRow(addresses);
   // One typed address is what a customer has told staff. A file is a list, however short.
   const source = addresses.length > 1 || text === fileText ? "import" : "staff";
   async function read(file: File | null) {
     if (!file) return;
     const content = await file.text();
+    resetFile.current?.();
     setFileText(content);
     setText(content);
   }
@@ -226,12 +230,13 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
         <Textarea
           label={t("consent.addresses")}
           description={t("consent.addressesNote")}
+          error={tableRow && t("consent.tableRow", { line: tableRow.slice(0, 60) })}
           rows={8}
           value={text}
           onChange={({ target }) => setText(target.value)}
         />
         <Group gap="xs">
-          <FileButton accept=".txt,.csv" onChange={read}>
+          <FileButton accept=".txt,.csv" resetRef={resetFile} onChange={read}>
             {(props) => (
               <Button {...props} variant="subtle" mr="auto">
                 {t("consent.file")}
@@ -242,7 +247,7 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
             <Button
               key={status}
               variant="default"
-              disabled={addresses.length === 0}
+              disabled={addresses.length === 0 || tableRow !== undefined}
               onClick={() => setAsked(status)}
             >
               {t(`record.${status}`)}

@@ -122,6 +122,7 @@ export const en = {
   "consent.find": "Look up",
   "consent.addresses": "Addresses to record",
   "consent.addressesNote": "One on each line.",
+  "consent.tableRow": "“{{line}}” is not one address. Remove other columns, quotes and the header.",
   "consent.file": "Read a file",
   "consent.count_one": "{{count}} address.",
   "consent.count_other": "{{count}} addresses.",

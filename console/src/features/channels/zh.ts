@@ -120,6 +120,7 @@ export const zh: Translation<typeof en> = {
   "consent.find": "查询",
   "consent.addresses": "批量登记",
   "consent.addressesNote": "每行一个联系方式。",
+  "consent.tableRow": "“{{line}}”不是单个联系方式，请删除其他列、引号和表头。",
   "consent.file": "从文件读取",
   "consent.count_other": "共 {{count}} 个联系方式。",
   "consent.recorded_other": "已登记 {{count}} 个联系方式。",
