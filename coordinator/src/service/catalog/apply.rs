@@ -145,7 +145,7 @@ impl CatalogService {
             .await?;
         warnings.extend(stage_added_identifiers(context, view.whole(), &mut documents).await);
         warnings.extend(self.stage_events(&view, &mut documents, deleted).await?);
-        self.expand_tags(&view, &mut documents).boxed().await?;
+        warnings.extend(self.expand_tags(&view, &mut documents).boxed().await?);
         if purpose == Purpose::Apply {
             context.protect_readers_from(&view, &documents).await?;
             if context.caller.row_scope().is_some() {

@@ -14,7 +14,8 @@ use crate::{
 };
 
 impl CatalogService {
-    /// Expands the documents' tags, and adds the other tags whose expansion they change.
+    /// Expands the documents' tags, and adds the other tags whose expansion they change. Returns
+    /// the warnings about those.
     ///
     /// # Errors
     /// Invalid if a tag does not fit its event.
@@ -22,7 +23,7 @@ impl CatalogService {
         &self,
         view: &View,
         documents: &mut ApplyDocuments,
-    ) -> Result<()> {
+    ) -> Result<Vec<Message>> {
         let zone = self.context.cluster()?.zone;
         let visible = view.visible().without(&documents.removed);
         let mut tags = documents.tags.clone();
@@ -37,14 +38,21 @@ impl CatalogService {
                 let read = event.tables();
                 documents.tables.iter().any(|new| read.contains(&new.name))
             });
+        let mut warnings = Vec::new();
         if changes_events {
             documents.rederived_tags = self.rederived_tags(view, documents, &zone).await?;
+            let staged = StagedCatalog::new(&visible, documents, &zone);
+            for tag in &documents.rederived_tags {
+                if !view.hides(&DataObject::Tag(tag.name.clone())) {
+                    warnings.extend(staged.zone_warning(tag));
+                }
+            }
         }
         if changes_events || documents.tags.iter().any(|tag| !tag.events.is_empty()) {
             // A concurrent change could otherwise leave a tag with an outdated expansion.
             documents.planned.get_or_insert(whole.defined);
         }
-        Ok(())
+        Ok(warnings)
     }
 
     async fn rederived_tags(

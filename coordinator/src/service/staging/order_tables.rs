@@ -38,7 +38,7 @@ impl StagedCatalog<'_> {
 
     /// Warns if the tag's own zone changes which orders an event selects. The tags of a run share
     /// the derived tables, which match orders in the cluster's zone.
-    pub(super) fn zone_warning(&self, tag: &TagDefinition) -> Option<Message> {
+    pub(in crate::service) fn zone_warning(&self, tag: &TagDefinition) -> Option<Message> {
         let zone = tag.timezone.as_deref()?;
         let shared = self.derived_tables(&[tag.executed_sql()]);
         if shared.is_empty() {
