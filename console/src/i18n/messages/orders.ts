@@ -32,7 +32,7 @@ export default {
     "“{event}”的每行明细都重复整单金额（order_amount），求和或求平均会重复计算订单，请改用金额（amount），或查询 {event}_occurrences",
   tag_reads_outcome_orders: "标签的 SQL 不能把触达结果按订单汇总，请改用规则分层，或直接读取数据表",
   tag_zone_splits_orders:
-    "“{event}”的条件与时区有关，单独设置了时区的标签可能漏算或重复计算订单。请去掉标签的时区，或为事件中的时间加上时区偏移",
+    "“{event}”的条件与时区有关，单独设置了时区的标签可能漏算或重复计算订单。请去掉标签的时区、改用规则分层，或用带时区偏移的时间写这些条件",
   metric_phrase_new_buyers: "新客（首次发生在本周期内）的{value}",
   metric_phrase_returning_buyers: "老客（首次发生在本周期之前）的{value}",
   metric_sql_several_events: "指标“{metric}”涉及多个事件，不能在 SQL 中使用，请改用事件分析",

@@ -22,7 +22,15 @@ pub(in crate::service) fn may_name_derived(sql: &str) -> bool {
 
 /// Whether generated SQL, which writes names in lower case, may read `table`.
 pub(in crate::service) fn is_named_in(table: &TableSchema, sql: &str) -> bool {
-    sql.contains(table.name.as_str())
+    has_word(sql, table.name.as_str())
+}
+
+/// Whether `word` occurs in `text` other than as a part of a longer name.
+fn has_word(text: &str, word: &str) -> bool {
+    let is_in_name = |one: char| one.is_alphanumeric() || one == '_';
+    text.match_indices(word).any(|(start, _)| {
+        !text[..start].ends_with(is_in_name) && !text[start + word.len()..].starts_with(is_in_name)
+    })
 }
 
 /// Whether a plan reads a derived table.
@@ -163,6 +171,19 @@ mod tests {
 
     use super::*;
     use crate::testing::documents;
+
+    #[test]
+    fn a_longer_name_does_not_name_a_table() {
+        for (sql, expected) in [
+            ("FROM \"_order0_buy\"", true),
+            ("FROM _order0_buy_all JOIN _order0_buy", true),
+            ("FROM _order0_buy_all", false),
+            ("FROM _order0_buy线上", false),
+            ("FROM last_order0_buy", false),
+        ] {
+            assert_eq!(has_word(sql, "_order0_buy"), expected, "{sql}");
+        }
+    }
 
     #[test]
     fn a_read_of_a_derived_table_names_the_stored_columns() {

@@ -57,8 +57,8 @@ impl StagedCatalog<'_> {
         let warning = message!(
             "tag_zone_splits_orders",
             "the conditions of event `{event}` depend on the time zone, so a tag with its own \
-             `timezone` can miss orders or count them twice: remove `timezone`, or give the \
-             event's timestamps an offset",
+             `timezone` can miss orders or count them twice: remove `timezone`, use `rules`, or \
+             write those conditions with timestamps that have an offset",
             event = event.name
         );
         Some(warning.about("tag", &tag.name))
