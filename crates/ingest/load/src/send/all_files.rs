@@ -86,6 +86,10 @@ impl Run<'_> {
         let (stop, mut omitted) = (&self.session.stop, None);
         let is_range = is_range(self.options, table);
         if self.options.finds_duplicates {
+            for (file, _) in &planned {
+                let warning = self.repeated_key_warning(file, table).await?;
+                self.done.warnings.extend(warning);
+            }
             let plans = Vec::from_iter(planned.iter().map(|(_, plan)| plan));
             let counting = OmittedColumns::before_load(connection, table, &plans);
             omitted = stop.run_until_cancelled(counting).await.flatten();

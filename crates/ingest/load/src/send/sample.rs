@@ -1,4 +1,4 @@
-//! What the rows of the files say about the key of a table that does not exist yet.
+//! What the rows of the files say about a table's key.
 
 use arrow::array::RecordBatch;
 use tagma_client::{Failure, thousands};
@@ -12,7 +12,7 @@ use super::{
     one_file::open_chunks,
 };
 use crate::{
-    LoadError, LoadEvent, LoadOptions, ProposedKey,
+    LoadError, LoadEvent, LoadMode, LoadOptions, ProposedKey,
     read::{
         chunk::{Chunks, arrow_schema},
         scan::Scan,
@@ -22,7 +22,7 @@ use crate::{
         next_file::row_key_name,
         plan::{self, FilePlan},
         related,
-        row_key::{KeyFinder, RepeatedKeys, hash_rows},
+        row_key::{KeyFinder, RepeatedKeys, has_shared_column, hash_rows},
         schema,
     },
 };
@@ -181,6 +181,39 @@ impl Run<'_> {
              with the same key (--key)"
         )));
         Ok(key)
+    }
+
+    /// The warning for a file that repeats a key such as an order and a product. It has the text of
+    /// the import's warning about a sample, so that equal counts are printed once.
+    ///
+    /// # Errors
+    /// [`Failure::Interrupted`].
+    pub(super) async fn repeated_key_warning(
+        &self,
+        file: &Scanned,
+        table: &TableSchema,
+    ) -> Result<Option<String>, Failure> {
+        // Rows with versions are meant to be replaced.
+        let can_hide_rows = table.has_table_keys()
+            && table.version.is_none()
+            && table.key.len() > 1
+            && has_shared_column(&table.key);
+        if !can_hide_rows || self.options.mode == LoadMode::Delete {
+            return Ok(None);
+        }
+        let repeats = self.repeated_keys(file, table, &table.key).await?;
+        if repeats == 0 {
+            return Ok(None);
+        }
+        let key = Vec::from_iter(table.key.iter().map(Name::as_str)).join(", ");
+        let path = &file.scan.file;
+        let name = path.file_name().unwrap_or(path.as_os_str());
+        Ok(Some(format!(
+            "`{}` keeps one row for each key ({key}), and `{}` repeats a key in at least {repeats} \
+             of its rows: if these are separate rows, extend the key with `tagma table convert`",
+            table.name,
+            name.to_string_lossy()
+        )))
     }
 
     /// The number of rows in the whole file that have the `key` of an earlier row.

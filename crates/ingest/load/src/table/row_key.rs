@@ -100,6 +100,11 @@ pub(crate) fn names_a_record(table: &TableSchema, key: &[Name]) -> bool {
     columns.any(|column| Role::of(&column.name).rows_min().is_some())
 }
 
+/// Whether `key` includes a product or a store, which one record can name twice.
+pub(crate) fn has_shared_column(key: &[Name]) -> bool {
+    key.iter().any(|name| Role::of(name) == Role::Shared)
+}
+
 /// Whether a name is that of the time at which a row was last changed.
 pub(crate) fn names_a_version(name: &Name) -> bool {
     let flat = name.as_str().replace('_', "");
