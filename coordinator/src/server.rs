@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use tagma_client::Connection;
 use tagma_core::{
     ErrorKind,
-    catalog::{Command, CreateCluster, is_level_of_earlier_release},
+    catalog::{Command, CreateCluster, FEATURE_LEVEL, is_level_of_earlier_release},
     limits::SHARDS_DEFAULT,
     time::zone,
 };
@@ -194,6 +194,14 @@ impl Coordinator {
             Some(_) => self.public_routes(),
             None => self.internal_routes(),
         }
+    }
+
+    /// Waits until the cluster has this version's feature level, or its level is held.
+    pub async fn level_settled(&self) {
+        let raft = &self.context.raft;
+        let is_settled = || raft.catalog().level >= FEATURE_LEVEL || raft.is_level_held();
+        let mut applied = raft.applied();
+        while !is_settled() && applied.changed().await.is_ok() {}
     }
 
     /// Waits until the cluster exists and every shard is served: then reads and writes work.

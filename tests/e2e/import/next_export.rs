@@ -75,6 +75,43 @@ fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
 }
 
 #[test]
+fn an_import_into_a_server_that_is_still_starting_knows_its_next_file() -> Result<()> {
+    let server = Server::launch(None)?;
+    let files = clinic(&server, 6, 1..=14, &LINES)?;
+    let first = server.client().until_done(&["import", &files, "--yes"])?;
+    assert_eq!(table(&first, "收银明细")?["next_file"], "range");
+    Ok(())
+}
+
+#[test]
+fn a_product_that_an_order_repeats_after_the_sampled_rows_is_reported() -> Result<()> {
+    let server = Server::start()?;
+    let sales = |name: &str, orders: RangeInclusive<u64>, last_line: &str| {
+        let mut text = String::from("order_id,member_id,product,amount,status,ordered_at\n");
+        for order in orders {
+            for product in ["tea", "cup"] {
+                let (member, day) = (order % 7, order % 28 + 1);
+                let time = format!("2026-03-{day:02} 10:00:00");
+                writeln!(text, "A{order},M{member},{product},5.00,paid,{time}")?;
+            }
+        }
+        export(&server, name, &[("sales.csv", &(text + last_line))])
+    };
+    let warning = "repeats a key in at least 1 of its rows";
+    let first = import(&server, &sales("first", 1..=100, "")?)?;
+    assert!(!first.to_string().contains("repeats a key"), "{first}");
+
+    let line = "A3100,M6,tea,7.00,paid,2026-03-21 10:00:00\n";
+    let second = import(&server, &sales("second", 101..=3100, line)?)?;
+    assert!(second["warnings"].to_string().contains(warning), "{second}");
+
+    let file = format!("{}/sales.csv", sales("third", 3100..=3100, line)?);
+    let third = server.client().ask(&["load", &file, "--table", "sales"])?;
+    assert!(third["warnings"].to_string().contains(warning), "{third}");
+    Ok(())
+}
+
+#[test]
 fn an_older_export_is_held_and_its_members_are_rolled_back() -> Result<()> {
     let server = Server::start()?;
     let client = server.client();

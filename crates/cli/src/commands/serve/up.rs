@@ -1,6 +1,6 @@
 //! `tagma up`: coordinator and worker in one process.
 
-use std::{net::SocketAddr, path::PathBuf};
+use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use tagma_client::Failure;
 use tagma_coordinator::Coordinator;
@@ -165,6 +165,9 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
     closed.map_err(|error| failed("cannot close the log", error.kind(), &error))
 }
 
+/// How long connections wait for the feature level. `/readyz` says why a server is still starting.
+const LEVEL_WAIT_MAX: Duration = Duration::from_secs(10);
+
 /// Starts both roles, each reaching the other within the process.
 async fn start_up(
     args: &UpArgs,
@@ -197,5 +200,8 @@ async fn start_up(
     pools.set_worker(&mut worker);
     args.shard_keep.set(args.sql.time(), &mut worker);
     args.worker_tuning.set(&mut worker);
-    Box::pin(start_roles(settings, store, key, worker, cached_store)).await
+    let roles = Box::pin(start_roles(settings, store, key, worker, cached_store)).await?;
+    // A new cluster starts at level 0, where an import would create the tables of an old version.
+    let _ = tokio::time::timeout(LEVEL_WAIT_MAX, roles.0.level_settled()).await;
+    Ok(roles)
 }
