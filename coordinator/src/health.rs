@@ -82,8 +82,8 @@ impl HealthCheck {
         self.liveness.check()
     }
 
-    /// Checks that the coordinator is a member, is in contact with a leader, has caught up, has not
-    /// stepped aside, and can answer queries.
+    /// Checks that the coordinator is a member, is in contact with a leader, has not stepped aside,
+    /// has caught up, and can answer queries.
     ///
     /// # Errors
     /// The first of these conditions that does not hold.
@@ -95,9 +95,10 @@ impl HealthCheck {
         if members.iter().all(|member| member.node != own) {
             return Err("this coordinator is not a member of the cluster".to_owned());
         }
+        // A node without its store cannot catch up, and the fault is what an operator must see.
+        self.check_not_aside()?;
         let waiting_for = *self.waiting_for.lock();
         waiting_for.map_or(Ok(()), |reason| Err(reason.to_owned()))?;
-        self.check_not_aside()?;
         self.check_workers()
     }
 
