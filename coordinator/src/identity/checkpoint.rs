@@ -21,7 +21,7 @@ use tagma_core::{
 };
 use tagma_identity::{
     Checkpoint, CheckpointFile, CheckpointFiles, IdentityMap, KeyFingerprint,
-    file::{link_file, read_map_file, receive_file},
+    file::{link_file, read_map_file, receive_file, with_map_file},
     remove_others, verify_file, write_checkpoint, write_purged_checkpoint,
 };
 use tagma_store::{Nonce, ObjectKind, Store, crash_point, decode_single, encode_single};
@@ -297,9 +297,9 @@ impl Checkpoints {
 
     async fn put(&self, folder: &str, file: &CheckpointFile) -> Result<()> {
         let (path, name) = (self.folder.clone(), file.name.clone());
-        let bytes = on_disk(move || read_map_file(&path, &name)).await?;
         let nonce = Nonce::random();
-        let object = encode_single(ObjectKind::IdentityMap, nonce, &bytes);
+        let encode = move |bytes: &[u8]| encode_single(ObjectKind::IdentityMap, nonce, bytes);
+        let object = on_disk(move || with_map_file(&path, &name, encode)).await?;
         let key = format!("{folder}/{}", file.name);
         self.store.create(&key, object, nonce).await?;
         self.link(&key, file).await;

@@ -30,7 +30,7 @@ pub use self::files::{CheckpointFile, CheckpointFiles, remove_others, verify_fil
 pub(crate) use self::generation::Generation;
 pub use self::key_file::{KeyFileError, create_key_file, load_key_file, write_key_file};
 pub use self::standalone::{Framing, MapDirectory, MapFile};
-pub use self::transfer::{link_file, read_map_file, receive_file};
+pub use self::transfer::{link_file, read_map_file, receive_file, with_map_file};
 pub use self::write::{write_checkpoint, write_purged_checkpoint};
 
 #[cfg(test)]

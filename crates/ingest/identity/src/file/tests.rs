@@ -371,6 +371,8 @@ fn a_checkpoint_travels_as_bytes_and_its_list_as_json() {
     let folder = there.path().join("identity");
     for file in &files.files {
         let bytes = read_map_file(here.path(), &file.name).expect("read");
+        let mapped = with_map_file(here.path(), &file.name, <[u8]>::to_vec).expect("mapped");
+        assert_eq!(mapped, bytes);
         let short = receive_file(&folder, file, &bytes[1..]).expect_err("short");
         assert_eq!(short.kind(), ErrorKind::Corrupt);
         receive_file(&folder, file, &bytes).expect("received");

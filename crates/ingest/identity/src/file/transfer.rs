@@ -5,11 +5,12 @@ use std::io::{Read, Write};
 use std::path::Path;
 
 use super::files::{PREFIX, SUFFIX, is_map_file, verify_path};
-use super::linked::{open_content, replace_with_link};
+use super::linked::{content_range, open_content, replace_with_link};
+use super::mapping::Mapping;
 use super::writer::{TEMPORARY, sync_directory};
 use super::{CheckpointFile, Error};
 
-/// All bytes of one map file in `dir`, for an upload; at most about 50 MiB.
+/// All bytes of one map file in `dir`; at most about 50 MiB.
 ///
 /// # Errors
 /// [`Error::Corrupt`] for a name that is not a map file's, [`Error::Io`].
@@ -21,6 +22,18 @@ pub fn read_map_file(dir: &Path, name: &str) -> Result<Vec<u8>, Error> {
         .read_to_end(&mut bytes)
         .map_err(Error::io(name, "reading"))?;
     Ok(bytes)
+}
+
+/// Calls `work` with what [`read_map_file`] returns, but maps the file instead of copying it.
+///
+/// # Errors
+/// As [`read_map_file`].
+pub fn with_map_file<T>(dir: &Path, name: &str, work: impl FnOnce(&[u8]) -> T) -> Result<T, Error> {
+    check_name(name)?;
+    let mapping = File::open(dir.join(name))
+        .and_then(|file| Mapping::new(&file, content_range(&file)?))
+        .map_err(Error::io(name, "reading"))?;
+    Ok(work(mapping.bytes()))
 }
 
 /// Writes a downloaded map file into `dir`: checked against its list entry, fsynced, then named.
