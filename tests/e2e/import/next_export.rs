@@ -108,6 +108,13 @@ fn a_product_that_an_order_repeats_after_the_sampled_rows_is_reported() -> Resul
     let file = format!("{}/sales.csv", sales("third", 3100..=3100, line)?);
     let third = server.client().ask(&["load", &file, "--table", "sales"])?;
     assert!(third["warnings"].to_string().contains(warning), "{third}");
+
+    let changes = "order_id,member_id,product,amount,status,ordered_at,_deleted\n\
+                   A1,M1,tea,5.00,paid,2026-03-02 10:00:00,true\n\
+                   A1,M1,tea,6.00,paid,2026-03-02 10:00:00,false\n";
+    let file = export(&server, "fourth", &[("sales.csv", changes)])? + "/sales.csv";
+    let fourth = server.client().ask(&["load", &file, "--table", "sales"])?;
+    assert!(!fourth.to_string().contains("repeats a key"), "{fourth}");
     Ok(())
 }
 

@@ -14,6 +14,7 @@ const FIGURES = [
   "rows",
   "changed",
   "rejected",
+  "repeated",
   "people",
   "merges",
   "sales",

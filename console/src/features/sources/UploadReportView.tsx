@@ -22,6 +22,7 @@ import { LetterTable, useLetters } from "./LetterTable";
 import { LoadEffect } from "./LoadEffect";
 import { MemberReport } from "./MemberReport";
 import { NextSteps } from "./NextSteps";
+import { RepeatedRows } from "./RepeatedRows";
 import { reasonName } from "./reasons";
 import { TableLink } from "./TableLink";
 import { TagsFailure } from "./TagsFailure";
@@ -145,6 +146,7 @@ export function UploadReportView({ file, report, onNext }: Props) {
       </Section>
       {!isUnchanged && <LoadEffect of={report} />}
       <TagsFailure of={report} />
+      <RepeatedRows file={file} effect={report.effect} />
       <ReportWarnings report={report} />
       <Warnings of={listed} />
       <MemberReport report={report} />

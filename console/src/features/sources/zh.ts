@@ -352,6 +352,9 @@ export const zh: Translation<typeof en> = {
   "effect.rows": "行数",
   "effect.changed": "新增或更新的行数",
   "effect.rejected": "异常行数",
+  "effect.repeated": "文件内被覆盖的行数",
+  "repeated.warning":
+    "{{file}} 中有多行的唯一编号相同（如同一订单的同一商品），只保留最后一行，因此有 {{rows}} 行未计入统计。如果它们是不同的明细，请把订单和明细分成两个文件导入，或在数据表的唯一编号中加入行号。",
   "effect.people": "客户数",
   "effect.merges": "合并的客户",
   "effect.sales": "销售额（{{event}}）",

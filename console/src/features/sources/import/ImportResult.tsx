@@ -16,6 +16,7 @@ import { ConsentNotice } from "../../consent-columns/ConsentNotice";
 import { LoadEffect } from "../LoadEffect";
 import { NextSteps } from "../NextSteps";
 import { RejectedLink } from "../RejectedLink";
+import { RepeatedRows } from "../RepeatedRows";
 import { TagsFailure } from "../TagsFailure";
 import { useT } from "../texts";
 import type { Imported } from "./run";
@@ -110,6 +111,9 @@ export function ImportResult({ model, imported }: Props) {
     <>
       {imported.map((one) => (
         <TagsFailure key={`${one.source} ${one.table}`} of={one} />
+      ))}
+      {imported.map(({ source, table, effect }) => (
+        <RepeatedRows key={`${source} ${table}`} file={source} effect={effect} />
       ))}
       {table && can("define") && (
         <Proposal key={role} loaded={{ table, role, onReject }} hints={hints} />

@@ -87,8 +87,7 @@ impl Run<'_> {
         let is_range = is_range(self.options, table);
         if self.options.finds_duplicates {
             for (file, _) in &planned {
-                let warning = self.repeated_key_warning(file, table).await?;
-                self.done.warnings.extend(warning);
+                self.check_repeated_keys(file, table).await?;
             }
             let plans = Vec::from_iter(planned.iter().map(|(_, plan)| plan));
             let counting = OmittedColumns::before_load(connection, table, &plans);

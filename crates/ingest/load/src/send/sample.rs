@@ -183,37 +183,39 @@ impl Run<'_> {
         Ok(key)
     }
 
-    /// The warning for a file that repeats a key such as an order and a product. It has the text of
-    /// the import's warning about a sample, so that equal counts are printed once.
+    /// Warns if a file repeats a key such as an order and a product. The text is that of the
+    /// import's warning about a sample, so that equal counts are printed once.
     ///
     /// # Errors
     /// [`Failure::Interrupted`].
-    pub(super) async fn repeated_key_warning(
-        &self,
+    pub(super) async fn check_repeated_keys(
+        &mut self,
         file: &Scanned,
         table: &TableSchema,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<(), Failure> {
         // Rows with versions are meant to be replaced.
         let can_hide_rows = table.has_table_keys()
             && table.version.is_none()
             && table.key.len() > 1
             && has_shared_column(&table.key);
         if !can_hide_rows || self.options.mode == LoadMode::Delete {
-            return Ok(None);
+            return Ok(());
         }
         let repeats = self.repeated_keys(file, table, &table.key).await?;
         if repeats == 0 {
-            return Ok(None);
+            return Ok(());
         }
         let key = Vec::from_iter(table.key.iter().map(Name::as_str)).join(", ");
         let path = &file.scan.file;
         let name = path.file_name().unwrap_or(path.as_os_str());
-        Ok(Some(format!(
+        self.done.repeated_rows += repeats;
+        self.done.warnings.push(format!(
             "`{}` keeps one row for each key ({key}), and `{}` repeats a key in at least {repeats} \
              of its rows: if these are separate rows, extend the key with `tagma table convert`",
             table.name,
             name.to_string_lossy()
-        )))
+        ));
+        Ok(())
     }
 
     /// The number of rows in the whole file that have the `key` of an earlier row.

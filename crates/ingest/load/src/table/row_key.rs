@@ -9,7 +9,7 @@ use arrow::{
     array::{Array, ArrayRef, AsArray, RecordBatch},
     row::{RowConverter, SortField},
 };
-use tagma_core::schema::{ColumnType, Name, TableSchema};
+use tagma_core::schema::{ColumnType, DELETED_COLUMN, Name, TableSchema};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{key_scope::SCOPE_ROWS_MAX, plan::FilePlan};
@@ -342,15 +342,20 @@ impl RepeatedKeys {
         }
     }
 
-    /// Ignores the rows without a complete key, which a load rejects. `key` must not be empty.
+    /// Ignores deletions, and the rows without a complete key, which a load rejects. `key` must not
+    /// be empty.
     pub(crate) fn add(&mut self, key: &[Name], batch: &RecordBatch) {
         let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
         let columns: Option<Vec<ArrayRef>> = key.iter().map(column).collect();
         let Some(columns) = columns else {
             return;
         };
+        let deleted = batch.column_by_name(DELETED_COLUMN);
+        let deleted = deleted.and_then(|column| column.as_boolean_opt());
         for (row, hash) in hash_rows(&columns).into_iter().enumerate() {
-            if hash % self.parts == self.part && columns.iter().all(|one| one.is_valid(row)) {
+            let is_deletion = deleted.is_some_and(|one| one.is_valid(row) && one.value(row));
+            let has_key = columns.iter().all(|one| one.is_valid(row));
+            if hash % self.parts == self.part && has_key && !is_deletion {
                 self.hashes.push(hash);
             }
         }
