@@ -119,6 +119,49 @@ fn a_product_that_an_order_repeats_after_the_sampled_rows_is_reported() -> Resul
 }
 
 #[test]
+fn a_line_number_and_a_complete_export_restore_a_repeated_product() -> Result<()> {
+    let server = Server::start()?;
+    let client = server.client();
+    let document = |more_columns: &str| {
+        format!(
+            "identifier: member\n---\n\
+             {{table: sales, kind: keyed, key: [order_id, product], key_scope: table, \
+             identifiers: {{member: member_id}}, \
+             columns: {{order_id: text, product: text, amount: int{more_columns}}}}}"
+        )
+    };
+    let files = [
+        ("table.yaml", &*document("")),
+        ("numbered.yaml", &*document(", line_no: int")),
+        (
+            "sales.csv",
+            "member_id,order_id,product,amount\nM1,A1,tea,5\nM1,A1,tea,7\n",
+        ),
+        (
+            "numbered.csv",
+            "member_id,order_id,line_no,product,amount\nM1,A1,1,tea,5\nM1,A1,2,tea,7\n",
+        ),
+    ];
+    let directory = export(&server, "files", &files)?;
+    let [table, numbered_table, sales, numbered] =
+        files.map(|(name, _)| format!("{directory}/{name}"));
+    client.ask(&["apply", "-f", &table])?;
+    client.ask(&["load", &sales, "--table", "sales"])?;
+
+    client.ask(&["apply", "-f", &numbered_table])?;
+    let convert = "table convert sales --key order_id --key line_no";
+    let converted = client.ask(&Vec::from_iter(convert.split(' ')))?;
+    let warnings = converted["warnings"].to_string();
+    assert!(warnings.contains("counts twice"), "{warnings}");
+
+    let replace = ["--table", "sales", "--replace", "--allow-deletions"];
+    client.ask(&[&["load", numbered.as_str()], &replace[..]].concat())?;
+    let total = client.ask(&["sql", "SELECT sum(amount) AS total FROM sales"])?;
+    assert_eq!(total["rows"], json!([{"total": 12}]));
+    Ok(())
+}
+
+#[test]
 fn an_older_export_is_held_and_its_members_are_rolled_back() -> Result<()> {
     let server = Server::start()?;
     let client = server.client();

@@ -262,7 +262,8 @@ impl CatalogService {
             warnings.push(message!(
                 "conversion_null_keys",
                 "the key is null in {missing} of the {rows} rows of table `{table}`: each of them \
-                 stays in effect, and no later row can replace it",
+                 stays in effect, and counts twice if a later file has it with a key. To avoid \
+                 that, replace the table's rows with a complete export",
                 missing,
                 rows,
                 table
