@@ -20,7 +20,11 @@ use crate::{
 };
 
 /// The newest level that this version knows.
-pub const FEATURE_LEVEL: u32 = 8;
+pub const FEATURE_LEVEL: u32 = 9;
+
+/// The level from which the defaults and meanings that differ from those of version 0.5.0 apply,
+/// and what they need may be stored. Workers must support it too.
+pub const SAFE_DEFAULTS_LEVEL: u32 = 9;
 
 /// The level from which tables may have a parent or guests, and events may have lines or totals.
 /// Workers must support it too.
@@ -372,7 +376,7 @@ mod tests {
 
     #[test]
     fn the_levels_of_releases_can_be_held_and_those_of_a_new_cluster_cannot() {
-        assert_eq!([1, 5, 6, 7].map(is_level_of_earlier_release), [true; 4]);
+        assert_eq!([1, 5, 6, 7, 8].map(is_level_of_earlier_release), [true; 5]);
         assert_eq!(
             [0, 3, FEATURE_LEVEL].map(is_level_of_earlier_release),
             [false; 3]
