@@ -134,6 +134,7 @@ impl Shop {
                 content: undone.content,
                 file: undone.file,
                 file_bytes: undone.file_bytes,
+                has_valid_row_keys: true,
             };
             let opened = ingest.open_load(open).await?.into_inner();
             let load = opened.load.context("no load")?;

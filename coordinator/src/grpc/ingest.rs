@@ -293,6 +293,11 @@ impl IngestService for Ingest {
         &self,
         request: Request<OpenLoadRequest>,
     ) -> Result<Response<OpenLoadResponse>, Status> {
+        let open = request.get_ref();
+        if !open.has_valid_row_keys {
+            let service = self.service.acting_for(caller(&request)?);
+            service.require_key_secret(&open.table).map_err(status)?;
+        }
         let here = |request| self.take_load(request);
         self.forwarder.led(request, here).await
     }

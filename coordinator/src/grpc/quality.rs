@@ -81,6 +81,15 @@ impl QualityService for Quality {
         response.map(Response::new)
     }
 
+    async fn compute_row_keys(
+        &self,
+        request: Request<pb::ComputeRowKeysRequest>,
+    ) -> Result<Response<pb::ComputeRowKeysResponse>, Status> {
+        let service = self.service.of(&request)?;
+        let keys = service.row_keys(&request.get_ref().rows).map_err(status)?;
+        Ok(Response::new(pb::ComputeRowKeysResponse { keys }))
+    }
+
     async fn get_load_effect(
         &self,
         request: Request<pb::GetLoadEffectRequest>,

@@ -99,7 +99,8 @@ async fn list_trash(
             } => {
                 wire.deleted_log_index = index.0;
                 wire.deleted_us = deleted_us;
-                wire.rows = rows;
+                wire.rows = rows.unwrap_or(0);
+                wire.rows_hidden = rows.is_none();
             }
             TrashContents::ExpiredRows(max_age) => wire.max_age = text(max_age),
         }

@@ -39,3 +39,4 @@ mod slots;
 mod sql_views;
 mod store;
 mod tag_health;
+mod withheld;

@@ -109,7 +109,7 @@ Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
-Quality | load | | SettleProblem ListRangeKeys GetLoadEffect
+Quality | load | | SettleProblem ListRangeKeys ComputeRowKeys GetLoadEffect
 Query | operate | ListQueries | CancelQuery
 Retention | browse | GetRetention ListTrash |
 Retention | define load | | RestoreTable PurgeTrash

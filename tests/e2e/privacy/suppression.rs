@@ -83,6 +83,7 @@ async fn a_load_resumes_after_its_dropped_rows(shop: &MarkedShop) -> Result<()> 
         content: "01".to_owned(),
         file: "interrupted.csv".to_owned(),
         file_bytes: 9,
+        ..OpenLoadRequest::default()
     };
     let load = ingest()?.open_load(open.clone()).await?.into_inner().load;
     let load = load.context("no load")?;

@@ -89,6 +89,7 @@ impl Api {
             content: format!("{:08x}", self.loads),
             file: format!("{}.csv", self.loads),
             file_bytes: 1,
+            ..OpenLoadRequest::default()
         };
         self.runtime.block_on(async {
             let mut ingest = IngestServiceClient::new(connect(self.server.client().endpoint())?);

@@ -266,6 +266,7 @@ def _open_load(line: Line, table: catalog.Table, rows: pd.DataFrame) -> ingest.L
     request = ingest.OpenLoadRequest(
         table=table.name, mapping=secrets.token_hex(32), content=digest.hexdigest(), file="python"
     )
+    request.has_valid_row_keys = True
     newest = ingest.ListLoadsRequest(table=table.name, page_size=1000)
     loads = line.call(IngestServiceStub, "ListLoads", newest).loads
     live = (load for load in loads if load.table == table.name and not load.undone_log_index)

@@ -61,7 +61,10 @@ export function Trash({ onlyTables = false }: { onlyTables?: boolean }) {
             header: t("trash.contents"),
             cell: (item) =>
               item.deletedLogIndex
-                ? t("trash.table", { count: item.rows, time: f.time(item.deletedUs) })
+                ? t(item.rowsHidden ? "trash.uncounted" : "trash.table", {
+                    count: item.rows,
+                    time: f.time(item.deletedUs),
+                  })
                 : t("trash.rows"),
           },
           { key: "until", header: t("trash.until"), cell: (item) => f.time(item.keptUntilUs) },

@@ -40,6 +40,7 @@ export const en = {
   trash: "Trash",
   "trash.about": "Deleted tables and rows that have just expired can still be brought back.",
   "trash.contents": "Contents",
+  "trash.uncounted": "The whole table, deleted {{time}}",
   "trash.table": "The whole table, deleted {{time}}. Rows: {{count}}",
   "trash.rows": "Any rows that have just passed the table's limit",
   "trash.until": "Kept until",

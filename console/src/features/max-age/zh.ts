@@ -41,6 +41,7 @@ export const zh: Translation<typeof en> = {
   trash: "回收站",
   "trash.about": "已删除的数据表和刚过期的数据行仍可恢复。",
   "trash.contents": "内容",
+  "trash.uncounted": "整张数据表，删除于 {{time}}",
   "trash.table": "整张数据表，删除于 {{time}}，共 {{count}} 行",
   "trash.rows": "刚超过保留期限的数据行（如有）",
   "trash.until": "保留至",

@@ -16,7 +16,7 @@ const HEADER: &str = "tagma-upload-job";
 
 /// What the job calls to write its rows, to undo them if it fails, and to compare them with the
 /// table.
-const ACTIONS: [&str; 12] = [
+const ACTIONS: [&str; 13] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
     "IngestService/ListLoads",
@@ -26,6 +26,7 @@ const ACTIONS: [&str; 12] = [
     "IngestService/AwaitMerges",
     "IngestService/UndoLoad",
     "QualityService/ListRangeKeys",
+    "QualityService/ComputeRowKeys",
     "QualityService/GetLoadEffect",
     "AuthService/WhoAmI",
     "SqlService/Query",

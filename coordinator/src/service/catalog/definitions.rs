@@ -26,6 +26,7 @@ use crate::{
     service::{
         Context,
         authz::View,
+        ingest::row_keys::visible_secret,
         staging::{live_tags::live_cycles, staged::StagedCatalog},
     },
 };
@@ -105,15 +106,13 @@ impl CatalogService {
         Ok(declared.collect())
     }
 
-    /// The secret with which loads compute `_row_key`. Stored keys depend on it.
+    /// The secret with which loads compute `_row_key`. Empty if the caller may not know it.
     ///
     /// # Errors
     /// PermissionDenied.
     pub(crate) fn row_key_secret(&self) -> Result<String> {
         self.context.caller.require(Permission::Load)?;
-        let key = self.context.directory.key();
-        let secret = key.derive("tagma computed row keys v1");
-        Ok(blake3::Hash::from_bytes(secret).to_string())
+        Ok(visible_secret(&self.context).unwrap_or_default())
     }
 
     /// The last definitions of deleted tables, oldest first.

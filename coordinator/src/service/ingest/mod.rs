@@ -10,6 +10,7 @@ pub(super) mod loads;
 pub(super) mod quality;
 pub(super) mod range_keys;
 mod replace;
+pub(super) mod row_keys;
 mod shared_keys;
 pub(super) mod table_check;
 pub(super) mod undo;

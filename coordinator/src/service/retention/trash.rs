@@ -33,7 +33,8 @@ pub(crate) enum TrashContents {
     Table {
         index: LogIndex,
         deleted_us: i64,
-        rows: u64,
+        /// `None` if the caller may not count all rows.
+        rows: Option<u64>,
     },
     ExpiredRows(Option<MaxAge>),
 }
@@ -50,7 +51,7 @@ pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
             contents: TrashContents::Table {
                 index: table.index,
                 deleted_us: table.deleted_us,
-                rows: table.rows,
+                rows: context.caller.sees_statistics().then_some(table.rows),
             },
             left_us: grace.left_us(table.since_us),
         });

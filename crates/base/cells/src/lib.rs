@@ -22,6 +22,7 @@ mod object;
 mod original;
 mod packed;
 pub mod postgres_text;
+mod row_key;
 pub mod row_reasons;
 mod spelling;
 
@@ -39,4 +40,5 @@ pub use self::numeric_time::NumericTime;
 pub use self::object::{Cell, cells, cells_for, check_json, key_column};
 pub use self::original::original_of_row;
 pub use self::packed::{pack_columns, unpack_columns};
+pub use self::row_key::{ROW_KEYS_PER_REQUEST_MAX, RowKeyInput, row_key};
 pub use self::spelling::{DateOrder, Spelling, YearPosition};

@@ -87,6 +87,10 @@ async fn list(connection: &Connection, console: &mut Console) -> Result<(), Fail
                 format!("its hidden rows older than {}, if any", item.max_age),
                 format!("tagma max-age table {table} AGE"),
             ),
+            index if item.rows_hidden => (
+                "the table".to_owned(),
+                format!("tagma trash restore {table} --index {index}"),
+            ),
             index => (
                 format!(
                     "the table, which had received {}",
@@ -107,7 +111,7 @@ fn item_json(item: &TrashItem) -> Value {
         "table": item.table,
         "kind": if is_table { "table" } else { "expired_rows" },
         "index": is_table.then_some(item.deleted_log_index),
-        "rows": is_table.then_some(item.rows),
+        "rows": (is_table && !item.rows_hidden).then_some(item.rows),
         "max_age": text(&item.max_age),
         "kept_until": print_timestamp(item.kept_until_us),
     })

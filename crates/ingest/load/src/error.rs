@@ -36,6 +36,9 @@ pub enum LoadError {
         /// The system's words; part of the message, which is all that a user sees.
         reason: io::Error,
     },
+    /// The cluster has not computed the `_row_key` of some rows.
+    #[error("{0}")]
+    RowKeys(Box<Failure>),
     /// A directory or a pattern without files.
     #[error("{}", no_files(.argument, *.passed_over))]
     NoFiles {
@@ -423,6 +426,7 @@ impl LoadError {
             Self::NoFiles { .. } => ErrorKind::NotFound,
             Self::Changed { .. } => ErrorKind::Conflict,
             Self::Copy { .. } => ErrorKind::Exhausted,
+            Self::RowKeys(failure) => failure.kind(),
             _ => ErrorKind::Invalid,
         }
     }

@@ -357,6 +357,15 @@ impl ingest::quality_service_server::QualityService for Fake {
         Ok(Response::new(ingest::ListRangeKeysResponse::default()))
     }
 
+    async fn compute_row_keys(
+        &self,
+        request: Request<ingest::ComputeRowKeysRequest>,
+    ) -> Result<Response<ingest::ComputeRowKeysResponse>, Status> {
+        let rows = request.get_ref().rows.chunks(24);
+        let keys = rows.map(|row| format!("{row:02x?}")).collect();
+        Ok(Response::new(ingest::ComputeRowKeysResponse { keys }))
+    }
+
     async fn get_load_effect(
         &self,
         _: Request<ingest::GetLoadEffectRequest>,

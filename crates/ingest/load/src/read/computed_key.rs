@@ -12,7 +12,7 @@
 //! Numbers are 8 bytes, little-endian. The key is written in hex digits. Without the secret, a
 //! reader could find a row's identifier or another hidden value by trying all possible ones.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, fmt, sync::Arc};
 
 use arrow::{
     array::{Array, AsArray, StringArray},
@@ -20,10 +20,14 @@ use arrow::{
     util::display::array_value_to_string,
 };
 use serde_json::Value;
+use tagma_cells::{ROW_KEYS_PER_REQUEST_MAX, RowKeyInput, row_key};
+use tagma_client::{Connection, Failure};
 use tagma_core::{
     schema::{DELETED_COLUMN, ROW_KEY_COLUMN},
     time::{print_date, print_timestamp},
 };
+use tagma_proto::pb::ingest::v1::ComputeRowKeysRequest;
+use tokio::{runtime::Handle, task::block_in_place};
 
 use super::{
     chunk::{Chunks, Read},
@@ -34,13 +38,68 @@ use crate::{LoadError, table::plan::FilePlan};
 /// A digest of some values of a row.
 pub(crate) type RowDigest = [u8; 16];
 
+/// How a load applies the cluster's secret.
+#[derive(Clone)]
+pub(crate) enum RowKeySecret {
+    /// The caller may know it. Empty if the rows are only examined.
+    Known(String),
+    /// A coordinator applies it.
+    Remote(Arc<Connection>, Handle),
+}
+
+impl Default for RowKeySecret {
+    fn default() -> Self {
+        Self::Known(String::new())
+    }
+}
+
+impl fmt::Debug for RowKeySecret {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("RowKeySecret")
+    }
+}
+
+impl RowKeySecret {
+    /// `secret` is what `ListTables` has returned.
+    pub(crate) fn new(secret: String, connection: &Connection) -> Self {
+        if secret.is_empty() {
+            return Self::Remote(Arc::new(connection.clone()), Handle::current());
+        }
+        Self::Known(secret)
+    }
+
+    /// One key for each row. Blocks.
+    fn keys(&self, rows: &[RowKeyInput]) -> Result<Vec<String>, Failure> {
+        let (connection, runtime) = match self {
+            Self::Known(secret) => {
+                return Ok(rows.iter().map(|row| row_key(secret, row)).collect());
+            }
+            Self::Remote(connection, runtime) => (connection, runtime),
+        };
+        let mut keys = Vec::with_capacity(rows.len());
+        for rows in rows.chunks(ROW_KEYS_PER_REQUEST_MAX) {
+            let request = ComputeRowKeysRequest {
+                rows: rows.concat().into(),
+            };
+            let response =
+                block_in_place(|| runtime.block_on(connection.compute_row_keys(request)));
+            keys.extend(response?.keys);
+        }
+        if keys.len() != rows.len() {
+            let problem = "the response lacks one key for each row";
+            return Err(Failure::internal("ComputeRowKeys", problem));
+        }
+        Ok(keys)
+    }
+}
+
 /// A file's chunks with `_row_key` as their last column.
 pub(crate) struct ComputedKeyChunks {
     file: Box<dyn Chunks>,
     /// The names of the columns that form the key, in order, with their positions in `file`.
     columns: Vec<(String, usize)>,
     occurrences: HashMap<RowDigest, u32>,
-    secret: String,
+    secret: RowKeySecret,
 }
 
 impl ComputedKeyChunks {
@@ -68,14 +127,13 @@ impl ComputedKeyChunks {
         digest(&texts)
     }
 
-    fn next_key(&mut self, values: RowDigest) -> String {
+    fn next_input(&mut self, values: RowDigest) -> RowKeyInput {
         let earlier = self.occurrences.entry(values).or_default();
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(self.secret.as_bytes());
-        hasher.update(&values);
-        hasher.update(&u64::from(*earlier).to_le_bytes());
+        let mut input = RowKeyInput::default();
+        input[..16].copy_from_slice(&values);
+        input[16..].copy_from_slice(&u64::from(*earlier).to_le_bytes());
         *earlier += 1;
-        hex::encode(shortened(&hasher))
+        input
     }
 }
 
@@ -84,24 +142,27 @@ impl Chunks for ComputedKeyChunks {
         let Some(mut read) = self.file.next()? else {
             return Ok(None);
         };
-        let mut keys = Vec::with_capacity(read.rows);
-        let mut rejected = 0;
+        let mut inputs = Vec::with_capacity(read.rows);
+        let mut rejected_rows = Vec::new();
         for row in 0..read.rows {
-            let source_row = read.first_row + row as u64;
-            let next_letter = read.rejected.get(rejected);
-            if next_letter.is_none_or(|letter| letter.source_row != source_row) {
-                let values = self.values_digest(&read, row);
-                keys.push(self.next_key(values));
-                continue;
+            let letter = read.rejected.get(rejected_rows.len());
+            let values = match letter.filter(|one| one.source_row == read.first_row + row as u64) {
+                // The columns of a rejected row hold anything, but its replay needs a key.
+                Some(letter) => {
+                    rejected_rows.push(row);
+                    digest(std::slice::from_ref(&letter.original))
+                }
+                None => self.values_digest(&read, row),
+            };
+            inputs.push(self.next_input(values));
+        }
+        let keys = self.secret.keys(&inputs);
+        let keys = keys.map_err(|failure| LoadError::RowKeys(Box::new(failure)))?;
+        for (letter, row) in read.rejected.iter_mut().zip(rejected_rows) {
+            let key = Value::from(keys[row].as_str());
+            if let Some(whole) = with_member(&letter.original, ROW_KEY_COLUMN, &key) {
+                letter.original = whole;
             }
-            // The columns of a rejected row hold anything, but its replay needs a key.
-            let original = &mut read.rejected[rejected].original;
-            let key = self.next_key(digest(std::slice::from_ref(&*original)));
-            if let Some(whole) = with_member(original, ROW_KEY_COLUMN, &Value::from(key.as_str())) {
-                *original = whole;
-            }
-            keys.push(key);
-            rejected += 1;
         }
         read.columns.push(Arc::new(StringArray::from(keys)));
         Ok(Some(read))
@@ -140,10 +201,6 @@ pub(crate) fn digest(texts: &[String]) -> RowDigest {
         hasher.update(&(text.len() as u64).to_le_bytes());
         hasher.update(text.as_bytes());
     }
-    shortened(&hasher)
-}
-
-fn shortened(hasher: &blake3::Hasher) -> RowDigest {
     let mut bytes = [0; 16];
     hasher.finalize_xof().fill(&mut bytes);
     bytes
@@ -153,7 +210,7 @@ fn shortened(hasher: &blake3::Hasher) -> RowDigest {
 mod tests {
     use tagma_core::schema::NextFile;
 
-    use super::{Chunks, ComputedKeyChunks, FilePlan, LoadError, Read};
+    use super::RowKeySecret;
     use crate::{
         ROWS_PER_CHUNK,
         read::test_file::{load, options},
@@ -179,22 +236,11 @@ mod tests {
         assert_eq!(keys("id,n\na,10\n")[0], keys("id,n\na,10\nb,0.5\n")[0]);
     }
 
-    struct EmptyFile;
-
-    impl Chunks for EmptyFile {
-        fn next(&mut self) -> Result<Option<Read>, LoadError> {
-            Ok(None)
-        }
-    }
-
     #[test]
     fn a_key_cannot_be_computed_without_the_secret() {
         let key = |secret: &str| {
-            let plan = FilePlan {
-                row_key_secret: secret.to_owned(),
-                ..FilePlan::default()
-            };
-            ComputedKeyChunks::new(Box::new(EmptyFile), &plan).next_key([7; 16])
+            let keys = RowKeySecret::Known(secret.to_owned()).keys(&[[7; 24]]);
+            keys.expect("a key")
         };
         let stored = key("ours");
         assert_eq!(key("ours"), stored);

@@ -191,6 +191,7 @@ impl OneFile<'_> {
             content: self.scan.content.clone(),
             file: self.scan.file.display().to_string(),
             file_bytes: self.scan.bytes,
+            has_valid_row_keys: true,
         };
         let opened = self.session.connection.open_load(request).await?.load;
         let load =

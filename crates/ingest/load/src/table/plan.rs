@@ -12,7 +12,10 @@ use tagma_core::{
 use super::next_file::row_key_name;
 use crate::{
     LoadError, LoadMode, LoadOptions,
-    read::scan::{Scan, ScannedColumn},
+    read::{
+        computed_key::RowKeySecret,
+        scan::{Scan, ScannedColumn},
+    },
 };
 
 static DELETED: LazyLock<Name> = LazyLock::new(|| Name::new(DELETED_COLUMN).expect("it is a name"));
@@ -24,8 +27,8 @@ pub(crate) struct FilePlan {
     pub(crate) columns: Vec<PlannedColumn>,
     /// Paths of the columns that are not loaded.
     pub(crate) excluded: Vec<String>,
-    /// The cluster's secret for a computed `_row_key`. Empty if the rows are only examined.
-    pub(crate) row_key_secret: String,
+    /// The cluster's secret for a computed `_row_key`.
+    pub(crate) row_key_secret: RowKeySecret,
 }
 
 impl FilePlan {
@@ -109,7 +112,7 @@ pub(crate) fn plan(
     Ok(FilePlan {
         columns,
         excluded: scan.excluded.clone(),
-        row_key_secret: String::new(),
+        row_key_secret: RowKeySecret::default(),
     })
 }
 

@@ -17,7 +17,7 @@ use tagma_proto::pb::{
 };
 
 use super::{column_type, related, schema};
-use crate::{LoadError, LoadOptions};
+use crate::{LoadError, LoadOptions, read::computed_key::RowKeySecret};
 
 /// A table as the catalog lists it. A child lacks the columns that the server fills.
 ///
@@ -259,12 +259,13 @@ pub async fn zone(connection: &Connection, table: &TableSchema) -> Result<Zone, 
 pub(crate) async fn row_key_secret(
     connection: &Connection,
     table: &TableSchema,
-) -> Result<String, Failure> {
+) -> Result<RowKeySecret, Failure> {
     if !table.has_computed_key() {
-        return Ok(String::new());
+        return Ok(RowKeySecret::default());
     }
     let request = ListTablesRequest { for_writing: true };
-    Ok(connection.list_tables(request).await?.row_key_secret)
+    let secret = connection.list_tables(request).await?.row_key_secret;
+    Ok(RowKeySecret::new(secret, connection))
 }
 
 #[cfg(test)]

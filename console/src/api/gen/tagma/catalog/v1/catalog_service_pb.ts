@@ -988,7 +988,8 @@ export type ListTablesResponse = Message<"tagma.catalog.v1.ListTablesResponse"> 
 
   /**
    * The secret with which a load computes `_row_key`, so that a reader cannot test guesses of a
-   * hidden value against that column. It never changes. Empty unless `for_writing` is set.
+   * hidden value against that column. It never changes. Empty unless `for_writing` is set and the
+   * caller has `reveal` and the highest clearance. Others call `QualityService.ComputeRowKeys`.
    *
    * @generated from field: string row_key_secret = 3;
    */

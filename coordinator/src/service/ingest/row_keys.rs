@@ -1,0 +1,65 @@
+//! Guards the secret of `_row_key`, with which a reader could find a row's hidden values by trying
+//! all possible ones against its key.
+
+use tagma_cells::{ROW_KEYS_PER_REQUEST_MAX, row_key};
+use tagma_core::{ErrorKind, access::Label, catalog::SAFE_DEFAULTS_LEVEL, schema::TableSchema};
+
+use super::{loads::IngestService, quality::QualityService};
+use crate::{
+    error::{Error, Result},
+    service::Context,
+};
+
+/// Stored keys depend on it.
+fn secret(context: &Context) -> String {
+    let secret = context.directory.key().derive("tagma computed row keys v1");
+    blake3::Hash::from_bytes(secret).to_string()
+}
+
+/// The secret, unless some values are hidden from the caller.
+pub(in crate::service) fn visible_secret(context: &Context) -> Option<String> {
+    // An older coordinator cannot compute keys for a loader.
+    let is_visible = context.caller.label_limit() == Label::HIGHEST
+        || context.catalog().level < SAFE_DEFAULTS_LEVEL;
+    is_visible.then(|| secret(context))
+}
+
+impl IngestService {
+    /// Stops a loader that would compute the keys of `table` without the secret. They would differ
+    /// from the stored keys, and every reader could test guesses against them.
+    ///
+    /// # Errors
+    /// Invalid.
+    pub(crate) fn require_key_secret(&self, table: &str) -> Result<()> {
+        let catalog = self.context().catalog();
+        let schema = catalog.table_at(table, catalog.applied);
+        let needs_secret = schema.is_some_and(TableSchema::has_computed_key);
+        if !needs_secret || visible_secret(self.context()).is_some() {
+            return Ok(());
+        }
+        let message = format!(
+            "this client cannot compute the `_row_key` of table `{table}` with your permissions: \
+             upgrade it, or set `has_valid_row_keys` if the rows have their own keys"
+        );
+        Err(Error::new(ErrorKind::Invalid, message))
+    }
+}
+
+impl QualityService {
+    /// The key of each [`tagma_cells::RowKeyInput`] in `rows`. The audit log gets their number.
+    ///
+    /// # Errors
+    /// Invalid for a partial row, or too many.
+    pub(crate) fn row_keys(&self, rows: &[u8]) -> Result<Vec<String>> {
+        let (rows, rest) = rows.as_chunks();
+        if !rest.is_empty() || rows.len() > ROW_KEYS_PER_REQUEST_MAX {
+            let message = format!(
+                "`rows` must have 24 bytes for each of at most {ROW_KEYS_PER_REQUEST_MAX} rows"
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
+        self.context.caller.note("rows", rows.len());
+        let secret = secret(&self.context);
+        Ok(rows.iter().map(|row| row_key(&secret, row)).collect())
+    }
+}
