@@ -271,8 +271,7 @@ impl AccessService for Accounts {
                 .service
                 .create_token(caller, name, grant, lifetime, trusted);
             let issued = issued.await.map_err(status)?;
-            let kind = &issued.entry.token.kind;
-            let warnings = self.service.token_warnings(caller, kind, &scope).await;
+            let warnings = self.service.scope_warnings(caller, &scope).await;
             let (secret, token) = issued_token(issued);
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::CreateTokenResponse {

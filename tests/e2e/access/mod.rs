@@ -3,6 +3,7 @@
 mod budgets;
 mod changes;
 mod contacts;
+mod copied_columns;
 mod customer_view;
 mod dashboards;
 mod deliveries;

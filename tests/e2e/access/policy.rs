@@ -276,7 +276,8 @@ fn a_request_grants_and_reveals_nothing(team: &Team) -> Result<()> {
     team.reviewer
         .fails("conflict", &["change", "approve", &id])?;
     team.apply(&[
-        "{tag: wealth, kind: int, sensitivity: sensitive, source: members.paid}",
+        "{tag: wealth, kind: int, sensitivity: sensitive,
+          sql: 'SELECT oneid, paid AS value FROM members'}",
         "{segment: wealthy, expr: biz_vip AND wealth > 1}",
     ])?;
     let sql = "sql: 'SELECT oneid, wealth AS value FROM people'";

@@ -62,7 +62,7 @@ sql: SELECT oneid, wealth_column AS value FROM members
 ---
 tag: wealth_declared
 kind: int
-source: members.age
+sql: SELECT oneid, age AS value FROM members
 sensitivity: sensitive
 ---
 tag: illness

@@ -120,6 +120,7 @@ export function isImplied(rights: Rights, permission: Permission): boolean {
 
 /** Denying a permission on the right also takes the one on the left from the role. */
 const DENIED_WITH: Partial<Record<Permission, Permission[]>> = {
+  sql: ["export"],
   deliver: ["export"],
   send_service: ["deliver", "export", "define"],
   manage_channels: ["export"],

@@ -4,6 +4,8 @@ export default {
     "数据表“{table}”的这些字段可能含有敏感信息，但营销人员和店员都能查看：{columns:list}。请为它们设置敏感级别",
   tag_over_open_columns:
     "标签“{tag}”的级别为“{level:sensitivity}”，但权限更低的用户仍能查看它的来源字段：{columns:list}。请为这些字段设置相同的级别",
+  tag_raises_column:
+    "标签“{tag}”的敏感级别会同时隐藏它所复制的字段，这需要管理定义的权限。请不要设置级别，或请管理员提高该字段的级别",
   tags_inherit_sensitive:
     "这些标签用到了敏感数据，运营和门店顾问将看不到它们，运营主管可以看到：{tags:list}。如需开放，请提高用户的“可见敏感级别”",
   tags_inherit_restricted:
@@ -51,7 +53,6 @@ export default {
   table_above_clearance: "数据表“{table}”含有你无权查看的字段，请联系管理员操作",
   used_by_hidden: "有其他定义引用了它，请联系管理员删除",
   password_length: "密码至少 {minimum} 个字符，最长 {limit:number} 字节",
-  sql_despite_denied_export: "已禁止导出，但通过 SQL 仍可下载全部客户及其明细。请同时禁止 SQL",
   user_named_like_scope:
     "分配给“{name}”的跟进任务只归用户“{name}”所有，包括超出其密级的活动。如果“{name}”是门店，请换一个用户名，或在任务步骤中勾选“该标签的值是门店”",
   scope_tag_not_refreshed:

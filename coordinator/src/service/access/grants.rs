@@ -5,10 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use tagma_core::{
     ErrorKind, Message,
     access::{Grant, Permission, Role},
-    catalog::{
-        GOVERNANCE_LEVEL,
-        accounts::{TokenKind, User},
-    },
+    catalog::{GOVERNANCE_LEVEL, accounts::User},
     message,
     schema::Sensitivity,
     segment::ExpressionInput,
@@ -60,27 +57,12 @@ impl AccountService {
         scope: &str,
     ) -> Vec<Message> {
         let mut warnings = self.scope_warnings(caller, scope).await;
-        warnings.extend(export_warning(&user.grant));
         warnings.extend(store_name_warning(name, &user.grant).filter(|_| !scope.is_empty()));
         warnings
     }
 
-    /// As [`Self::user_warnings`], about a new token.
-    pub(crate) async fn token_warnings(
-        &self,
-        caller: &Arc<Caller>,
-        kind: &TokenKind,
-        scope: &str,
-    ) -> Vec<Message> {
-        let mut warnings = self.scope_warnings(caller, scope).await;
-        if let TokenKind::Standalone(grant) = kind {
-            warnings.extend(export_warning(grant));
-        }
-        warnings
-    }
-
     /// A warning for each tag in a row scope that runs only on request. An empty scope has none.
-    async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
+    pub(crate) async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
         let Ok(expr) = ExpressionInput::Text(scope.to_owned()).read() else {
             return Vec::new();
         };
@@ -96,17 +78,6 @@ impl AccountService {
         }
         warnings
     }
-}
-
-/// A warning if a grant denies `export`, and SQL returns the same data.
-fn export_warning(grant: &Grant) -> Option<Message> {
-    (grant.deny.contains(&Permission::Export) && grant.allows(Permission::Sql)).then(|| {
-        message!(
-            "sql_despite_denied_export",
-            "`export` is denied, but `sql` can still download all people and their rows: deny \
-             `sql` too"
-        )
-    })
 }
 
 /// A warning if a user is named like a value in their row scope, as the login of a store is.
@@ -236,15 +207,18 @@ mod tests {
     }
 
     #[test]
-    fn a_grant_that_shows_more_than_it_seems_to_gets_a_warning() {
-        let denying = |role, deny: &[Permission]| Grant {
-            deny: deny.iter().copied().collect(),
-            ..Grant::of(role)
+    fn denying_export_withholds_sql_unless_it_is_permitted() {
+        let mut grant = Grant {
+            deny: [Permission::Export].into(),
+            ..Grant::of(Role::Engineer)
         };
-        let both = [Permission::Export, Permission::Sql];
-        assert!(export_warning(&denying(Role::Engineer, &both[..1])).is_some());
-        assert!(export_warning(&denying(Role::Engineer, &both)).is_none());
-        assert!(export_warning(&denying(Role::Marketer, &both[..1])).is_none());
+        assert!(!grant.allows(Permission::Sql));
+        grant.permit.insert(Permission::Sql);
+        assert!(grant.allows(Permission::Sql));
+    }
+
+    #[test]
+    fn a_user_who_is_named_like_a_store_gets_a_warning() {
         let north = Grant {
             scope: Some("store = 'north'".to_owned()),
             ..Grant::of(Role::Staff)

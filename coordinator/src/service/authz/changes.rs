@@ -8,6 +8,7 @@ use tagma_core::{
     access::Permission,
     catalog::{ApplyDocuments, Catalog, DataObject, DefinitionKind},
     message,
+    schema::TagDefinition,
     segment::{ExpressionInput, bind, parse, print},
 };
 
@@ -146,6 +147,17 @@ impl Context {
         if prunes || needs_define {
             self.caller.require(Permission::Define)?;
         }
+        let mut tags = documents.tags.iter();
+        if !self.caller.allows(Permission::Define)
+            && let Some(tag) = tags.find(|tag| raises_column(view.visible(), tag))
+        {
+            return Err(denied(message!(
+                "tag_raises_column",
+                "the sensitivity of tag `{tag}` would also hide the column that it copies, which \
+                 requires the permission `define`: omit it, or ask an admin to raise the column",
+                tag = tag.name
+            )));
+        }
         if !documents.tags.is_empty() {
             // A new tag never replaces one: the catalog rejects it if its name is in use.
             let edits = documents.revisions.iter();
@@ -225,6 +237,19 @@ fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
         .chain(metrics.map(|metric| DataObject::stored_metric(metric.name.clone())))
         .chain(removed)
         .collect()
+}
+
+/// Whether a tag newly gives a column a higher level than its table declares.
+fn raises_column(catalog: &Catalog, tag: &TagDefinition) -> bool {
+    let Some(source) = &tag.source else {
+        return false;
+    };
+    let table = catalog.table_at(source.table.as_str(), catalog.applied);
+    let declared = table.and_then(|table| table.declared_sensitivity(&source.column));
+    let old = catalog.tag_at(tag.name.as_str(), catalog.applied);
+    let old = old.filter(|old| old.source == tag.source);
+    let level = declared.max(old.map(|old| old.sensitivity));
+    level < Some(tag.sensitivity) && !catalog.columns_raised_by(tag).is_empty()
 }
 
 fn denied(message: Message) -> Error {

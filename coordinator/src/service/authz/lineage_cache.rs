@@ -48,6 +48,7 @@ struct Stamp {
     floor: LogIndex,
     deliveries: Revision,
     models: LogIndex,
+    level: u32,
 }
 
 #[derive(Default)]
@@ -108,6 +109,7 @@ impl State {
             floor: catalog.floor,
             deliveries: self.deliveries.1,
             models: self.models,
+            level: catalog.level,
         };
         if let Some((_, labels)) = self.labels.as_ref().filter(|(known, _)| *known == stamp) {
             return labels.clone();

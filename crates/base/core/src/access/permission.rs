@@ -162,11 +162,11 @@ impl Permission {
         )
     }
 
-    /// The older permissions that give similar access. Denying any of them withholds this one
-    /// from the role too, so that a restricted grant gains no such access in an upgrade.
+    /// The permissions that give similar access. Denying any of them withholds this one from the
+    /// role too, so that a restricted grant neither keeps such access nor gains it in an upgrade.
     pub(super) fn denied_with(self) -> &'static [Self] {
         match self {
-            Self::Deliver | Self::ManageChannels => &[Self::Export],
+            Self::Sql | Self::Deliver | Self::ManageChannels => &[Self::Export],
             Self::SendService => &[Self::Deliver, Self::Export, Self::Define],
             Self::Tasks => &[Self::Lookup],
             Self::Decide => &[Self::Lookup, Self::Load],

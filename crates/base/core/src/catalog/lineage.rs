@@ -2,12 +2,14 @@
 //!
 //! Owns the rule that a definition inherits the label of everything that it reads. Old snapshots
 //! and tag versions stay readable, so every retained definition counts, not only the current one.
+//! In the other direction, a column gets the level of a tag that copies it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
+    SAFE_DEFAULTS_LEVEL,
     readers::{DefinitionRef, Readers, SqlReads},
     state::{Catalog, Published, TagState},
 };
@@ -15,7 +17,7 @@ use crate::{
     access::Label,
     business_event::{Metric, MetricRef},
     id::LogIndex,
-    schema::{Name, POSITION, ParentLink, TableSchema, TagDefinition},
+    schema::{Name, POSITION, ParentLink, Sensitivity, TableSchema, TagDefinition},
     segment::{Expr, lists, parse, references},
     sql_summary::SqlSummaries,
 };
@@ -96,6 +98,26 @@ impl Catalog {
         let models = newest.filter(|version| !version.model_inputs.is_empty());
         models.map(|one| one.index).max().unwrap_or_default()
     }
+
+    /// The columns that get the declared level of `tag`, if it is confidential: the one that it
+    /// copies, and that of its unparsed values. A structural column would hide its whole table.
+    pub fn columns_raised_by(&self, tag: &TagDefinition) -> Vec<DataObject> {
+        let applies = self.level >= SAFE_DEFAULTS_LEVEL && tag.sensitivity > Sensitivity::Internal;
+        let Some(source) = tag.source.as_ref().filter(|_| applies) else {
+            return Vec::new();
+        };
+        let Some(table) = self.tables.get(&source.table).and_then(|all| all.current()) else {
+            return Vec::new();
+        };
+        let mut raised = Vec::new();
+        for name in table.columns.iter().map(|column| &column.name) {
+            let is_copied = *table.source_of_unparsed(name).unwrap_or(name) == source.column;
+            if is_copied && table.structural_columns().all(|column| column != name) {
+                raised.push(DataObject::Column(table.name.clone(), name.clone()));
+            }
+        }
+        raised
+    }
 }
 
 /// What a version's model has chosen to read, which no definition names.
@@ -129,6 +151,7 @@ impl Lineage {
                 lineage.add_parent(child, parent);
             }
         }
+        lineage.raise_copied_columns(catalog);
         lineage.add_events(catalog);
         for (name, tag) in &catalog.tags {
             let definitions = tag.retained_definitions();
@@ -322,6 +345,17 @@ impl Lineage {
         let required = table.structural_columns().map(column).chain([rows]);
         let whole = DataObject::Table(table.name.clone());
         self.add(whole, Label::LOWEST, required.collect());
+    }
+
+    fn raise_copied_columns(&mut self, catalog: &Catalog) {
+        let tags = catalog.tags.values();
+        for tag in tags.filter_map(|tag| tag.definitions.current()) {
+            for column in catalog.columns_raised_by(tag) {
+                if let Some(label) = self.labels.get_mut(&column) {
+                    *label = label.join(Label::of(tag.sensitivity));
+                }
+            }
+        }
     }
 
     /// Makes a child at least as confidential as what it repeats of its parent.
