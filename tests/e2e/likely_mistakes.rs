@@ -85,15 +85,17 @@ fn shared_device(server: &Server) -> Result<()> {
     Ok(())
 }
 
-/// A new hashed form names the lists that lack its digests, and writing one again adds them.
+/// A list lacks the digests of a later hashed form, and writing it again adds them.
 fn list_before_hashed_form(server: &Server) -> Result<()> {
     let client = server.client();
     client.ask(&["list", "create", "excluded", "member:abc"])?;
     let form = "{identifier: hashed, normalize: md5, hash_of: member}\n---\n\
                 {table: market, kind: events, identifiers: {hashed: h}, columns: {n: int}}";
-    let named = "the static lists `excluded` do not match";
-    warns(&apply(server, form)?, &["starts a re-resolution", named])?;
-    warns(&apply(server, form)?, &[])?;
+    let held = apply(server, form).err().map(|error| format!("{error:#}"));
+    ensure!(held.is_some_and(|error| error.contains("static lists")));
+    let form = form.replace("hash_of: member", "hash_of: member, confirmed: true");
+    warns(&apply(server, &form)?, &["starts a re-resolution"])?;
+    warns(&apply(server, &form)?, &[])?;
     // The MD5 of `abc`.
     load(
         server,

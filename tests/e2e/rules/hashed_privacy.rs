@@ -17,11 +17,13 @@ const DEFINITIONS: &str = "
  columns: {at: timestamp}}
 ";
 
-const MARKETPLACE: &str = "
+const FORMS: &str = "
 {identifier: phone_sha, normalize: sha256, hash_of: phone, spelling: national}
 ---
 {identifier: phone_md5, normalize: md5, hash_of: phone, spelling: e164}
----
+";
+
+const MARKETPLACE: &str = "
 {table: orders, kind: events, time: at, identifiers: {card: card, phone_sha: mobile},
  columns: {at: timestamp}}
 ---
@@ -74,11 +76,7 @@ fn a_phone_number_and_its_digest_are_treated_alike() -> Result<()> {
         &server,
         &format!("privacy refuse sharing phone:{}", number(1)),
     )?;
-    let applied = apply(&server, MARKETPLACE)?;
-    ensure!(applied["reresolution"]["people_merged"] == 0, "{applied}");
-    let warnings = applied["warnings"].to_string();
-    ensure!(warnings.contains("earlier erasures"), "{warnings}");
-    ensure!(warnings.contains("earlier refusals"), "{warnings}");
+    digests_wait_for_a_confirmation(&server)?;
     let orders = [1, 2, 11, 12].map(|value| ("", digest(value)));
     assert_eq!(add(&server, "orders", &orders)?, json!([4, 0, 0, 2]));
 
@@ -104,6 +102,27 @@ fn a_phone_number_and_its_digest_are_treated_alike() -> Result<()> {
     let refused = server.client().refused(&["apply", "-f", &plain])?;
     ensure!(refused.kind == "conflict", "{refused:?}");
     Ok(())
+}
+
+fn digests_wait_for_a_confirmation(server: &Server) -> Result<()> {
+    let is_held = |documents: &str| -> Result<bool> {
+        let path = file(server, "held.yaml", documents)?;
+        let refused = server.client().refused(&["apply", "-f", &path])?;
+        Ok(refused.kind == "conflict" && refused.message.contains("`confirmed: true`"))
+    };
+    ensure!(is_held(&format!("{FORMS}---{MARKETPLACE}"))?);
+    let applied = apply(server, FORMS)?;
+    ensure!(applied["reresolution"]["people_merged"] == 0, "{applied}");
+    ensure!(is_held(MARKETPLACE)?);
+    ask(server, &format!("privacy erase --yes phone:{}", number(5)))?;
+    let confirmed = FORMS.replace("national", "national, confirmed: true");
+    apply(server, &format!("{confirmed}---{MARKETPLACE}"))?;
+    assert_eq!(
+        add(server, "orders", &[("", digest(5))])?,
+        json!([0, 0, 1, 0])
+    );
+    // The confirmation is needed only once.
+    apply(server, &format!("{FORMS}---{MARKETPLACE}")).map(drop)
 }
 
 fn junk_links_nobody(server: &Server) -> Result<()> {

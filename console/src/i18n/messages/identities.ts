@@ -25,16 +25,10 @@ export default {
   hashed_form_without_region:
     "“{plain}”没有设置地区，客户标识“{name}”不能使用 national 写法，请改用 e164 或 e164_digits",
   hashed_form_repeated: "客户标识“{name}”和“{other}”是“{plain}”的同一种哈希形式，请只保留一种",
+  hashed_form_unconfirmed:
+    "数据表暂时不能使用客户标识“{name}”：定义它之前的删除请求、拒绝记录和静态名单不包含它的哈希值。请先单独定义它，用明文重新提交这些记录，再为它加上 confirmed: true",
   hashed_form_reresolves:
     "定义“{names}”后会重新归并客户：为现有客户补上哈希值，并对他们应用当前的全部归并规则",
-  hashed_form_misses_erased:
-    "此前删除的客户不会按“{names}”拦截，因为明文已被删除；导入哈希数据前，请用明文和相同的拦截方式再执行一次删除",
-  hashed_form_has_erased_digests:
-    "此前按“{names}”删除的哈希值，如有客户持有其明文，该客户不会被删除，但其新数据会被拦截；请用明文删除该客户",
-  hashed_form_misses_refusals:
-    "此前登记的拒绝记录，如其客户标识目前不属于任何客户，则不覆盖“{names}”；请用明文重新登记",
-  hashed_form_misses_lists:
-    "静态名单“{lists}”匹配不到只有“{names}”的客户，请重新导入，尤其是排除名单",
   identifier_added:
     "数据表“{table}”的“{column}”将成为客户标识，查看它需要明文权限。已有数据在运行 tagma identity re-resolve 后才会按它合并，可先用 tagma plan 预览",
   identifier_added_during_reresolution: "正在重新解析身份，请完成后再为数据表“{table}”添加客户标识",

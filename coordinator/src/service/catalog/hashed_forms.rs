@@ -1,81 +1,96 @@
-//! What a new hashed form of an identifier type requires, and what its author must know.
+//! What a hashed form of an identifier type requires before people and rows get its digests.
 
 use tagma_core::{
-    Message,
+    ErrorKind, Message,
     access::Permission,
-    catalog::{ApplyDocuments, Purpose},
+    catalog::{ApplyDocuments, Catalog, Purpose},
     message,
+    schema::{IdentifierType, Name, TableSchema},
 };
 
 use crate::{
-    error::Result,
+    error::{Error, Result},
     service::{Context, authz::View},
 };
 
-/// Returns warnings about the hashed forms that the documents add.
+/// Checks the hashed forms that the documents add or begin to use. Returns a notice if they start a
+/// re-resolution.
 ///
 /// # Errors
-/// PermissionDenied if the caller may not re-resolve people, as such a form does if any exist.
+/// PermissionDenied if the caller may not re-resolve people, as a new form does if any exist.
+/// Conflict if a table could bring digests that earlier requests do not cover.
 pub(super) fn check_new_forms(
     context: &Context,
     view: &View,
     documents: &ApplyDocuments,
-) -> Result<Vec<Message>> {
+) -> Result<Option<Message>> {
     let catalog = view.whole();
     let forms = catalog.new_hashed_forms(documents);
-    let mut warnings = Vec::new();
-    if forms.is_empty() {
-        return Ok(warnings);
+    let reresolves = !forms.is_empty() && catalog.people.created > 0;
+    if reresolves {
+        context.caller.require(Permission::EditIdentity)?;
+    }
+    if let Some(name) = unconfirmed_form(catalog, documents)
+        && has_requests(context, catalog)
+    {
+        let message = message!(
+            "hashed_form_unconfirmed",
+            "no table can use identifier type `{name}` yet, because erasures, refusals and static \
+             lists from before its declaration do not cover its digests: declare it without a \
+             table, repeat them with the plain values, and then add `confirmed: true` to it",
+            name
+        );
+        return Err(Error::new(ErrorKind::Conflict, message));
     }
     let names = Vec::from_iter(forms.iter().map(|form| form.name.as_str())).join("`, `");
-    if catalog.people.created > 0 {
-        context.caller.require(Permission::EditIdentity)?;
-        warnings.push(message!(
+    Ok(reresolves.then(|| {
+        message!(
             "hashed_form_reresolves",
             "declaring `{names}` starts a re-resolution, which gives existing people their digests \
              and applies all current identifier rules to them",
             names
-        ));
-    }
-    if context.directory.snapshot().has_suppressions() {
-        warnings.push(message!(
-            "hashed_form_misses_erased",
-            "earlier erasures do not suppress the digests of `{names}`, because the erased values \
-             are gone: repeat `tagma privacy erase` with the plain values and the same --suppress \
-             before you load digests",
-            names
-        ));
-        let mut known = forms.iter();
-        if known.any(|form| catalog.identifiers.contains_key(&form.name)) {
-            warnings.push(message!(
-                "hashed_form_has_erased_digests",
-                "a person who has the plain value of an erased digest of `{names}` is not erased, \
-                 but their rows with that value are suppressed: erase them by the plain value",
-                names
-            ));
+        )
+    }))
+}
+
+/// A hashed form that is not confirmed, and that gets its first table. If a type with tables
+/// becomes a hashed form, they count as its first.
+fn unconfirmed_form<'a>(catalog: &'a Catalog, documents: &'a ApplyDocuments) -> Option<&'a Name> {
+    let added = catalog.new_hashed_forms(documents);
+    let declared = |known: &'a IdentifierType| {
+        let new = documents
+            .identifiers
+            .iter()
+            .find(|new| new.name == known.name);
+        new.filter(|_| !documents.keep_identifiers).unwrap_or(known)
+    };
+    let known = catalog.identifiers.values().map(declared);
+    let mut types = added.iter().copied().chain(known);
+    let found = types.find(|form| {
+        if form
+            .hash_of
+            .as_ref()
+            .is_none_or(|hash_of| hash_of.confirmed)
+        {
+            return false;
         }
-    }
-    // Frozen segments and lookalike lists have OneIDs, which need no digests.
-    let lists = view.visible().lists.iter();
-    let lists = lists.filter(|(_, list)| list.current().is_some_and(|own| own.identifiers > 0));
-    let lists = Vec::from_iter(lists.map(|(name, _)| name.as_str())).join("`, `");
-    if !lists.is_empty() {
-        warnings.push(message!(
-            "hashed_form_misses_lists",
-            "the static lists `{lists}` do not match people who have only a digest of `{names}`: \
-             write them again, especially those that exclude people",
-            lists,
-            names
-        ));
-    }
+        let uses = |table: &TableSchema| table.identifiers.iter().any(|one| one.0 == form.name);
+        let tables = catalog.tables.values();
+        if tables.filter_map(|table| table.current()).any(uses) {
+            added.iter().any(|new| new.name == form.name)
+        } else {
+            documents.tables.iter().any(uses)
+        }
+    });
+    found.map(|form| &form.name)
+}
+
+/// Whether anything is stored by hashes of plain values, from which no digest can be computed.
+fn has_requests(context: &Context, catalog: &Catalog) -> bool {
     let has_refusals = |purpose| !catalog.refusals(purpose).parts.is_empty();
-    if Purpose::ALL.into_iter().any(has_refusals) {
-        warnings.push(message!(
-            "hashed_form_misses_refusals",
-            "earlier refusals of identifiers that no person has now do not cover the digests of \
-             `{names}`: repeat `tagma privacy refuse` with the plain values",
-            names
-        ));
-    }
-    Ok(warnings)
+    // Frozen segments and lookalike lists have OneIDs, which need no digests.
+    let mut lists = catalog.lists.values().filter_map(|list| list.current());
+    context.directory.snapshot().has_suppressions()
+        || Purpose::ALL.into_iter().any(has_refusals)
+        || lists.any(|list| list.identifiers > 0)
 }

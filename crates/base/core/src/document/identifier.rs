@@ -123,6 +123,9 @@ impl fmt::Display for IdentifierSpec {
             if let Some(spelling) = hash_of.spelling {
                 writeln!(f, "spelling: {}", spelling.name())?;
             }
+            if hash_of.confirmed {
+                writeln!(f, "confirmed: true")?;
+            }
         }
         if let Some(limit) = &self.limit {
             writeln!(f, "limit: {limit}")?;
@@ -198,6 +201,11 @@ fn hash_of(fields: &mut Fields<'_>, normalize: Normalizer) -> Option<HashOf> {
         let hint = "set `hash_of` to the type of the phone numbers that are hashed";
         fields.fault(spelling_line, "`spelling` requires `hash_of`", hint);
     }
+    let (confirmed, confirmed_line) = fields.flag("confirmed").unwrap_or_default();
+    if confirmed && !is_hashed {
+        let hint = "remove it: only a hashed form needs a confirmation";
+        fields.fault(confirmed_line, "`confirmed` requires `hash_of`", hint);
+    }
     let (identifier, line) = fields.optional_name("hash_of")?;
     if !normalize.is_digest() {
         let hint = "set `normalize: md5` or `normalize: sha256`";
@@ -213,6 +221,7 @@ fn hash_of(fields: &mut Fields<'_>, normalize: Normalizer) -> Option<HashOf> {
     Some(HashOf {
         identifier,
         spelling,
+        confirmed,
     })
 }
 

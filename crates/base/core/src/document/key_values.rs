@@ -82,6 +82,7 @@ impl Definition for IdentifierType {
                     .spelling
                     .map(|one| ("spelling", one.name().to_owned())),
             );
+            said.extend(hash_of.confirmed.then(|| ("confirmed", "true".to_owned())));
         }
         said.push(("priority", priority.to_string()));
         said.extend(optional("limit", limit.map(|limit| limit.to_string())));

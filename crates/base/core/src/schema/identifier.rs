@@ -93,6 +93,10 @@ pub struct HashOf {
     pub identifier: Name,
     /// `None` unless the plain type has phone numbers: the normalized value is hashed.
     pub spelling: Option<PhoneSpelling>,
+    /// Whether a user has confirmed that digests may be loaded, although erasures, refusals and
+    /// static lists from before the declaration lack them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub confirmed: bool,
 }
 
 /// Which values of a type count against its limit.
@@ -171,6 +175,16 @@ impl IdentifierType {
         hash_of.is_some_and(|hash_of| hash_of.identifier == *plain)
     }
 
+    /// Whether both types are hashed forms that give every value the same digest.
+    pub fn is_same_form(&self, other: &Self) -> bool {
+        let (Some(own), Some(theirs)) = (&self.hash_of, &other.hash_of) else {
+            return false;
+        };
+        self.normalize == other.normalize
+            && own.identifier == theirs.identifier
+            && own.spelling == theirs.spelling
+    }
+
     /// This type with the priority and limits of `other`.
     #[must_use]
     pub fn with_rules_of(&self, other: &Self) -> Self {
@@ -187,7 +201,9 @@ impl IdentifierType {
     /// The feature level from which every coordinator interprets this type in the same way.
     pub fn level(&self) -> u32 {
         let has_new_keys = self.sharing_limit.is_some() || !self.allowed.is_empty();
-        if self.normalize.is_digest() {
+        if self.hash_of.as_ref().is_some_and(|form| form.confirmed) {
+            crate::catalog::SAFE_DEFAULTS_LEVEL
+        } else if self.normalize.is_digest() {
             Self::DIGESTS_LEVEL
         } else if self.normalize_version > 1 || has_new_keys {
             Self::VERSION_2_LEVEL

@@ -67,7 +67,7 @@ impl Catalog {
         else {
             return Ok(());
         };
-        if known.hash_of == new.hash_of && known.normalize == new.normalize {
+        if known.is_same_form(new) {
             return Ok(());
         }
         let message = message!(
@@ -89,8 +89,7 @@ impl Catalog {
     ) -> Result<&IdentifierType, Refusal> {
         let (name, plain) = (&form.name, &hash_of.identifier);
         let mut others = self.identifiers.values().filter(|one| one.name != *name);
-        let same =
-            others.find(|one| one.hash_of == form.hash_of && one.normalize == form.normalize);
+        let same = others.find(|one| one.is_same_form(form));
         let declared = self.declared_identifier(plain.as_str());
         let Some(declared) = declared.filter(|one| !one.normalize.is_digest()) else {
             let message = message!(
