@@ -41,6 +41,27 @@ fn the_time_zone_is_chosen_before_the_first_table_and_outlives_the_flag() -> Res
 }
 
 #[test]
+fn a_new_server_takes_the_zone_of_its_machine_and_quiet_hours_need_one() -> Result<()> {
+    for (machine, expected) in [("Asia/Shanghai", "Asia/Shanghai"), ("Etc/UTC", "UTC")] {
+        let variables = vec![("TZ".to_owned(), machine.to_owned())];
+        let server = Server::start_configured(&["--shards", "1"], variables, None, |_| Ok(()))?;
+        assert_eq!(zone(server.client())?["timezone"], expected);
+        let file = server.folder().join("night.yaml");
+        let hours = json!({"from": "20:00", "to": "08:00"});
+        let channel = json!({"channel": "night", "kind": "sandbox", "quiet_hours": hours});
+        fs::write(&file, channel.to_string())?;
+        let apply = ["apply", "-f", &file.display().to_string()];
+        if expected == "UTC" {
+            let refused = server.client().refused(&apply)?;
+            assert!(refused.message.contains("need a time zone"), "{refused:?}");
+            server.client().ask(&["cluster", "timezone", "UTC"])?;
+        }
+        server.client().ask(&apply)?;
+    }
+    Ok(())
+}
+
+#[test]
 fn a_failed_channel_test_is_kept_until_an_edit_or_a_good_test() -> Result<()> {
     let mut server = Server::start_with(&["--shards", "1"])?;
     let (file, exports) = (server.folder().join("c.yaml"), server.folder().join("out"));

@@ -8,8 +8,6 @@ use super::store::{Customer, Store};
 const DOCUMENTS: &str = "
 {channel: box, kind: sandbox}
 ---
-{channel: night, kind: sandbox, quiet_hours: {from: '01:00', to: '01:01'}}
----
 {channel: local, kind: sandbox, quiet_hours: {from: '01:00', to: '01:01', timezone: Asia/Tokyo}}
 ---
 {tag: born, first: {table: orders, value: date}}
@@ -47,7 +45,6 @@ fn every_launch_reports_its_warnings_and_a_campaign_explains_itself() -> Result<
         (&["members", MISSPELLED, "--out", &out], unknown),
         (&["segment", "freeze", MISSPELLED, "--as", "few"], unknown),
         (&["campaign", "start", "offer"], unknown),
-        (&deliver("TRUE", "night", "--dry-run"), "are in UTC"),
         (
             &deliver("days_until_anniversary(born) = 0", "box", "--dry-run"),
             "1200 people have the date 2026-01-02",

@@ -176,6 +176,32 @@ fn messages_and_branches_read_the_present_values_of_their_own_line() -> Result<(
 }
 
 #[test]
+fn a_cancelled_status_ends_an_entry_on_its_table_unless_the_journey_asks_for_it() -> Result<()> {
+    with_shop(|shop| {
+        let at = now()?;
+        let steps = |column| format!("steps: [{GATE}, {}]", send(column));
+        start(shop, "table: sales, where: line = 1, key: id", &steps("id"))?;
+        let void = "table: sales, where: status = 'void', key: id";
+        let sorry = steps("status");
+        shop.apply(&format!(
+            "{{campaign: sorry, start: {{event: {{{void}}}}}, {sorry}}}"
+        ))?;
+        shop.run("campaign start sorry", &[])?;
+        load(shop, at, "M0,a,1,paid M1,b,1,paid")?;
+        expect_counts(shop, 2, 2)?;
+        load(shop, at, "M0,a,1,shipped M1,b,1,void")?;
+        wait_until("the cancellation starts an entry", || {
+            let shown = shop.run("campaign show sorry", &[])?;
+            let has_entry = shown["entered"] == 1;
+            Ok(has_entry.then_some(()).ok_or(shown.to_string()))
+        })?;
+        open_gate(shop)?;
+        expect_counts(shop, 2, 0)?;
+        expect_texts(shop, &["a to 0", "void to 1"])
+    })
+}
+
+#[test]
 fn a_payment_prevents_its_reminder() -> Result<()> {
     with_shop(|shop| {
         let at = now()?;
@@ -209,7 +235,11 @@ fn a_payment_in_the_second_of_its_order_ends_the_wait() -> Result<()> {
         let wait = "{wait_for: {table: bills, where: status = 'paid', key: id, timeout: 1d, \
                     then: '3'}, next: end}";
         let steps = format!("steps: [{GATE}, {wait}, {}]", send("id"));
-        start(shop, "table: bills, where: status = 'new', key: id", &steps)?;
+        let event = "table: bills, where: status = 'new', key: id";
+        let rejected = start(shop, event, &steps).err();
+        let rejected = rejected.map(|error| format!("{error:#}"));
+        assert!(rejected.is_some_and(|error| error.contains("`start.event.cancel`")));
+        start(shop, &format!("{event}, cancel: FALSE"), &steps)?;
         let at = print_timestamp(now()?);
         let header = "member_no,id,status,at";
         shop.load(

@@ -26,7 +26,7 @@ kind: bool
 manual: true
 ---
 campaign: booked
-start: {event: {table: bookings, where: status = 'booked', key: id}}
+start: {event: {table: bookings, where: status = 'booked', key: id, cancel: 'FALSE'}}
 steps:
   - send: {channel: hook, content: {text: 'Booking {{ event.id }} at {{ event.store }}'}}
   - wait_for: {table: visits, key: booking, timeout: 1d, then: '3'}

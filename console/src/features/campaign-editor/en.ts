@@ -81,6 +81,8 @@ export const en = {
   "start.perPerson": "Person",
   "start.cancel": "Cancelled when",
   "start.cancelByStatus": "It is cancelled, refunded or deleted",
+  "start.cancelByEventStatus": "A business event says so, or its row is deleted",
+  "start.neverCancelled": "No change of the row cancels it",
   "start.cancelByDeletion": "Its row is deleted",
   "start.maxAge": "Ignore events older than",
   "start.maxAgeNote": "Keeps an import of old data from starting journeys.",

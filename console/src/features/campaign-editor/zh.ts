@@ -82,6 +82,8 @@ export const zh: Translation<typeof en> = {
   "start.perPerson": "每位客户",
   "start.cancel": "取消条件",
   "start.cancelByStatus": "已取消、已退款或被删除时",
+  "start.cancelByEventStatus": "业务事件判定为已取消，或记录被删除时",
+  "start.neverCancelled": "记录的任何变化都不算取消",
   "start.cancelByDeletion": "仅在记录被删除时",
   "start.maxAge": "事件有效期",
   "start.maxAgeNote": "导入时已超过有效期的事件不会触发，避免历史数据误触达。",

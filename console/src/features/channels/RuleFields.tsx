@@ -15,6 +15,7 @@ import { MEDIA, mediumKey } from "@/features/consent-columns/columns";
 import { useT as useConsentT } from "@/features/consent-columns/texts";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
 import { useCommon } from "@/i18n";
+import { useFormat } from "@/i18n/format";
 import { useZoneLabel } from "@/ui/zoneLabel";
 import { type ChannelDocument, isAdPlatform, isThirdParty } from "./document";
 import { useT } from "./texts";
@@ -108,8 +109,12 @@ function PriceInput({ document, set }: Pick<Props, "document" | "set">) {
 
 export function RuleFields({ document, set, sends, isGeneric }: Props) {
   const consentT = useConsentT();
-  const [t, zone] = [useT(), useZoneLabel()];
+  const t = useT();
   const { quiet_hours: quiet, caps = [], rate = [] } = document;
+  // UTC is only the default of a cluster, so quiet hours then need a zone of their own.
+  const isUtc = useFormat().zone === "UTC";
+  const timezone = isUtc ? Intl.DateTimeFormat().resolvedOptions().timeZone : undefined;
+  const zone = useZoneLabel(quiet ? quiet.timezone : timezone);
   return (
     <>
       {(isGeneric || document.medium) && (
@@ -146,7 +151,9 @@ export function RuleFields({ document, set, sends, isGeneric }: Props) {
           description={t("quiet.note", { zone })}
           checked={quiet !== undefined}
           onChange={({ target }) =>
-            set({ quiet_hours: target.checked ? { from: "20:00", to: "08:00" } : undefined })
+            set({
+              quiet_hours: target.checked ? { from: "20:00", to: "08:00", timezone } : undefined,
+            })
           }
         />
       )}

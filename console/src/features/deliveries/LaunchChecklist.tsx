@@ -11,16 +11,7 @@ import { Loaded } from "@/ui/Loaded";
 import { Warnings } from "@/ui/Warnings";
 import { useT } from "./texts";
 
-const TOPICS = [
-  "audience",
-  "tags",
-  "sources",
-  "consent",
-  "goal",
-  "coupons",
-  "variables",
-  "quiet_hours",
-] as const;
+const TOPICS = ["audience", "tags", "sources", "consent", "goal", "coupons", "variables"] as const;
 
 /** A dialog disables its confirmation while this loads, so that no warning comes too late. */
 export function useLaunchCheck(subject: CheckLaunchRequest["subject"] | undefined) {

@@ -11,7 +11,6 @@ export const en = {
   "check.goal": "Conversion goal",
   "check.coupons": "Coupon stock",
   "check.variables": "Template variables",
-  "check.quiet_hours": "Time zone of quiet hours",
   title: "Deliveries",
   "new": "New delivery",
   newest: "The newest {{count}} deliveries",

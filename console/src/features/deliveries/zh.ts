@@ -14,7 +14,6 @@ export const zh: Translation<typeof en> = {
   "check.goal": "转化目标",
   "check.coupons": "券码库存",
   "check.variables": "模板变量",
-  "check.quiet_hours": "免打扰时段的时区",
   title: "触达",
   "new": "新建触达",
   newest: "最近 {{count}} 次触达",

@@ -1,6 +1,6 @@
 // The last step: the dry run, the send time, and the button that starts the delivery.
 
-import { Button, Checkbox, Group, Stack, TextInput } from "@mantine/core";
+import { Button, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { newId, useRpc, write } from "@/api";
@@ -44,8 +44,6 @@ async function create(json: string, maxAudience: bigint) {
   sessionStorage.removeItem(UNCONFIRMED);
   return delivery;
 }
-
-const isAboutBuyers = ({ id }: { id: string }) => id === "delay_suggests_skip_converted";
 
 interface Props {
   spec: DeliverySpec;
@@ -107,13 +105,6 @@ export function Review({ spec, mode, set, back }: Props) {
         <ExpiryInput value={spec.expires} onChange={(expires) => set({ expires })} />
       )}
       {suggestions && <Warnings of={suggestions} />}
-      {spec.goal && (spec.skip_converted || current?.suggestionDetails.some(isAboutBuyers)) && (
-        <Checkbox
-          label={t("skipConverted")}
-          checked={spec.skip_converted ?? false}
-          onChange={({ target }) => set({ skip_converted: target.checked || undefined })}
-        />
-      )}
       {!confirming && <ErrorNotice error={start.error} />}
       <Group gap="xs" justify="flex-end">
         {back}

@@ -276,8 +276,8 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
             {step === "measure" && spec.goal && (
               <Checkbox
                 label={t("skipConverted")}
-                checked={spec.skip_converted ?? false}
-                onChange={({ target }) => set({ skip_converted: target.checked || undefined })}
+                checked={spec.skip_converted ?? purposeOf(spec) === "marketing"}
+                onChange={({ target }) => set({ skip_converted: target.checked })}
               />
             )}
             {step === "review" && <Review {...{ spec, mode, set, back }} />}

@@ -50,6 +50,8 @@ export default {
   invalid_address_source: "联系方式和员工须来自一个标签，或“表名.字段名”",
   staff_not_applicable: "只有面向企业微信客户的渠道可以设置员工",
   staff_required: "同步企业微信标签需要指定员工字段",
+  quiet_hours_need_zone:
+    "集群使用的是默认的 UTC 时区，请为渠道“{channel}”的免打扰时段选择客户所在的时区",
   invalid_quiet_hours: "免打扰时段的开始和结束时间不能相同",
   sync_has_no_limits: "同步人群的渠道不能设置免打扰时段或频次上限",
   cap_too_low: "频次上限至少为 1 条",

@@ -39,10 +39,6 @@ export default {
   because_step_removed: "该步骤已被移除",
   delay_suggests_expires:
     "免打扰时段或发送限速会使消息最多延迟约 {hours} 小时。如果届时内容可能过时，请设置有效期",
-  delay_suggests_skip_converted:
-    "等待发送期间已购买的客户仍会收到消息。如需跳过他们，请设置转化目标，并选择已转化的客户不再发送",
-  reminder_suggests_expires:
-    "渠道“{channel}”的免打扰时段可能使提醒在约定时间之后才发出，请为消息设置有效期",
   campaign_new_texts:
     "活动“{name}”已经启动：步骤 {steps} 的新内容从下一条消息起生效，也适用于已进入的客户",
   campaign_key_fixed:

@@ -15,7 +15,6 @@ export default {
   launch_few_coupons: "券码池“{pool}”只剩 {codes:number} 个券码，用完后发送会暂停",
   launch_caps_after_restore:
     "集群是从备份恢复的，渠道“{channel}”的频次上限未计入备份之后发出的消息。请排除这些消息的接收人，或等待 {hours:number} 小时",
-  launch_quiet_hours_in_utc: "渠道“{channel}”的免打扰时段按默认的 UTC 时间计算，请为其选择时区",
   launch_unfit_variable:
     "至少 {people:number} 人的变量“{name}”是网址或超过 {limit:number} 个字符，会被服务商拒绝",
   launch_long_variable:

@@ -1,6 +1,6 @@
 //! CampaignService.
 
-use tagma_delivery::campaign::{CampaignInfo, CampaignSpec, approval_warning, cancel_warning};
+use tagma_delivery::campaign::{CampaignInfo, CampaignSpec, approval_warning};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::{approvals, campaign_progress};
@@ -73,8 +73,6 @@ pub(super) async fn save_campaign(
         (Some(saved), edit)
     };
     let mut warnings = Vec::from_iter(access.task_warning(&spec));
-    warnings.extend(cancel_warning(&context.catalog(), &spec));
-    warnings.extend(engine.expiry_suggestions(&spec));
     warnings.extend(approval_warning(context.catalog().records.iter(), &spec)?);
     let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
     Ok(pb::SaveCampaignResponse {
@@ -99,7 +97,6 @@ pub(super) async fn control_campaign(
     if request.action == "start" && known.started.is_none() {
         let spec = CampaignSpec::parse(&known.json)?;
         warnings = enforce_launch_check(context, Launch::Campaign(&spec)).await?;
-        warnings.extend(engine.expiry_suggestions(&spec));
     } else if ["start", "resume"].contains(&request.action.as_str()) {
         warnings = engine.campaign_caps_warnings(&known);
     }

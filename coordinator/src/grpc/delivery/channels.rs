@@ -21,6 +21,7 @@ use crate::{
     service::{
         Context,
         delivery::{LeaderEngine, Lifted, lift_refusals, person_consent, person_history},
+        launch::check_quiet_hours,
     },
 };
 
@@ -71,6 +72,9 @@ pub(super) async fn save_channel(
     let is_unchanged = old.is_ok_and(|old| old.document == document);
     if entered.is_empty() || !is_unchanged {
         context.authorize_channel_edit(&document.name)?;
+    }
+    if !is_unchanged {
+        check_quiet_hours(&context.catalog(), &document)?;
     }
     let saved = engine
         .save_channel_with_secrets(&request.json, request.revision, &entered)

@@ -11,7 +11,7 @@ use crate::{
     service::{
         Context,
         delivery::LeaderEngine,
-        launch::{Launch, delivery_warnings, enforce_launch_check},
+        launch::{Launch, delivery_warnings, enforce_launch_check, reject_ambiguous},
         policy::refuse_deprecated_in_delivery,
     },
 };
@@ -24,6 +24,7 @@ pub(super) async fn plan_delivery(
     let spec = DeliverySpec::from_json(&request.json)?;
     context.delivery_access().await.check_delivery(&spec)?;
     refuse_deprecated_in_delivery(context, &spec).await?;
+    reject_ambiguous(context, Launch::Delivery(&spec)).await?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
     let coupons = plan.coupons.into_iter().map(|need| pb::CouponNeed {
         pool: need.pool,

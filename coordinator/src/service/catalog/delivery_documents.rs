@@ -31,7 +31,9 @@ use super::{
 use crate::{
     error::Result,
     service::{
-        Context, connector, slots, snapshots,
+        Context, connector,
+        launch::check_quiet_hours,
+        slots, snapshots,
         staging::{staged::StagedCatalog, takeover::takeover_warning},
     },
 };
@@ -124,7 +126,6 @@ impl DeliveryDocuments {
             access.authorize_repository_campaigns()?;
             access.check_campaign(spec)?;
             warnings.extend(access.task_warning(spec));
-            warnings.extend(campaign::cancel_warning(catalog, spec));
             warnings.extend(campaign::approval_warning(catalog.records.iter(), spec)?);
             refuse_deprecated_in_campaign(context, spec).await?;
             if let Some(stored) = stored {
@@ -176,6 +177,7 @@ impl DeliveryDocuments {
             let change = channel::stage_document(catalog.records.iter(), &new.to_json())?;
             if change.is_some() {
                 context.caller.require(Permission::ManageChannels)?;
+                check_quiet_hours(catalog, new)?;
                 warnings.extend(address_warnings(new, catalog, documents));
             }
             if known

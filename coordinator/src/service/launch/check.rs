@@ -12,12 +12,13 @@ use tagma_core::{
 };
 use tagma_delivery::{
     ControlGroup, DELIVERY_POLICY_KEY, DeliveryPolicy, Engine,
-    campaign::{CampaignSpec, Start, Step, cancel_warning},
+    campaign::{CampaignSpec, Start, Step},
     inputs::DeliveryInputs,
     spec::{DeliverySpec, Goal},
 };
 
 use super::{
+    ambiguity::reject_ambiguous,
     audience::{counted, late_sources, placeholder_date, recurring_dates},
     omissions::{ExportUse, refusing_marketing},
 };
@@ -118,11 +119,13 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
 /// The warnings of a launch that is about to happen, followed by suggestions.
 ///
 /// # Errors
-/// Only under a strict policy: Invalid if there are warnings, and those of [`check_launch`].
+/// Those of [`reject_ambiguous`]. Under a strict policy, also Invalid if there are warnings, and
+/// those of [`check_launch`].
 pub(crate) async fn enforce_launch_check(
     context: &Context,
     launch: Launch<'_>,
 ) -> Result<Vec<Message>> {
+    reject_ambiguous(context, launch).await?;
     let is_strict = is_strict(context)?;
     // The warnings say how many people have a value.
     let may_count = context.caller.allows(Permission::Count);
@@ -226,7 +229,6 @@ impl Checker<'_> {
         let mut people = self
             .inputs(DeliveryInputs::of_campaign(spec), yearly)
             .await?;
-        self.add("audience", cancel_warning(&self.point.catalog, spec));
         if matches!(spec.start, Start::Enters(_) | Start::Event(_)) {
             // How many will enter is unknown.
             people = 1;
@@ -396,18 +398,6 @@ impl Checker<'_> {
         }
         let suggestions = engine.limit_suggestions(&author, spec, people).await?;
         self.suggest(suggestions);
-        if let Some(hours) = &channel.quiet_hours {
-            let is_unchosen = hours.timezone.is_none()
-                && self.point.cluster_zone == "UTC"
-                && self.point.catalog.earlier_zones.is_empty();
-            let warning = message!(
-                "launch_quiet_hours_in_utc",
-                "the quiet hours of channel `{channel}` are in UTC, the cluster's default: set \
-                 their `timezone`",
-                channel = channel.name
-            );
-            self.add("quiet_hours", is_unchosen.then_some(warning));
-        }
         Ok(())
     }
 }

@@ -103,7 +103,7 @@ pub mod reason {
     pub const RECALLED: &str = "recalled";
     /// The entry is that of a person whom an undo removed, and a later load created again.
     pub const RELOADED: &str = "reloaded";
-    /// The message waited for longer than `expires`.
+    /// The message waited for longer than `expires`, or past the date that it reminds of.
     pub const EXPIRED: &str = "expired";
     /// In a retry: the coupon code of the failed message has expired.
     pub const COUPON_EXPIRED: &str = "coupon_expired";

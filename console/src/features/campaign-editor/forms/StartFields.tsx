@@ -1,5 +1,5 @@
 // When people enter a campaign.
-import { Chip, Group, Input, Select, Stack, Text, TextInput } from "@mantine/core";
+import { Checkbox, Chip, Group, Input, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { isBusinessEvent, useRowSources } from "@/api/businessEvents";
 import { useSegments } from "@/api/catalog";
@@ -18,6 +18,9 @@ import { useZoneLabel } from "@/ui/zoneLabel";
 import { useT } from "../texts";
 import type { FormProps } from "./props";
 import { ColumnInput, RowsInput } from "./RowsInput";
+
+/** The `cancel` that no row matches. */
+const NEVER = "FALSE";
 
 const NEW_STARTS = {
   once: { once: true },
@@ -55,7 +58,10 @@ function EventFields({ value, onChange, checked }: Props<StartEvent>) {
       return found.columns.find(({ name }) => name === "occurrence")?.name;
     return found?.key.length === 1 ? found.key[0] : undefined;
   }
+  const isKeyed = tables?.some((each) => each.name === value.table && each.kind === "keyed");
   const hasStatuses = tables?.some((each) => each.name === value.table && isBusinessEvent(each));
+  const isNeverCancelled = value.cancel?.toUpperCase() === NEVER;
+  const byStatus = isKeyed ? "start.cancelByEventStatus" : "start.cancelByDeletion";
   return (
     <>
       <RowsInput
@@ -82,12 +88,23 @@ function EventFields({ value, onChange, checked }: Props<StartEvent>) {
             value={value.key}
             onChange={(key) => onChange({ ...value, key })}
           />
-          <RowsInput
-            label={t("start.cancel")}
-            anyRow={t(hasStatuses ? "start.cancelByStatus" : "start.cancelByDeletion")}
-            value={{ table: value.table, where: value.cancel }}
-            onChange={({ where }) => onChange({ ...value, cancel: where })}
-          />
+          {!isNeverCancelled && (
+            <RowsInput
+              label={t("start.cancel")}
+              anyRow={t(hasStatuses ? "start.cancelByStatus" : byStatus)}
+              value={{ table: value.table, where: value.cancel }}
+              onChange={({ where }) => onChange({ ...value, cancel: where })}
+            />
+          )}
+          {(isKeyed || isNeverCancelled) && (
+            <Checkbox
+              label={t("start.neverCancelled")}
+              checked={isNeverCancelled}
+              onChange={({ target }) =>
+                onChange({ ...value, cancel: target.checked ? NEVER : undefined })
+              }
+            />
+          )}
           <div>
             <SpanInput
               label={t("start.maxAge")}

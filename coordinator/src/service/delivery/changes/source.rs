@@ -7,7 +7,7 @@ use futures::{StreamExt, stream::BoxStream};
 use tagma_core::{
     ErrorKind, OneId, ToMessage, Value,
     business_event::{
-        Branch, BusinessEvent, EventRead, Lines,
+        Branch, BusinessEvent, EventRead, Lines, cancellation,
         columns::{CLASS, IS_COUNTED, ORDER_AMOUNT},
         expand,
     },
@@ -128,6 +128,19 @@ pub(in crate::service::delivery) fn appended_origin(table: &Name, value: &Value)
     }
 }
 
+/// What cancels a row of a `keyed` table without a condition: the statuses of its business events.
+fn cancel_by_status(
+    reader: &PeopleReader,
+    query: &EventQuery,
+    table: &TableSchema,
+) -> Option<String> {
+    let expected = Vec::from_iter(query.expected.as_ref()?.iter().map(String::as_str));
+    let point = &reader.point;
+    let condition = cancellation(&point.catalog, point.index, &table.name, &expected);
+    let condition = condition.filter(|_| table.kind == TableKind::Keyed)?;
+    Some(condition.to_string())
+}
+
 impl Source {
     /// The tables of a query. Checks every name against what the reader's caller may see.
     pub(in crate::service::delivery) fn all(
@@ -145,7 +158,9 @@ impl Source {
         };
         let mut columns = vec![NULL.to_owned(); ENTRY_KEY + 1];
         columns[MATCHES] = condition(query.filter.as_ref(), "TRUE")?;
-        columns[CANCELLED] = condition(query.cancel.as_ref(), "FALSE")?;
+        let cancel = query.cancel.clone();
+        let cancel = cancel.or_else(|| cancel_by_status(reader, query, &view));
+        columns[CANCELLED] = condition(cancel.as_ref(), "FALSE")?;
         if let Some(key) = &query.key {
             columns[ENTRY_KEY] = column(key)?;
         }

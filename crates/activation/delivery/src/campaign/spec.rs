@@ -95,7 +95,8 @@ pub struct EventStart {
     /// A row whose time is older than this starts nothing. `None`: one day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_age: Option<Span>,
-    /// Condition on the row that ends its entry. A business event's statuses also do.
+    /// Condition on the row that ends its entry. `None`: the statuses of the table's business
+    /// events. Those of a business event in `table` always do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancel: Option<String>,
 }

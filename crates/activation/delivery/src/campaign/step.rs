@@ -256,6 +256,11 @@ impl Step {
         kinds.into_iter().flatten()
     }
 
+    /// Whether people can stay at the step for some time.
+    pub fn is_wait(&self) -> bool {
+        self.wait.is_some() || self.wait_for.is_some() || self.wait_until.is_some()
+    }
+
     /// The step's message, and then its fallback.
     pub fn messages(&self) -> impl Iterator<Item = &Message> {
         let first = self.send.as_ref().or(self.alert.as_ref());

@@ -13,6 +13,7 @@ use super::{
     addresses::{AddressReader, has_customer_addresses},
     entry_index::EntryIndex,
     events::MessageEvent,
+    reminder::late_reminders,
     state::Run,
 };
 use crate::{CampaignStep, Engine, Field, Host, Person, Result, channel::OpenChannel, reason};
@@ -71,7 +72,8 @@ impl StepRules {
         events: &[MessageEvent],
     ) -> Result<Vec<Veto>> {
         let host = &*engine.host;
-        let step = engine.load_delivery(id)?.header.step;
+        let header = engine.load_delivery(id)?.header;
+        let step = header.step;
         let run = match &step {
             Some(step) => Run::read(host, &step.campaign)?,
             None => None,
@@ -86,8 +88,8 @@ impl StepRules {
         let events = people.iter().zip(events).filter(|one| one.0.is_some());
         let events = Vec::from_iter(events.map(|one| one.1));
         let mut vetoes = vec![None; existing.len()];
+        let oneids = Vec::from_iter(existing.iter().map(|person| person.oneid));
         if let Some(exit) = run.spec.exit.as_ref().filter(|_| !existing.is_empty()) {
-            let oneids = Vec::from_iter(existing.iter().map(|person| person.oneid));
             let fields = [Field::Condition(exit.clone())];
             let found = host.read(&run.author, &oneids, &fields).await?;
             for (veto, person) in vetoes.iter_mut().zip(found) {
@@ -95,6 +97,12 @@ impl StepRules {
                     Some(one) => (one.values == [Value::Bool(true)]).then_some(reason::EXIT),
                     None => Some(reason::GONE),
                 };
+            }
+        }
+        if header.spec.expires.is_none() {
+            let late = late_reminders(host, &run, step.step as usize - 1, &oneids, &events);
+            for (veto, is_late) in vetoes.iter_mut().zip(late.await?) {
+                *veto = veto.or(is_late.then_some(reason::EXPIRED));
             }
         }
         let started = existing.iter().zip(&events);

@@ -115,7 +115,7 @@ impl Engine {
             Mode::Sync => sync::fields(&channel, &spec.synced_tags),
         };
         drop(self.host.scan(author, &spec.audience, &fields).await?);
-        if spec.skip_converted {
+        if spec.skip_converted == Some(true) {
             self.require_level(
                 tagma_core::catalog::BUSINESS_EVENTS_LEVEL,
                 "`skip_converted`",

@@ -1,22 +1,18 @@
-//! Proposes the settings that keep a delayed message from being out of date.
+//! Proposes `expires` for a send whose messages will wait.
 //!
-//! They are no findings of the launch check, because a strict policy must not demand them.
+//! It is no finding of the launch check, because a strict policy must not demand it.
 
 use tagma_channels::Mode;
 use tagma_core::{Message, message, time::MICROS_PER_SECOND};
 
-use crate::{
-    Engine, Result,
-    campaign::{CampaignSpec, Step},
-    spec::DeliverySpec,
-};
+use crate::{Engine, Result, spec::DeliverySpec};
 
 const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
 /// A shorter delay is not worth a setting.
 const DELAY_MIN: i64 = HOUR / 2;
 
 impl Engine {
-    /// Proposes `expires` and `skip_converted` if quiet hours or a rate limit will delay a send.
+    /// Proposes `expires` if quiet hours or a rate limit will delay a send.
     #[tagma_macros::boxed]
     pub async fn delay_suggestions(
         &self,
@@ -49,39 +45,6 @@ impl Engine {
                 hours
             ));
         }
-        if !spec.skip_converted {
-            suggestions.push(message!(
-                "delay_suggests_skip_converted",
-                "people who buy while their message waits still get it: to omit them, set \
-                 `skip_converted` and a `goal`"
-            ));
-        }
         Ok(suggestions)
-    }
-
-    /// Proposes `expires` for each channel whose quiet hours can hold a reminder past its date.
-    pub fn expiry_suggestions(&self, spec: &CampaignSpec) -> Vec<Message> {
-        let mut waits = spec.steps.iter().flat_map(|step| &step.wait_until);
-        if !waits.any(|wait| wait.before.is_some() && !wait.yearly) {
-            return Vec::new();
-        }
-        let messages = spec.steps.iter().flat_map(Step::messages);
-        let lasting = messages.filter(|message| message.expires.is_none());
-        let mut channels = Vec::from_iter(lasting.map(|message| message.channel.as_str()));
-        channels.sort_unstable();
-        channels.dedup();
-        channels.retain(|name| {
-            let view = self.channel_view(name);
-            view.is_ok_and(|view| view.document.quiet_hours.is_some())
-        });
-        let suggestion = |channel: &str| {
-            message!(
-                "reminder_suggests_expires",
-                "the quiet hours of channel `{channel}` can delay a reminder until after its date: \
-                 set `expires` on the message",
-                channel
-            )
-        };
-        channels.into_iter().map(suggestion).collect()
     }
 }

@@ -3,8 +3,22 @@
 use std::collections::HashMap;
 
 use futures::TryStreamExt;
+use tagma_core::catalog::SAFE_DEFAULTS_LEVEL;
 
-use crate::{Engine, Person, Result, reason};
+use crate::{Engine, Person, Result, delivery::Header, reason};
+
+impl Header {
+    /// The time from which a row of the goal skips a person. A campaign has its own rule.
+    fn converted_since(&self, level: u32) -> Option<i64> {
+        if let Some(skips) = self.spec.skip_converted {
+            return skips.then_some(self.created_at);
+        }
+        let is_marketing = self.spec.purpose().is_marketing();
+        let skips = level >= SAFE_DEFAULTS_LEVEL && is_marketing && self.step.is_none();
+        // The audience of a scheduled send is chosen at its start, with the purchases until then.
+        skips.then(|| self.start.send_at.unwrap_or(0).max(self.created_at))
+    }
+}
 
 impl Engine {
     /// For each of `people`, the reason not to send them the message of delivery `id`.
@@ -17,17 +31,13 @@ impl Engine {
         let header = self.load_delivery(id)?.header;
         let control = self.control_group_for(&header.spec, is_alert)?;
         let mut converted = HashMap::new();
-        if let Some(goal) = header
-            .spec
-            .goal
-            .as_ref()
-            .filter(|_| header.spec.skip_converted)
-        {
+        let since = header.converted_since(self.host.feature_level());
+        if let Some((goal, since)) = header.spec.goal.as_ref().zip(since) {
             converted.extend(people.iter().flatten().map(|person| (person.oneid, false)));
-            let until = self.host.now().max(header.created_at) + 1;
+            let until = self.host.now().max(since) + 1;
             let mut pages = self
                 .host
-                .goal_events(&header.author, goal, header.created_at, until)
+                .goal_events(&header.author, goal, since, until)
                 .await?;
             while let Some(rows) = pages.try_next().await? {
                 for row in rows {

@@ -20,6 +20,10 @@ const JSON_BYTES_MAX: usize = 256 << 10;
 /// The templates of a message, by the name of the kind's content field.
 pub type Content = serde_json::Map<String, Json>;
 
+fn optional_flag<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
+    tagma_core::document::flag(from).map(Some)
+}
+
 /// A delivery. The channel's kind decides whether it is a send or a sync.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -47,10 +51,11 @@ pub struct DeliverySpec {
     /// What counts as a conversion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goal: Option<Goal>,
-    /// Whether people who have reached the goal since the send was created are skipped.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(deserialize_with = "tagma_core::document::flag")]
-    pub skip_converted: bool,
+    /// Whether people who have reached the goal since the send was created are skipped. `None`: in
+    /// a marketing send, those who reach it after sending has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "optional_flag")]
+    pub skip_converted: Option<bool>,
     /// When the audience is frozen and sending begins. Without an offset, it is in the cluster's
     /// time zone. `None`: immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -172,7 +172,7 @@ async fn a_journey_credits_what_a_send_does_and_compares_everyone_who_entered() 
 #[tokio::test(start_paused = true)]
 async fn a_send_that_must_wait_gets_suggestions() {
     let cluster = cluster_of(0, 5).await;
-    let settings = json!({"goal": goal(), "skip_converted": true, "expires": "1h"});
+    let settings = json!({"expires": "1h"});
     for (channel, keys, expected) in [
         (
             json!({"quiet_hours": {"from": "21:00", "to": "08:00"}}),
@@ -182,9 +182,9 @@ async fn a_send_that_must_wait_gets_suggestions() {
         (
             json!({"quiet_hours": {"from": "11:00", "to": "15:00"}}),
             json!({}),
-            2,
+            1,
         ),
-        (json!({"rate": [{"people": 2, "per": "1h"}]}), json!({}), 2),
+        (json!({"rate": [{"people": 2, "per": "1h"}]}), json!({}), 1),
         (json!({"rate": [{"people": 2, "per": "1h"}]}), settings, 0),
     ] {
         cluster.channel("main", channel).await;
@@ -444,17 +444,24 @@ async fn the_control_group_gets_no_marketing_and_shows_its_effect() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_waiting_send_can_skip_those_who_have_bought() {
-    let cluster = cluster_of(0, 4).await;
-    cluster
-        .channel("main", json!({"rate": [{"people": 2, "per": "1h"}]}))
-        .await;
-    let id = cluster
-        .deliver(json!({"content": {"text": "a"}, "goal": goal(), "skip_converted": true}))
-        .await;
-    sleep(SETTLE).await;
-    buy(&cluster, oneid(3), 10.0);
-    cluster.skip(DAY).await;
-    cluster.finished(&id).await;
-    assert_eq!(recipients(&cluster, "a"), [0, 1, 2]);
+async fn a_waiting_marketing_send_skips_those_who_have_bought() {
+    for (mut keys, expected) in [
+        (json!({}), &[0, 1, 2][..]),
+        (json!({"skip_converted": false}), &[0, 1, 2, 3]),
+        (json!({"service": true}), &[0, 1, 2, 3]),
+        (json!({"service": true, "skip_converted": true}), &[0, 1, 2]),
+    ] {
+        let cluster = cluster_of(0, 4).await;
+        cluster
+            .channel("main", json!({"rate": [{"people": 2, "per": "1h"}]}))
+            .await;
+        keys["content"] = json!({"text": "a"});
+        keys["goal"] = goal();
+        let id = cluster.deliver(keys).await;
+        sleep(SETTLE).await;
+        buy(&cluster, oneid(3), 10.0);
+        cluster.skip(DAY).await;
+        cluster.finished(&id).await;
+        assert_eq!(recipients(&cluster, "a"), expected);
+    }
 }

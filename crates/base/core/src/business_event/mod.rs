@@ -5,6 +5,7 @@
 
 mod branch_builder;
 mod built_in_metrics;
+mod cancellation;
 mod check;
 pub mod columns;
 mod definition;
@@ -22,6 +23,7 @@ mod typed_lines;
 mod typed_source;
 mod view;
 
+pub use self::cancellation::cancellation;
 pub use self::check::DefinitionError;
 pub use self::definition::{
     BusinessEvent, EventKind, EventSource, NO_TIME, ORDER_NOT_COUNTED, Refunds, SourceLines,

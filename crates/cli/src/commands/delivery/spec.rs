@@ -34,9 +34,12 @@ pub(super) struct SpecArgs {
     layer: Option<String>,
     #[command(flatten)]
     goal: super::goal::GoalArgs,
-    /// Skip people who reach the goal while their message waits
+    /// Skip people who reach the goal while their message waits, as a marketing send does anyway
     #[arg(long)]
     skip_converted: bool,
+    /// Also send to people who reach the goal while their message waits
+    #[arg(long, conflicts_with = "skip_converted")]
+    no_skip_converted: bool,
     /// What it is for, which decides who is omitted; all but marketing need the send_service
     /// permission [default: as marketing]
     #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
@@ -105,8 +108,8 @@ impl SpecArgs {
         if self.service {
             spec.insert("service".to_owned(), true.into());
         }
-        if self.skip_converted {
-            spec.insert("skip_converted".to_owned(), true.into());
+        if self.skip_converted || self.no_skip_converted {
+            spec.insert("skip_converted".to_owned(), self.skip_converted.into());
         }
         Ok(Value::Object(spec).to_string())
     }

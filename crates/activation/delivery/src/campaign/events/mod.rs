@@ -16,7 +16,6 @@ mod tie;
 mod waits;
 mod watch;
 
-pub use self::queries::cancel_warning;
 pub(super) use self::queries::{check, first_position, goal_since, start_query};
 pub(super) use self::reload::close_messages;
 pub(crate) use self::step_events::{MessageEvent, StepEvents};

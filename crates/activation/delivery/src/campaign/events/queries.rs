@@ -1,6 +1,6 @@
 //! The queries of a campaign's events, and the times from which rows count.
 
-use tagma_core::{Message, Value, catalog::Catalog, message, schema::TableKind};
+use tagma_core::{Value, catalog::Catalog};
 
 use crate::{
     EventQuery, Host, Result,
@@ -26,6 +26,7 @@ pub(in crate::campaign) fn start_query(spec: &CampaignSpec) -> Option<EventQuery
         omits_repeats: true,
         is_current: false,
         cancel: start.cancel.clone(),
+        expected: None,
     })
 }
 
@@ -124,21 +125,6 @@ pub(super) fn reads_start_table(catalog: &Catalog, spec: &CampaignSpec, name: &s
     };
     let own = spec.event_start().map(|start| tables(&start.table));
     own.is_some_and(|own| tables(name).iter().any(|table| own.contains(table)))
-}
-
-/// A warning if a campaign starts on a `keyed` table, and does not say what cancels a row.
-pub fn cancel_warning(catalog: &Catalog, spec: &CampaignSpec) -> Option<Message> {
-    let start = spec.event_start().filter(|start| start.cancel.is_none())?;
-    let table = catalog.table_at(&start.table.to_lowercase(), catalog.applied)?;
-    (table.kind == TableKind::Keyed).then(|| {
-        message!(
-            "campaign_without_cancel",
-            "campaign `{name}` continues after a row of `{table}` is cancelled: add a condition as \
-             `start.event.cancel`, or start on a business event",
-            name = spec.name,
-            table = table.name
-        )
-    })
 }
 
 /// The time from which a row of the goal makes a member leave. An order can be loaded together with

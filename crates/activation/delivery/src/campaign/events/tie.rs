@@ -232,6 +232,11 @@ pub(super) async fn verdicts(
     };
     query.conditions = conditions.iter().map(|&one| one.to_owned()).collect();
     query.properties = properties.to_vec();
+    if host.feature_level() >= tagma_core::catalog::SAFE_DEFAULTS_LEVEL {
+        let spec = run.live_spec();
+        let later = spec.event_conditions().into_iter().map(str::to_owned);
+        query.expected = Some(later.chain(query.filter.clone()).collect());
+    }
     let people = Vec::from_iter(slots.iter().map(|&slot| members[slot].oneid));
     let mut rows = Vec::new();
     for (&slot, mut oneids) in slots.iter().zip(host.aliases(&people).await?) {

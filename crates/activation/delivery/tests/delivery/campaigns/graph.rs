@@ -252,3 +252,21 @@ async fn people_who_are_merged_on_different_branches_take_a_shared_step_once() {
     assert_eq!(rows(&cluster, "exited", "merged"), [0]);
     assert_eq!(recipients(&cluster, "last"), [0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_reminder_that_waits_past_its_date_expires() {
+    // It is noon on 5 January 2026, and one message leaves every three days.
+    let cluster = cluster_of(0, 2).await;
+    let slow = json!({"rate": [{"people": 1, "per": "3d"}]});
+    cluster.channel("main", slow).await;
+    (0..2).for_each(|number| set_date(&cluster, number, "2026-01-07"));
+    let before = json!({"wait_until": {"tag": "due", "before": "1d"}});
+    let later = message("b", "end");
+    let steps = json!([before, message("a", "pause"), {"id": "pause", "wait": "5d"}, later]);
+    start(&cluster, json!({"steps": steps})).await;
+    for _ in 0..12 {
+        cluster.skip(24 * HOUR).await;
+    }
+    assert_eq!(recipients(&cluster, "a"), [0]);
+    assert_eq!(recipients(&cluster, "b"), [0, 1]);
+}

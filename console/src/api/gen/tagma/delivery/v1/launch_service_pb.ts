@@ -135,7 +135,7 @@ export const CheckLaunchResponseSchema: GenMessage<CheckLaunchResponse> = /*@__P
  */
 export type LaunchCheck = Message<"tagma.delivery.v1.LaunchCheck"> & {
   /**
-   * `audience`, `tags`, `sources`, `consent`, `goal`, `coupons`, `variables` or `quiet_hours`.
+   * `audience`, `tags`, `sources`, `consent`, `goal`, `coupons` or `variables`.
    *
    * @generated from field: string topic = 1;
    */
