@@ -276,8 +276,9 @@ impl Coordinator {
             key_fingerprint: context.directory.key().fingerprint().to_string(),
             zone: settings.zone.clone(),
         };
-        self.tasks
-            .spawn(create_cluster(context.clone(), create, stop.clone()));
+        let names_zone = settings.is_zone_requested && settings.zone != "UTC";
+        let creating = create_cluster(context.clone(), create, names_zone, stop.clone());
+        self.tasks.spawn(creating);
         self.tasks
             .spawn(mark_as_leader(context.clone(), stop.clone()));
         self.tasks.spawn(sequencer.run(stop.clone()));
@@ -482,7 +483,12 @@ async fn found(context: &Context, create: &CreateCluster) -> Result<Applied> {
 }
 
 /// The leader of a new cluster says what it is; every node checks that its key is the cluster's.
-async fn create_cluster(context: Context, create: CreateCluster, stop: CancellationToken) {
+async fn create_cluster(
+    context: Context,
+    create: CreateCluster,
+    names_zone: bool,
+    stop: CancellationToken,
+) {
     let mut leadership = context.raft.leadership();
     let mut applied = context.raft.applied();
     loop {
@@ -492,7 +498,7 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
                 error!("{error}");
                 std::process::exit(1);
             }
-            if create.zone != "UTC" && create.zone != cluster.zone {
+            if names_zone && create.zone != cluster.zone {
                 warn!(
                     zone = cluster.zone,
                     "--timezone applies only to a new cluster: see `tagma cluster timezone`"
@@ -502,7 +508,11 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
         }
         if leadership.borrow_and_update().is_leader {
             match found(&context, &create).await {
-                Ok(_) => info!(cluster_id = create.cluster_id, "cluster created"),
+                Ok(_) => info!(
+                    cluster_id = create.cluster_id,
+                    zone = create.zone,
+                    "cluster created"
+                ),
                 Err(error) => {
                     warn!(%error, "failed to create the cluster");
                     tokio::time::sleep(RETRY_PAUSE).await;

@@ -1,5 +1,6 @@
 # Tagma on one machine, with authentication:
 #
+#   echo TAGMA_TIMEZONE=Asia/Shanghai >deploy/docker/.env   # an existing cluster keeps its zone
 #   docker compose -f deploy/docker/compose.yaml up --detach
 #   docker compose -f deploy/docker/compose.yaml logs     # the first start prints admin's password
 #   docker compose -f deploy/docker/compose.yaml exec tagma tagma login admin
@@ -19,7 +20,7 @@ services:
       args:
         TAGMA_COMMIT: ${TAGMA_COMMIT:-}
     environment:
-      TAGMA_TIMEZONE: ${TAGMA_TIMEZONE:-UTC}
+      TAGMA_TIMEZONE: ${TAGMA_TIMEZONE:?set it to the zone of the business, such as Asia/Shanghai}
       # `tagma login` saves its token below the home directory.
       HOME: /tmp
     ports:

@@ -3,6 +3,7 @@
 import base64
 import functools
 import json
+import os
 import re
 import shutil
 import sys
@@ -47,12 +48,14 @@ EVERYTHING = (
     "coordinator.nodeSelector.disk=ssd,worker.podLabels.team=data,jobs.podAnnotations.a=b"
 )
 OPEN = "auth.enabled=false,tls.enabled=false,internalTls.enabled=false"
+ZONE = "timezone=Asia/Shanghai"
 RESTORE = "restore.url=s3://backups/old,identityKey.existingSecret=key"
 REJECTIONS = {
     "workers.replicas=3": "workers",
     "worker.replica=3": "replica",
     "worker.replicas=0": "replicas",
     "mode=ha": "mode",
+    "timezone=": "timezone is required",
     "store.url=/mnt/tagma": "url",
     "coordinator.persistence.size=20GB": "size",
     "coordinator.replicas=4": "must be odd",
@@ -92,6 +95,7 @@ ALERTS = CHART / "files/alerts.yaml"
 
 
 def template(*values: str) -> list[str]:
+    values = (ZONE, *values)
     return ["helm", "template", "tagma", str(CHART), "-n", "ns", *(f"--set={v}" for v in values)]
 
 
@@ -116,7 +120,7 @@ def arguments(manifests: Manifests, name: str) -> list[str]:
 
 
 def helm_lint() -> None:
-    run("helm", "lint", "--strict", CHART, "--set", f"{OWN_SECRETS},{EVERYTHING}")
+    run("helm", "lint", "--strict", CHART, "--set", f"{ZONE},{OWN_SECRETS},{EVERYTHING}")
     version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
     expect_equal([chart["version"], chart["appVersion"]], [version] * 2, "the chart's versions")
@@ -220,10 +224,24 @@ def the_console_is_exposed_and_can_be_turned_off() -> None:
         used = ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/backend-protocol"]
         expect_equal(used, protocol, f"the protocol of {name}")
     hosts = "--http-hosts=tagma,tagma.ns,tagma.ns.svc,tagma.ns.svc.cluster.local"
-    expect_equal(http_flags(render(OPEN))[1:], ["--insecure", hosts], "flags without auth")
+    expected = ["--insecure", "--http=0.0.0.0:7780", hosts]
+    expect_equal(http_flags(render(OPEN)), expected, "flags without auth")
     without = render(OWN_SECRETS, "console.enabled=false")
     expect_equal(http_flags(without), ["--http=off"], "flags without the console")
     expect_equal(client_ports(without), [[7700]] * 2, "ports without the console")
+
+
+def an_open_release_without_a_time_zone_still_upgrades() -> None:
+    command = [*template(OPEN, "timezone=,console.enabled=false"), "--is-upgrade"]
+    documents = filter(None, yaml.safe_load_all(run(*command)))
+    manifests = {f"{one['kind']}/{one['metadata']['name']}": one for one in documents}
+    flags = arguments(manifests, "StatefulSet/tagma-coordinator")
+    expect({"--insecure", "--timezone=UTC"} <= set(flags), f"the coordinator has {flags}")
+    insecure = {"name": "TAGMA_INSECURE", "value": "true"}
+    for rendered, is_open in [(manifests, True), (render(OWN_SECRETS), False)]:
+        worker = next(find(rendered["StatefulSet/tagma-worker"], "env"))
+        expect_equal(insecure in worker["env"], is_open, "whether the worker's port is open")
+        expect("--insecure" not in worker["args"], "an earlier worker rejects the flag")
 
 
 def the_postgresql_port_is_off_unless_it_is_enabled() -> None:
@@ -405,7 +423,9 @@ def metrics_exist_in_the_code() -> None:
 
 def workflow_and_compose_file_are_valid() -> None:
     run("actionlint", *(ROOT / ".github/workflows").iterdir())
-    run("docker-compose", "--file", ROOT / "deploy/docker/compose.yaml", "config", "--quiet")
+    check = ["docker-compose", f"--file={ROOT}/deploy/docker/compose.yaml", "config", "--quiet"]
+    run(*check, env=os.environ | {"TAGMA_TIMEZONE": "UTC"})
+    expect_rejection(attempt(*check, env=os.environ | {"TAGMA_TIMEZONE": ""}), "TAGMA_TIMEZONE")
 
 
 def scripts_pass_their_linters() -> None:
@@ -443,6 +463,7 @@ if __name__ == "__main__":
         only_settings_restart_pods,
         optional_parts_render,
         the_console_is_exposed_and_can_be_turned_off,
+        an_open_release_without_a_time_zone_still_upgrades,
         the_postgresql_port_is_off_unless_it_is_enabled,
         the_public_ingress_serves_only_public_paths,
         images_volumes_and_nodes_can_be_constrained,

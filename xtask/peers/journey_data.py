@@ -74,7 +74,7 @@ def serve(program: Path) -> Iterator[Journey]:
         address, metrics = (f"127.0.0.1:{each.getsockname()[1]}" for each in (first, second))
     with tempfile.TemporaryDirectory() as folder:
         flags = [f"--data={folder}/data", f"--listen={address}", f"--metrics={metrics}"]
-        command = [str(program), "up", "--shards=4", "--http=off", *flags]
+        command = [str(program), "up", "--shards=4", "--timezone=UTC", "--http=off", *flags]
         with subprocess.Popen(command, env=os.environ | {"RUST_LOG": "error"}) as server:
             try:
                 journey = Journey(program, address, Path(folder), read_purchases())

@@ -227,7 +227,12 @@ class Server:
             # Linux compares the nice values within a session. In this one, the peers' waiting
             # threads would outrank the server's threads for ad hoc SQL.
             process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+                command,
+                env=os.environ | {"TZ": "UTC"},
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
             )
         self._pid, started = process.pid, time.perf_counter()
         try:

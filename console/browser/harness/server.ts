@@ -41,6 +41,7 @@ export async function startServer({ auth = false, flags = [] }: Options = {}) {
     ["up", "--data", "data", ...ports, ...(auth ? accounts : []), ...flags],
     {
       cwd: directory,
+      env: { ...process.env, TZ: "UTC" },
       stdio: ["ignore", "ignore", "pipe"],
     },
   );

@@ -7,7 +7,10 @@ use tagma_core::{ErrorKind, error::chain};
 use tagma_store::Store;
 use tokio::task::spawn_blocking;
 
-use crate::args::{BucketArgs, StorePlace};
+use crate::{
+    args::{BucketArgs, StorePlace},
+    output::close_to_others,
+};
 
 /// Opens the object store and proves that it can be trusted.
 ///
@@ -49,8 +52,17 @@ pub(crate) async fn reach_store(place: StorePlace, bucket: &BucketArgs) -> Resul
     let store = match &place {
         StorePlace::Directory(path) => {
             let path = path.clone();
-            let opened = spawn_blocking(move || Store::open_local(&path)).await;
-            opened.map_err(|error| Failure::internal("opening the store", error))?
+            let opened = spawn_blocking(move || {
+                let is_new = !path.exists();
+                let store = Store::open_local(&path);
+                if is_new {
+                    close_to_others(&path);
+                }
+                store
+            });
+            opened
+                .await
+                .map_err(|error| Failure::internal("opening the store", error))?
         }
         StorePlace::Bucket(url) => Store::open_bucket(url, &bucket.options()),
     };

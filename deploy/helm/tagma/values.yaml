@@ -17,9 +17,11 @@ image:
   # Names of image pull Secrets.
   pullSecrets: []
 
-# Number of shards, which can be raised but never reduced, and the time zone of a new cluster.
+# Number of shards, which can be raised but never reduced.
 shards: 12
-timezone: UTC
+# The time zone of days, schedules and backups, such as Asia/Shanghai. A new cluster requires it,
+# and an existing one keeps its own.
+timezone: ""
 # Number of workers that hold each shard.
 replication: 2
 # false: an upgrade keeps the previous feature level, so `helm rollback` works until you run

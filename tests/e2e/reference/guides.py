@@ -166,7 +166,7 @@ def server(directory: Path, command: list[str], variables: dict[str, str]) -> It
         cwd=directory,
         stderr=subprocess.PIPE,
         text=True,
-        env={"RUST_LOG": "off"} | variables,
+        env={"RUST_LOG": "off", "TZ": "UTC"} | variables,
     ) as process:
 
         def address(label: str) -> str:

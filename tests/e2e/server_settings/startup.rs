@@ -144,6 +144,31 @@ fn inconsistent_settings_are_usage_errors() -> Result<()> {
 }
 
 #[test]
+fn no_server_listens_beyond_loopback_without_protection() -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    let node = "--advertise http://127.0.0.1:1 --store s";
+    let coordinator = format!("coordinator {node} --id 1 --peers 1=http://127.0.0.1:1");
+    let worker = format!("worker {node} --name w --coordinators http://127.0.0.1:1");
+    let internal = "--listen 127.0.0.1:0 --internal-listen";
+    for (line, remedy) in [
+        ("up --listen".to_owned(), "set --auth"),
+        (format!("{coordinator} --listen"), "set --auth"),
+        (format!("{coordinator} {internal}"), "set --internal-tls"),
+        (format!("{worker} --listen"), "set --internal-tls"),
+    ] {
+        let mut command = Command::new(binary()?);
+        command.args(line.split(' '));
+        command.args(["0.0.0.0:0", "--data", "d"]);
+        let output = command.current_dir(directory.path()).output()?;
+        let message = String::from_utf8_lossy(&output.stderr);
+        let is_rejected = output.status.code() == Some(2) && message.contains(remedy);
+        ensure!(is_rejected, "{line}: {}: {message}", output.status);
+    }
+    ensure!(!directory.path().join("d").exists());
+    Ok(())
+}
+
+#[test]
 fn the_version_names_the_commit() -> Result<()> {
     let output = Command::new(binary()?).arg("--version").output()?;
     let text = String::from_utf8(output.stdout)?;

@@ -224,6 +224,7 @@ impl Process {
             .with_context(|| format!("cannot write {}", program.log.display()))?;
         let child = Command::new(&program.binary)
             .args(&program.arguments)
+            .env("TZ", "UTC")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)

@@ -1,8 +1,9 @@
-//! A server's data directory: made, and locked against a second process.
+//! A server's data directory: created, closed to other users, and locked against a second process.
 
 use std::{
-    fs::{self, File, OpenOptions, TryLockError},
-    io::{Read, Seek, Write},
+    fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError},
+    io::{self, Read, Seek, Write},
+    os::unix::fs::{DirBuilderExt, PermissionsExt},
     path::{Path, PathBuf},
 };
 
@@ -11,6 +12,11 @@ use tagma_core::ErrorKind;
 
 /// Where queries write what does not fit into memory, by the roles that a server may have.
 const SCRATCH: [&str; 2] = ["spill", "coordinator/spill"];
+
+/// Permission bits.
+const OWNER: u32 = 0o700;
+const OTHERS: u32 = 0o007;
+const STICKY: u32 = 0o1000;
 
 /// Held as long as a server runs.
 #[derive(Debug)]
@@ -27,8 +33,8 @@ impl DataDirectory {
     /// # Errors
     /// Conflict where another process holds it; what the file system refuses.
     pub(crate) fn lock(path: &Path) -> Result<Self, Failure> {
-        let refused = |error: std::io::Error| Failure::file("cannot use", path, &error);
-        fs::create_dir_all(path).map_err(refused)?;
+        let refused = |error: io::Error| Failure::file("cannot use", path, &error);
+        create_private_directory(path).map_err(refused)?;
         let mut options = OpenOptions::new();
         let options = options.read(true).write(true).create(true).truncate(false);
         let mut file = options.open(path.join("LOCK")).map_err(refused)?;
@@ -67,6 +73,29 @@ impl DataDirectory {
 
     pub(crate) fn path(&self) -> &Path {
         &self.path
+    }
+}
+
+/// Creates a directory for its owner only. One that exists is closed to others if it is empty or a
+/// server has used it.
+fn create_private_directory(path: &Path) -> io::Result<()> {
+    if let Some(parent) = path.parent() {
+        fs::create_dir_all(parent)?;
+    }
+    DirBuilder::new().recursive(true).mode(OWNER).create(path)?;
+    if path.join("LOCK").exists() || fs::read_dir(path)?.next().is_none() {
+        close_to_others(path);
+    }
+    Ok(())
+}
+
+/// Withdraws the access of other users to a directory. Its group keeps access, and a shared
+/// directory such as `/tmp` stays as it is.
+pub(crate) fn close_to_others(path: &Path) {
+    let mode = fs::metadata(path).map_or(0, |found| found.permissions().mode());
+    if mode & OTHERS != 0 && mode & STICKY == 0 {
+        // Only the owner may do this, and a mounted volume often belongs to another user.
+        let _ = fs::set_permissions(path, Permissions::from_mode(mode & !OTHERS));
     }
 }
 
@@ -115,6 +144,21 @@ mod tests {
         fs::write(folder.path().join(kept), "log").expect("written");
         let _held = DataDirectory::lock(folder.path()).expect("free");
         assert!(!scratch.exists() && folder.path().join(kept).exists());
+    }
+
+    #[test]
+    fn other_users_cannot_enter_a_data_directory() {
+        let folder = tempfile::tempdir().expect("folder");
+        let path = folder.path().join("data");
+        let mode_when_locked = || {
+            DataDirectory::lock(&path).expect("free");
+            fs::metadata(&path).expect("made").permissions().mode() & 0o1777
+        };
+        assert_eq!(mode_when_locked(), 0o700);
+        for (before, after) in [(0o755, 0o750), (0o1777, 0o1777)] {
+            fs::set_permissions(&path, Permissions::from_mode(before)).expect("changed");
+            assert_eq!(mode_when_locked(), after);
+        }
     }
 
     #[test]

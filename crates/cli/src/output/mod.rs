@@ -10,7 +10,7 @@ mod terminal;
 mod text_file;
 
 pub(crate) use self::called::called;
-pub(crate) use self::data_directory::DataDirectory;
+pub(crate) use self::data_directory::{DataDirectory, close_to_others};
 pub(crate) use self::json::{FailureAnswer, Instant, TagAnswer, VersionAnswer, last_run, text};
 pub(crate) use self::progress::{Bar, Bars};
 pub(crate) use self::quantity::quantity;

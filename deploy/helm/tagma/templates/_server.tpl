@@ -15,7 +15,7 @@
 {{- end }}
 - --listen=0.0.0.0:7700
 - --shards={{ .Values.shards }}
-- --timezone={{ .Values.timezone }}
+- --timezone={{ .Values.timezone | default "UTC" }}
 {{- if not .Values.autoFinalize }}
 - --hold-feature-level
 {{- end }}
@@ -35,6 +35,8 @@
 {{- with include "tagma.trustedProxies" . }}
 - {{ printf "--trusted-proxies=%s" . | quote }}
 {{- end }}
+{{- else }}
+- --insecure
 {{- end }}
 {{- with .Values.channels.hosts }}
 - {{ printf "--channel-hosts=%s" (join "," .) | quote }}
@@ -58,14 +60,10 @@
 {{- $service := include "tagma.fullname" . }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace }}
 {{- $hosts := list $service $qualified (printf "%s.svc" $qualified) (include "tagma.host" .) }}
-- --insecure
 - --http-hosts={{ concat $hosts $console.extraHosts | join "," }}
 {{- end }}
 {{- if (.Values.postgres).enabled }}
 - --postgres=0.0.0.0:5432
-{{- if not (or $console.enabled .Values.auth.enabled) }}
-- --insecure
-{{- end }}
 {{- end }}
 {{- end }}
 

@@ -16,7 +16,7 @@ metadata:
   labels: {{- include "tagma.labels" . | nindent 4 }}
 spec:
   schedule: {{ $backup.schedule | quote }}
-  timeZone: {{ .Values.timezone }}
+  timeZone: {{ .Values.timezone | default "UTC" }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:

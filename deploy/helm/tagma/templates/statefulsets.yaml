@@ -97,6 +97,10 @@ spec:
             # Empty, which means no zone, unless the cluster copies this label from nodes to pods.
             - name: ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- if not $.Values.internalTls.enabled }}
+            # Not a flag, which the workers of an earlier image would reject.
+            - {name: TAGMA_INSECURE, value: "true"}
+            {{- end }}
             {{- end }}
             {{- with $settings.extraEnv }}
             {{- toYaml . | nindent 12 }}

@@ -8,6 +8,11 @@
 {{- fail (printf "the name %q must start with a letter and have at most 40 letters, digits and hyphens: use another release name, or set fullnameOverride" $fullname) }}
 {{- end }}
 
+{{- $isRestored := or $values.restore.url $values.restore.existingClaim ($values.recover).cluster }}
+{{- if and .Release.IsInstall (not $values.timezone) (not $isRestored) }}
+{{- fail "timezone is required, because a cluster cannot change it once it has a table: set it to the zone in which the business counts its days, such as Asia/Shanghai or UTC" }}
+{{- end }}
+
 {{- if $isCluster }}
 {{- if eq (mod (int $values.coordinator.replicas) 2) 0 }}
 {{- fail "coordinator.replicas must be odd: an even number tolerates no more failures than the odd number below it" }}

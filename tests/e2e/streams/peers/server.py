@@ -37,7 +37,7 @@ class Server:
         self.directory = Path(tempfile.mkdtemp(dir=DIRECTORY))
         token = "0123456789abcdef" * 3
         (self.directory / "token").write_text(token)
-        self.variables = {"TAGMA_TOKEN": token}
+        self.variables = {"TAGMA_TOKEN": token, "TZ": "UTC"}
         ports = ["--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--metrics=127.0.0.1:0"]
         _, log = self.spawn(
             "up", "--auth", "--admin-token-file=token", "--shards=2", *ports, *flags

@@ -35,6 +35,11 @@ impl Ground {
     pub(super) fn settle(&self, program: &mut Program, listen: SocketAddr) {
         program.variables.extend_from_slice(&self.variables);
         set(program, "--listen", |_| listen.to_string());
+        if self.network.is_some() {
+            // As a variable, because a released worker rejects the flag.
+            let insecure = ("TAGMA_INSECURE".to_owned(), "true".to_owned());
+            program.variables.push(insecure);
+        }
         if let Some(volume) = &self.volume {
             let moved = |path: &str| {
                 let name = Path::new(path).file_name().unwrap_or_default();

@@ -76,6 +76,7 @@ impl Process {
             .args(&program.arguments)
             .env_remove("TAGMA_FAILPOINTS")
             .env_remove("RUST_LOG")
+            .env("TZ", "UTC")
             .envs(program.variables.iter().cloned())
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -11,12 +11,11 @@ use super::{
     client_port::ClientPortArgs,
     grpc::Listener,
     http_port::with_console_line,
-    internal_port::{self, trimmed},
     keep::KeepArgs,
     key,
     load_limits::LoadLimitArgs,
     memory::Pools,
-    peers::{parse_id, parse_peers},
+    peers::{parse_id, parse_peers, trimmed},
     postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
     project_templates::BuiltInTemplates,
@@ -39,7 +38,9 @@ use crate::{
 ///
 ///     tagma coordinator --id 1 --listen 10.0.0.1:7700 --advertise http://10.0.0.1:7700 \
 ///         --peers 1=http://10.0.0.1:7700,2=http://10.0.0.2:7700,3=http://10.0.0.3:7700 \
-///         --data /var/lib/tagma --store /mnt/tagma --key /etc/tagma/identity.key
+///         --data /var/lib/tagma --store /mnt/tagma --key /etc/tagma/identity.key --insecure
+///
+/// Outside a trusted network, replace --insecure with --auth, --internal-listen and TLS.
 ///
 /// The coordinators in --peers can start in any order, and bootstrap a new cluster once a majority
 /// is running. To add a coordinator later, start it with --join instead and run
@@ -152,7 +153,7 @@ pub(crate) async fn run(args: &CoordinatorArgs, console: &mut Console) -> Result
     let mut internal = None;
     if let Some(address) = args.internal_listen {
         let listener = Listener::bind(address).await?;
-        internal = Some(internal_port::configure(listener, tls));
+        internal = Some(listener.with_tls(tls.server));
     }
     let postgres = args.clients.bind_postgres(&listener).await?;
     let http = args.clients.bind_http(&listener).await?;
@@ -205,7 +206,11 @@ impl CoordinatorArgs {
         } else if self.internal_listen == Some(self.listen) && self.listen.port() != 0 {
             "--internal-listen must differ from --listen"
         } else {
-            return Ok(());
+            if let Some(address) = self.internal_listen {
+                let exposure = self.clients.exposure;
+                exposure.check_internal_port("--internal-listen", address, has_tls)?;
+            }
+            return self.clients.check_exposure(self.listen);
         };
         Err(Failure::Usage(problem.to_owned()))
     }

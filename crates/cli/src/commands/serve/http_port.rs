@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::{
     auth::AuthArgs,
-    client_port::exposure,
+    exposure::is_exposed,
     grpc::{Listener, RunningListener},
     telemetry::Telemetry,
 };
@@ -43,10 +43,6 @@ pub(super) struct HttpPortArgs {
     /// With --auth, a port that listens beyond loopback accepts any name.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     http_hosts: Vec<String>,
-    /// Allow --http and --postgres to listen beyond loopback without --auth, which gives anyone who
-    /// can connect access to all data
-    #[arg(long)]
-    insecure: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -92,8 +88,7 @@ impl HttpPortArgs {
         let listener = match self.http {
             Some(HttpAddress::Off) => None,
             Some(HttpAddress::At(address)) => {
-                settings.is_exposed = !address.ip().to_canonical().is_loopback();
-                self.check_exposure("--http", address, auth.is_enabled(), settings.has_tls)?;
+                settings.is_exposed = is_exposed(address);
                 Some(Listener::bind(address).await?)
             }
             None => bind_default().await,
@@ -115,27 +110,12 @@ impl HttpPortArgs {
         self.link_url.as_ref().map(|url| url.origin().to_owned())
     }
 
-    /// Warns if other machines can reach the port of `flag` unprotected.
-    ///
-    /// # Errors
-    /// They can reach it without authentication, and `--insecure` is not set.
-    pub(super) fn check_exposure(
-        &self,
-        flag: &str,
-        address: SocketAddr,
-        has_auth: bool,
-        has_tls: bool,
-    ) -> Result<(), Failure> {
-        if !address.ip().to_canonical().is_loopback() && !has_auth && !self.insecure {
-            return Err(Failure::Usage(format!(
-                "{flag} {address} listens beyond loopback without authentication: set --auth, or \
-                 --insecure to give anyone who can connect access to all data"
-            )));
+    /// The address in `--http`, if it has one.
+    pub(super) fn address(&self) -> Option<SocketAddr> {
+        match self.http? {
+            HttpAddress::Off => None,
+            HttpAddress::At(address) => Some(address),
         }
-        if let Some(warning) = exposure(address.ip(), has_auth, has_tls) {
-            tracing::warn!(%address, "{warning}");
-        }
-        Ok(())
     }
 }
 

@@ -36,6 +36,11 @@ pub(super) fn parse_id(text: &str) -> Result<u64, String> {
     number.ok().filter(|number| *number > 0).ok_or_else(wrong)
 }
 
+/// Removes the spaces around the URLs of a comma-separated flag.
+pub(super) fn trimmed(urls: &[String]) -> Vec<String> {
+    urls.iter().map(|url| url.trim().to_owned()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -16,6 +16,7 @@ use super::{
     keep::{KeepArgs, ShardKeepArgs},
     key,
     load_limits::LoadLimitArgs,
+    machine_zone::machine_zone,
     memory::Pools,
     postgres_port::with_postgres_line,
     process::{Process, ProcessArgs},
@@ -65,9 +66,10 @@ pub(crate) struct UpArgs {
     #[command(flatten)]
     shards: ShardArgs,
     /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
-    #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone,
+    /// [default: that of this machine, or TZ if it is set]
+    #[arg(long, value_name = "ZONE", value_parser = parse_zone,
         default_value_if("demo", "true", tagma_demo::ZONE))]
-    timezone: String,
+    timezone: Option<String>,
     /// File with the secret key used to hash identifiers [default: identity.key in --data, created
     /// at first start]
     ///
@@ -106,6 +108,8 @@ pub(crate) struct UpArgs {
 /// # Errors
 /// Where a part cannot start, or the log cannot be closed.
 pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Failure> {
+    args.clients.check_exposure(args.listen)?;
+    let zone = args.timezone.clone().unwrap_or_else(machine_zone);
     let data = DataDirectory::lock(&args.data)?;
     let listener = Listener::bind(args.listen).await?;
     let instance = listener.address().to_string();
@@ -124,7 +128,8 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
         data.path().display()
     );
     let line = with_postgres_line(with_console_line(line, http.as_ref()), postgres.as_ref());
-    let starting = start_up(args, &data, listener.url(), process.memory.shared_pools());
+    let pools = process.memory.shared_pools();
+    let starting = start_up(args, &data, listener.url(), &zone, pools);
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
     };
@@ -143,7 +148,7 @@ pub(crate) async fn run(args: &UpArgs, console: &mut Console) -> Result<(), Fail
         coordinator: &coordinator,
         data: &data,
         admin_token_file: args.clients.admin_token_file(),
-        scratch: ScratchCluster::new(&data, args.key.as_deref(), &args.timezone, pools),
+        scratch: ScratchCluster::new(&data, args.key.as_deref(), &zone, pools),
         progress,
     };
     let ready = async {
@@ -173,6 +178,7 @@ async fn start_up(
     args: &UpArgs,
     data: &DataDirectory,
     url: String,
+    zone: &str,
     pools: Pools,
 ) -> Result<(Coordinator, WorkerHandle), Failure> {
     let within = || StorePlace::Directory(data.path().join("objects"));
@@ -182,7 +188,8 @@ async fn start_up(
     let key = key::of_single(args.key.as_deref(), data.path())?;
     let mut settings = tagma_coordinator::Settings {
         shards: args.shards.shards,
-        zone: args.timezone.clone(),
+        zone: zone.to_owned(),
+        is_zone_requested: args.timezone.is_some(),
         project_templates: Some(&BuiltInTemplates),
         ..tagma_coordinator::Settings::single(data.path().join("coordinator"), url.clone())
     };

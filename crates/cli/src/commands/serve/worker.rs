@@ -10,10 +10,11 @@ use tagma_worker::{
 
 use super::{
     disk_cache::DiskCacheArgs,
+    exposure::ExposureArgs,
     grpc::Listener,
-    internal_port::{self, trimmed},
     keep::ShardKeepArgs,
     memory::Pools,
+    peers::trimmed,
     process::{Process, ProcessArgs},
     sql_limits::SqlLimitArgs,
     status::Roles,
@@ -31,7 +32,9 @@ use crate::{
 ///
 ///     tagma worker --name w1 --listen 10.0.0.4:7710 --advertise http://10.0.0.4:7710 \
 ///         --coordinators http://10.0.0.1:7700,http://10.0.0.2:7700,http://10.0.0.3:7700 \
-///         --data /var/lib/tagma --store /mnt/tagma
+///         --data /var/lib/tagma --store /mnt/tagma --insecure
+///
+/// Outside a trusted network, replace --insecure with the --internal-tls-* flags.
 ///
 /// On SIGTERM or Ctrl-C, it hands its shards over to other workers before it stops.
 #[derive(Debug, clap::Args)]
@@ -80,6 +83,8 @@ pub(crate) struct WorkerArgs {
     #[command(flatten, next_help_heading = "TLS between nodes")]
     internal_tls: InternalTlsArgs,
     #[command(flatten)]
+    exposure: ExposureArgs,
+    #[command(flatten)]
     keep: ShardKeepArgs,
     #[command(flatten)]
     bucket: BucketArgs,
@@ -99,13 +104,15 @@ pub(crate) async fn run(args: &WorkerArgs, console: &mut Console) -> Result<(), 
     let tls_args = &args.internal_tls;
     tls_args.check_urls("--advertise", [&args.advertise])?;
     tls_args.check_urls("--coordinators", &trimmed(&args.coordinators))?;
+    args.exposure
+        .check_internal_port("--listen", args.listen, tls_args.is_enabled())?;
     let data = DataDirectory::lock(&args.data)?;
     let listener = Listener::bind(args.listen).await?;
     let mut process = Process::start(&args.process, "worker", &args.name, args.metrics).await?;
     let tls = tls_args.load()?;
     let connector = tls.connector.clone();
     let starting = start_worker(args, &data, connector.clone(), process.memory.pools());
-    let listener = internal_port::configure(listener, tls);
+    let listener = listener.with_tls(tls.server);
     let Some(started) = process.unless_stopped(starting).await else {
         return Ok(());
     };
