@@ -30,6 +30,7 @@ mod policy;
 mod postgres;
 mod reads;
 mod removals;
+mod request_rows;
 mod row_scope;
 mod rpc_table;
 mod rpcs;

@@ -19,6 +19,7 @@ use arrow_flight::{
 };
 use futures::TryStreamExt;
 use prost::Message;
+use tagma_cells::check_ipc_message;
 use tagma_core::{
     limits::SEGMENT_NODES_MAX,
     time::{print_date, print_timestamp},
@@ -26,7 +27,7 @@ use tagma_core::{
 use tagma_proto::pb::sql::v1::{Parameter, QueryRequest};
 use tonic::Status;
 
-use super::super::convert::invalid;
+use super::super::convert::{invalid, status};
 use crate::service::{ParameterType, ScalarType};
 
 /// Starts a handle that has values. No text starts with it.
@@ -76,7 +77,10 @@ pub(super) async fn received_parameters(
             return Err(invalid("the parameters exceed 1 MiB"));
         }
         // The first message may have only the command.
-        messages.extend((!message.data_header.is_empty()).then_some(message));
+        if !message.data_header.is_empty() {
+            check_ipc_message(&message.data_header).map_err(status)?;
+            messages.push(message);
+        }
     }
     // Arrow panics on some malformed messages.
     let decoded = catch_unwind(AssertUnwindSafe(|| parameters(&messages)));

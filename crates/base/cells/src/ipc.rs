@@ -37,15 +37,23 @@ pub fn ipc_batches(stream: impl Into<Buffer>) -> Result<(SchemaRef, Vec<RecordBa
     Ok((decoder.schema().ok_or_else(no_schema)?, batches))
 }
 
-/// All rows of a stream as one batch; see [`ipc_batches`].
+/// All rows of a stream as one batch; see [`ipc_batches`]. A client's stream needs the checks of
+/// [`crate::RowLimit::read`].
 ///
 /// # Errors
 /// Where the bytes are no such stream.
 pub fn from_ipc(stream: impl Into<Buffer>) -> Result<RecordBatch, ArrowError> {
     let (schema, batches) = ipc_batches(stream)?;
-    match batches.as_slice() {
+    one_batch(&schema, &batches)
+}
+
+pub(crate) fn one_batch(
+    schema: &SchemaRef,
+    batches: &[RecordBatch],
+) -> Result<RecordBatch, ArrowError> {
+    match batches {
         [only] => Ok(only.clone()),
-        _ => concat_batches(&schema, &batches),
+        _ => concat_batches(schema, batches),
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::RecordBatch;
 use bytes::Bytes;
+use tagma_cells::RowLimit;
 use tagma_core::{
     ErrorKind,
     number::Decimal,
@@ -24,7 +25,7 @@ use crate::{
 /// Sets `after` in those `figures` that can be estimated, and adds `merges` and `rejected`.
 ///
 /// # Errors
-/// Invalid if `ipc` is not an Arrow stream; those of the identity map.
+/// As [`RowLimit::read`]; those of the identity map.
 #[tagma_macros::boxed]
 pub(super) async fn estimate(
     context: &Context,
@@ -40,16 +41,13 @@ pub(super) async fn estimate(
         }
         return Ok(());
     }
-    let batch = tagma_cells::from_ipc(ipc).map_err(|error| {
-        let message = format!("the rows are not a valid Arrow IPC stream: {error}");
-        Error::new(ErrorKind::Invalid, message)
-    })?;
     // The caller's catalog may hide the identifier columns, which every file has.
     let table = context
         .catalog()
         .table_at(name.as_str(), point.index)
         .cloned();
     let table = table.ok_or_else(|| Error::unknown("table", name.as_str(), None))?;
+    let batch = RowLimit::of_estimate(table.columns.len()).read(ipc)?;
     let people = estimate_people(context, point, &table, &batch).await?;
     let growth = people.created.cast_signed() - people.merges.cast_signed();
     let mut of_load = vec![LoadFigure::of_load(

@@ -8,12 +8,11 @@ use arrow::{
     compute::filter_record_batch,
     datatypes::Schema,
 };
+use tagma_cells::RowLimit;
 use tagma_core::{
     ErrorKind, ErrorReason, Message,
     catalog::{Catalog, Producer, ProducerId, ROW_CHANGES_LEVEL},
-    limits::{
-        POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX, ROWS_PER_ENTRY_MAX,
-    },
+    limits::{POSITION_BYTES_MAX, REFERENCE_BYTES_MAX, REFERENCE_COPIES_BYTES_MAX},
     message,
     quality::{LoadCounts, Reason},
     schema::TableSchema,
@@ -71,7 +70,7 @@ impl<'a> Preparer<'a> {
             read.rows = child_rows::checked_rows(&table, &read.rows, raw.copies.as_ref())?;
         }
         let (rows, dead) = (&read.rows, std::mem::take(&mut read.dead));
-        refuse_too_many(rows.num_rows() + dead.len())?;
+        RowLimit::of_write(table.columns.len()).check(rows.num_rows() + dead.len())?;
         let columns = stored_columns::stored_columns(&table, rows)?;
         let copies = self.copies(&raw, &table, bytes as u64)?;
         let mut write = PreparedWrite {
@@ -188,9 +187,11 @@ impl<'a> Preparer<'a> {
         if let Some(letters) = &raw.letters {
             return letters.read(table, table_zone(self.catalog, table)?);
         }
+        let limit = RowLimit::of_write(table.columns.len());
+        limit.check(raw.rows.len())?;
         let mut read = match (raw.rows.is_empty(), raw.rows_ipc.is_empty()) {
             (true, _) => {
-                let rows = read_rows(&raw.rows_ipc)?;
+                let rows = read_rows(&raw.rows_ipc, limit)?;
                 SingleRows {
                     numbers: source_rows(raw, rows.num_rows())?,
                     rows,
@@ -432,25 +433,11 @@ fn unidentified(row: usize, columns: &[IdentifierColumn]) -> (Reason, Message) {
 }
 
 /// Nothing at all is no rows.
-fn read_rows(stream: &bytes::Bytes) -> Result<RecordBatch> {
+fn read_rows(stream: &bytes::Bytes, limit: RowLimit) -> Result<RecordBatch> {
     if stream.is_empty() {
         return Ok(RecordBatch::new_empty(Arc::new(Schema::empty())));
     }
-    tagma_cells::from_ipc(stream.clone()).map_err(|error| {
-        let message = format!("the rows are not a valid Arrow IPC stream: {error}");
-        Error::new(ErrorKind::Invalid, message)
-    })
-}
-
-/// A request must fit into an entry beside those that its batch already has.
-fn refuse_too_many(rows: usize) -> Result<()> {
-    let most = ROWS_PER_ENTRY_MAX as usize / 2;
-    if rows <= most {
-        return Ok(());
-    }
-    let message =
-        format!("the request has {rows} rows, the limit is {most}: send smaller requests");
-    Err(Error::new(ErrorKind::Invalid, message).because(ErrorReason::TooLarge))
+    limit.read(stream.clone())
 }
 
 /// The bytes of a reference table that count against its limit when `writer` adds rows. Replaced
@@ -513,18 +500,4 @@ fn source_rows(raw: &RawWrite, rows: usize) -> Result<Vec<u64>> {
         return Err(Error::new(ErrorKind::Invalid, message));
     }
     Ok(raw.source_rows.clone())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_request_never_has_more_rows_than_its_entry_can_number() {
-        let most = ROWS_PER_ENTRY_MAX as usize / 2;
-        assert!(refuse_too_many(most).is_ok());
-        let error = refuse_too_many(most + 1).expect_err("too many");
-        assert_eq!(error.kind(), ErrorKind::Invalid);
-        assert_eq!(error.reason(), Some(ErrorReason::TooLarge));
-    }
 }
