@@ -1,4 +1,7 @@
 // Sources: an engineer loads an Excel file, reads why rows were rejected, and undoes the load.
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CatalogService } from "@/api/gen/tagma/catalog/v1/catalog_service_pb";
 import { ExportService, FileFormat } from "@/api/gen/tagma/export/v1/export_service_pb";
@@ -155,24 +158,30 @@ test("a marketer uploads a bare column of phone numbers as a list", async () => 
   await expect.poll(() => fact(tab, t("list.matched"))).toBe(matched);
 });
 
-test("an added column of addresses stays open until a user accepts the proposal", async () => {
+test("a declared column whose values turn out to be addresses gets a proposal", async () => {
   const t = useT.in("en");
   const table = unique("leads");
   deleteTableAfterwards(table);
   const catalog = api(CatalogService);
-  const text = `{table: ${table}, kind: events, time: at, identifiers: {phone: mobile}, add_columns: true}`;
+  const text = `{table: ${table}, kind: events, identifiers: {phone: mobile}, columns: {contact: text}}`;
   await catalog.apply({ files: [{ text }] });
-  async function addAndReadLevel() {
-    const added = await catalog.addColumns({ table, columns: [{ name: "email", type: "text" }] });
-    return added.table?.columns.find(({ name }) => name === "email")?.sensitivity;
+  const directory = await mkdtemp(join(tmpdir(), "tagma-"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, "leads.csv");
+  await writeFile(file, "mobile,contact\n19900000001,li@example.com\n");
+  await cli("load", file, "--table", table);
+  async function level() {
+    const { tables } = await catalog.listTables({});
+    const columns = tables.find(({ name }) => name === table)?.columns;
+    return columns?.find(({ name }) => name === "contact")?.sensitivity;
   }
-  expect(await addAndReadLevel()).toBe("");
+  expect(await level()).toBe("");
   expect(await cli("table", "show", table)).toMatchObject({
-    warnings: [expect.stringContaining(`${table}.email`)],
+    warnings: [expect.stringContaining(`${table}.contact`)],
   });
 
   const { page } = await open({ language: "en", path: `/sources#table=${table}` });
   await page.getByRole("button", { name: t("proposed.sensitive") }).click();
   await page.getByText(t("proposed.title")).waitFor({ state: "detached" });
-  expect(await addAndReadLevel()).toBe("sensitive");
+  expect(await level()).toBe("sensitive");
 });

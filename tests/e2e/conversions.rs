@@ -172,7 +172,7 @@ fn the_plan_of_table_wide_keys_does_not_count_replaced_versions() -> Result<()> 
     let server = Server::start()?;
     let keyed = EVENTS.replace("kind: events", "kind: keyed\nkey: [order_no]");
     let segment = "segment: big\nexpr: EXISTS (SELECT 1 FROM orders WHERE amount > 100)";
-    let documents = format!("identifier: member\n---\n{segment}\n---\n{keyed}");
+    let documents = format!("identifier: member\n---\n{segment}\n---\n{keyed}key_scope: person\n");
     apply(&server, &documents)?;
     load(&server, "week2.csv", WEEK_2)?;
     load(&server, "week3.csv", "a,2,2026-01-06,50,25,\n")?;
@@ -183,15 +183,21 @@ fn the_plan_of_table_wide_keys_does_not_count_replaced_versions() -> Result<()> 
 }
 
 #[test]
-fn a_document_that_omits_a_table_wide_key_scope_is_reported() -> Result<()> {
+fn a_document_that_omits_a_key_scope_keeps_the_stored_one() -> Result<()> {
     let server = Server::start()?;
     let keyed = EVENTS.replace("kind: events", "kind: keyed\nkey: [order_no]");
     let unscoped = format!("identifier: member\n---\n{keyed}");
-    apply(&server, &format!("{unscoped}key_scope: table\n"))?;
-    let warnings = apply(&server, &unscoped)?["warnings"].to_string();
-    ensure!(warnings.contains("omits `key_scope`"), "{warnings}");
-    let warnings = apply(&server, &unscoped)?["warnings"].to_string();
-    ensure!(!warnings.contains("key_scope"), "{warnings}");
+    let scope = || {
+        Ok::<_, anyhow::Error>(
+            server.client().ask(&["table", "show", "orders"])?["key_scope"].clone(),
+        )
+    };
+    apply(&server, &unscoped)?;
+    assert_eq!(scope()?, "table");
+    apply(&server, &format!("{unscoped}key_scope: person\n"))?;
+    let again = apply(&server, &unscoped)?;
+    assert_eq!(again["changes"][1]["change"], "unchanged", "{again}");
+    assert_eq!(scope()?, "person");
     Ok(())
 }
 
@@ -272,7 +278,8 @@ fn revenue(server: &Server, flags: &[&str]) -> Result<i64> {
 
 fn load(server: &Server, file: &str, rows: &str) -> Result<Value> {
     let path = write(server, file, &format!("{HEADER}{rows}"))?;
-    let report = server.client().ask(&["load", &path, "--table", "orders"])?;
+    let command = ["load", &path, "--table", "orders", "--append"];
+    let report = server.client().ask(&command)?;
     Ok(report["loads"][0].clone())
 }
 

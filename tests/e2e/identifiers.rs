@@ -13,6 +13,9 @@ const EVENTS: [&str; 7] = [
     "--table", "events", "--id", "user", "--id", "device", "--create",
 ];
 
+/// Under these types, users who share a device are one person.
+const NOT_UNIQUE: &str = "{identifier: user, priority: 1}\n---\n{identifier: device, priority: 2}";
+
 fn write(server: &Server, name: &str, text: &str) -> Result<String> {
     let path = server.folder().join(name);
     fs::write(&path, text)?;
@@ -48,6 +51,7 @@ fn oneid(server: &Server, identifier: &str) -> Result<Value> {
 fn a_value_that_many_users_share_is_quarantined_and_links_none_of_them() -> Result<()> {
     let flags = ["--shards", "3", "--checkpoint-identifiers", "100"];
     let mut server = Server::start_with(&flags)?;
+    apply(&server, NOT_UNIQUE)?;
     let done = load(&server, "a.csv", &users_of(JUNK, "u", 0..5_000), &EVENTS)?;
     let value = json!({"identifier_type": "device", "value": JUNK, "stronger_type": "user"});
     let report = json!({"count": 1, "unsplit": 0, "values": [value]});
@@ -84,6 +88,7 @@ fn a_value_that_many_users_share_is_quarantined_and_links_none_of_them() -> Resu
 fn merged_users_get_their_oneids_back_and_a_quarantine_can_be_reverted() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
+    apply(&server, NOT_UNIQUE)?;
     // Users 0 and 1 really share a device; the 28 others have their own.
     let own = events((0..30).map(|n| (format!("u{n}"), format!("d{}", n.max(1)))));
     load(&server, "own.csv", &own, &EVENTS)?;
@@ -118,7 +123,8 @@ fn a_type_keeps_its_version_until_its_document_names_another() -> Result<()> {
     let server = Server::start_with(&["--shards", "2"])?;
     let client = server.client();
     let types = |keys: &str| {
-        format!("identifier: user\nallowed: ['0']\n---\nidentifier: device\npriority: 2\n{keys}")
+        let user = "identifier: user\nunique: false\nallowed: ['0']";
+        format!("{user}\n---\nidentifier: device\npriority: 2\n{keys}")
     };
     let version_and_limit = || -> Result<Value> {
         let device = &client.ask(&["identity", "types"])?["types"][1];

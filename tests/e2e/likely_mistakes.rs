@@ -1,10 +1,10 @@
 //! Warnings about documents and loads that are valid, but would give wrong numbers.
 
-use std::{fs, process::Command};
+use std::fs;
 
 use anyhow::{Result, ensure};
 use serde_json::Value;
-use tagma_tests::harness::{Server, binary};
+use tagma_tests::harness::Server;
 
 #[test]
 fn likely_mistakes_get_one_warning_and_correct_input_gets_none() -> Result<()> {
@@ -12,7 +12,6 @@ fn likely_mistakes_get_one_warning_and_correct_input_gets_none() -> Result<()> {
     identifier_rules(&server)?;
     mistyped_event(&server)?;
     omitted_columns(&server)?;
-    shared_device(&server)?;
     list_before_hashed_form(&server)
 }
 
@@ -21,8 +20,6 @@ fn identifier_rules(server: &Server) -> Result<()> {
     let table = "table: visits\nkind: events\nidentifiers: {member: member, device: device}\n\
                  event: event\ncolumns: {event: text}\n";
     let documents = format!("{types}---\n{table}");
-    let equal = "`device`, `member` share a table with a type of the same priority";
-    warns(&apply(server, &documents)?, &[equal])?;
     warns(&apply(server, &documents)?, &[])?;
     let changed = "until you run `tagma identity re-resolve`";
     let weaker = "identifier: device\npriority: 2\n";
@@ -31,7 +28,7 @@ fn identifier_rules(server: &Server) -> Result<()> {
     let blocking = "identifier: device\nblocked: [till]\n";
     warns(&apply(server, blocking)?, &[changed])?;
     let stronger = format!("{blocking}priority: 1\n");
-    warns(&apply(server, &stronger)?, &[equal, changed])
+    warns(&apply(server, &stronger)?, &[changed])
 }
 
 fn mistyped_event(server: &Server) -> Result<()> {
@@ -59,30 +56,6 @@ fn omitted_columns(server: &Server) -> Result<()> {
     let expected = "their columns: 2 of `amount`. To keep them, run `tagma load undo";
     warns(&load(server, "orders", corrections)?, &[expected])?;
     warns(&load(server, "orders", "id,_deleted\n2,true\n")?, &[])
-}
-
-/// A load that creates its strongest type proposes `unique`, and that advice separates the people.
-fn shared_device(server: &Server) -> Result<()> {
-    let client = server.client();
-    let path = server.folder().join("logins.csv");
-    fs::write(&path, "card,tablet,n\nc1,t1,1\nc2,t1,2\nc3,t1,3\n")?;
-    let advice = "if a person has only one `card`, add `unique: true`";
-    for (table, is_proposed) in [("logins", true), ("more_logins", false)] {
-        let output = Command::new(binary()?)
-            .arg("load")
-            .arg(&path)
-            .args(["--create", "--id=card", "--id=tablet", "--table", table])
-            .args(["--endpoint", client.endpoint()])
-            .output()?;
-        let notes = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "{notes}");
-        assert_eq!(notes.contains(advice), is_proposed, "{notes}");
-    }
-    assert_eq!(client.count("EXISTS (SELECT 1 FROM logins)")?, 1);
-    apply(server, "{identifier: card, unique: true}")?;
-    client.ask(&["identity", "re-resolve"])?;
-    assert_eq!(client.count("EXISTS (SELECT 1 FROM logins)")?, 3);
-    Ok(())
 }
 
 /// A list lacks the digests of a later hashed form, and writing it again adds them.

@@ -53,6 +53,8 @@ fn people(server: &Server, from: &str) -> Result<u64> {
 
 /// Three members, and orders whose shared card joins two of them and adds a fourth person.
 fn load_shop(server: &Server) -> Result<()> {
+    write(server, "member.yaml", "{identifier: member, unique: false}")?;
+    run(server, "apply -f @member.yaml")?;
     write(server, "members.csv", "member\na\nb\nc\n")?;
     run(
         server,

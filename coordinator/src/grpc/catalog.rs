@@ -477,6 +477,7 @@ fn new_column(column: Column) -> Result<NewColumn, Status> {
     Ok(NewColumn {
         name,
         column_type,
+        is_personal: column.sensitivity == Sensitivity::Sensitive.name(),
         display_name: Some(column.display_name),
     })
 }

@@ -348,7 +348,6 @@ fn target(table: &PlannedTable, next_file: Option<&NextFile>) -> pb::UploadTarge
         return target;
     }
     for identifier in &table.identifiers {
-        target.propose_unique |= identifier.is_unique;
         target.identifiers.push(pb::IdentifierMapping {
             r#type: identifier.type_name.to_string(),
             column: identifier.column.to_string(),

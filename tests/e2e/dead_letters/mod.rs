@@ -14,6 +14,7 @@ use tagma_tests::harness::{Client, Server};
 /// Tables whose numbers are whole.
 const NARROW: &str = "
 identifier: phone
+normalize: trim
 ---
 table: orders
 kind: events

@@ -77,7 +77,10 @@ fn a_chinese_row_of_another_encoding_is_replayed_and_no_other_is_guessed_at() ->
     rows.extend_from_slice(b"p6,\xc9\xcf\xba\xa3\np7,Z\xfcrich\n");
     fs::write(&file, rows)?;
     let table = "table: cities\nkind: events\nidentifiers: {phone: phone}\ncolumns: {city: text}";
-    apply(&server, &format!("identifier: phone\n---\n{table}\n"))?;
+    apply(
+        &server,
+        &format!("identifier: phone\nnormalize: trim\n---\n{table}\n"),
+    )?;
     client.load_even_if_rejected(&["load", &file.to_string_lossy(), "--table", "cities"])?;
     ensure!(client.count("TRUE")? == 5);
     ensure!(replay(client, &[])? == (1.into(), 1.into()));

@@ -21,7 +21,7 @@ const COUPLES: Range<u32> = 0..12;
 const DEFINITIONS: &str = "
 {identifier: member, priority: 1}
 ---
-{identifier: phone, priority: 2}
+{identifier: phone, normalize: trim, priority: 2}
 ---
 {identifier: device, priority: 3}
 ---

@@ -1,7 +1,6 @@
-//! Known values for warnings, tags, segments, replays, held replacements and rejected requests.
+//! Known values for tags, segments, replays, held replacements and rejected requests.
 
 use anyhow::{Result, ensure};
-use tagma_tests::harness::wait_until;
 
 use super::api::Api;
 
@@ -49,11 +48,6 @@ fn an_order_that_changes_its_customer_counts_once() -> Result<()> {
     )?;
     ensure!(api.ask(&["table", "show", "orders"])?["warnings"].is_null());
     api.load("orders", &["who=b k=1 v=2 amount=900"])?;
-    wait_until("the background check finds the shared key", || {
-        let shown = api.ask(&["table", "show", "orders"])?["warnings"].to_string();
-        let warns = shown.contains("1 key appears under several people");
-        Ok(warns.then_some(()).ok_or(shown))
-    })?;
     ensure!(big_spenders(&api)? == [2, 2]);
     let unknown = api.load("orders", &["who=stranger k=1 _deleted=true"])?;
     ensure!((unknown.rows, unknown.created) == (1, 0), "{unknown:?}");

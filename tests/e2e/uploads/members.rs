@@ -1,4 +1,4 @@
-//! Members who share a phone number: kept apart by an upload, and reported by `load --create`.
+//! Members who share a phone number: kept apart by default, and reported if they are joined.
 
 use anyhow::{Context, Result};
 use tagma_proto::{
@@ -36,16 +36,12 @@ async fn an_upload_keeps_members_apart_and_lists_their_shared_phone() -> Result<
     // The phone numbers arrive first, and leave the highest priority to the member number.
     let bookings = b"mobile,amount\n19900007788,1\n";
     let id = files.stage("bookings.csv", bookings).await?;
-    let target = UploadTarget {
-        propose_unique: true,
-        ..new_table("bookings", "mobile")
-    };
+    let target = new_table("bookings", "mobile");
     assert_eq!(files.load(&id, target).await?.unique_type, "");
 
     let id = files.stage("members.csv", MEMBERS.as_bytes()).await?;
     let mut target = UploadTarget {
         kind: "attributes".to_owned(),
-        propose_unique: true,
         ..new_table("members", "mobile")
     };
     target.identifiers.push(identifier("member", "member"));
@@ -83,6 +79,10 @@ async fn a_load_reports_joined_members_and_the_offered_documents_separate_them()
         token: None,
     };
     shell.write("members.csv", MEMBERS)?;
+    let types =
+        "{identifier: phone, region: CN, priority: 1}\n---\n{identifier: member, priority: 2}";
+    shell.write("types.yaml", types)?;
+    shell.json("apply -f types.yaml")?;
     let flags = "--kind attributes --id phone=mobile --id member --normalize phone=phone:CN";
     let load = format!("load members.csv --table members {flags} --create");
     shell.says(&load, 0, "warning: 1 person was joined with another person")?;

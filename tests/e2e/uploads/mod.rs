@@ -6,6 +6,7 @@ mod command;
 mod downloads;
 mod files;
 mod members;
+mod new_tables;
 mod next_file;
 mod overlaps;
 mod parents;

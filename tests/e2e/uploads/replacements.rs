@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use serde_json::json;
 use tagma_proto::pb::ingest::v1::UploadTarget;
-use tagma_tests::harness::{Server, wait_until};
+use tagma_tests::harness::Server;
 
 use super::{
     api::{Files, table},
@@ -241,10 +241,7 @@ fn check_other_tables(shell: &Shell<'_>) -> Result<()> {
                columns: {plan: text, amount: int}";
     shell.write("old.yaml", old)?;
     shell.notes("apply -f old.yaml", 0)?;
-    wait_until("the background check finds the shared key", || {
-        let notes = shell.notes("load plans.csv --table old", 0)?;
-        Ok(notes.contains("several people").then_some(()).ok_or(notes))
-    })?;
+    shell.notes("load plans.csv --table old", 0)?;
     shell.says(
         "table convert old --key-scope table",
         0,

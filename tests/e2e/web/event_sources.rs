@@ -157,7 +157,13 @@ async fn browsers(shop: &mut Shop) -> Result<()> {
 }
 
 async fn odd_values(shop: &mut Shop, file: &std::path::Path) -> Result<()> {
-    let pay = |order: Value| track("v1", "pay", json!({"price": 10, "order_no": order}));
+    let pay = |order: Value| {
+        track(
+            "v1",
+            "pay",
+            json!({"price": 10, "order_no": order, "batch": order}),
+        )
+    };
     for (order, unparsed) in [
         (json!(1001), 0),
         (json!(2_026_122_900_000_100_001_u64), 1),
@@ -172,7 +178,7 @@ async fn odd_values(shop: &mut Shop, file: &std::path::Path) -> Result<()> {
         producer["unparsed_values"] == 2 && producer["rejected"] == 0,
         "{listed}"
     );
-    let odd = "SELECT order_no__unparsed FROM shop_events";
+    let odd = "SELECT batch__unparsed FROM shop_events";
     let marketer = Shop::token(&shop.admin, &["bi", "--role=marketer", "--permit=sql"])?;
     let marketer = shop.admin.with_token(Some(&marketer));
     marketer.ask(&["sql", odd, "--linearizable"])?;
@@ -180,14 +186,15 @@ async fn odd_values(shop: &mut Shop, file: &std::path::Path) -> Result<()> {
         file,
         "table: shop_events\nkind: events\ntime: ts\nevent: event\nadd_columns: true\n\
          identifiers: {user_id: user_id, anonymous_id: anonymous_id}\n\
-         columns: {order_no: text}\nsensitivity: {order_no: restricted}",
+         columns: {batch: text}\nsensitivity: {batch: restricted}",
     )?;
     shop.admin.ask(&["apply", "-f", &file.to_string_lossy()])?;
     marketer.ask(&["sql", "SELECT price FROM shop_events"])?;
     marketer.refused(&["sql", odd])?;
-    let orders = "SELECT coalesce(order_no__unparsed, order_no) AS o, price FROM shop_events \
+    let orders = "SELECT coalesce(batch__unparsed, batch) AS o, order_no, price FROM shop_events \
                   WHERE event = 'pay' ORDER BY o";
-    let expected = ["1001", "2026122900000100001", "A-7"].map(|o| json!({"o": o, "price": 10.0}));
+    let expected = ["1001", "2026122900000100001", "A-7"]
+        .map(|o| json!({"o": o, "order_no": o, "price": 10.0}));
     assert_eq!(shop.rows(orders)?, json!(expected));
     Ok(())
 }

@@ -104,7 +104,6 @@ test("a new table gets the proposed settings and the chosen types", () => {
   expect(requested(file, { types: { 金额: "int", 手机号: "int" } })).toEqual({
     table: "订单",
     create: true,
-    proposeUnique: true,
     kind: "events",
     identifiers: [
       { type: "member", column: "会员号", normalize: "" },

@@ -441,7 +441,6 @@ export function targetOf(
   return {
     ...common,
     create: true,
-    proposeUnique: true,
     kind,
     identifiers: identifiersOf(columns, catalog),
     nextFile,

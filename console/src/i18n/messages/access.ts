@@ -1,7 +1,5 @@
 // Chinese texts for the message IDs of access.
 export default {
-  columns_look_sensitive:
-    "数据表“{table}”的这些字段可能含有敏感信息，但营销人员和店员都能查看：{columns:list}。请为它们设置敏感级别",
   tag_over_open_columns:
     "标签“{tag}”的级别为“{level:sensitivity}”，但权限更低的用户仍能查看它的来源字段：{columns:list}。请为这些字段设置相同的级别",
   tag_raises_column:

@@ -18,8 +18,8 @@ export default {
   channel_address_missing: "渠道“{name}”的联系方式来源“{source}”不存在，触达将失败",
   unknown_event:
     "数据表“{table}”中没有事件“{event}”，因此不会选中任何记录[，是否想用“{nearest}”？]",
-  same_priority:
-    "客户标识 {names} 与同表的另一种标识优先级相同，一个共用的值（如门店设备）可能把很多客户合并为一人",
+  phone_region_required:
+    "无法判断新的客户标识“{name}”中的电话号码属于哪个国家或地区，而且创建后不能更改。请先指定国家或地区",
   existing_violation: "现有{kept}，仍会照常计算",
   concept_in_use: "标签“{other}”已表示 {concept}，请先在该标签上移除，再用于“{tag}”",
   booking_no_show_type: "预约的属性 no_show 必须是一个条件，例如 状态 = '爽约'",
@@ -30,7 +30,6 @@ export default {
   needs_change: "{error}。请先修改或删除它",
   column_becomes_text:
     "“{table}”的字段“{column}”将变为文本，比较和排序方式会改变，请检查这些标签：{tags}",
-  key_scope_omitted: "数据表“{table}”的主键将改为按客户唯一，换过客户的记录会重复计入",
   live_tag_blocks_change: "实时标签“{name}”依赖数据表“{table}”，请先将它改为定时更新",
   taken_over: "{kind:kind}“{name}”原本在控制台创建，此定义将取代它，之后不能再在控制台编辑",
   source_not_attributes: "只有客户属性表的字段可以直接作为标签，“{table}”不是{kind:omit}",

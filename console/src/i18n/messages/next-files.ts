@@ -30,8 +30,10 @@ export default {
     "“{file}”中有 {unversioned:number} 行的版本字段“{version}”为空，它们不会更新已有版本的记录",
   version_compared_as_text:
     "版本字段“{version}”是文本，因此 9 大于 10，而“{file}”中的数字位数不同。请在前面补零，或导入版本字段为整数的数据表",
-  keys_under_several_people:
-    "“{table}”中有[约 {count:number} 个]编号出现在多位客户名下，每位客户的行都会计入。如果一个编号只对应一行（如订单号），请在数据表页面选择“更改每行的含义”{keys:omit}",
+  key_reused:
+    "“{file}”未导入：数据表“{table}”中每个 {key} 只保留一行，而{reason}。如果它们是不同的记录，请先在数据表页面选择“更改每行的含义”；如果是新版本，请选择只添加这些行",
+  key_repeats_in_file: "文件中至少有 {rows} 行会覆盖同一文件中内容不同的行",
+  key_has_other_time: "文件中至少有 {rows} 行会覆盖时间不同的已有行",
   list_modified_earlier:
     "“{file}”未导入：它的修改时间是 {time}，而表中已有 {stored_time} 的“{stored}”，这个文件可能是较早导出的",
   columns_disappeared:

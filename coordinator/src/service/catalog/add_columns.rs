@@ -3,7 +3,7 @@
 use tagma_cells::MissingScales;
 use tagma_core::{
     ErrorKind, LogIndex, Message,
-    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, RequestId},
+    catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, RequestId, SAFE_DEFAULTS_LEVEL},
     message,
     schema::{AddColumnError, ColumnType, Name, NewColumn, TableSchema, TagDefinition},
 };
@@ -122,7 +122,12 @@ impl CatalogService {
         extension: Extension,
     ) -> Result<(DeclaredTable, LogIndex)> {
         let add = |current: &TableSchema| {
-            extension(current, columns).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
+            let extended = extension(current, columns);
+            let mut extended = extended.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
+            if self.context.catalog().level >= SAFE_DEFAULTS_LEVEL {
+                extended.protect_new_columns(Some(current), columns);
+            }
+            Ok(extended)
         };
         self.change_table(table, &add, "the new columns").await
     }

@@ -19,7 +19,7 @@ use super::{
     drafts::Drafts,
     hashed_forms::check_new_forms,
     inherited_labels::inherited_label_warnings,
-    likely_mistakes::{priority_warning, sum_warnings},
+    likely_mistakes::sum_warnings,
     open_columns::open_column_warnings,
 };
 use crate::{
@@ -170,7 +170,6 @@ impl CatalogService {
         );
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
         warnings.extend(check_new_forms(context, &view, &documents)?);
-        warnings.extend(priority_warning(view.visible(), &documents));
         warnings.extend(sum_warnings(view.visible(), &documents));
         // Without authentication, a sensitivity hides nothing.
         if context.caller.principal().is_some() {

@@ -8,8 +8,12 @@ use tagma_core::{
     access::Permission,
     catalog::{
         AUTHORSHIP_LEVEL, ApplyDocuments, Author, Catalog, DefinitionKind, DefinitionRef, Origin,
+        SAFE_DEFAULTS_LEVEL,
     },
-    document::{Declarations, Document, TagPolicy, parse_documents_with, parse_json_document},
+    document::{
+        Declarations, Document, IdentifierSpec, TagPolicy, parse_documents_with,
+        parse_json_document,
+    },
     limits::{DOCUMENT_BYTES_MAX, DOCUMENTS_MAX},
     schema::{IdentifierType, Name, TableSchema},
 };
@@ -18,7 +22,10 @@ use tagma_identity::NORMALIZE_VERSION;
 use tagma_slots::SlotDocument;
 
 use super::{
-    delivery_documents::DeliveryDocuments, policy::TagOperation, segment_draft::SegmentDraft,
+    delivery_documents::DeliveryDocuments,
+    omitted_keys::{self, existing},
+    policy::TagOperation,
+    segment_draft::SegmentDraft,
 };
 use crate::{
     error::{Error, Result},
@@ -74,13 +81,12 @@ impl Drafts {
     ) -> Result<(ApplyDocuments, DeliveryDocuments)> {
         context.leads().await;
         let catalog = context.view().await.visible().clone();
-        if catalog.level < IdentifierType::VERSION_2_LEVEL {
-            // A cluster that has just started is about to raise its level, and a new type keeps the
-            // version that it gets now.
+        if catalog.level < SAFE_DEFAULTS_LEVEL {
+            // A cluster that has just started is about to raise its level, and a new type or table
+            // keeps the defaults that it gets now.
             let (documents, _) = self.clone().parse(&catalog)?;
-            let mut declared = documents.identifiers.iter();
-            if declared.any(|one| existing(&catalog, &one.name).is_none()) {
-                context.reaches(IdentifierType::VERSION_2_LEVEL).await;
+            if !documents.identifiers.is_empty() || !documents.tables.is_empty() {
+                context.reaches(SAFE_DEFAULTS_LEVEL).await;
             }
         }
         let view = context.view().await;
@@ -145,6 +151,7 @@ impl Drafts {
         let declared = self.declarations(catalog);
         let tables = declared.relations();
         let (mut wrong, mut deliveries) = (Vec::new(), DeliveryDocuments::default());
+        let mut specs = Vec::new();
         for (json, revision) in &self.edits {
             match read_edit(json, &tables) {
                 // Returned as it is, the error keeps its diagnostic.
@@ -152,7 +159,7 @@ impl Drafts {
                 Err(error) => wrong.push(error.to_message()),
                 Ok((definition, document)) => {
                     documents.revisions.push((definition, *revision));
-                    add(&mut documents, &mut deliveries, document, catalog)?;
+                    add(&mut documents, &mut deliveries, document, &mut specs)?;
                 }
             }
         }
@@ -168,7 +175,7 @@ impl Drafts {
             self.check_size(in_files)?;
             wrong.extend(found.as_ref().err().map(|error| error.to_string().into()));
             for document in found.into_iter().flatten() {
-                let added = add(&mut documents, &mut deliveries, document, catalog);
+                let added = add(&mut documents, &mut deliveries, document, &mut specs);
                 wrong.extend(added.err().map(|error| format!("{name}: {error}").into()));
             }
         }
@@ -177,6 +184,11 @@ impl Drafts {
                 Err(error) => wrong.push(error.to_message()),
                 Ok(segment) => documents.segments.push(segment),
             }
+        }
+        wrong.extend(omitted_keys::complete(catalog, &mut specs, &mut documents.tables).err());
+        for spec in specs {
+            let version = default_version(catalog, &spec.name);
+            documents.identifiers.push(spec.into_type(0, version));
         }
         if !wrong.is_empty() {
             wrong.truncate(WRONG_MAX);
@@ -214,11 +226,6 @@ fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Docum
     }
 }
 
-fn existing<'c>(catalog: &'c Catalog, name: &Name) -> Option<&'c IdentifierType> {
-    let known = catalog.identifiers.get(name);
-    known.filter(|_| !catalog.deleted_identifiers.contains(name))
-}
-
 /// The normalizer version of a type whose document has none: an existing type keeps its own, and a
 /// new one gets the newest that all coordinators support.
 fn default_version(catalog: &Catalog, name: &Name) -> u16 {
@@ -233,15 +240,10 @@ fn add(
     documents: &mut ApplyDocuments,
     deliveries: &mut DeliveryDocuments,
     document: Document,
-    catalog: &Catalog,
+    specs: &mut Vec<IdentifierSpec>,
 ) -> Result<()> {
     match document {
-        Document::Identifier(mut spec) => {
-            let known = existing(catalog, &spec.name);
-            spec.priority = spec.priority.or(known.map(|known| known.priority));
-            let version = default_version(catalog, &spec.name);
-            documents.identifiers.push(spec.into_type(0, version));
-        }
+        Document::Identifier(spec) => specs.push(spec),
         Document::Table(table) => documents.tables.push(table),
         Document::Tag(tag) => documents.tags.push(tag),
         Document::Segment(segment) => documents.segments.push(segment),
@@ -384,6 +386,57 @@ mod tests {
         let mut upgraded = at(2);
         upgraded.identifiers.insert(old.name.clone(), old.clone());
         assert_eq!(parse(&upgraded), old);
+    }
+
+    #[test]
+    fn short_documents_get_the_proposal_and_change_nothing_when_they_are_applied_again() {
+        let text = "identifier: device\n---\nidentifier: email\n---\nidentifier: member\n---\n\
+                    table: orders\nkind: keyed\nkey: [order_no]\ncolumns: {address: text}\n\
+                    identifiers: {device: device, email: email, member: member}\n";
+        let parse = |text: &str, catalog: &Catalog| {
+            let drafts = Drafts {
+                files: vec![("a.yaml".to_owned(), text.to_owned())],
+                ..Drafts::default()
+            };
+            drafts.parse(catalog).map(|(documents, _)| documents)
+        };
+        let at = |level| Catalog {
+            level,
+            ..Catalog::default()
+        };
+        let new = parse(text, &at(SAFE_DEFAULTS_LEVEL)).expect("valid");
+        let types = new.identifiers.iter();
+        let rules =
+            Vec::from_iter(types.map(|one| (one.normalize.name(), one.priority, one.unique)));
+        assert_eq!(
+            rules,
+            [("trim", 9, false), ("email", 2, false), ("trim", 1, true)]
+        );
+        assert!(new.tables[0].has_table_keys());
+        assert_eq!(new.tables[0].sensitivity[0].0.as_str(), "address");
+        let old = parse(text, &at(SAFE_DEFAULTS_LEVEL - 1)).expect("valid");
+        assert_eq!(old.tables[0].key_scope, None);
+        for stored in [old, new] {
+            let mut catalog = at(SAFE_DEFAULTS_LEVEL);
+            for one in &stored.identifiers {
+                catalog.identifiers.insert(one.name.clone(), one.clone());
+            }
+            let table = &stored.tables[0];
+            let history = catalog.tables.entry(table.name.clone()).or_default();
+            history.set(catalog.applied, Some(table.clone()));
+            let again = parse(text, &catalog).expect("valid");
+            assert_eq!(again.identifiers, stored.identifiers);
+            assert_eq!(again.tables, stored.tables);
+        }
+        let alone = "identifier: member\n---\nidentifier: card_no\n---\nidentifier: till";
+        let alone = parse(alone, &at(SAFE_DEFAULTS_LEVEL)).expect("valid");
+        let rules = alone
+            .identifiers
+            .iter()
+            .map(|one| (one.priority, one.unique));
+        assert_eq!(Vec::from_iter(rules), [(1, true), (2, false), (3, false)]);
+        let unknown = parse("identifier: phone", &at(SAFE_DEFAULTS_LEVEL)).expect_err("no region");
+        assert!(unknown.to_string().contains("`region: GB`"), "{unknown}");
     }
 
     #[test]

@@ -1,6 +1,5 @@
-//! Warnings about valid documents that probably give wrong numbers: identifier types that can link
-//! any number of people, a tag that selects an event which its table does not have, and a sum that
-//! includes cancelled orders.
+//! Warnings about valid documents that probably give wrong numbers: a tag that selects an event
+//! which its table does not have, and a sum that includes cancelled orders.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,8 +9,7 @@ use std::{
 use tagma_core::{
     AsOf, Diagnostic, Message, ToMessage, Value,
     catalog::{ApplyDocuments, Catalog},
-    message,
-    schema::{IdentifierType, Name, TableSchema, TagForm},
+    schema::{Name, TagForm},
     segment::{Expr, Warning, bind, nearest},
     sql_text::quoted,
 };
@@ -139,57 +137,4 @@ pub(super) fn sum_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec
         }
     }
     warnings
-}
-
-/// Warns if the documents newly let a table link types between which no rule limits sharing.
-pub(super) fn priority_warning(catalog: &Catalog, documents: &ApplyDocuments) -> Option<Message> {
-    let mut types = BTreeMap::from_iter(catalog.identifiers.iter());
-    let tables = catalog.tables.values().filter_map(|table| table.current());
-    let mut tables = BTreeMap::from_iter(tables.map(|table| (&table.name, table)));
-    let before = unprotected_pairs(&types, &tables);
-    for new in &documents.identifiers {
-        if !documents.keep_identifiers || !types.contains_key(&new.name) {
-            types.insert(&new.name, new);
-        }
-    }
-    tables.extend(documents.tables.iter().map(|table| (&table.name, table)));
-    let after = unprotected_pairs(&types, &tables);
-    let names = after.difference(&before).flatten();
-    let names = Vec::from_iter(BTreeSet::from_iter(names.map(|name| name.as_str())));
-    (!names.is_empty()).then(|| {
-        message!(
-            "same_priority",
-            "identifier types `{names}` share a table with a type of the same priority, so no \
-             sharing limit applies between them, and one shared value, such as a shop's device, \
-             can merge many people: give the more reliable type a lower `priority`",
-            names = names.join("`, `")
-        )
-    })
-}
-
-/// Types of one table that have a sharing limit, but the same priority and no limit per person.
-fn unprotected_pairs<'a>(
-    types: &BTreeMap<&'a Name, &'a IdentifierType>,
-    tables: &BTreeMap<&'a Name, &'a TableSchema>,
-) -> BTreeSet<[&'a Name; 2]> {
-    let mut pairs = BTreeSet::new();
-    for table in tables.values() {
-        let names = table.identifiers.iter().map(|(name, _)| name);
-        // A hashed form has the rules of its plain type.
-        let plain = |one: &'a IdentifierType| match &one.hash_of {
-            Some(hash_of) => types.get(&hash_of.identifier).copied(),
-            None => Some(one),
-        };
-        let mut own = Vec::from_iter(names.filter_map(|name| plain(types.get(name).copied()?)));
-        own.retain(|one| !one.unique && one.limit.is_none());
-        for first in &own {
-            for second in own.iter().filter(|second| first.name < second.name) {
-                let has_limit = first.sharing_limit.or(second.sharing_limit).is_some();
-                if has_limit && first.priority == second.priority {
-                    pairs.insert([&first.name, &second.name]);
-                }
-            }
-        }
-    }
-    pairs
 }

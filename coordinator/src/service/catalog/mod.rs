@@ -17,6 +17,7 @@ mod likely_mistakes;
 mod max_age;
 mod message_documents;
 pub(super) mod metric_effects;
+mod omitted_keys;
 mod open_columns;
 mod origins;
 pub(super) mod plan;

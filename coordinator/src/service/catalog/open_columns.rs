@@ -15,10 +15,7 @@ pub(super) fn open_column_warnings(catalog: &Catalog, documents: &ApplyDocuments
     let tables = catalog.tables.values().filter_map(|table| table.current());
     let mut tables = BTreeMap::from_iter(tables.map(|table| (&table.name, table)));
     let mut warnings = Vec::new();
-    for table in &documents.tables {
-        let old = tables.insert(&table.name, table);
-        warnings.extend(unlabelled_columns(table, old));
-    }
+    tables.extend(documents.tables.iter().map(|table| (&table.name, table)));
     for tag in &documents.tags {
         let old = catalog.tags.get(&tag.name);
         if old.and_then(|old| old.definitions.current()) != Some(tag) {
@@ -28,29 +25,10 @@ pub(super) fn open_column_warnings(catalog: &Catalog, documents: &ApplyDocuments
     warnings
 }
 
-/// The columns that look sensitive, and are new or lose their level.
-fn unlabelled_columns(table: &TableSchema, old: Option<&TableSchema>) -> Option<Message> {
-    let names = table.columns.iter().map(|column| &column.name);
-    let open = names.filter(|name| {
-        table.is_proposed_sensitive(name, "") && old.is_none_or(|old| !old.lacks_sensitivity(name))
-    });
-    let open = Vec::from_iter(open.map(Name::as_str));
-    (!open.is_empty()).then(|| {
-        message!(
-            "columns_look_sensitive",
-            "table `{table}` has columns that look sensitive, and that marketers and staff can \
-             read: {columns}; declare their `sensitivity`, as `internal` if that is intended",
-            table = table.name,
-            columns = open.join(", ")
-        )
-    })
-}
-
 /// The columns from which a caller without the tag's clearance can compute it. A tag that is only
-/// `sensitive` is often a total of ordinary rows, so it is reported only if it copies a column.
+/// `sensitive` is often a total of ordinary rows, and one with a `source` raises its column.
 fn open_inputs(tag: &TagDefinition, tables: &BTreeMap<&Name, &TableSchema>) -> Option<Message> {
-    let is_copy = tag.sensitivity == Sensitivity::Sensitive && tag.source.is_some();
-    if !is_copy && tag.sensitivity != Sensitivity::Restricted {
+    if tag.source.is_some() || tag.sensitivity != Sensitivity::Restricted {
         return None;
     }
     let summary = summarize(tag.computing_sql()?);
@@ -88,22 +66,21 @@ mod tests {
 
     #[test]
     fn a_column_is_reported_until_it_is_as_closed_as_its_tag() {
-        for (levels, looks_open, is_below_tag) in [
-            ("city: public", true, true),
-            ("diagnosis: sensitive", false, true),
-            ("diagnosis: restricted", false, false),
+        for (levels, is_below_tag) in [
+            ("city: public", true),
+            ("diagnosis: sensitive", true),
+            ("diagnosis: restricted", false),
         ] {
             let text = format!(
                 "table: health\nkind: attributes\nidentifiers: {{phone: mobile}}\n\
                  columns: {{diagnosis: text, city: text}}\nsensitivity: {{{levels}}}\n---\n\
-                 {{tag: illness, source: health.diagnosis, sensitivity: restricted}}"
+                 tag: illness\nkind: text\nsensitivity: restricted\n\
+                 sql: SELECT oneid, diagnosis AS value FROM health"
             );
             let documents = parse_documents(&text, "a.yaml").unwrap();
             let [Document::Table(table), Document::Tag(tag)] = documents.as_slice() else {
                 panic!("{documents:?}");
             };
-            assert_eq!(unlabelled_columns(table, None).is_some(), looks_open);
-            assert!(unlabelled_columns(table, Some(table)).is_none());
             let warning = open_inputs(tag, &BTreeMap::from([(&table.name, table)]));
             let named = warning.map(|one| one.to_string().contains(": health.diagnosis;"));
             assert_eq!(named, is_below_tag.then_some(true), "{levels}");

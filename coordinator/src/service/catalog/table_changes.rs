@@ -73,7 +73,7 @@ impl CatalogService {
             (is_allowed && old.is_reinterpreted_by(new)).then_some(TableChange { old, new })
         });
         let changes: Vec<TableChange<'_>> = changes.collect();
-        let mut warnings = omitted_scope_warnings(catalog, documents);
+        let mut warnings = Vec::new();
         if changes.is_empty() && !documents.has_events_or_metrics() {
             return Ok(warnings);
         }
@@ -374,25 +374,6 @@ impl Dependent {
         let goal = goal.and_then(|table| loses_events(table, "goal"));
         goal.or_else(|| self.expressions.iter().find_map(of_expression))
     }
-}
-
-/// A document that was written before a table got `key_scope: table` reverts that change.
-fn omitted_scope_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
-    let mut warnings = Vec::new();
-    for new in &documents.tables {
-        let old = catalog.table_at(new.name.as_str(), catalog.applied);
-        let omits = new.kind == TableKind::Keyed && new.key_scope.is_none();
-        if omits && old.is_some_and(TableSchema::has_table_keys) {
-            warnings.push(message!(
-                "key_scope_omitted",
-                "the document of table `{table}` omits `key_scope`, which changes it from `table` \
-                 to `person`: a key that has moved counts for each of its people again. Apply it \
-                 with `key_scope: table`, or with `key_scope: person` if this is intended",
-                table = new.name
-            ));
-        }
-    }
-    warnings
 }
 
 /// A live tag's values continue by the schema of its last run, so its published version matters as

@@ -36,7 +36,7 @@ fn changed_types(declared: &IdentifierType, types: &[IdentifierType]) -> Vec<Ide
         return Vec::new();
     }
     let unique = (!declared.unique).then(|| IdentifierSpec {
-        unique: true,
+        unique: Some(true),
         limit: None,
         ..spec(declared)
     });
@@ -53,13 +53,13 @@ fn spec(declared: &IdentifierType) -> IdentifierSpec {
     let declared = declared.clone();
     IdentifierSpec {
         name: declared.name,
-        normalize: declared.normalize,
+        normalize: Some(declared.normalize),
         region: declared.region,
         priority: Some(declared.priority),
         blocked: declared.blocked,
         blocked_patterns: declared.blocked_patterns,
         limit: declared.limit,
-        unique: declared.unique,
+        unique: Some(declared.unique),
         quarantine: declared.quarantine,
         normalize_version: Some(declared.normalize_version),
         sharing_limit: declared

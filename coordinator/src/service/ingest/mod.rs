@@ -11,6 +11,5 @@ pub(super) mod quality;
 pub(super) mod range_keys;
 mod replace;
 pub(super) mod row_keys;
-mod shared_keys;
 pub(super) mod table_check;
 pub(super) mod undo;

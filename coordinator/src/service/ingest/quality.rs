@@ -8,10 +8,7 @@ use tagma_core::{
     schema::{ColumnType, Name, NextFile},
 };
 
-use super::{
-    load_effect::{EffectSubject, LoadFigure, load_effect},
-    shared_keys::shared_keys_warning,
-};
+use super::load_effect::{EffectSubject, LoadFigure, load_effect};
 use crate::{
     error::{Error, Result},
     service::{Context, read::order_notices::waiting_warning},
@@ -73,7 +70,6 @@ impl QualityService {
         };
         let catalog = self.context.listed_catalog().await;
         let mut warnings = version_warnings(&catalog, &table).unwrap_or_default();
-        warnings.extend(shared_keys_warning(&self.context, &table).await);
         warnings.extend(waiting_warning(&self.context, &table).await);
         warnings
     }

@@ -36,7 +36,7 @@ pub use self::keys::key_map::KeyMap;
 pub use self::keys::key_maps::{CommittedBatches, KeyMaps};
 pub use self::keys::parent_keys::{ErasedChildren, parent_key_hashes};
 pub use self::keys::places::PlacementHints;
-pub use self::keys::scans::{ErasedKeys, KeyReader, KeyRebuild, ReplacedKeys, SharedKeys};
+pub use self::keys::scans::{ErasedKeys, KeyReader, KeyRebuild, ReplacedKeys};
 pub use self::object::{JournalObject, ObjectLayout};
 pub use self::write::build::{BatchContext, BuiltBatch, ObjectDraft, build_batch};
 pub use self::write::dead_letter_rows::{ReplayedLetters, StoredDeadLetter};

@@ -56,7 +56,7 @@ pub(crate) use self::read::text::LETTER_BYTES_MAX;
 pub use self::read::text::{Delimiter, ONLY_ITS_START};
 pub use self::report::{
     DuplicateRows, FailedFile, FlaggedDrift, LoadDrift, LoadEvent, LoadOutcome, LoadReport,
-    ProposedKey, Replacement, is_zero,
+    Replacement, is_zero,
 };
 pub use self::sample::{SampledFile, sample_files, trim_samples};
 pub use self::send::attempt::is_deletion;

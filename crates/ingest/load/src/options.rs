@@ -201,14 +201,12 @@ pub enum LoadMode {
 pub struct LoadOptions {
     /// The table.
     pub table: Name,
-    /// Its kind: to make it (events unless said otherwise), or to be sure.
+    /// Its kind: to make it (else keyed if a key is detected, or events), or to be sure.
     pub kind: Option<TableKind>,
     /// Identifier columns, strongest first.
     pub ids: Vec<IdColumn>,
-    /// How identifier types that are made compare their values; else as they are written.
+    /// How identifier types that are made compare their values; else as their values suggest.
     pub comparisons: Vec<Normalization>,
-    /// Whether a member number among those types is found, and made unique.
-    pub proposes_unique: bool,
     /// The one of those types of which a person has at most one value.
     pub unique: Option<Name>,
     /// Whether identifier columns also stay in a table that is made.
@@ -254,7 +252,7 @@ pub struct LoadOptions {
     /// When a replacing dump was taken, UTC microseconds. It is rejected if it could revert a later
     /// write.
     pub taken_at_us: Option<i64>,
-    /// Whether to propose a key for a new events table, and report rows that one already has.
+    /// Whether to detect the key of a new table, and report rows that one already has.
     pub finds_duplicates: bool,
     /// Whether to reject a file that lacks a stored column with values, even if it has no new name
     /// for that column.
@@ -285,7 +283,6 @@ impl LoadOptions {
             kind: None,
             ids: Vec::new(),
             comparisons: Vec::new(),
-            proposes_unique: false,
             unique: None,
             keep_ids: false,
             types: Vec::new(),

@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tagma_proto::pb::ingest::v1::{Drift, LoadQuality, RangeChange};
 
-use crate::table::row_key::{KEY_ROWS_MAX, convert_command};
+use crate::table::row_key::convert_command;
 
 /// What a load did. Field names are a promise to scripts.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -141,37 +141,6 @@ impl DuplicateRows {
             convert,
             message,
         }
-    }
-}
-
-/// Columns that identify the rows of a new events table. Field names are a promise to scripts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ProposedKey {
-    /// One or two columns.
-    pub key: Vec<String>,
-    /// The command that makes them the table's key.
-    pub convert: String,
-    /// Why that matters, without the command.
-    pub message: String,
-}
-
-impl ProposedKey {
-    /// `None` for an empty `key`. `rows` is the length of the file in which it was found.
-    pub(crate) fn new(table: &TableSchema, key: &[Name], rows: u64) -> Option<Self> {
-        let checked = if rows > KEY_ROWS_MAX as u64 {
-            format!("each of the first {} rows", thousands(KEY_ROWS_MAX as u64))
-        } else {
-            "each row".to_owned()
-        };
-        (!key.is_empty()).then(|| Self {
-            key: names(key),
-            convert: convert_command(table, key),
-            message: format!(
-                "`{}` identifies {checked}, but an events table counts a row twice if a later file \
-                 repeats it",
-                names(key).join("` with `")
-            ),
-        })
     }
 }
 
@@ -335,7 +304,7 @@ pub struct LoadOutcome {
     pub joined: Option<crate::JoinedPeople>,
     /// The identifier type that was created as unique.
     pub unique_type: Option<Name>,
-    /// Warnings about the table's rows, such as keys under several people.
+    /// Warnings about the table's rows.
     pub warnings: Vec<String>,
     /// Rows that a later row of the same file replaces, if the key has a product or a store.
     pub repeated_rows: u64,
@@ -343,8 +312,8 @@ pub struct LoadOutcome {
     pub waiting: Vec<crate::WaitingChildren>,
     /// The key scope of the table that was created.
     pub key_scope: Option<KeyScope>,
-    /// A key for the events table that was created.
-    pub proposed_key: Option<ProposedKey>,
+    /// Whether the table was created with a key that was detected in the files.
+    pub has_detected_key: bool,
     /// The outcome of [`LoadMode::Replace`](crate::LoadMode::Replace), which may be held.
     pub replacement: Option<Replacement>,
     /// What the files replaced in a table with `next_file: range`. If one is held, this describes

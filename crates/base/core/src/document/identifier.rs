@@ -50,11 +50,11 @@ pub enum SharingLimit {
 pub struct IdentifierSpec {
     /// Its name.
     pub name: Name,
-    /// How values are normalised.
-    pub normalize: Normalizer,
+    /// How values are normalised; `None`: as in the existing type, or as proposed for a new one.
+    pub normalize: Option<Normalizer>,
     /// Default region of phone numbers, ISO 3166 alpha-2 in upper case.
     pub region: Option<String>,
-    /// 1 is strongest; `None`: that of the existing type, or 1 for a new one.
+    /// 1 is strongest; `None`: that of the existing type, or as proposed for a new one.
     pub priority: Option<u16>,
     /// Values that never identify anybody, as written.
     pub blocked: Vec<String>,
@@ -62,8 +62,8 @@ pub struct IdentifierSpec {
     pub blocked_patterns: Vec<String>,
     /// Values per person.
     pub limit: Option<PersonLimit>,
-    /// Whether a person has at most one value, ever.
-    pub unique: bool,
+    /// Whether a person has at most one value, ever; `None`: likewise.
+    pub unique: Option<bool>,
     /// Merges that one value may decide.
     pub quarantine: u32,
     /// The normalizer version, if the document specifies one.
@@ -88,14 +88,14 @@ impl IdentifierSpec {
         IdentifierType {
             number,
             name: self.name,
-            normalize: self.normalize,
+            normalize: self.normalize.unwrap_or(Normalizer::Trim),
             normalize_version,
             region: self.region,
             priority: self.priority.unwrap_or(1),
             blocked: self.blocked,
             blocked_patterns: self.blocked_patterns,
             limit: self.limit,
-            unique: self.unique,
+            unique: self.unique.unwrap_or(false),
             quarantine: self.quarantine,
             sharing_limit,
             allowed: self.allowed,
@@ -108,7 +108,9 @@ impl IdentifierSpec {
 impl fmt::Display for IdentifierSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "identifier: {}", quoted(self.name.as_str()))?;
-        writeln!(f, "normalize: {}", self.normalize.name())?;
+        if let Some(normalize) = self.normalize {
+            writeln!(f, "normalize: {}", normalize.name())?;
+        }
         if let Some(version) = self.normalize_version {
             writeln!(f, "normalize_version: {version}")?;
         }
@@ -130,8 +132,8 @@ impl fmt::Display for IdentifierSpec {
         if let Some(limit) = &self.limit {
             writeln!(f, "limit: {limit}")?;
         }
-        if self.unique {
-            writeln!(f, "unique: true")?;
+        if let Some(unique) = self.unique {
+            writeln!(f, "unique: {unique}")?;
         }
         if self.quarantine != IDENTIFIER_QUARANTINE_DEFAULT {
             writeln!(f, "quarantine: {}", self.quarantine)?;
@@ -162,11 +164,10 @@ fn quoted(text: &str) -> String {
 /// Reads the document; `None` where something is wrong, which is noted.
 pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
     let name = fields.required_name("identifier");
-    let normalize = fields
-        .choice("normalize", &Normalizer::ALL.map(|one| (one.name(), one)))
-        .unwrap_or(Normalizer::Trim);
-    let region = region(fields, normalize);
-    let hash_of = hash_of(fields, normalize);
+    let normalize = fields.choice("normalize", &Normalizer::ALL.map(|one| (one.name(), one)));
+    let region = region(fields, normalize.unwrap_or(Normalizer::Phone));
+    let normalize = normalize.or(region.as_ref().map(|_| Normalizer::Phone));
+    let hash_of = hash_of(fields, normalize.unwrap_or(Normalizer::Trim));
     let priority = fields.count("priority", 1, PRIORITY_MAX);
     let blocked = fields.texts("blocked");
     let blocked_patterns = blocked_patterns(fields);
@@ -242,14 +243,14 @@ fn sharing_limit(fields: &mut Fields<'_>) -> SharingLimit {
     }
 }
 
-fn unique(fields: &mut Fields<'_>, limit: Option<PersonLimit>) -> bool {
-    let (unique, line) = fields.flag("unique").unwrap_or_default();
+fn unique(fields: &mut Fields<'_>, limit: Option<PersonLimit>) -> Option<bool> {
+    let (unique, line) = fields.flag("unique")?;
     if unique && limit.is_some() {
         let hint = "remove `limit`: a unique identifier type already allows only one value per \
                     person, with no time window";
         fields.fault(line, "`unique: true` cannot be combined with `limit`", hint);
     }
-    unique
+    Some(unique)
 }
 
 fn blocked_patterns(fields: &mut Fields<'_>) -> Vec<String> {

@@ -71,7 +71,7 @@ fn all_kinds_are_read() {
     else {
         panic!("{documents:?}");
     };
-    assert_eq!(phone.normalize, Normalizer::Phone);
+    assert_eq!(phone.normalize, Some(Normalizer::Phone));
     assert_eq!(phone.region.as_deref(), Some("CN"));
     assert_eq!(phone.blocked, ["13800138000", "00000"]);
     let kept = phone.clone().into_type(3, 1);
@@ -124,7 +124,7 @@ fn what_is_left_out_has_its_default() {
     let Document::Identifier(spec) = &documents[1] else {
         panic!("no identifier");
     };
-    assert_eq!((spec.normalize, spec.priority), (Normalizer::Trim, None));
+    assert_eq!((spec.normalize, spec.priority), (None, None));
     assert_eq!(parse_documents("", "f"), Ok(Vec::new()));
     assert_eq!(
         parse_documents("---\n# nothing\n---\n", "f"),
@@ -218,7 +218,11 @@ fn identifiers_and_segments_are_checked() {
         2,
         &["two-letter country code"],
     );
-    refused("identifier: a\nregion: CN\n", 2, &["only to phone numbers"]);
+    refused(
+        "identifier: a\nregion: CN\nnormalize: trim\n",
+        2,
+        &["only to phone numbers"],
+    );
     refused("identifier: a\npriority: 0\n", 2, &["1 to 1000"]);
     refused(
         "identifier: a\nblocked: x, y\n",
@@ -348,14 +352,14 @@ fn limits_of_identifiers_are_read_and_printed() {
     for (text, window) in windows {
         let spec = read(&format!("identifier: a\nlimit: {{per_person: 3{text}}}\n"));
         assert_eq!(spec.limit, limit(window), "{text}");
-        assert_eq!((spec.unique, spec.quarantine), (false, 50));
+        assert_eq!((spec.unique, spec.quarantine), (None, 50));
         assert_eq!(read(&spec.to_string()), spec);
     }
     let spec = read(
         "identifier: 微信id\nnormalize: phone\nregion: CN\npriority: 7\nunique: true\n\
          quarantine: 4\nblocked: ['a\"b', \"x\\ny\", '']\nblocked_patterns: ['1[0-9]+\\.']\n",
     );
-    assert_eq!((spec.unique, spec.quarantine), (true, 4));
+    assert_eq!((spec.unique, spec.quarantine), (Some(true), 4));
     assert_eq!(spec.blocked_patterns, [r"1[0-9]+\."]);
     assert_eq!(read(&spec.to_string()), spec);
     let declared = spec.clone().into_type(3, 1);

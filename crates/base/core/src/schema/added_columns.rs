@@ -26,6 +26,8 @@ pub struct NewColumn {
     pub column_type: ColumnType,
     /// The header or key in the source, if it differs from the name.
     pub display_name: Option<String>,
+    /// Whether one of its values [looks sensitive](super::looks_sensitive).
+    pub is_personal: bool,
 }
 
 impl NewColumn {
@@ -35,6 +37,7 @@ impl NewColumn {
             name: Name::new(&format!("{column}{UNPARSED_SUFFIX}")).ok()?,
             column_type: ColumnType::Text,
             display_name: None,
+            is_personal: false,
         })
     }
 }
@@ -190,19 +193,21 @@ mod tests {
             name: Name::new(name).expect("a name"),
             column_type: ColumnType::Int,
             display_name: Some(format!("${name}")),
+            is_personal: false,
         }
     }
 
     #[test]
-    fn added_columns_of_personal_data_are_proposed_and_keep_their_level() {
-        let open = table("add_columns: true\ncolumns: {at: timestamp}");
-        let mut added = ["income", "f7", "has_phone", "points"].map(column);
+    fn only_new_columns_of_personal_data_become_sensitive() {
+        let open = table("add_columns: true\ncolumns: {at: timestamp, address: text}");
+        let mut added = ["income", "f7", "f8", "has_phone", "points"].map(column);
         added[1].display_name = Some("Home phone".to_owned());
-        added[2].column_type = ColumnType::Bool;
-        let extended = open.with_columns(&added).expect("allowed");
-        assert!(extended.sensitivity.is_empty());
-        let proposed = added.map(|new| extended.is_proposed_sensitive(&new.name, ""));
-        assert_eq!(proposed, [true, true, false, false]);
+        added[2].is_personal = true;
+        added[3].column_type = ColumnType::Bool;
+        let mut extended = open.with_columns(&added).expect("allowed");
+        extended.protect_new_columns(Some(&open), &added);
+        let protected = extended.sensitivity.iter().map(|(name, _)| name.as_str());
+        assert_eq!(Vec::from_iter(protected), ["income", "f7", "f8"]);
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod next_file;
 mod outcome_filter;
 mod pattern;
 mod personal_data;
+pub mod proposal;
 mod related;
 mod table;
 mod tag;

@@ -1,6 +1,6 @@
 //! Recognizes columns of personal data by their names and values.
 
-use super::{ColumnType, Name, TableSchema};
+use super::{ColumnType, Name, NewColumn, Sensitivity, TableSchema};
 
 /// Words that make a column sensitive wherever they are in its name.
 const SENSITIVE_WORDS: &str = "身份证 证件号 护照 银行卡 住址 病史 诊断 过敏 idcard id_card id_number \
@@ -112,8 +112,6 @@ impl TableSchema {
     }
 
     /// Whether a column [lacks a level](Self::lacks_sensitivity) and looks sensitive.
-    ///
-    /// Only a user applies the proposal: a level stops writers below it from deleting rows.
     pub fn is_proposed_sensitive(&self, name: &Name, example: &str) -> bool {
         let header = self
             .display_names
@@ -121,6 +119,35 @@ impl TableSchema {
             .map_or(name.as_str(), String::as_str);
         (looks_sensitive(header, example) || looks_sensitive(name.as_str(), ""))
             && self.lacks_sensitivity(name)
+    }
+
+    /// Makes the columns `sensitive` that `stored` lacks, that declare no level, and that look so
+    /// by their names or, according to `sampled`, by their values.
+    pub fn protect_new_columns(&mut self, stored: Option<&Self>, sampled: &[NewColumn]) {
+        for name in Vec::from_iter(self.columns.iter().map(|column| column.name.clone())) {
+            let is_new = stored.is_none_or(|stored| stored.column(name.as_str()).is_none());
+            let is_personal = || {
+                let has_values = sampled
+                    .iter()
+                    .any(|one| one.name == name && one.is_personal);
+                self.is_proposed_sensitive(&name, "") || has_values && self.lacks_sensitivity(&name)
+            };
+            if is_new && is_personal() {
+                self.sensitivity.push((name, Sensitivity::Sensitive));
+            }
+        }
+    }
+
+    /// Keeps the levels of `stored` that this definition omits, and their order.
+    pub fn keep_sensitivity_of(&mut self, stored: &Self) {
+        for (name, level) in &stored.sensitivity {
+            if self.column(name.as_str()).is_some() && self.declared_sensitivity(name).is_none() {
+                self.sensitivity.push((name.clone(), *level));
+            }
+        }
+        let position = |name: &Name| stored.sensitivity.iter().position(|(own, _)| own == name);
+        self.sensitivity
+            .sort_by_cached_key(|(name, _)| position(name).unwrap_or(usize::MAX));
     }
 }
 

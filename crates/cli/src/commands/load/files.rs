@@ -11,8 +11,8 @@ use tagma_core::schema::{KeyScope, Name, Sensitivity, TableKind};
 use tagma_core::time::{TimestampText, parse_timestamp};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LinkColumn, LoadEvent, LoadMode, LoadOptions, LoadReport,
-    Normalization, ProposedKey, RenamedColumn, Replacement, Session, TextOptions, TypedColumn,
-    WaitingChildren, draft_table, load_files, measure_effect, parse_column,
+    Normalization, RenamedColumn, Replacement, Session, TextOptions, TypedColumn, WaitingChildren,
+    draft_table, load_files, measure_effect, parse_column,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -79,9 +79,10 @@ pub(crate) struct LoadArgs {
     /// point for `tagma apply`
     #[arg(long)]
     print_table: bool,
-    /// Table kind. events (default): keeps every row; attributes: keeps the latest value per person
-    /// and column; keyed: keeps the row with the highest --version per --key; reference: rows
-    /// that belong to no person, for joins
+    /// Table kind. events: keeps every row; attributes: keeps the latest value per person and
+    /// column; keyed: keeps the row with the highest --version per --key; reference: rows that
+    /// belong to no person, for joins [default: keyed if there is a --time, no --event, and a key
+    /// is detected; otherwise events]
     #[arg(long)]
     kind: Option<Kind>,
     /// Key column of a keyed or reference table: rows with the same key replace each other; can be
@@ -128,14 +129,16 @@ pub(crate) struct LoadArgs {
     /// no versions and was written to since
     #[arg(long, value_name = "TIME", requires = "replace", value_parser = parse_taken_at)]
     taken_at: Option<i64>,
-    /// Do not look for rows that an events table already has, and propose no key for a new one
+    /// Do not look for rows that an events table already has, and detect no key for a new one
     #[arg(long)]
     no_duplicate_check: bool,
-    /// Identifier type, and its column if the name differs; can be repeated, highest priority first
+    /// Identifier type, and its column if the name differs; can be repeated, highest priority
+    /// first, but a member number ranks highest and a device lowest
     #[arg(long = "id", value_name = "TYPE[=COLUMN]")]
     ids: Vec<IdColumn>,
     /// Normalization rule for an identifier type that --create creates, e.g. phone=phone:CN,
-    /// email=email, crm_id=upper [default: trim]
+    /// email=email, crm_id=upper [default: detected for phone numbers and e-mail addresses,
+    /// otherwise trim]
     #[arg(long = "normalize", value_name = "TYPE=RULE[:REGION]")]
     comparisons: Vec<Normalization>,
     /// Also store the identifier columns in the table
@@ -153,7 +156,8 @@ pub(crate) struct LoadArgs {
     /// Column type for --create, instead of the inferred one: int, decimal(18,2), text, …
     #[arg(long = "type", value_name = "COLUMN=TYPE")]
     types: Vec<TypedColumn>,
-    /// Sensitivity of a column for --create, such as address=sensitive; can be repeated
+    /// Sensitivity of a column for --create, such as address=internal; can be repeated
+    /// [default: sensitive if it looks like personal data, otherwise internal]
     #[arg(long, value_name = "COLUMN=LEVEL", value_parser = parse_sensitivity, requires = "create")]
     sensitivity: Vec<(Name, Sensitivity)>,
     /// Column that is not loaded, by its header or name; can be repeated
@@ -300,8 +304,6 @@ struct Answer {
     #[serde(skip_serializing_if = "Option::is_none")]
     key_scope: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    proposed_key: Option<ProposedKey>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     replacement: Option<Replacement>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -395,7 +397,6 @@ pub(crate) async fn run(
         joined: done.joined,
         waiting: done.waiting,
         key_scope: done.key_scope.map(KeyScope::name),
-        proposed_key: done.proposed_key,
         replacement: done.replacement,
         warnings: done.warnings,
         range: done.range.map(RangeJson::from),
@@ -464,7 +465,6 @@ impl LoadArgs {
             holds_missing_columns: false,
             ids: self.ids.clone(),
             comparisons: self.comparisons.clone(),
-            proposes_unique: false,
             unique: None,
             keep_ids: self.keep_ids,
             time: self.time.clone(),

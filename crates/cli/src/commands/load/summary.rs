@@ -43,12 +43,6 @@ pub(super) fn summarise(done: &LoadOutcome, console: &mut Console) {
 pub(crate) fn closing_lines(done: &LoadOutcome) -> Vec<String> {
     let found = done.loads.iter().flat_map(|load| &load.duplicates);
     let mut lines: Vec<String> = found.map(|d| format!("warning: {}", d.message)).collect();
-    if let Some(proposed) = done.proposed_key.as_ref().filter(|_| lines.is_empty()) {
-        let (message, command) = (&proposed.message, &proposed.convert);
-        lines.push(format!(
-            "{message}. To keep one row per key, run `{command}`"
-        ));
-    }
     let loads = done.loads.iter();
     let mut unchecked = loads.filter_map(|l| Some((&l.file, l.duplicates_unchecked.as_ref()?)));
     if let Some((file, reason)) = unchecked.next() {

@@ -299,49 +299,6 @@ impl KeyReader for ReplacedKeys {
     }
 }
 
-/// Counts the keys that several people have, in a hash sample of a table's keys.
-#[derive(Debug)]
-pub struct SharedKeys {
-    /// Only its hashes are used.
-    keys: KeyMap,
-    /// Whether each key has been seen twice.
-    seen: ByKey<bool>,
-    /// Taken by the scan.
-    one_in: Option<u64>,
-}
-
-impl SharedKeys {
-    /// The sample has one key in `one_in`.
-    pub fn new(table: &TableSchema, one_in: u64) -> Self {
-        Self {
-            keys: KeyMap::new(table, 0),
-            seen: ByKey::default(),
-            one_in: Some(one_in),
-        }
-    }
-
-    /// The number of shared keys in the sample.
-    pub fn count(&self) -> u64 {
-        self.seen.values().filter(|is_shared| **is_shared).count() as u64
-    }
-}
-
-impl KeyReader for SharedKeys {
-    fn next_scan(&mut self) -> Option<KeyScan> {
-        let one_in = self.one_in.take()?;
-        Some(scan(&self.keys, ScannedRows::Sample { one_in }))
-    }
-
-    fn add(&mut self, rows: Bytes) -> Result<()> {
-        let seen = &mut self.seen;
-        visit_rows(&mut self.keys, rows, &mut |_, scanned| {
-            let known = seen.entry(scanned.candidate.key);
-            known.and_modify(|is_shared| *is_shared = true).or_default();
-        })?;
-        Ok(())
-    }
-}
-
 /// Finds the rows that are erased together with a person's table-wide keys: the other versions and
 /// the deletion markers of each key that an erased person had, unless it has a row in effect.
 #[derive(Debug)]

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     CommittedBatches, DumpComparison, KeyMap, KeyMaps, KeyReader, KeyRebuild, KeySpace,
-    ReplacedKeys, Result, SharedKeys, write::fixture,
+    ReplacedKeys, Result, write::fixture,
 };
 
 #[derive(Debug, Clone, Copy)]
@@ -359,7 +359,7 @@ fn table_wide_deletions_stay_in_effect_after_a_switch_to_keys_per_person() {
 }
 
 #[test]
-fn replaced_and_shared_keys_are_counted_by_the_scope() {
+fn replaced_keys_are_counted_by_the_scope() {
     let directory = tempfile::tempdir().expect("a directory");
     let space = space(directory.path(), 1);
     let rows = numbered(&[(1, 7, 1), (1, 8, 1), (1, 9, 1), (2, 7, 0), (1, 8, 1)]);
@@ -371,10 +371,6 @@ fn replaced_and_shared_keys_are_counted_by_the_scope() {
         let effect = comparison.effect(4);
         assert_eq!((effect.total, effect.deleted), expected, "{scope:?}");
     }
-    let table = table(KeyScope::Table, ColumnType::Int);
-    let mut shared = SharedKeys::new(&table, 1);
-    read(&mut shared, &rows[..4]).expect("read");
-    assert_eq!(shared.count(), 1);
 }
 
 #[test]

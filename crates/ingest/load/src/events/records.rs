@@ -14,7 +14,7 @@ use super::{
     rows::RejectedEvent,
     tables::{EventTable, MESSAGE_ID, MP_UNIONID, STANDARD_COLUMNS, UNIONID},
 };
-use crate::stream::{common_type, type_of};
+use crate::stream::{common_type, is_personal, type_of};
 
 /// Maximum number of distinct keys in a request.
 const KEYS_MAX: usize = 2_000;
@@ -167,7 +167,7 @@ impl Records {
 
     /// Finds or adds a key, and widens its type to fit `cell`.
     fn position(&mut self, scope: Scope, key: &str, cell: &Cell<'_>) -> Result<usize, String> {
-        let cell_type = || type_of(cell).unwrap_or(ColumnType::Text);
+        let cell_type = || type_of(key, cell).unwrap_or(ColumnType::Text);
         if let Some(&position) = self.positions[scope as usize].get(key) {
             let known = &mut self.keys[position].column.column_type;
             if scope == Scope::Property && *known != ColumnType::Text {
@@ -183,6 +183,7 @@ impl Records {
         let name = column_of(scope, key).ok_or_else(|| format!("key `{key}` has no letter"))?;
         let column = NewColumn {
             display_name: (name.as_str() != key.replace('.', "_")).then(|| key.to_owned()),
+            is_personal: is_personal(&name, cell),
             name,
             column_type: cell_type(),
         };

@@ -222,6 +222,7 @@ impl<'t> EventRows<'t> {
                 name,
                 column_type: ColumnType::Timestamp,
                 display_name: None,
+                is_personal: false,
             }));
         }
     }

@@ -83,6 +83,7 @@ impl Run<'_> {
     ) -> Result<(), Failure> {
         let (connection, table) = (self.session.connection, &target.table);
         let planned = self.plan(scanned, table).await?;
+        self.hold_reused_keys(&planned, table).await?;
         let (stop, mut omitted) = (&self.session.stop, None);
         let is_range = is_range(self.options, table);
         if self.options.finds_duplicates {

@@ -8,10 +8,7 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::{Connection, Failure};
-use tagma_core::{
-    ErrorKind,
-    schema::{TableKind, TableSchema},
-};
+use tagma_core::{ErrorKind, schema::TableSchema};
 use tagma_proto::pb::ingest::v1::ListQualityRequest;
 use tokio_util::sync::CancellationToken;
 
@@ -38,7 +35,7 @@ use crate::{
     table::{
         add_columns::add_columns,
         declare::{self, Draft},
-        plan, related, schema, sensitivity,
+        plan, related, schema,
         target::Target,
         widen::{fixed_column_warnings, missing_scales, widen_column},
     },
@@ -106,11 +103,6 @@ pub async fn draft_table(
     let draft = run.draft(&scanned).await?;
     for file in &scanned {
         run.note_decisions(&file.scan, &draft.table);
-    }
-    if let Some(proposed) = run.done.proposed_key.take() {
-        let (message, key) = (proposed.message, proposed.key.join(" --key "));
-        let note = format!("{message}: to keep one row per key, add --kind keyed --key {key}");
-        run.tell(LoadEvent::Note(&note));
     }
     Ok(draft.text)
 }
@@ -247,10 +239,9 @@ impl<'a> Run<'a> {
         known: Option<Target>,
         is_newest: bool,
     ) -> Result<LoadOutcome, Failure> {
-        let may_have_warnings = known.as_ref().is_some_and(|known| {
-            let table = &known.table;
-            table.version.is_some() || (table.kind == TableKind::Keyed && table.key_scope.is_none())
-        });
+        let may_have_warnings = known
+            .as_ref()
+            .is_some_and(|known| known.table.version.is_some());
         if !scanned.is_empty() {
             let target = match known {
                 Some(target) if self.options.mode == LoadMode::Delete => target,
@@ -457,14 +448,14 @@ impl<'a> Run<'a> {
         let extended = add_columns(self.session.connection, name, &new).await?;
         let added = new
             .iter()
-            .map(|c| format!("`{}` ({})", c.name, c.column_type));
+            .map(|c| match extended.table.declared_sensitivity(&c.name) {
+                Some(level) => format!("`{}` ({}, {})", c.name, c.column_type, level.name()),
+                None => format!("`{}` ({})", c.name, c.column_type),
+            });
         let added = added.collect::<Vec<_>>().join(", ");
         self.tell(LoadEvent::Note(&format!(
             "added to table `{name}`: {added}"
         )));
-        if let Some(note) = sensitivity::proposal(&extended.table, Some(&target.table), &scans) {
-            self.tell(LoadEvent::Note(&note));
-        }
         Ok(extended)
     }
 
@@ -481,20 +472,14 @@ impl<'a> Run<'a> {
     async fn draft(&mut self, scanned: &[Scanned]) -> Result<Draft, Failure> {
         let scans: Vec<Scan> = scanned.iter().map(|scanned| scanned.scan.clone()).collect();
         let connection = self.session.connection;
-        let mut options = self.new_table_options(scanned, &scans).await?;
-        if options.proposes_unique {
-            self.propose_unique(scanned, &scans, &mut options).await?;
-        }
+        let options = self.new_table_options(scanned, &scans).await?;
         for scan in &scans {
             for doubt in schema::doubts(&options, scan) {
                 self.tell(LoadEvent::Note(&doubt));
             }
         }
         let inferred = schema::infer(&options, &scans)?;
-        if self.options.finds_duplicates {
-            self.done.proposed_key = self.propose_key(scanned, &inferred).await?;
-        }
-        let key_scope = if options.parent.is_some() {
+        let key_scope = if options.parent.is_some() || self.done.has_detected_key {
             options.key_scope
         } else if inferred.key_scope.is_some() {
             inferred.key_scope

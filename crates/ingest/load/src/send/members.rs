@@ -1,31 +1,113 @@
-//! Member numbers in a load: making a new one unique, and counting the people who were joined
-//! although their numbers differ.
+//! The identifier types of a load: the rules of new ones, and the people who were joined because an
+//! existing member number is not unique.
 
+use arrow::array::AsArray;
 use serde::Serialize;
 use tagma_client::{Connection, Failure, thousands};
-use tagma_core::schema::Name;
-use tagma_proto::pb::{access::v1::WhoAmIRequest, catalog::v1::ListIdentifierTypesRequest};
+use tagma_core::schema::{
+    Name, Normalizer, TableSchema,
+    proposal::{IdentifierRole, ProposedNormalization, region_of_zone},
+};
+use tagma_proto::pb::{
+    access::v1::WhoAmIRequest, catalog::v1::ListIdentifierTypesRequest, cluster::v1::StatusRequest,
+};
 
 use super::{
     load_files::{Run, Scanned},
     sample::unreadable,
 };
 use crate::{
-    LoadEvent, LoadOptions, LoadReport,
+    LoadEvent, LoadOptions, LoadReport, Normalization,
     query::{QueryOptions, numbers},
     read::scan::Scan,
     table::{
-        member_number::{SharedContacts, Types},
+        member_number::{SharedContacts, outline, ranking},
+        normalization,
         row_key::KEY_ROWS_MAX,
         schema,
     },
 };
 
 const QUERY_TIME_MAX_MS: u64 = 10_000;
+/// The number of values from which the normalization of a new type is chosen.
+const SAMPLED_VALUES: usize = 1_000;
 
 impl Run<'_> {
-    /// Makes the member number of a new table its strongest identifier and, if its type is new and
-    /// the rows agree, unique.
+    /// Gives the new types of e-mail addresses and phone numbers a rule, unless they have one.
+    ///
+    /// # Errors
+    /// As for every call; those of inferring the table; phone numbers of an unknown region.
+    pub(super) async fn propose_normalizations(
+        &mut self,
+        scanned: &[Scanned],
+        scans: &[Scan],
+        options: &mut LoadOptions,
+    ) -> Result<(), Failure> {
+        let connection = self.session.connection;
+        let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
+        let known = known.await?.types;
+        for id in options.ids.clone() {
+            let name = id.identifier;
+            let found = outline(options, &known, &name);
+            let has_rule =
+                found.priority.is_some() || normalization::find(options, &name).is_some();
+            if has_rule || found.role != IdentifierRole::Contact {
+                continue;
+            }
+            let table = schema::infer(options, scans)?;
+            let values = self.first_values(scanned, &table, id.column).await?;
+            let values = Vec::from_iter(values.iter().map(String::as_str));
+            let zone = connection.status(StatusRequest {}).await?.timezone;
+            let rule = ProposedNormalization::of_type(&name, &values, region_of_zone(&zone));
+            let rule = rule.map_err(Failure::invalid)?;
+            if rule.normalizer != Normalizer::Trim {
+                self.tell(LoadEvent::Note(&format!(
+                    "new identifier type `{name}` compares its values as `{rule}` (--normalize)"
+                )));
+                options.comparisons.push(Normalization {
+                    identifier: name,
+                    normalizer: rule.normalizer,
+                    region: rule.region,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// The first values of an identifier column.
+    async fn first_values(
+        &self,
+        scanned: &[Scanned],
+        table: &TableSchema,
+        column: Name,
+    ) -> Result<Vec<String>, Failure> {
+        let mut values: Vec<String> = Vec::new();
+        for file in scanned {
+            if values.len() >= SAMPLED_VALUES {
+                break;
+            }
+            let Some(mut batches) = self.batches(file, table) else {
+                continue;
+            };
+            let column = column.clone();
+            let read = tokio::task::spawn_blocking(move || {
+                while values.len() < SAMPLED_VALUES
+                    && let Ok(Some(batch)) = batches.next()
+                    && let Some(found) = batch.column_by_name(column.as_str())
+                    && let Some(texts) = found.as_string_opt::<i32>()
+                {
+                    let texts = texts.iter().flatten().map(str::trim);
+                    let texts = texts.filter(|text| !text.is_empty()).take(SAMPLED_VALUES);
+                    values.extend(texts.map(str::to_owned));
+                }
+                values
+            });
+            values = read.await.map_err(unreadable)?;
+        }
+        Ok(values)
+    }
+
+    /// Makes the member number of a new table unique, if its type is new and the rows agree.
     ///
     /// # Errors
     /// As for every call; those of inferring the table.
@@ -38,21 +120,19 @@ impl Run<'_> {
         let connection = self.session.connection;
         let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
         let known = known.await?.types;
-        let types = Types {
-            options: &*options,
-            known: &known,
-        };
-        let Some(member) = types.member_number().cloned() else {
+        let ranking = ranking(options, &known);
+        let number = ranking.member_number.filter(|_| ranking.can_be_unique);
+        let member = options
+            .ids
+            .iter()
+            .find(|id| number.as_ref() == Some(&id.identifier));
+        let Some(member) = member.cloned() else {
             return Ok(());
         };
-        let can_be_unique = types.can_be_unique(&member.identifier);
-        let ids = options.ids.iter();
-        let contacts = ids.filter(|id| types.is_contact(&id.identifier));
+        let is_contact =
+            |name: &Name| outline(options, &known, name).role == IdentifierRole::Contact;
+        let contacts = options.ids.iter().filter(|id| is_contact(&id.identifier));
         let contacts = Vec::from_iter(contacts.map(|id| id.column.clone()));
-        options.ids.sort_by_key(|id| *id != member);
-        if !can_be_unique {
-            return Ok(());
-        }
         let table = schema::infer(options, scans)?;
         let longest = scanned.iter().max_by_key(|file| file.scan.rows);
         let longest = longest.filter(|_| !contacts.is_empty());
@@ -73,10 +153,12 @@ impl Run<'_> {
         }
         if !shared.are_common() {
             let name = member.identifier;
-            self.tell(LoadEvent::Note(&format!(
-                "new identifier type `{name}` is unique: different values are different people, \
-                 even if they share a phone number"
-            )));
+            if options.ids.len() > 1 {
+                self.tell(LoadEvent::Note(&format!(
+                    "new identifier type `{name}` is unique: different values are different \
+                     people, even if they share a phone number"
+                )));
+            }
             self.done.unique_type = Some(name.clone());
             options.unique = Some(name);
         }
@@ -123,11 +205,7 @@ impl ExtraNumbers {
         }
         let known = connection.list_identifier_types(ListIdentifierTypesRequest {});
         let known = known.await.ok()?.types;
-        let types = Types {
-            options,
-            known: &known,
-        };
-        let member = types.member_number()?.identifier.clone();
+        let member = ranking(options, &known).member_number?;
         let others = options.ids.iter().filter(|id| id.identifier != member);
         let others = Vec::from_iter(others.map(|id| format!("`{}`", id.identifier)));
         let count = count_extra(connection, &member).await?;

@@ -20,6 +20,7 @@ mod omitted;
 pub(super) mod one_file;
 pub(crate) mod quarantined;
 mod range;
+mod reused_keys;
 mod sample;
 pub(super) mod staged;
 pub(super) mod waiting;

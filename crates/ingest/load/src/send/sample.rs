@@ -3,22 +3,24 @@
 use arrow::array::RecordBatch;
 use tagma_client::{Failure, thousands};
 use tagma_core::{
-    schema::{KeyScope, Name, NextFile, TableKind, TableSchema},
+    catalog::SAFE_DEFAULTS_LEVEL,
+    schema::{DELETED_COLUMN, KeyScope, Name, NextFile, TableKind, TableSchema},
     time::Zone,
 };
 
 use super::{
     load_files::{Run, Scanned},
     one_file::open_chunks,
+    reused_keys::FileKeyUses,
 };
 use crate::{
-    LoadError, LoadEvent, LoadMode, LoadOptions, ProposedKey,
+    LoadError, LoadEvent, LoadMode, LoadOptions,
     read::{
         chunk::{Chunks, arrow_schema},
         scan::Scan,
     },
     table::{
-        key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_row_changes, unsupported},
+        key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_level, supports_row_changes, unsupported},
         next_file::row_key_name,
         plan::{self, FilePlan},
         related,
@@ -78,11 +80,21 @@ impl Run<'_> {
         if given.is_some() {
             return Ok(given);
         }
+        let (scope, note) = self.key_owners(scanned, &table).await?.scope(&table);
+        self.tell(LoadEvent::Note(&note));
+        Ok(Some(scope))
+    }
+
+    async fn key_owners(
+        &self,
+        scanned: &[Scanned],
+        table: &TableSchema,
+    ) -> Result<KeyOwners, Failure> {
         let mut owners = KeyOwners::default();
         for (position, file) in scanned.iter().enumerate() {
             let left = SCOPE_ROWS_MAX.saturating_sub(owners.rows());
             let until = owners.rows() + left.div_ceil((scanned.len() - position) as u64);
-            let Some(mut batches) = self.batches(file, &table) else {
+            let Some(mut batches) = self.batches(file, table) else {
                 continue;
             };
             let table = table.clone();
@@ -96,13 +108,11 @@ impl Run<'_> {
             });
             owners = read.await.map_err(unreadable)?;
         }
-        let (scope, note) = owners.scope(&table);
-        self.tell(LoadEvent::Note(&note));
-        Ok(Some(scope))
+        Ok(owners)
     }
 
-    /// The options of a new table. A child's have what its parent decides, and its own key, which
-    /// is computed if none is given or detected.
+    /// The options of a new table, with the proposal for what they leave open. A child's have what
+    /// its parent decides, and its own key, which is computed if none is given or detected.
     ///
     /// # Errors
     /// A parent that does not fit the options; those of inferring the table; a detected key that is
@@ -114,6 +124,10 @@ impl Run<'_> {
     ) -> Result<LoadOptions, Failure> {
         let connection = self.session.connection;
         let mut options = related::completed_options(connection, self.options).await?;
+        self.propose_normalizations(scanned, scans, &mut options)
+            .await?;
+        self.propose_unique(scanned, scans, &mut options).await?;
+        self.propose_key(scanned, scans, &mut options).await?;
         if options.parent.is_some() && options.key.is_empty() {
             options.key = self.child_key(scanned, &options, scans).await?;
             // A computed key depends on every value, so two versions of a row would both count.
@@ -251,20 +265,77 @@ impl Run<'_> {
         Ok(count)
     }
 
-    /// The columns that identify the rows of the longest file, if `table` is of kind `events`.
-    ///
-    /// # Errors
-    /// Only a bug.
-    pub(super) async fn propose_key(
+    /// Makes a table of dated rows `keyed`, if its kind is left open and a key identifies the rows
+    /// of all files. Without a time, nothing would show that a later file reuses the key.
+    async fn propose_key(
         &mut self,
         scanned: &[Scanned],
+        scans: &[Scan],
+        options: &mut LoadOptions,
+    ) -> Result<(), Failure> {
+        let is_open = options.kind.is_none()
+            && options.key.is_empty()
+            && options.key_scope.is_none()
+            && options.parent.is_none()
+            && options.event.is_none()
+            && scans.iter().all(|scan| {
+                scan.headings()
+                    .iter()
+                    .all(|name| name.as_str() != DELETED_COLUMN)
+            });
+        if !is_open
+            || options.time.is_none()
+            || !options.finds_duplicates
+            || !supports_level(self.session.connection, SAFE_DEFAULTS_LEVEL).await?
+        {
+            return Ok(());
+        }
+        let mut table = schema::infer(options, scans)?;
+        let key = self.detect_key(scanned, &table).await?;
+        // An order can have the same product twice.
+        if key.is_empty() || has_shared_column(&key) {
+            return Ok(());
+        }
+        let rows = scanned.iter().map(|file| file.scan.rows).sum();
+        let mut uses = FileKeyUses::new(&key, table.time.as_ref(), rows);
+        for file in scanned {
+            let Ok(plan) = plan::plan(&file.scan, self.options, &table, Zone::UTC) else {
+                continue;
+            };
+            let found;
+            (uses, found) = self.key_use(file, &plan, uses).await?;
+            if found.keyless > 0 || found.conflict().is_some() {
+                return Ok(());
+            }
+        }
+        drop(uses);
+        table.key.clone_from(&key);
+        if scanned.len() > 1
+            && self.key_owners(scanned, &table).await?.scope(&table).0 == KeyScope::Person
+        {
+            return Ok(());
+        }
+        self.tell(LoadEvent::Note(&format!(
+            "the key is `{}`: a row of a later file replaces the row with the same key (--kind)",
+            Vec::from_iter(key.iter().map(Name::as_str)).join("` with `")
+        )));
+        options.kind = Some(TableKind::Keyed);
+        options.key = key;
+        options.key_scope = Some(KeyScope::Table);
+        options.next_file = Some(NextFile::Changes);
+        self.done.has_detected_key = true;
+        Ok(())
+    }
+
+    /// The columns that identify the first rows of the longest file; empty if none are plausible.
+    async fn detect_key(
+        &self,
+        scanned: &[Scanned],
         table: &TableSchema,
-    ) -> Result<Option<ProposedKey>, Failure> {
+    ) -> Result<Vec<Name>, Failure> {
         let longest = scanned.iter().max_by_key(|file| file.scan.rows);
-        let longest = longest.filter(|_| table.kind == TableKind::Events);
-        let Some((file, mut batches)) = longest.and_then(|f| Some((f, self.batches(f, table)?)))
-        else {
-            return Ok(None);
+        let Some(mut batches) = longest.and_then(|file| self.batches(file, table)) else {
+            return Ok(Vec::new());
         };
         let mut finder = KeyFinder::for_table(&batches.plan, table);
         let read = tokio::task::spawn_blocking(move || {
@@ -275,8 +346,7 @@ impl Run<'_> {
             }
             finder.finish()
         });
-        let key = read.await.map_err(unreadable)?;
-        Ok(ProposedKey::new(table, &key, file.scan.rows))
+        read.await.map_err(unreadable)
     }
 }
 

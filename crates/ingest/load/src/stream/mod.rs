@@ -49,7 +49,7 @@ pub use self::kafka::KafkaLog;
 pub use self::log_source::{
     Bounds, EpochEnd, FetchLimits, Fetched, LogSource, Message, SourceError,
 };
-pub(crate) use self::new_columns::{common_type, type_of};
+pub(crate) use self::new_columns::{common_type, is_personal, type_of};
 pub use self::options::{StartFrom, StreamOptions};
 pub use self::position::listed_position;
 pub use self::report::{PartitionStatus, StreamProgress, StreamReport};

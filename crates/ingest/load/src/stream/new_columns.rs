@@ -9,7 +9,7 @@ use tagma_client::{Connection, Failure};
 use tagma_core::{
     ErrorKind,
     limits::ADDED_COLUMNS_MAX,
-    schema::{ColumnType, Name, TableSchema},
+    schema::{ColumnType, Name, TableSchema, looks_sensitive, proposal::KeyRole},
     time::{parse_date, parse_timestamp},
 };
 use tokio_util::sync::CancellationToken;
@@ -38,16 +38,15 @@ pub(super) fn find(
     for value in entries.iter().flat_map(|entry| &entry.rows) {
         for (path, cell) in rows.unknown_keys(value) {
             let name = key_column(&path).filter(|name| !rows.table().is_reserved(name));
-            let (Some(name), Some(column_type)) = (name, type_of(&cell)) else {
+            let (Some(name), Some(column_type)) = (name, type_of(&path, &cell)) else {
                 continue;
             };
-            let column_type = declared(&path).unwrap_or(match column_type {
-                ColumnType::Float if is_serial_number(&path, &cell) => ColumnType::Int,
-                inferred => inferred,
-            });
+            let column_type = declared(&path).unwrap_or(column_type);
+            let is_personal = is_personal(&name, &cell);
             if let Some(position) = positions.get(&name) {
-                let known = &mut columns[*position].column_type;
-                *known = common_type(*known, column_type);
+                let known = &mut columns[*position];
+                known.column_type = common_type(known.column_type, column_type);
+                known.is_personal |= is_personal;
             } else if columns.len() < room {
                 positions.insert(name.clone(), columns.len());
                 let is_plain = Name::new(&path.replace('.', "_")).is_ok();
@@ -55,6 +54,7 @@ pub(super) fn find(
                     name,
                     column_type,
                     display_name: (!is_plain).then(|| path.into_owned()),
+                    is_personal,
                 });
             }
         }
@@ -62,28 +62,32 @@ pub(super) fn find(
     columns
 }
 
-/// Whether a value is an integer under a key such as `order_id`. Later ones can be too long for a
-/// float.
-fn is_serial_number(path: &str, cell: &Cell<'_>) -> bool {
+/// Whether a value makes its column sensitive.
+pub(crate) fn is_personal(name: &Name, cell: &Cell<'_>) -> bool {
+    matches!(cell, Cell::Text(text) if looks_sensitive(name.as_str(), text))
+}
+
+/// Whether a key is named like `order_id`. A later value can have letters or leading zeros.
+fn is_code(path: &str) -> bool {
     let word = path
         .rsplit(['.', '_'])
         .next()
         .unwrap_or(path)
         .to_lowercase();
-    let is_named = ["id", "no", "sn"].contains(&word.as_str())
-        || ["Id", "ID", "No"].iter().any(|end| path.ends_with(end));
-    is_named && matches!(cell, Cell::Number(number) if number.parse::<i64>().is_ok())
+    ["id", "no", "sn"].contains(&word.as_str())
+        || ["Id", "ID", "No"].iter().any(|end| path.ends_with(end))
+        || key_column(path).is_some_and(|name| KeyRole::of(&name) == KeyRole::Record)
 }
 
 /// `None` for null. A number is a float, because a price of `10` can be followed by `9.99`, unless
-/// it is an integer that a float would round.
-pub(crate) fn type_of(cell: &Cell<'_>) -> Option<ColumnType> {
+/// it is a code or an integer that a float would round. `path` is its key.
+pub(crate) fn type_of(path: &str, cell: &Cell<'_>) -> Option<ColumnType> {
     Some(match cell {
         Cell::Null => return None,
         Cell::Bool(_) => ColumnType::Bool,
         Cell::Number(number) => {
             let digits = number.trim_start_matches('-');
-            if digits.len() <= FLOAT_DIGITS || digits.contains(['.', 'e', 'E']) {
+            if digits.contains(['.', 'e', 'E']) || digits.len() <= FLOAT_DIGITS && !is_code(path) {
                 ColumnType::Float
             } else {
                 ColumnType::Text

@@ -404,7 +404,7 @@ async fn new_keys_become_columns_of_a_table_that_adds_them() {
     let columns = tables[0].columns.iter();
     let columns = columns.map(|c| format!("{} {} [{}]", c.name, c.r#type, c.display_name));
     let expected = "price float [], p__os text [p.$os], code text [], skus text [], vip bool [], \
-                    at timestamp [], id text [], born date [], order_no int [], later text []";
+                    at timestamp [], id text [], born date [], order_no text [], later text []";
     assert_eq!(columns.collect::<Vec<_>>().join(", "), expected);
 }
 

@@ -1,8 +1,8 @@
 //! Adding columns to a table whose definition has `add_columns: true`.
 
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::Name;
 pub(crate) use tagma_core::schema::NewColumn;
+use tagma_core::schema::{Name, Sensitivity};
 use tagma_proto::pb::catalog::v1::{AddColumnsRequest, Column};
 
 use super::target::{self, Target};
@@ -22,6 +22,12 @@ pub(crate) async fn add_columns(
         name: column.name.to_string(),
         r#type: column.column_type.to_string(),
         display_name: column.display_name.clone().unwrap_or_default(),
+        sensitivity: if column.is_personal {
+            Sensitivity::Sensitive.name()
+        } else {
+            ""
+        }
+        .to_owned(),
         ..Column::default()
     });
     let request = AddColumnsRequest {

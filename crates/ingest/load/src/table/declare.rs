@@ -8,7 +8,7 @@ use tagma_core::{
 use tagma_proto::pb::catalog::v1::{ApplyRequest, ListIdentifierTypesRequest, SourceFile};
 
 use super::{
-    document, normalization,
+    document, member_number, normalization,
     related::{listed_tables, unknown_table},
     schema, sensitivity,
     target::{self, FirstTypes, Target},
@@ -138,16 +138,11 @@ pub(crate) async fn draft(
     let known = known.await?.types;
     normalization::check(options, &known)?;
     let is_new = |name: &Name| !known.iter().any(|known| known.name == name.as_str());
-    let new = table.identifiers.iter().map(|(identifier, _)| identifier);
-    let new = new.filter(|identifier| is_new(identifier));
-    let notes = new.filter_map(|identifier| normalization::note(options, identifier));
-    let mut notes: Vec<String> = notes.collect();
-    notes.extend(sensitivity::proposal(&table, None, scans));
-    let priorities = normalization::priorities(options, &table, &known);
-    notes.extend(normalization::priority_notes(&table, &known, &priorities));
-    if options.unique.is_none() {
-        notes.extend(normalization::uniqueness_note(&table, &known));
-    }
+    let notes = Vec::from_iter(sensitivity::protect(&mut table, scans));
+    let ranked = member_number::ranking(options, &known).priorities;
+    let position = |name: &Name| ranked.iter().position(|(own, _)| own == name);
+    table.identifiers.sort_by_key(|(name, _)| position(name));
+    let priorities = Vec::from_iter(ranked.iter().map(|(_, priority)| u32::from(*priority)));
     let text = document::render(&table, &priorities, |identifier| {
         is_new(identifier).then(|| normalization::keys(options, identifier))
     });

@@ -30,7 +30,7 @@ pub(crate) async fn supports_row_changes(connection: &Connection) -> Result<bool
 }
 
 /// Whether the cluster has this feature level, or reaches it within a moment.
-pub(super) async fn supports_level(connection: &Connection, level: u32) -> Result<bool, Failure> {
+pub(crate) async fn supports_level(connection: &Connection, level: u32) -> Result<bool, Failure> {
     for _ in 0..LEVEL_POLLS {
         let status = connection.status(StatusRequest {}).await?;
         let levels = status.nodes.iter().filter_map(|node| node.feature_level);

@@ -1,81 +1,56 @@
-//! Which identifier of a table is its member number, of which a person has only one.
-//!
-//! Any identifier that is not a contact, a device or an account on a platform is a candidate. The
-//! values decide whether it is issued once per customer.
+//! The ranking of a load's identifier types, and whether its rows allow a unique member number.
 
 use std::collections::HashMap;
 
 use arrow::array::{Array, RecordBatch};
-use tagma_core::schema::{Name, Normalizer};
+use tagma_core::schema::{
+    Name, Normalizer,
+    proposal::{IdentifierOutline, IdentifierRanking, IdentifierRole, rank_identifiers},
+};
 use tagma_proto::pb::catalog::v1::IdentifierType;
 
 use super::row_key::hash_rows;
-use crate::{IdColumn, LoadOptions};
-
-/// Parts of the names of contacts, without underscores.
-const CONTACTS: &str = "phone mobile mail 手机 电话 邮箱";
-/// Likewise, of other identifiers of which one person can have several.
-const NOT_NUMBERS: &str = "device cookie anonymous distinct visitor session idfa oaid imei openid \
-                           unionid externaluserid wechat 设备 访客 匿名 微信";
-/// A member can have several cards, so another candidate is preferred.
-const CARDS: &str = "card 卡";
+use crate::LoadOptions;
 
 /// Contacts with several numbers from which they are no longer families, in number and in percent.
 const SHARED_MIN: usize = 20;
 const SHARED_PERCENT_MIN: usize = 20;
 
-fn contains_any(name: &Name, parts: &str) -> bool {
-    let flat = name.as_str().replace('_', "");
-    parts.split(' ').any(|part| flat.contains(part))
+/// An identifier type that exists, or that a load would create.
+pub(crate) fn outline(
+    options: &LoadOptions,
+    known: &[IdentifierType],
+    name: &Name,
+) -> IdentifierOutline {
+    let stored = known.iter().find(|one| one.name == name.as_str());
+    let normalizer = match stored {
+        Some(stored) => Normalizer::ALL
+            .into_iter()
+            .find(|one| one.name() == stored.normalize),
+        None => {
+            let given = options
+                .comparisons
+                .iter()
+                .find(|rule| rule.identifier == *name);
+            given.map(|rule| rule.normalizer)
+        }
+    };
+    IdentifierOutline {
+        name: name.clone(),
+        role: IdentifierRole::of(name, normalizer),
+        priority: stored.and_then(|stored| u16::try_from(stored.priority).ok()),
+    }
 }
 
-/// The identifier types that exist, and those that a load would create.
-pub(crate) struct Types<'a> {
-    pub(crate) options: &'a LoadOptions,
-    pub(crate) known: &'a [IdentifierType],
-}
-
-impl Types<'_> {
-    fn known(&self, name: &Name) -> Option<&IdentifierType> {
-        self.known.iter().find(|one| one.name == name.as_str())
-    }
-
-    /// Whether a type holds phone numbers or e-mail addresses, or their digests.
-    pub(crate) fn is_contact(&self, name: &Name) -> bool {
-        use Normalizer::{Email, Md5, Phone, Sha256};
-        let mut rules = self.options.comparisons.iter();
-        let given = rules.find(|rule| rule.identifier == *name);
-        let rule = match self.known(name) {
-            Some(known) => known.normalize.as_str(),
-            None => given.map_or("", |rule| rule.normalizer.name()),
-        };
-        let contacts = [Phone, Email, Md5, Sha256].map(Normalizer::name);
-        contacts.contains(&rule) || contains_any(name, CONTACTS)
-    }
-
-    fn is_candidate(&self, name: &Name) -> bool {
-        !self.is_contact(name) && !contains_any(name, NOT_NUMBERS)
-    }
-
-    /// The likeliest member number among the identifiers of the options.
-    pub(crate) fn member_number(&self) -> Option<&IdColumn> {
-        let ids = self.options.ids.iter();
-        let candidates = ids.filter(|id| self.is_candidate(&id.identifier));
-        candidates.min_by_key(|id| {
-            let name = &id.identifier;
-            (self.known(name).is_none(), contains_any(name, CARDS))
-        })
-    }
-
-    /// Whether `member` is new and can be stronger than the identifiers that people share.
-    /// Otherwise `unique` would drop the member number from a row, and keep the shared identifier.
-    pub(crate) fn can_be_unique(&self, member: &Name) -> bool {
-        let in_table = |name: &Name| self.options.ids.iter().any(|id| id.identifier == *name);
-        let strongest = self.known.iter().filter(|one| one.priority == 1);
-        let mut strongest = strongest.filter_map(|one| Name::new(&one.name).ok());
-        self.known(member).is_none()
-            && strongest.all(|name| self.is_candidate(&name) && !in_table(&name))
-    }
+/// Ranks the identifier types of the options.
+pub(crate) fn ranking(options: &LoadOptions, known: &[IdentifierType]) -> IdentifierRanking {
+    let own = options
+        .ids
+        .iter()
+        .map(|id| outline(options, known, &id.identifier));
+    let names = known.iter().filter_map(|one| Name::new(&one.name).ok());
+    let stored = names.map(|name| outline(options, known, &name));
+    rank_identifiers(&Vec::from_iter(own), &Vec::from_iter(stored))
 }
 
 /// How many contacts in some rows appear with several member numbers.
@@ -139,12 +114,9 @@ mod tests {
             priority: *priority,
             ..IdentifierType::default()
         });
-        let types = Types {
-            options: &options,
-            known: &Vec::from_iter(known),
-        };
-        let member = &types.member_number()?.identifier;
-        types.can_be_unique(member).then(|| member.to_string())
+        let ranking = ranking(&options, &Vec::from_iter(known));
+        let member = ranking.member_number?;
+        ranking.can_be_unique.then(|| member.to_string())
     }
 
     #[test]

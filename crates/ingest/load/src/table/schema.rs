@@ -16,7 +16,7 @@ use tagma_core::{
 use super::{
     column_type,
     guess::{Example, Guess},
-    next_file, plan,
+    next_file, plan, sensitivity,
 };
 use crate::{
     LoadError, LoadOptions,
@@ -120,6 +120,7 @@ pub(crate) fn new_columns(
     let mut headers = display_names(options, scans);
     let new = columns.into_iter().map(|column| NewColumn {
         display_name: headers.remove(&column.name),
+        is_personal: sensitivity::is_personal(&column.name, scans),
         name: column.name,
         column_type: column.column_type,
     });

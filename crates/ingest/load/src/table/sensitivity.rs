@@ -1,6 +1,6 @@
-//! Proposes the sensitivity of columns that files create.
+//! The sensitivity of columns that files create.
 
-use tagma_core::schema::{Name, TableSchema, looks_sensitive};
+use tagma_core::schema::{Name, Sensitivity, TableSchema, looks_sensitive};
 
 use crate::read::scan::{Scan, ScannedColumn};
 
@@ -14,27 +14,25 @@ impl ScannedColumn {
     }
 }
 
-/// A note about the open columns that look sensitive, other than those that `old` had already.
-pub(crate) fn proposal(
-    table: &TableSchema,
-    old: Option<&TableSchema>,
-    scans: &[Scan],
-) -> Option<String> {
-    let names = table
-        .columns
+/// Whether a column looks sensitive in any of the files.
+pub(super) fn is_personal(name: &Name, scans: &[Scan]) -> bool {
+    let mut scanned = scans.iter().flat_map(|scan| &scan.columns);
+    scanned.any(|column| column.name == *name && column.looks_sensitive())
+}
+
+/// Makes the columns of a new table `sensitive` that look so and have no level. Returns a note.
+pub(super) fn protect(table: &mut TableSchema, scans: &[Scan]) -> Option<String> {
+    let mut names = Vec::from_iter(table.columns.iter().map(|column| column.name.clone()));
+    names.retain(|name| table.lacks_sensitivity(name) && is_personal(name, scans));
+    let levels = names
         .iter()
-        .map(|column| &column.name)
-        .filter(|name| {
-            let mut scanned = scans.iter().flat_map(|scan| &scan.columns);
-            old.is_none_or(|old| !old.accepts(name))
-                && table.lacks_sensitivity(name)
-                && scanned.any(|column| column.name == **name && column.looks_sensitive())
-        });
-    let names = Vec::from_iter(names.map(Name::as_str));
-    let first = names.first()?;
-    Some(format!(
-        "these columns look sensitive, and marketers and staff can read them: `{}`; to hide one, \
-         declare `sensitivity: {{{first}: sensitive}}` in the table's definition",
-        names.join("`, `")
-    ))
+        .map(|name| (name.clone(), Sensitivity::Sensitive));
+    table.sensitivity.extend(levels);
+    let names = Vec::from_iter(names.iter().map(Name::as_str));
+    (!names.is_empty()).then(|| {
+        format!(
+            "sensitive, and so hidden from marketers and staff: `{}` (--sensitivity)",
+            names.join("`, `")
+        )
+    })
 }

@@ -159,7 +159,6 @@ pub(super) fn target_options(target: &UploadTarget) -> Result<LoadOptions, Failu
         allow_deletions: target.allow_deletions,
         rejects_deletions: target.reject_deletions,
         finds_duplicates: true,
-        proposes_unique: target.propose_unique,
         ..LoadOptions::new(table)
     };
     for id in target

@@ -4,13 +4,10 @@ use std::collections::BTreeMap;
 
 use tagma_core::schema::{
     ColumnType, IdentifierType, Name, Normalizer, TableSchema, looks_sensitive,
+    proposal::is_chinese_mobile,
 };
 
-use super::{
-    ColumnSample, ImportModel, ImportRequest, TableSample,
-    names::Phrase,
-    people::{PHONE, is_chinese_mobile},
-};
+use super::{ColumnSample, ImportModel, ImportRequest, TableSample, names::Phrase, people::PHONE};
 use crate::events::words;
 
 const FULL_NAME: &str = "=姓名 =名字 =真实姓名 =客户姓名 =会员姓名 =顾客姓名 =用户姓名 =客户名 \

@@ -127,7 +127,7 @@ fn the_documents_declare_what_is_new_and_no_password() {
     else {
         panic!("{yaml}");
     };
-    assert!(member.unique && !phone.unique);
+    assert_eq!((member.unique, phone.unique), (Some(true), None));
     for guest in ["散客", "游客", "walk-in"] {
         assert!(member.blocked.iter().any(|one| one == guest), "{guest}");
     }

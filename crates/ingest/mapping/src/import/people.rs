@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::schema::Name;
+use tagma_core::schema::{
+    Name,
+    proposal::{ProposedNormalization, is_chinese_mobile, is_email_address, is_phone_number},
+};
 
 use super::{
     ImportRequest, PlannedIdentifier,
@@ -28,31 +31,9 @@ const PROFILE: &str = "姓名 昵称 性别 生日 出生 年龄 等级 级别 �
     first_name last_name full_name customer_name member_name nickname gender sex *birth dob age \
     tier level point *regist *signup joined";
 
-/// A North American number with its country code also has 11 digits and starts with 1.
-pub(super) fn is_chinese_mobile(value: &str) -> bool {
-    let number = value.replace([' ', '-'], "");
-    let local = number.strip_prefix("+86").or(number.strip_prefix("86"));
-    let digits = local.unwrap_or(&number).as_bytes();
-    digits.len() == 11
-        && value.trim().split([' ', '-']).next() != Some("1")
-        && matches!(digits, [b'1', b'3'..=b'9', ..])
-        && digits.iter().all(u8::is_ascii_digit)
-}
-
-fn is_phone(value: &str) -> bool {
-    let is_part = |letter: char| letter.is_ascii_digit() || "+ ().-".contains(letter);
-    value.chars().all(is_part) && value.chars().filter(char::is_ascii_digit).count() >= 7
-}
-
-fn is_email(value: &str) -> bool {
-    let parts = value.split_once('@');
-    !value.trim().contains(' ')
-        && parts.is_some_and(|(user, host)| !user.is_empty() && host.contains('.'))
-}
-
 pub(super) fn has_phones(field: &Field<'_>) -> bool {
     if field.phrase.has(PHONE) {
-        return field.mostly(is_phone);
+        return field.mostly(is_phone_number);
     }
     !field.is_id() && field.mostly(is_chinese_mobile)
 }
@@ -66,7 +47,7 @@ fn contact_type(field: &Field<'_>) -> Option<&'static str> {
     platforms
         .find(|name| field.phrase.compact.ends_with(&name.replace('_', "")))
         .or_else(|| has_phones(field).then_some("phone"))
-        .or_else(|| field.mostly(is_email).then_some("email"))
+        .or_else(|| field.mostly(is_email_address).then_some("email"))
 }
 
 /// Whether the members mostly have different values, unlike with a placeholder.
@@ -339,10 +320,11 @@ impl IdentifierFinder<'_> {
         }
         let region = self.request.phone_region;
         identifier.normalize = match kind {
-            "phone" if field.mostly(is_chinese_mobile) => "phone:CN".to_owned(),
-            "phone" if !region.is_empty() => format!("phone:{region}"),
-            "phone" if !field.mostly(|value| value.starts_with('+')) => return None,
-            "phone" | "email" => kind.to_owned(),
+            "phone" => {
+                let values = Vec::from_iter(field.values.iter().copied());
+                ProposedNormalization::of_phones(&values, region)?.to_string()
+            }
+            "email" => kind.to_owned(),
             _ => String::new(),
         };
         Some(identifier)

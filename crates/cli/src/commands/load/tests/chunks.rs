@@ -228,7 +228,10 @@ async fn a_file_of_blanks_is_read_like_the_example() {
     let (code, _, rest) = bench.server.tagma(&flags).await;
     assert_eq!(code, 0, "{rest}");
     let document = bench.server.fake.applied.lock().expect("not poisoned")[0].clone();
-    let expected = "identifier: \"customer_id\"\nnormalize: trim\npriority: 1\n---\n\
+    let (rules, document) = document.split_once("priority: ").expect("a priority");
+    let unique = "identifier: \"customer_id\"\nnormalize: trim\nunique: true\nblocked: [";
+    assert!(rules.starts_with(unique), "{rules}");
+    let expected = "1\n---\n\
         table: \"purchases\"\nkind: events\ntime: \"date\"\nidentifiers:\n  \
         \"customer_id\": \"customer_id\"\ncolumns:\n  \"date\": \"date\"\n  \
         \"number_of_cds\": \"int\"\n  \"dollar_value\": \"decimal(18,2)\"\n";
@@ -320,5 +323,7 @@ async fn known_identifier_types_are_not_declared_again() {
     let (code, _, rest) = bench.server.tagma(&[&flags[..], &ids[..]].concat()).await;
     assert_eq!(code, 0, "{rest}");
     let document = bench.server.fake.applied.lock().expect("not poisoned")[0].clone();
-    assert!(document.starts_with("identifier: \"crm\"\nnormalize: trim\npriority: 2\n---\ntable"));
+    let (types, _) = document.split_once("---\ntable").expect("a table");
+    assert!(types.starts_with("identifier: \"crm\"\n"), "{types}");
+    assert_eq!(types.matches("identifier: ").count(), 1, "{types}");
 }

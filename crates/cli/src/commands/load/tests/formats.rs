@@ -195,7 +195,7 @@ async fn a_table_can_be_seen_before_it_is_made() {
         "identifier: \"phone\"",
         "normalize: \"phone\"",
         "region: \"CN\"",
-        "priority: 1",
+        "priority: 2",
         "---",
         "table: \"t\"",
         "kind: events",

@@ -1227,7 +1227,8 @@ export type AddColumnsRequest = Message<"tagma.catalog.v1.AddColumnsRequest"> & 
   table: string;
 
   /**
-   * The columns to add, all or none. Only `name`, `type` and `display_name` are read.
+   * The columns to add, all or none. Only `name`, `type`, `display_name` and the `sensitivity`
+   * `sensitive` are read. A column whose name looks sensitive gets that level too.
    *
    * @generated from field: repeated tagma.catalog.v1.Column columns = 2;
    */

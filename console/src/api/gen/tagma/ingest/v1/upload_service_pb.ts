@@ -706,8 +706,8 @@ export type UploadTarget = Message<"tagma.ingest.v1.UploadTarget"> & {
   guestsBy: string[];
 
   /**
-   * If true, a member number among the new identifier types of a new table becomes `unique`, so
-   * that two members who share a phone stay two people. Existing types keep their rules.
+   * Has no effect: a member number among the new identifier types of a new table always becomes
+   * `unique`, so that two members who share a phone stay two people.
    *
    * @generated from field: bool propose_unique = 25;
    */
