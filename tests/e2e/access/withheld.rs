@@ -1,4 +1,5 @@
-//! What a restricted caller does not get: the secret of `_row_key`, and the trash's row counts.
+//! What is withheld: the secret of `_row_key` and the trash's row counts from restricted callers,
+//! and the reason of a lift from the audit log.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -98,5 +99,17 @@ fn a_scoped_caller_sees_no_row_counts_in_the_trash() -> Result<()> {
         let item = session.ask(&["trash", "list"])?["items"][0].take();
         assert_eq!((&item["table"], &item["rows"]), (&json!("till"), &rows));
     }
+    Ok(())
+}
+
+#[test]
+fn the_audit_log_has_a_lift_without_its_reason() -> Result<()> {
+    let store = store_with_till()?;
+    let reason = "Ann Smith called";
+    let lift = ["consent", "lift", "--person", "card:a", "--reason", reason];
+    store.admin.ask(&lift)?;
+    let audited = store.admin.run(&["audit", "list"])?.stdout;
+    assert!(audited.contains("lift_refusal"), "{audited}");
+    assert!(!audited.contains(reason), "{audited}");
     Ok(())
 }

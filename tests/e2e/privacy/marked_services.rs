@@ -152,6 +152,7 @@ fn check_export(shop: &MarkedShop) -> Result<()> {
             && tables["delivery_outcomes"]
                 .to_string()
                 .contains("offer_clicked")
+            && (export["consent_history"].to_string()).contains(&marker("liftreason"))
             && export["links"][0]["value"] == marker("city")
             && export["channels"][0]["synced_tags"] == "name";
         Ok(is_complete.then_some(()).ok_or(export.to_string()))

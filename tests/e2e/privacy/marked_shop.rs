@@ -15,7 +15,7 @@ use crate::uploads::api::Files;
 pub(super) const OTHERS: u64 = 300;
 
 /// The labels of all markers, each for one way in which a value is stored.
-pub(super) const LABELS: [&str; 24] = [
+pub(super) const LABELS: [&str; 25] = [
     "alias",
     "child",
     "city",
@@ -28,6 +28,7 @@ pub(super) const LABELS: [&str; 24] = [
     "guestchild",
     "item",
     "letter",
+    "liftreason",
     "line",
     "manualnote",
     "manualvalue",
@@ -196,6 +197,8 @@ impl MarkedShop {
             "consent bind orders.item --agrees item1 --blank agrees",
             &[],
         )?;
+        let lift = [&marked(), "--reason", &marker("liftreason")];
+        shop.run("consent lift --person", &lift)?;
         shop.run("consent unbind orders.item", &[])?;
         shop.run("consent lift --column orders.item --reason mistake", &[])?;
         shop.plant_receipts()?;

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use anyhow::{Context, Result, ensure};
+use chrono::{Duration, Utc};
 use serde_json::{Value, json};
 use tagma_tests::harness::{Server, wait_until};
 
@@ -194,5 +195,104 @@ sql: SELECT count(*) FROM visits WHERE note LIKE '%AB-12345%'
     assert_eq!(names("unsearched_table"), json!([]));
     assert_eq!(names("names"), json!([null]));
     assert_eq!(names("definition"), json!(["view complaint"]));
+    Ok(())
+}
+
+#[test]
+fn the_ranges_of_a_load_and_of_its_child_expire_with_their_rows() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let tables = "{table: orders, kind: keyed, identifiers: {member: member}, key: [id], \
+                  key_scope: table, time: day, columns: {id: int, day: date, paid: int}}\n---\n\
+                  {table: items, key: [id], parent: {table: orders, on: {order_id: id}}, \
+                  columns: {id: int, order_id: int, price: int}}";
+    apply(&server, tables)?;
+    let order = ["m,1,2020-02-03,987654".to_owned()];
+    load(&server, "orders", "member,id,day,paid", &order)?;
+    load(
+        &server,
+        "items",
+        "id,order_id,price",
+        &["1,1,876543".into()],
+    )?;
+    let shown_values = || {
+        let orders = run(client, "table show orders")?;
+        let shown = format!("{orders}{}", run(client, "table show items")?);
+        anyhow::Ok(["2020-02-03", "987654", "876543"].map(|value| shown.contains(value)))
+    };
+    assert_eq!(shown_values()?, [true; 3]);
+    run(client, "max-age table orders 90d --yes")?;
+    assert_eq!(shown_values()?, [false; 3]);
+    Ok(())
+}
+
+#[test]
+fn an_erasure_of_many_people_searches_every_table_and_the_trash() -> Result<()> {
+    let server = start_with_grace()?;
+    let client = server.client();
+    let till = "{table: till, kind: keyed, identifiers: {member: member}, key: [id], \
+                key_scope: table, guests: {by: id}, columns: {id: int, note: text}}";
+    apply(&server, till)?;
+    let member = |number: u32| format!("{:08x}@example.com", number.wrapping_mul(0x9e37_79b9));
+    let row = |number| {
+        let note = member(number + 1_000_000);
+        format!(
+            "{},,2024-01-01T00:00:00Z,buy,1,sent to {note}",
+            member(number)
+        )
+    };
+    load(
+        &server,
+        "visits",
+        VISITS,
+        &Vec::from_iter((0..20_000).map(row)),
+    )?;
+    load(
+        &server,
+        "till",
+        "member,id,note",
+        &[format!(",1,for {}", member(7))],
+    )?;
+    load(
+        &server,
+        "cards",
+        "device,note",
+        &[format!("d,{}", member(199))],
+    )?;
+    let deleted = run(client, "table delete cards")?;
+    let people = Vec::from_iter((0..200).map(|number| format!("member:{}", member(number))));
+    let erased = run(client, &format!("privacy erase --yes {}", people.join(" ")))?;
+    let copies = erased["erasure"]["copies"].as_array().context("copies")?;
+    let names = |kind: &str| {
+        let listed = copies.iter().filter(|copy| copy["kind"] == kind);
+        BTreeSet::from_iter(listed.filter_map(|copy| copy["name"].as_str()))
+    };
+    assert_eq!(names("unsearched_table"), BTreeSet::new());
+    let cards = format!("cards_deleted_at_{}", deleted["index"]);
+    assert_eq!(names("mention"), BTreeSet::from([cards.as_str(), "till"]));
+    Ok(())
+}
+
+#[test]
+fn the_latest_date_of_a_load_holds_an_older_list_until_it_expires() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let table = "{table: members, kind: attributes, identifiers: {member: member}, time: day, \
+                 next_file: complete, max_age: 90d, columns: {day: date}}";
+    apply(&server, table)?;
+    let day = |age: i64| (Utc::now() - Duration::days(age)).date_naive().to_string();
+    let [expired, older, latest] = [400, 30, 10].map(day);
+    let list = |last: &str| [format!("a,{expired}"), format!("b,{last}")];
+    load(&server, "members", "member,day", &list(&latest))?;
+    let shown_dates = || {
+        let shown = run(client, "table show members")?.to_string();
+        anyhow::Ok([&expired, &latest].map(|date| shown.contains(date.as_str())))
+    };
+    assert_eq!(shown_dates()?, [false, true]);
+    let held = load(&server, "members", "member,day", &list(&older));
+    let held = format!("{:#}", held.err().context("it is not held")?);
+    assert!(held.contains("looks like an older export"), "{held}");
+    run(client, "max-age table members 5d --yes")?;
+    assert_eq!(shown_dates()?, [false, false]);
     Ok(())
 }

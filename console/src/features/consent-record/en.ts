@@ -36,7 +36,7 @@ export const en = {
   "account.channel": "Address {{number}}",
   lift: "Lift refusal",
   "lift.ask":
-    "Lift only what was recorded by mistake. Marketing can resume, and the audit log keeps your reason. This lifts:",
+    "Lift only what was recorded by mistake. Marketing can resume, and the consent history keeps your reason. This lifts:",
   "lift.source": "Correct the data too: a later row that refuses is a new refusal.",
   "lift.reason": "Why is it a mistake?",
   "lift.none": "Nothing was lifted: these refusals are no longer in effect.",

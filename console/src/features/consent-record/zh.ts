@@ -37,7 +37,7 @@ export const zh: Translation<typeof en> = {
   "account.column": "账户 {{number}}",
   "account.channel": "联系方式 {{number}}",
   lift: "解除拒绝",
-  "lift.ask": "仅用于误录的拒绝。解除后客户可能再次收到营销信息，原因会记入审计日志。将解除：",
+  "lift.ask": "仅用于误录的拒绝。解除后客户可能再次收到营销信息，原因会记入授权记录。将解除：",
   "lift.source": "请同时更正源数据：此后再导入的拒绝会重新生效。",
   "lift.reason": "误录原因",
   "lift.none": "未解除任何记录：这些拒绝已经失效。",

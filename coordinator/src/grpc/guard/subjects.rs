@@ -146,7 +146,7 @@ fn note_secrets(caller: &Caller, count: usize) {
     }
 }
 
-/// Addresses and message texts are never noted.
+/// Addresses, message texts and the reasons of lifts are never noted: no erasure reaches the log.
 fn note_delivery(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
         delivery::AddCouponsRequest => pool expires;
@@ -170,7 +170,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::RevealTaskPhoneResponse => oneid;
         delivery::SaveCampaignRequest => dry_run;
         delivery::SendTestRequest => oneid;
-        delivery::SetConsentRequest => channel status source override_refusals reason load column;
+        delivery::SetConsentRequest => channel status source override_refusals load column;
         delivery::SetConsentResponse => recorded skipped;
         delivery::SetCouponExpiryRequest => pool expires;
         delivery::SetCouponValueRequest => pool;

@@ -162,9 +162,7 @@ pub(in crate::service) fn admitted(
     let info = catalog.producers.get(&load)?.load.as_ref()?;
     let table = catalog.table_at(info.table.as_str(), catalog.applied)?;
     let mut profile = profile.admitted(table);
-    if catalog.may_describe_removed(load, &profile) {
-        profile.clear_personal_values();
-    }
+    catalog.clear_removed_values(load, &mut profile);
     Some(profile)
 }
 

@@ -128,6 +128,9 @@ impl Catalog {
             let mut cutoff = cutoff.clone();
             cutoff.index = index;
             self.row_cutoffs.insert(table.clone(), cutoff);
+        }
+        // A child's statistics depend on its parent's cutoff.
+        for (table, _) in &documents.cutoffs {
             self.clear_expired_load_values(table);
         }
     }

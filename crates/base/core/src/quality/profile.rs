@@ -109,6 +109,23 @@ impl FileProfile {
         }
     }
 
+    /// Removes every value but the latest date or time of a column, which reveals an older export
+    /// and stays unless it is before the printed instant `cutoff`. Counts stay too.
+    pub fn clear_values(&mut self, cutoff: &str) {
+        self.clear_personal_values();
+        for column in &mut self.columns {
+            let is_time = column.is_time();
+            column.min = None;
+            column.max.take_if(|max| !is_time || max.as_str() < cutoff);
+        }
+    }
+
+    /// Whether [`Self::clear_values`] has removed the earliest date or time of a column.
+    pub fn has_cleared_dates(&self) -> bool {
+        let mut times = self.columns.iter().filter(|column| column.is_time());
+        times.any(|column| !column.is_identifier && column.distinct > 0 && column.min.is_none())
+    }
+
     /// The column of that name.
     pub fn column(&self, name: &str) -> Option<&ColumnProfile> {
         self.columns.iter().find(|c| c.name.as_str() == name)
@@ -143,6 +160,10 @@ impl ColumnProfile {
         self.is_identifier = true;
         (self.min, self.max) = (None, None);
         self.top.clear();
+    }
+
+    fn is_time(&self) -> bool {
+        matches!(self.column_type, ColumnType::Date | ColumnType::Timestamp)
     }
 
     fn bound(&mut self) {

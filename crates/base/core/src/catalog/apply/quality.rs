@@ -2,8 +2,9 @@
 
 use super::super::{
     command::Batch,
+    level::SAFE_DEFAULTS_LEVEL,
     outcome::{LoadState, Outcome},
-    state::{Catalog, LoadInfo, ProducerId},
+    state::{Catalog, ProducerId},
 };
 use crate::{
     id::LogIndex,
@@ -39,15 +40,48 @@ impl Catalog {
         }
     }
 
-    /// Whether the profile of a load's file may describe erased or expired rows: it had such rows,
-    /// or an erasure has followed its first batch.
-    pub fn may_describe_removed(&self, load: ProducerId, profile: &FileProfile) -> bool {
-        self.producers.get(&load).is_some_and(|load| {
-            let has_begun = load.first_index > LogIndex::ZERO;
-            let has_expired = |info: &LoadInfo| self.has_expired(&info.table, self.stamp, profile);
-            load.suppressed > 0
-                || (has_begun && load.first_index < self.erasures.last)
-                || load.load.as_ref().is_some_and(has_expired)
+    /// Removes the values that could be an erased person's or an expired row's from the profile of
+    /// a load's file: it had such rows, or an erasure has followed its first batch.
+    pub fn clear_removed_values(&self, load: ProducerId, profile: &mut FileProfile) {
+        let Some(load) = self.producers.get(&load) else {
+            return;
+        };
+        if let Some(info) = &load.load {
+            self.clear_expired_values(&info.table, self.stamp, profile);
+        }
+        let has_begun = load.first_index > LogIndex::ZERO;
+        if load.suppressed > 0 || (has_begun && load.first_index < self.erasures.last) {
+            profile.clear_personal_values();
+        }
+    }
+
+    fn clear_expired_values(&self, table: &Name, loaded_us: i64, profile: &mut FileProfile) {
+        let has_expired = self.has_expired(table, loaded_us, profile);
+        if self.level < SAFE_DEFAULTS_LEVEL {
+            if has_expired {
+                profile.clear_personal_values();
+            }
+        } else if let Some(cutoff) = self.row_cutoffs.get(table)
+            && cutoff.max_age.is_some()
+            && (has_expired || profile.has_cleared_dates() || self.has_expired_parents(table))
+        {
+            profile.clear_values(&print_timestamp(cutoff.before_us));
+        }
+    }
+
+    /// Whether one of the kept loads of a child's parent had rows that have expired. The child's
+    /// rows expire with those, and its files do not show when.
+    fn has_expired_parents(&self, child: &Name) -> bool {
+        let child = self.table_at(child.as_str(), self.applied);
+        let parent = child.and_then(|child| child.parent.as_ref());
+        let Some(parent) = parent.and_then(|one| self.table_at(one.table.as_str(), self.applied))
+        else {
+            return false;
+        };
+        let mut loads = self.load_quality.get(&parent.name).into_iter().flatten();
+        loads.any(|load| {
+            load.profile.has_cleared_dates()
+                || self.has_expired(&parent.name, load.at, &load.profile)
         })
     }
 
@@ -71,9 +105,7 @@ impl Catalog {
             return;
         };
         for load in loads.iter_mut() {
-            if self.has_expired(table, load.at, &load.profile) {
-                load.profile.clear_personal_values();
-            }
+            self.clear_expired_values(table, load.at, &mut load.profile);
         }
         self.load_quality.insert(table.clone(), loads);
     }
@@ -116,9 +148,7 @@ impl Catalog {
             profile: profile.clone(),
             counts,
         };
-        if self.may_describe_removed(state.producer, profile) {
-            quality.profile.clear_personal_values();
-        }
+        self.clear_removed_values(state.producer, &mut quality.profile);
         let mut kept = self
             .load_quality
             .get(&info.table)
