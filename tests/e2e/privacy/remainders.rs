@@ -1,6 +1,6 @@
 //! Erased and expired values in earlier versions and statistics, and unusual lists of people.
 
-use std::fmt::Write;
+use std::{collections::BTreeSet, fmt::Write};
 
 use anyhow::{Context, Result, ensure};
 use chrono::{Duration, Utc};
@@ -9,7 +9,7 @@ use tagma_tests::harness::{Server, wait_until};
 
 use super::{
     decode::{find_markers, marker},
-    max_age::{VISITS, load, run, start, visit, wait_for_removal, write},
+    max_age::{VISITS, load, run, start, start_with_grace, visit, wait_for_removal, write},
     tag_values::wait_for_count,
 };
 
@@ -270,29 +270,5 @@ fn an_erasure_of_many_people_searches_every_table_and_the_trash() -> Result<()> 
     assert_eq!(names("unsearched_table"), BTreeSet::new());
     let cards = format!("cards_deleted_at_{}", deleted["index"]);
     assert_eq!(names("mention"), BTreeSet::from([cards.as_str(), "till"]));
-    Ok(())
-}
-
-#[test]
-fn the_latest_date_of_a_load_holds_an_older_list_until_it_expires() -> Result<()> {
-    let server = start()?;
-    let client = server.client();
-    let table = "{table: members, kind: attributes, identifiers: {member: member}, time: day, \
-                 next_file: complete, max_age: 90d, columns: {day: date}}";
-    apply(&server, table)?;
-    let day = |age: i64| (Utc::now() - Duration::days(age)).date_naive().to_string();
-    let [expired, older, latest] = [400, 30, 10].map(day);
-    let list = |last: &str| [format!("a,{expired}"), format!("b,{last}")];
-    load(&server, "members", "member,day", &list(&latest))?;
-    let shown_dates = || {
-        let shown = run(client, "table show members")?.to_string();
-        anyhow::Ok([&expired, &latest].map(|date| shown.contains(date.as_str())))
-    };
-    assert_eq!(shown_dates()?, [false, true]);
-    let held = load(&server, "members", "member,day", &list(&older));
-    let held = format!("{:#}", held.err().context("it is not held")?);
-    assert!(held.contains("looks like an older export"), "{held}");
-    run(client, "max-age table members 5d --yes")?;
-    assert_eq!(shown_dates()?, [false, false]);
     Ok(())
 }

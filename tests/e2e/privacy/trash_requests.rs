@@ -88,7 +88,7 @@ fn a_dead_letter_in_its_grace_period_is_exported_and_erased() -> Result<()> {
 }
 
 #[test]
-fn deleted_lines_are_erased_with_the_new_owner_of_their_order() -> Result<()> {
+fn deleted_lines_are_exported_and_erased_with_the_new_owner_of_their_order() -> Result<()> {
     let server = start_with_grace()?;
     let client = server.client();
     client.ask(&["apply", "-f", &write(&server, "shop.yaml", SHOP)?])?;
@@ -102,6 +102,17 @@ fn deleted_lines_are_erased_with_the_new_owner_of_their_order() -> Result<()> {
     load(&server, "items", "item_id,order_id,note", &items)?;
     run(client, "table delete items")?;
     load_orders(&server, &["bob,1", "cat,2", "bob,3"])?;
+    let exported_items = |member: &str| {
+        let tables = export(client, member)?["tables"].take();
+        let tables = tables.as_object().into_iter().flatten();
+        let items = tables.filter(|(name, _)| name.starts_with("items_deleted_at_"));
+        let items = items.filter_map(|(_, rows)| rows.as_array()).flatten();
+        let mut ids = Vec::from_iter(items.map(|row| row["item_id"].to_string()));
+        ids.sort();
+        anyhow::Ok(ids.concat().replace('"', ""))
+    };
+    assert_eq!(exported_items("bob")?, "13");
+    assert_eq!(exported_items("ann")?, "4");
     // The line of this order stays, because the order has left the erased person.
     load_orders(&server, &["dan,3"])?;
     run(client, "privacy erase member:bob --suppress none --yes")?;

@@ -97,7 +97,10 @@ pub(in crate::service) async fn erase_trashed_children(context: &Context) -> Res
 
 /// The parent of a stored child in the trash, which may be in the trash too. `None` for any other
 /// table, and if the parent is purged or has lost its table-wide keys.
-fn parent_of<'a>(catalog: &'a Catalog, child: &TrashedTable) -> Option<&'a TableSchema> {
+pub(in crate::service) fn parent_of<'a>(
+    catalog: &'a Catalog,
+    child: &TrashedTable,
+) -> Option<&'a TableSchema> {
     child.schema.parent_key()?;
     let name = &child.schema.parent.as_ref()?.table;
     let generation = catalog.table_generation(name, child.index);

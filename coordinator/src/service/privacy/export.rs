@@ -4,14 +4,8 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 use tagma_core::{
-    AsOf, ErrorKind, OneId,
-    access::Label,
-    catalog::Purpose,
-    id::PeopleList,
-    message,
-    schema::{Name, TableSchema},
-    segment::Expr,
-    time::print_timestamp,
+    AsOf, ErrorKind, OneId, access::Label, catalog::Purpose, id::PeopleList, message,
+    schema::TableSchema, segment::Expr, time::print_timestamp,
 };
 use tagma_exports::Export;
 use tagma_privacy::{
@@ -19,7 +13,7 @@ use tagma_privacy::{
 };
 use tagma_sql::person_rows::RowPosition;
 
-use super::lookup;
+use super::{lookup, trash};
 use crate::{
     error::{Error, Result},
     query::Recent,
@@ -213,7 +207,7 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
     let schemas: Vec<TableSchema> = schemas.filter(|one| one.kind.is_of_people()).collect();
     let (mut tables, mut bytes) = (Vec::new(), 0);
     for mut table in schemas {
-        let mut rows: Vec<Vec<(String, String)>> = Vec::new();
+        let mut rows = Vec::new();
         let mut page = Recent {
             person,
             tables: vec![table.clone()],
@@ -234,20 +228,18 @@ async fn tables(context: &Context, point: &ReadPoint, person: OneId) -> Result<V
             if bytes > CONTENT_BYTES_MAX {
                 return Err(export_too_large(person));
             }
-            rows.extend(read.into_iter().map(|row| row.values));
+            rows.extend(read);
             if page.before.is_none() {
                 break;
             }
         }
+        trash::follow_parents(context, &point.catalog, &table, person, &mut rows).await?;
+        let mut rows = Vec::from_iter(rows.into_iter().map(|row| row.values));
         for row in &mut rows {
             row.retain(|(name, _)| !table.is_internal_column(name));
         }
         table.columns = table.source_columns().cloned().collect();
-        if let Some(trashed) = point.catalog.trashed_table(&table.name) {
-            // Other tables may have its name. One that is too long keeps the stored name.
-            let shown = format!("{}_deleted_at_{}", trashed.name, trashed.index.0);
-            table.name = Name::new(&shown).unwrap_or(table.name);
-        }
+        table.name = trash::shown_name(&point.catalog, &table.name);
         if !rows.is_empty() {
             tables.push(TableRows { table, rows });
         }

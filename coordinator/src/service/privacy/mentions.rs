@@ -1,21 +1,25 @@
-//! Searches reference tables and other people's rows for the identifiers of erased people.
+//! Searches the rows that remain, also in deleted tables, for the identifiers of erased people.
 //!
 //! No failure here may prevent an erasure: the receipt lists what was not searched. Errors are not
 //! logged, because they can quote the identifiers.
 
 use std::time::Duration;
 
-use tagma_core::{catalog::BUSINESS_EVENTS_LEVEL, schema::TableSchema};
-use tagma_privacy::{CopyKind, MentionSearch, Person, RemainingCopy, mention_pattern, mention_sql};
+use tagma_core::{
+    catalog::{BUSINESS_EVENTS_LEVEL, Catalog},
+    schema::TableSchema,
+};
+use tagma_privacy::{CopyKind, MentionSearch, Person, RemainingCopy, mention_list, mention_sql};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::lookup::identifier_values;
+use super::{lookup::identifier_values, trash::shown_name};
 use crate::{
     error::Result,
     service::{
         Context,
         read::{
-            internal_sql::select,
+            global_sql::SqlSnapshot,
+            internal_sql::select_in,
             point::{ReadPoint, ReadRequest},
         },
     },
@@ -33,50 +37,45 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Prepares the search before the people are hidden. `context` must be unrestricted.
 pub(super) async fn mention_search(context: Context, people: &[&Person]) -> MentionSearch {
     let catalog = context.catalog();
-    let mut tables = Vec::from_iter(
-        catalog
-            .tables
-            .values()
-            .filter_map(|table| table.current().cloned()),
-    );
+    let mut tables = Vec::from_iter(catalog.tables_with_trash().cloned());
     // An older coordinator could not read the receipt.
     let is_needed = catalog.level >= BUSINESS_EVENTS_LEVEL && !people.is_empty();
     tables.retain(|table| is_needed && mention_sql(table, "").is_some());
     tables.sort_by_key(|table| catalog.rows_of(&table.name).rows);
-    let mut pattern = None;
+    let mut list = None;
     if !tables.is_empty()
         && people.len() <= PEOPLE_MAX
         && let Ok(Ok(named)) = timeout(READ_TIMEOUT, identifier_values(&context, people)).await
     {
         let named = named.iter().flatten().filter_map(|one| one.split_once(':'));
-        pattern = mention_pattern(&Vec::from_iter(named.map(|(_, value)| value)));
-        if pattern.is_none() {
+        list = mention_list(&Vec::from_iter(named.map(|(_, value)| value)));
+        if list.is_none() {
             tables.clear();
         }
     }
     let unsearched = tables
         .iter()
-        .map(|table| RemainingCopy::new(CopyKind::UnsearchedTable, table.name.to_string()));
+        .map(|table| copy_in(&catalog, CopyKind::UnsearchedTable, table));
     let unsearched = unsearched.collect();
     MentionSearch {
         unsearched,
-        found: Box::pin(search(context, tables, pattern)),
+        found: Box::pin(search(context, tables, list)),
     }
 }
 
 async fn search(
     context: Context,
     tables: Vec<TableSchema>,
-    pattern: Option<String>,
+    list: Option<String>,
 ) -> Vec<RemainingCopy> {
     let deadline = Instant::now() + SEARCH_TIMEOUT;
     let mut copies = Vec::new();
     for table in tables {
-        let sql = pattern
-            .as_ref()
-            .and_then(|pattern| mention_sql(&table, pattern));
+        let sql = list.as_ref().and_then(|list| mention_sql(&table, list));
         let found = match sql {
-            Some(sql) => timeout_at(deadline, has_row(&context, &sql)).await.ok(),
+            Some(sql) => timeout_at(deadline, has_row(&context, &table, &sql))
+                .await
+                .ok(),
             None => None,
         };
         let kind = match found {
@@ -84,16 +83,27 @@ async fn search(
             Some(Ok(true)) => CopyKind::Mention,
             _ => CopyKind::UnsearchedTable,
         };
-        copies.push(RemainingCopy::new(kind, table.name.to_string()));
+        copies.push(copy_in(&context.catalog(), kind, &table));
     }
     copies
 }
 
-async fn has_row(context: &Context, sql: &str) -> Result<bool> {
+fn copy_in(catalog: &Catalog, kind: CopyKind, table: &TableSchema) -> RemainingCopy {
+    RemainingCopy::new(kind, shown_name(catalog, &table.name).to_string())
+}
+
+async fn has_row(context: &Context, table: &TableSchema, sql: &str) -> Result<bool> {
     let read = ReadRequest {
         linearizable: true,
         ..ReadRequest::default()
     };
     let point = ReadPoint::resolve(context, &read).await?;
-    Ok(!select(context, &point, sql).await?.is_empty())
+    let at = (point.index, point.as_of);
+    let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
+    if point.catalog.trashed_table(&table.name).is_some() {
+        snapshot.tables.push(table.clone());
+    } else {
+        snapshot.reads_guests = true;
+    }
+    Ok(!select_in(context, &point, snapshot, sql).await?.is_empty())
 }

@@ -7,6 +7,7 @@ mod host;
 mod lookup;
 mod mentions;
 mod storage;
+mod trash;
 
 pub(crate) use self::deletion_requests::{deletion_requests, dismiss_deletion_request};
 pub(crate) use self::export::export_person;

@@ -27,7 +27,7 @@ pub use self::export::{
     CONTENT_BYTES_MAX, ExportFormat, PersonData, TableRows, TagValue, export_too_large, render,
 };
 pub use self::host::{Hide, Host, Lookup, MentionSearch, Person, SetSearch, StepInput};
-pub use self::mentions::{mention_pattern, mention_sql};
+pub use self::mentions::{mention_list, mention_sql};
 pub use self::purge::{PurgeDriver, Step, request_purge};
 pub use self::request::{Request, SuppressionMode, adopt_requests};
 pub use self::state::PrivacyState;

@@ -66,4 +66,4 @@ pub use self::events::{tally_events, tally_guests};
 pub use self::few_people::subqueries_of_people;
 pub use self::lines::person_lines;
 pub(crate) use self::plan_reader::{Numbers, PlanReader, not_computable};
-pub use self::recent::{RecentRow, RowPosition, recent_rows};
+pub use self::recent::{RecentRow, RowPosition, recent_rows, text_of};

@@ -137,7 +137,7 @@ fn instant(values: &ArrayRef, row: usize, zone: Zone) -> Option<i64> {
 }
 
 /// The value of a stored column, whose array has the type that is declared; `None`: there is none.
-fn text_of(column_type: ColumnType, values: &ArrayRef, row: usize) -> Option<String> {
+pub fn text_of(column_type: ColumnType, values: &ArrayRef, row: usize) -> Option<String> {
     if values.is_null(row) {
         return None;
     }

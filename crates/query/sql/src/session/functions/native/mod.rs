@@ -10,6 +10,7 @@ mod dialects;
 mod differences;
 mod form;
 mod function;
+mod identifier_search;
 mod json;
 mod json_path;
 mod math;

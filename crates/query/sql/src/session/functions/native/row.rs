@@ -1,6 +1,6 @@
 //! The arguments and the result of a native function for one row.
 
-use std::cell::RefCell;
+use std::cell::{RefCell, RefMut};
 use std::rc::Rc;
 
 use arrow::array::{Array, ArrayRef, AsArray};
@@ -16,6 +16,8 @@ use tagma_core::time::{
     MICROS_PER_DAY, TimeError, TimestampText, Zone, check_date, local_midnight, local_to_utc,
     parse_timestamp, utc_to_local,
 };
+
+use super::identifier_search::IdentifierSearch;
 
 /// The result for one row. Dates are days and timestamps are microseconds since 1970.
 #[derive(Debug)]
@@ -80,6 +82,8 @@ pub(super) struct Row {
     pub(super) longest: RefCell<Option<(String, meta::Regex)>>,
     /// The last date pattern and its translation.
     pattern: RefCell<Option<(String, Rc<str>)>>,
+    /// The last list of identifiers, and its row in its column.
+    identifiers: RefCell<Option<(usize, IdentifierSearch)>>,
 }
 
 impl Row {
@@ -91,6 +95,7 @@ impl Row {
             regex: RefCell::default(),
             longest: RefCell::default(),
             pattern: RefCell::default(),
+            identifiers: RefCell::default(),
         }
     }
 
@@ -188,6 +193,16 @@ impl Row {
     /// A `time` as its local date and time.
     pub(super) fn clock(&self, position: usize) -> Result<NaiveDateTime, Failure> {
         naive(self.local(position)?)
+    }
+
+    /// A `text` as a list of identifiers. A constant is parsed once.
+    pub(super) fn identifiers(&self, position: usize) -> RefMut<'_, IdentifierSearch> {
+        let (_, row) = self.cell(position);
+        RefMut::map(self.identifiers.borrow_mut(), |last| {
+            last.take_if(|(known, _)| *known != row);
+            let parse = || (row, IdentifierSearch::new(self.text(position)));
+            &mut last.get_or_insert_with(parse).1
+        })
     }
 
     /// A `text` as a regular expression, compiled again only when it changes.

@@ -1,4 +1,4 @@
-//! Spark's string functions that `datafusion-spark` lacks.
+//! Spark's string functions that `datafusion-spark` lacks, and the search for identifiers.
 
 use regex::Regex;
 
@@ -7,6 +7,13 @@ use super::row::{Failure, Outcome, Row, Value, int, text};
 use super::series::list;
 
 pub(super) const FORMS: &[Form] = &[
+    form(
+        "contains_identifier(s text, identifiers text) -> bool",
+        "Whether `s` has one of the space-separated identifiers as a whole word. Case and the kind \
+         of punctuation are ignored. Of a phone number with `+`, the last nine digits are \
+         compared.",
+        |row| Ok(Value::Bool(row.identifiers(1).is_in(row.text(0)))),
+    ),
     form(
         "regexp_extract(s text, regex text[, group int]) -> text",
         "A group of the first match, or ''. The default is group 1, or the whole match if there \
