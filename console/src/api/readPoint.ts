@@ -105,6 +105,19 @@ export function includeVersions(tags: Tag[]): void {
   if (current && published > current.logIndex && published > (atLeast ?? 0n)) move(published);
 }
 
+/** As `readAt`, once these tags cover the rows that are there now. */
+export async function readAtAfterRefresh(tags: string[], signal: AbortSignal): Promise<At> {
+  let sinceUnixUs: bigint | undefined;
+  for (;;) {
+    signal.throwIfAborted();
+    const state = await call(TagService.method.awaitRefresh, { tags, export: true, sinceUnixUs });
+    sinceUnixUs = state.sinceUnixUs;
+    if (state.waiting) continue;
+    if (state.logIndex > (await readAt()).logIndex) move(state.logIndex);
+    return readAt();
+  }
+}
+
 /** Includes the tag runs that a write causes, until they end or a later write takes over. */
 async function followTags(write: bigint): Promise<void> {
   // Without names, the first request lists all tags.

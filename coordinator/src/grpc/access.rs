@@ -172,7 +172,7 @@ impl AccessService for Accounts {
                 .service
                 .create_user(caller, name, password, &grant, wecom, id);
             let created = created.await.map_err(status)?;
-            let warnings = self.service.user_warnings(caller, &created, &scope).await;
+            let warnings = AccountService::user_warnings(&created, &scope);
             let user = Some(user(created));
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::CreateUserResponse {
@@ -212,7 +212,7 @@ impl AccessService for Accounts {
             let id = request_id(request.request_id);
             let updated = self.service.update_user(caller, &request.name, patch, id);
             let updated = updated.await.map_err(status)?;
-            let warnings = self.service.user_warnings(caller, &updated, &scope).await;
+            let warnings = AccountService::user_warnings(&updated, &scope);
             let user = Some(user(updated));
             let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::UpdateUserResponse {
@@ -263,22 +263,17 @@ impl AccessService for Accounts {
         let here = |request: pb::CreateTokenRequest| async move {
             let seconds = request.lifetime_seconds;
             let lifetime = (seconds > 0).then(|| Duration::from_secs(seconds));
-            let scope = request.grant.as_ref().map(|grant| grant.scope.clone());
-            let scope = scope.unwrap_or_default();
             let grant = request.grant.map(grant_patch);
             let (name, trusted) = (&request.name, request.trusted);
             let issued = self
                 .service
                 .create_token(caller, name, grant, lifetime, trusted);
             let issued = issued.await.map_err(status)?;
-            let warnings = self.service.scope_warnings(caller, &scope).await;
             let (secret, token) = issued_token(issued);
-            let (warnings, warning_details) = messages_to_wire(&warnings);
             Ok(pb::CreateTokenResponse {
                 secret,
                 token,
-                warnings,
-                warning_details,
+                ..pb::CreateTokenResponse::default()
             })
         };
         let response = self.forwarder.led(request, here).await?;

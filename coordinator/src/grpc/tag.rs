@@ -1,20 +1,25 @@
 //! TagService.
 
+use std::time::Duration;
+
 use tagma_core::{
     AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::{Concept, Sensitivity, TagRefresh, TagRule, UniqueText},
+    schema::{Concept, Name, Sensitivity, TagRefresh, TagRule, UniqueText},
     sql_summary::SqlSummary,
 };
 use tagma_proto::{
     channel::CallContext,
     pb::tag::v1::{
-        CancelRunRequest, CancelRunResponse, DeleteRequest, DeleteResponse, FailedTest, Failure,
-        ListRequest, ListResponse, ListRunsRequest, ListRunsResponse, RollbackRequest,
-        RollbackResponse, Rule, RunRequest, RunResponse, ShowRequest, ShowResponse, SqlReferences,
-        Staleness, Tag, ValueLabel, tag_service_server::TagService,
+        AwaitRefreshRequest, AwaitRefreshResponse, CancelRunRequest, CancelRunResponse,
+        DeleteRequest, DeleteResponse, FailedTest, Failure, ListRequest, ListResponse,
+        ListRunsRequest, ListRunsResponse, RollbackRequest, RollbackResponse, Rule, RunRequest,
+        RunResponse, ShowRequest, ShowResponse, SqlReferences, Staleness, Tag, ValueLabel,
+        tag_service_server::TagService,
     },
 };
+use tagma_tag_health::Coverage;
+use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -23,7 +28,16 @@ use super::{
     guard::PerCaller,
     tag_run::{ended_run, open_run},
 };
-use crate::service;
+use crate::{
+    clock::now_micros,
+    service::{
+        self,
+        refresh_wait::{PlannedRead, RefreshWait},
+    },
+};
+
+/// How long one call of `AwaitRefresh` waits.
+const AWAIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Tags {
     service: PerCaller<service::TagService>,
@@ -63,6 +77,16 @@ impl Tags {
         Ok(CancelRunResponse { log_index: index.0 })
     }
 
+    async fn await_refresh_here(
+        service: &service::TagService,
+        request: AwaitRefreshRequest,
+    ) -> Result<AwaitRefreshResponse, Status> {
+        let since = request.since_unix_us.unwrap_or_else(now_micros);
+        let wait = refresh_wait(service, &request, since).await;
+        let waiting = timeout(AWAIT_TIMEOUT, wait.finish()).await.is_err();
+        Ok(awaited(&wait, since, waiting))
+    }
+
     async fn rollback_here(
         service: &service::TagService,
         request: RollbackRequest,
@@ -95,6 +119,7 @@ impl Tags {
         request: RunRequest,
     ) -> Result<RunResponse, Status> {
         let as_of = request.as_of_unix_us.map(AsOf);
+        let since = now_micros();
         let begun = service.begin(&request.names, as_of, request.request_id, request.force);
         let mut run = begun.await.map_err(status)?;
         run.is_manual = true;
@@ -113,13 +138,15 @@ impl Tags {
             .await
             .map_err(|error| Status::internal(error.to_string()))?
             .map_err(status)?;
-        let warnings = service.run_warnings(&answer.versions).await;
+        let mut warnings = service.run_warnings(&answer.versions).await;
+        let (index, stale) = service.refresh_readers(&answer, since).await;
+        warnings.extend(stale);
         let (warnings, warning_details) = tagma_proto::messages_to_wire(&warnings);
         let failures = answer.failures.iter();
         Ok(RunResponse {
             warnings,
             warning_details,
-            log_index: answer.index.0,
+            log_index: index.0,
             failures: failures
                 .map(|(tag, why)| failure(tag.as_str(), why))
                 .collect(),
@@ -184,6 +211,21 @@ impl TagService for Tags {
         self.forwarder.led(request, here).await
     }
 
+    async fn await_refresh(
+        &self,
+        request: Request<AwaitRefreshRequest>,
+    ) -> Result<Response<AwaitRefreshResponse>, Status> {
+        let service = self.service.of(&request)?;
+        // Most reads have nothing to wait for, and must not depend on the leader.
+        let since = request.get_ref().since_unix_us.unwrap_or_else(now_micros);
+        let wait = refresh_wait(&service, request.get_ref(), since).await;
+        if !wait.is_pending().await {
+            return Ok(Response::new(awaited(&wait, since, false)));
+        }
+        let here = |request| Self::await_refresh_here(&service, request);
+        self.forwarder.led(request, here).await
+    }
+
     async fn rollback(
         &self,
         request: Request<RollbackRequest>,
@@ -200,6 +242,31 @@ impl TagService for Tags {
         let service = self.service.of(&request)?;
         let here = |request| Self::delete_here(&service, request);
         self.forwarder.led(request, here).await
+    }
+}
+
+async fn refresh_wait(
+    service: &service::TagService,
+    request: &AwaitRefreshRequest,
+    since: i64,
+) -> RefreshWait {
+    let mut read = PlannedRead::of_texts(&request.expressions);
+    let tags = request.tags.iter().map(|tag| tag.to_lowercase());
+    read.tags = tags.filter_map(|tag| Name::new(&tag).ok()).collect();
+    let coverage = if request.export {
+        Coverage::AllRows
+    } else {
+        Coverage::EndedChanges
+    };
+    let wait = service.refresh_wait(read, &request.sql, request.all_tags, since, coverage);
+    wait.await
+}
+
+fn awaited(wait: &RefreshWait, since: i64, waiting: bool) -> AwaitRefreshResponse {
+    AwaitRefreshResponse {
+        waiting,
+        since_unix_us: since,
+        log_index: wait.newest_index().unwrap_or_default().0,
     }
 }
 
@@ -319,7 +386,7 @@ fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
         method: definition.method().to_owned(),
         live_log_index: followed_up_to(listed.newest.as_ref(), followed),
         live_now_unix_us: live_now(listed.newest.as_ref()),
-        refresh: definition.refresh.map_or("", TagRefresh::name).to_owned(),
+        refresh: listed.refresh.map_or("", TagRefresh::name).to_owned(),
         concept: definition.concept.map_or("", Concept::name).to_owned(),
         text: definition.text.map_or("", UniqueText::name).to_owned(),
         values: values.collect(),

@@ -69,7 +69,7 @@ pub(crate) use self::ingest::{erased_children::erase_children, loads::*, undo::U
 pub(crate) use self::read::active_queries::{ActiveQueries, QueryId};
 pub(crate) use self::read::sql::{CATALOG, POSTGRES, SCHEMA, SqlQuery, SqlRows, SqlService};
 pub(crate) use self::read::sql::{ParameterType, ScalarType, declare_postgres, from_ipc, to_ipc};
-pub(crate) use self::read::{freshness::prepare_tag_graph, point::ReadRequest};
+pub(crate) use self::read::{freshness::prepare_tag_graph, point::ReadRequest, refresh_wait};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};
 pub(crate) use self::segment::purposes::{PurposeService, RefusalChange};

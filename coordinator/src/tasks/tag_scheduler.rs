@@ -1,4 +1,4 @@
-//! Starts every tag run that no user has requested: scheduled, live, `on_load` and manual tags.
+//! Starts every tag run that no user has requested: scheduled, live, stale and manual tags.
 //!
 //! Each [`Trigger`] chooses its tags from the catalog, so nothing is lost with a leader. Their
 //! turns are concurrent, so that a long refresh does not delay a live tag. A slow run continues
@@ -224,9 +224,10 @@ impl TagRuns {
         }
         let tags = self.tags.next_refresh(planner).await;
         if tags.is_empty() {
-            return IDLE_INTERVAL;
+            let _idle = timeout(IDLE_INTERVAL, self.tags.awaited()).await;
+            return Duration::ZERO;
         }
-        if let Some(run) = self.start("refresh", tags, slow).await {
+        if let Some(run) = self.start(TagService::REFRESH_REQUEST, tags, slow).await {
             planner.ended(&self.context.catalog(), &run.tags, run.job, now_micros());
         }
         Duration::ZERO
@@ -241,7 +242,7 @@ impl TagRuns {
         slow: &mut Vec<SlowRun>,
     ) -> Option<FinishedRun> {
         let catalog = self.context.catalog();
-        let run = self.begin(&tags).await;
+        let run = self.begin(trigger, &tags).await;
         let job = run.as_ref().ok().map(|run| run.job);
         let warn_at = (tags.len() > 1).then(|| Instant::now() + SHARED_RUN_WARNING);
         let runs = self.clone();
@@ -296,9 +297,11 @@ impl TagRuns {
     }
 
     #[tagma_macros::boxed]
-    async fn begin(&self, tags: &[Name]) -> Result<OpenRun> {
+    async fn begin(&self, trigger: &str, tags: &[Name]) -> Result<OpenRun> {
         let names: Vec<String> = tags.iter().map(Name::to_string).collect();
-        let run = self.tags.begin(&names, None, String::new(), true).await;
+        let request = Some(trigger).filter(|name| *name == TagService::REFRESH_REQUEST);
+        let request = request.unwrap_or_default().to_owned();
+        let run = self.tags.begin(&names, None, request, true).await;
         run.map_err(|error| error.about("run of", &names.join(", ")))
     }
 
@@ -348,7 +351,7 @@ impl TagRuns {
 #[tagma_macros::async_impl]
 impl TagRunner for TagRuns {
     async fn run(&self, tag: &Name) -> Result<()> {
-        let run = self.begin(slice::from_ref(tag)).await;
+        let run = self.begin("manual", slice::from_ref(tag)).await;
         self.finish("manual", run).await.map(drop)
     }
 }

@@ -326,9 +326,10 @@ identifier: member
         let create = ["token", "create", name, "--role=marketer", "--scope", scope];
         Ok(store.admin.ask(&create)?["warnings"].take())
     };
-    let warning = "the row scope reads tag `store`, which runs only on request, so a person who \
-                   leaves the scope stays visible until then: set `refresh: on_load`";
-    assert_eq!(warnings("north", "segment('north')")?, json!([warning]));
-    assert_eq!(warnings("paris", "city = 'Paris'")?, Value::Null);
+    load("ann,north\nbo,north\n")?;
+    let north = store.session(&["--role=marketer", "--scope=store = 'north'"])?;
+    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 2);
+    load("ann,north\nbo,south\n")?;
+    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 1);
     Ok(())
 }

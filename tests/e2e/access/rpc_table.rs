@@ -88,7 +88,8 @@ List | define_segments | | WriteList DeleteList
 List | define_segments count | | FreezeSegment
 Lookalike | count | Lookalike |
 Lookalike | define_segments count | | SaveLookalike
-ManualTag | browse | ListManualTags |
+ManualTag | | AwaitRefresh |
+Tag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
 Model | count | GetModel ReviewPredictions |
 Model | lookup | ExplainScore |

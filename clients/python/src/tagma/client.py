@@ -31,7 +31,7 @@ from tagma.delivery.v1 import delivery_service_pb2 as deliveries
 from tagma.delivery.v1.channel_service_pb2_grpc import ChannelServiceStub
 from tagma.delivery.v1.delivery_service_pb2_grpc import DeliveryServiceStub
 from tagma.errors import TagmaError
-from tagma.exports import ExportMethods, check_omitted
+from tagma.exports import ExportMethods, await_refresh, check_omitted
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.insight.v1 import insight_service_pb2 as insight
@@ -229,11 +229,13 @@ class Client(
         """Who: `oneid`, ascending, then a column for each tag and each type of identifiers.
 
         Comes as a stream; one that breaks off is gone on with, at the same index.
-        `purpose` and `third_party` omit people as in `export_members`.
+        `purpose` and `third_party` omit people as in `export_members`. Unless `at` has a log
+        index, it first waits for the refresh of its tags.
         """
         request = segment.MembersRequest(at=at, identifiers=identifiers, packed=True, **_said(expr))
         request.purpose, request.third_party = purpose, third_party
         getattr(request, "with").extend(with_tags)
+        await_refresh(self._line, request)
         attempts, tables = Attempts(self._line, self._line.timeout), []
         while True:
             try:

@@ -21,7 +21,7 @@ from tagma.export.v1 import export_service_pb2 as export
 from tagma.export.v1 import scheduled_export_service_pb2 as scheduled
 from tagma.export.v1.export_service_pb2_grpc import ExportServiceStub
 from tagma.export.v1.scheduled_export_service_pb2_grpc import ScheduledExportServiceStub
-from tagma.line import Attempts, is_retryable
+from tagma.line import Attempts, Line, is_retryable
 from tagma.lookup import names
 from tagma.parameters import bind
 from tagma.segment.v1.expression_pb2 import Expression
@@ -29,6 +29,8 @@ from tagma.segment.v1.segment_service_pb2 import MembersRequest, MembersResponse
 from tagma.segment.v1.segment_service_pb2_grpc import SegmentServiceStub
 from tagma.sql.v1.sql_service_pb2 import QueryRequest
 from tagma.sql.v1.sql_service_pb2_grpc import SqlServiceStub
+from tagma.tag.v1.tag_service_pb2 import AwaitRefreshRequest
+from tagma.tag.v1.tag_service_pb2_grpc import TagServiceStub
 
 # Seconds for which a query or a workbook may take to begin. The server has limits of its own.
 SILENCE_MAX = 24 * 60 * 60.0
@@ -50,6 +52,32 @@ def check_omitted(request: MembersRequest, part: MembersResponse) -> None:
     """Fails if an older server has ignored `purpose` or `third_party`."""
     if (request.purpose or request.third_party) and not part.HasField("omitted"):
         raise ValueError("this server is too old for `purpose` and `third_party`: upgrade it")
+
+
+def await_refresh(line: Line, request: MembersRequest | QueryRequest) -> None:
+    """Waits until the tags of a request without a log index cover the rows that are there now."""
+    if request.at.HasField("log_index"):
+        return
+    wait = AwaitRefreshRequest(export=True)
+    if isinstance(request, QueryRequest):
+        wait.sql = request.sql
+    else:
+        wait.expressions.append(request.expr)
+        wait.tags.extend(getattr(request, "with"))
+        wait.all_tags = request.HasField("tree")
+    while True:
+        try:
+            state = line.call(TagServiceStub, "AwaitRefresh", wait)
+        except TagmaError as error:
+            # An older server does not have the call.
+            if error.kind == "incompatible":
+                return
+            raise
+        if not state.waiting:
+            break
+        wait.since_unix_us = state.since_unix_us
+    if state.log_index > request.at.at_least:
+        request.at.at_least = state.log_index
 
 
 class ExportMethods(ClientBase):
@@ -87,6 +115,7 @@ class ExportMethods(ClientBase):
             probe = MembersRequest(expr="FALSE", limit=1, purpose=purpose, third_party=third_party)
             for part in self._line.messages(SegmentServiceStub, "Members", probe):
                 check_omitted(probe, part)
+        await_refresh(self._line, request)
 
         def batches() -> Iterator[tuple[int, bytes]]:
             for part in self._line.messages(SegmentServiceStub, "Members", request):
@@ -116,6 +145,7 @@ class ExportMethods(ClientBase):
         The file appears only when it is complete. A query that has begun is not repeated.
         """
         request = QueryRequest(sql=query, at=at, parameters=bind(params))
+        await_refresh(self._line, request)
 
         def batches() -> Iterator[tuple[int, bytes]]:
             for part in self._line.messages(SqlServiceStub, "Query", request, SILENCE_MAX):

@@ -1,4 +1,4 @@
-// Exports the members of an audience to Excel or CSV, at the snapshot that the screen shows.
+// Exports the members of an audience to Excel or CSV, once its tags are refreshed.
 
 import {
   Button,
@@ -13,10 +13,10 @@ import {
 import { useMutation } from "@tanstack/react-query";
 import { Download } from "lucide-react";
 import { useState } from "react";
-import { readAt } from "@/api";
 import { download } from "@/api/download";
 import { ExportService, FileFormat } from "@/api/gen/tagma/export/v1/export_service_pb";
 import { expressionOf } from "@/api/people";
+import { readAtAfterRefresh } from "@/api/readPoint";
 import { useSession } from "@/api/session";
 import type { Purpose } from "@/features/deliveries/spec";
 import { PurposeInput } from "@/features/delivery-form/PurposeInput";
@@ -75,8 +75,8 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   }
   const exporting = useMutation({
     async mutationFn() {
-      const at = await readAt();
       const { tags, identifiers } = choice.columns;
+      const at = await readAtAfterRefresh([...audience.tags, ...tags], cancellation.signal);
       await download(
         ExportService.method.exportMembers,
         {

@@ -117,6 +117,8 @@ export function SettingsSection({
     useFormat(),
   ];
   const tags = useTags().data?.tags;
+  const current = tags?.find(({ name }) => name === settings.name);
+  const refreshesByDefault = settings.schedule.repeat === "manual" && current?.refresh !== "manual";
   const { categories } = readPolicy(useRpc(PolicyService.method.getPolicy, {}).data?.json);
   const known = useMemo(() => {
     const distinct = (key: "category" | "owner") =>
@@ -170,7 +172,7 @@ export function SettingsSection({
           <Checkbox
             label={t("refresh")}
             description={t("refresh.about")}
-            checked={settings.refresh === "on_load"}
+            checked={settings.refresh ? settings.refresh === "on_load" : refreshesByDefault}
             onChange={({ target }) => set({ refresh: target.checked ? "on_load" : "manual" })}
           />
         )}

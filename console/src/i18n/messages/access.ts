@@ -53,6 +53,4 @@ export default {
   password_length: "密码至少 {minimum} 个字符，最长 {limit:number} 字节",
   user_named_like_scope:
     "分配给“{name}”的跟进任务只归用户“{name}”所有，包括超出其密级的活动。如果“{name}”是门店，请换一个用户名，或在任务步骤中勾选“该标签的值是门店”",
-  scope_tag_not_refreshed:
-    "数据范围用到的标签“{tag}”只能手动计算，已离开该范围的客户在下次计算前仍然可见。请把它设为导入后自动计算（refresh: on_load）",
 };

@@ -1,6 +1,5 @@
 // Chinese texts for the message IDs of send times, costs and the approval of sends.
 export default {
-  outdated_tag: "标签“{tag}”不是最新的，请重新计算，或开启随数据自动更新",
   audience_tag_failed: "标签“{tag}”上次计算失败。请修正后继续，或直接继续以使用其旧值",
   launch_late_source: "数据表“{table}”的连接器已暂停或出错，可能缺少最新数据",
   launch_overdue_rows: "数据表“{table}”在 {date} 之后没有数据，与平时不符，请检查数据来源",

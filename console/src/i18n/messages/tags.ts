@@ -16,7 +16,7 @@ export default {
   form_overrides_event: "“{event}”是业务事件，已经定义了订单和退款，请删除 event、order 和 refunds",
   sql_declares_view: "SQL 中不能声明视图，请使用 WITH，或定义业务事件",
   refreshing_tag: "标签“{tag}”正在更新，当前结果使用的是更新前的值",
-  stale_tag: "标签“{tag}”不是最新的，且未能自动更新，请打开该标签查看原因",
+  stale_tag: "标签“{tag}”不是最新的，且没有在自动更新，请打开该标签查看原因",
   too_many_histograms: "一次最多只能查看 {limit:number} 个标签的直方图",
   unique_text_feature: "标签“{tag}”是姓名或编号，不能用于相似人群",
 };

@@ -8,13 +8,12 @@ use tagma_core::{
     catalog::{GOVERNANCE_LEVEL, accounts::User},
     message,
     schema::Sensitivity,
-    segment::ExpressionInput,
 };
 
 use super::accounts::{AccountService, principal};
 use crate::{
     error::{Error, Result},
-    service::{authn::Caller, read::freshness::unrefreshed_tags},
+    service::authn::Caller,
 };
 
 /// The parts of a grant that a request sets, by name. An empty clearance or scope removes it.
@@ -50,33 +49,8 @@ impl AccountService {
     }
 
     /// The warnings about a saved user. `scope` is the row scope that the request set, or empty.
-    pub(crate) async fn user_warnings(
-        &self,
-        caller: &Arc<Caller>,
-        (name, user): &(String, User),
-        scope: &str,
-    ) -> Vec<Message> {
-        let mut warnings = self.scope_warnings(caller, scope).await;
-        warnings.extend(store_name_warning(name, &user.grant).filter(|_| !scope.is_empty()));
-        warnings
-    }
-
-    /// A warning for each tag in a row scope that runs only on request. An empty scope has none.
-    pub(crate) async fn scope_warnings(&self, caller: &Arc<Caller>, scope: &str) -> Vec<Message> {
-        let Ok(expr) = ExpressionInput::Text(scope.to_owned()).read() else {
-            return Vec::new();
-        };
-        let context = self.context.acting_for(Arc::clone(caller));
-        let mut warnings = Vec::new();
-        for tag in unrefreshed_tags(&context, &expr).await {
-            warnings.push(message!(
-                "scope_tag_not_refreshed",
-                "the row scope reads tag `{tag}`, which runs only on request, so a person who \
-                 leaves the scope stays visible until then: set `refresh: on_load`",
-                tag
-            ));
-        }
-        warnings
+    pub(crate) fn user_warnings((name, user): &(String, User), scope: &str) -> Vec<Message> {
+        Vec::from_iter(store_name_warning(name, &user.grant).filter(|_| !scope.is_empty()))
     }
 }
 

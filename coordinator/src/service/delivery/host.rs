@@ -18,6 +18,7 @@ use tagma_delivery::{
     consent::ConsentHost, spec::Goal,
 };
 use tagma_host::Node;
+use tagma_tag_health::Coverage;
 
 use super::{
     address_rules::IdentifierRules,
@@ -30,26 +31,25 @@ use super::{
         segment_definitions,
     },
     outcomes::{OutcomeWriter, read_outcomes},
-    people::{PeopleReader, parsed},
+    people::PeopleReader,
     silence::Silences,
     undone::{former_members, removed_oneids},
 };
 use crate::{
-    clock::now_micros,
     error::Error,
     service::{
         Context, archive,
         host::NodeHost,
-        read::{freshness::awaits_refresh, refusals::refusing},
+        read::{
+            refresh_wait::{PlannedRead, RefreshWait},
+            refusals::refusing,
+        },
     },
     settings::DeliverySettings,
 };
 
 /// Separates the key of stored address hashes and sealed addresses from other keys. Never change.
 const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
-
-/// The longest wait of a send or a campaign for the refresh of its audience's tags: two hours.
-const REFRESH_WAIT_MAX_MICROS: i64 = 2 * 3_600 * 1_000_000;
 
 /// The end of the keys of the engine's objects. Others store objects under the same prefix.
 const ENGINE_SUFFIX: &str = "-people";
@@ -421,9 +421,10 @@ impl Host for ClusterHost {
         failed_tag(&self.context.catalog(), expr)
     }
 
-    async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool> {
-        let is_overdue = now_micros() - time > REFRESH_WAIT_MAX_MICROS;
-        Ok(!is_overdue && awaits_refresh(&self.context, &parsed(expr)?, time).await)
+    async fn awaits_refresh(&self, exprs: &[String], time: i64) -> Result<bool> {
+        let read = PlannedRead::of_texts(exprs);
+        let wait = RefreshWait::new(&self.context, &read, time, Coverage::AllRows).await;
+        Ok(wait.is_pending().await)
     }
 
     fn outcomes_table(&self) -> String {

@@ -270,7 +270,7 @@ impl Checker<'_> {
                     Warning::StaleTag {
                         refreshing: true, ..
                     } if self.waits_for_tags => continue,
-                    Warning::StaleTag { .. } | Warning::OutdatedTag(_) => "tags",
+                    Warning::StaleTag { .. } => "tags",
                     _ => "audience",
                 };
                 self.add(topic, Some(warning.to_message()));

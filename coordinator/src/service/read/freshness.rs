@@ -1,18 +1,11 @@
 //! Finds the stale tags of a request, from a graph that is cached until a definition changes.
 
-use std::{
-    collections::BTreeSet,
-    slice,
-    sync::{
-        Arc,
-        atomic::{AtomicI64, Ordering},
-    },
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use parking_lot::Mutex;
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, DataObject},
+    catalog::{Catalog, DataObject, SAFE_DEFAULTS_LEVEL},
     schema::Name,
     segment::{Expr, Warning},
 };
@@ -21,18 +14,16 @@ use tagma_tag_health::{Freshness, RefreshGraph, StaleCause};
 use super::point::ReadPoint;
 use crate::{clock::now_micros, service::Context};
 
-/// For this long after a send has checked, refreshes count as awaited. Sends check every second.
-const AWAITED_MICROS: i64 = 5_000_000;
-
 /// With fewer tags, a request hardly waits for their SQL to be planned.
 const PREPARED_TAGS_MIN: usize = 64;
 
-/// Shared by all requests of a coordinator. Each index is the last change of its value's inputs.
+/// The last change of definitions, and the feature level.
+type GraphKey = (LogIndex, u32);
+
+/// Shared by all requests of a coordinator.
 #[derive(Default)]
 struct State {
-    graph: Mutex<Option<(LogIndex, Arc<RefreshGraph>)>>,
-    has_refreshed_tags: Mutex<(LogIndex, bool)>,
-    awaited_at: AtomicI64,
+    graph: Mutex<Option<(GraphKey, Arc<RefreshGraph>)>>,
 }
 
 /// The graph of a whole catalog.
@@ -44,12 +35,13 @@ pub(in crate::service) async fn tag_graph(
     let state = context.state::<State>();
     let cached = state.graph.lock().clone();
     let changed = catalog.defined.max(catalog.last_model_inputs());
-    if let Some((_, graph)) = cached.filter(|(index, _)| *index == changed) {
+    let key = (changed, catalog.level);
+    if let Some((_, graph)) = cached.filter(|(own, _)| *own == key) {
         return graph;
     }
     let lineage = context.lineage_of(catalog).await;
     let graph = Arc::new(RefreshGraph::new(catalog, &lineage));
-    *state.graph.lock() = Some((changed, Arc::clone(&graph)));
+    *state.graph.lock() = Some((key, Arc::clone(&graph)));
     graph
 }
 
@@ -62,53 +54,25 @@ pub(crate) async fn prepare_tag_graph(context: &Context) {
     }
 }
 
-/// The graph of a whole catalog, if it has a business event or a tag with `refresh: on_load`.
-/// Otherwise this plans no SQL.
-pub(in crate::service) async fn refreshed_tag_graph(
+/// The tags that `exprs` name in `catalog`, directly or through saved segments and live tags.
+pub(super) async fn named_tags(
     context: &Context,
     catalog: &Catalog,
-) -> Option<Arc<RefreshGraph>> {
-    let state = context.state::<State>();
-    let (defined, mut has_any) = *state.has_refreshed_tags.lock();
-    if defined != catalog.defined {
-        let mut tags = catalog.tags.values().map(|tag| tag.definitions.current());
-        has_any = tags.any(|tag| tag.is_some_and(|tag| tag.refreshes_on_load()));
-        *state.has_refreshed_tags.lock() = (catalog.defined, has_any);
-    }
-    if !has_any && catalog.business_events.is_empty() {
-        return None;
-    }
-    Some(tag_graph(context, catalog).await)
-}
-
-/// Whether a tag that `expr` reads is running or due for a refresh, and has not run since `time`.
-/// If so, refreshes are no longer rate-limited.
-pub(in crate::service) async fn awaits_refresh(context: &Context, expr: &Expr, time: i64) -> bool {
-    let catalog = context.catalog();
-    if catalog.jobs.is_empty() && refreshed_tag_graph(context, &catalog).await.is_none() {
-        return false;
-    }
-    let graph = tag_graph(context, &catalog).await;
-    let tags = named_tags(context, &catalog, slice::from_ref(expr)).await;
-    let now = now_micros();
-    let awaits = Freshness::new(&graph, &catalog, now, &mut tags.iter()).awaits_refresh(time);
-    if awaits {
-        let state = context.state::<State>();
-        state.awaited_at.store(now, Ordering::Relaxed);
-    }
-    awaits
-}
-
-/// The tags that `exprs` name, directly or through saved segments, in a whole catalog.
-async fn named_tags(context: &Context, catalog: &Catalog, exprs: &[Expr]) -> BTreeSet<Name> {
-    let lineage = context.lineage_of(catalog).await;
+    exprs: &[Expr],
+    tags: &[Name],
+) -> BTreeSet<Name> {
+    let lineage = context.lineage_of(&context.catalog()).await;
     let mut open = Vec::from_iter(exprs.iter().flat_map(|expr| lineage.inputs_of(expr)));
+    open.extend(tags.iter().cloned().map(DataObject::Tag));
     let mut tags = BTreeSet::new();
     let mut segments = BTreeSet::new();
     while let Some(input) = open.pop() {
         match input {
             DataObject::Tag(name) => {
-                tags.insert(name);
+                let tag = catalog.tag_at(name.as_str(), catalog.applied);
+                if tag.is_some_and(|tag| tags.insert(name.clone()) && tag.live) {
+                    open.extend(lineage.tag_inputs(&name));
+                }
             }
             DataObject::Segment(name) if segments.insert(name.clone()) => {
                 if let Some(segment) = catalog.segment_at(name.as_str(), catalog.applied) {
@@ -130,24 +94,8 @@ pub(in crate::service) async fn stale_inputs(
     tags: &[Name],
 ) -> Vec<Warning> {
     let view = context.view().await;
-    let mut names = Vec::from_iter(named_tags(context, view.whole(), exprs).await);
-    names.extend_from_slice(tags);
+    let names = Vec::from_iter(named_tags(context, view.whole(), exprs, tags).await);
     stale_tags(context, view.visible(), view.whole(), &names).await
-}
-
-/// The visible tags that `expr` names and that are computed only when a client runs them.
-#[tagma_macros::boxed]
-pub(in crate::service) async fn unrefreshed_tags(context: &Context, expr: &Expr) -> Vec<Name> {
-    let view = context.view().await;
-    let names = named_tags(context, view.whole(), slice::from_ref(expr)).await;
-    let graph = tag_graph(context, view.whole()).await;
-    let catalog = view.visible();
-    let is_unrefreshed = |name: &Name| {
-        let tag = catalog.tag_at(name.as_str(), catalog.applied);
-        tag.is_some_and(|tag| !tag.live && tag.manual().is_none() && tag.schedule.is_none())
-            && !graph.is_automatic(name)
-    };
-    names.into_iter().filter(is_unrefreshed).collect()
 }
 
 impl ReadPoint {
@@ -187,7 +135,9 @@ async fn stale_tags(
     let has_graph = context.state::<State>().graph.lock().is_some();
     tags.retain(|tag| {
         let version = whole.version_at(tag.name.as_str(), now);
-        let may_be_stale = version.is_some_and(|one| has_graph || one.source_index < changed);
+        let may_be_stale = version.map_or(whole.level >= SAFE_DEFAULTS_LEVEL, |one| {
+            has_graph || one.source_index < changed
+        });
         tag.refreshes_on_load() || (may_be_stale && !tag.live)
     });
     if tags.is_empty() {
@@ -209,16 +159,9 @@ async fn stale_tags(
             _ if definition.refreshes_on_load() || has_failed => {}
             StaleCause::Run => return None,
             StaleCause::Data | StaleCause::Input if definition.schedule.is_some() => return None,
-            _ if !refreshing => return Some(Warning::OutdatedTag(tag)),
             _ => {}
         }
         Some(Warning::StaleTag { tag, refreshing })
     });
     Vec::from_iter(BTreeSet::from_iter(warnings))
-}
-
-/// Whether a send is waiting for a refresh.
-pub(in crate::service) fn is_refresh_awaited(context: &Context) -> bool {
-    let awaited_at = context.state::<State>().awaited_at.load(Ordering::Relaxed);
-    now_micros() - awaited_at < AWAITED_MICROS
 }

@@ -13,6 +13,7 @@ pub(super) mod order_queries;
 mod person_identifiers;
 pub(super) mod point;
 pub(super) mod raw_sums;
+pub(crate) mod refresh_wait;
 pub(super) mod refusals;
 pub(super) mod result_cache;
 pub(super) mod selections;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tagma_core::{
     ErrorKind, LogIndex, Message, ToMessage,
     access::Permission,
-    catalog::DataObject,
-    document::ExportedNames,
+    catalog::{Catalog, DataObject},
+    document::{ExportDefinition, ExportedNames},
     message,
     schema::Name,
     segment::{Expr, nearest},
@@ -17,8 +17,11 @@ use super::source::{author, authorize_contents};
 use crate::{
     error::{Error, Result},
     service::{
-        Context, authz::View, host::NodeHost, launch::refusers_warning,
-        read::freshness::stale_inputs,
+        Context,
+        authz::View,
+        host::NodeHost,
+        launch::refusers_warning,
+        read::{freshness::stale_inputs, refresh_wait::PlannedRead},
     },
 };
 
@@ -40,14 +43,8 @@ impl VisibleExports {
         let Some(definition) = export.definition() else {
             return Vec::new();
         };
-        let catalog = self.view.visible();
-        let tags = selected(&definition.tags, catalog.tag_names_at(catalog.applied));
-        let segments = selected(
-            &definition.segments,
-            catalog.segment_names_at(catalog.applied),
-        );
-        let segments = Vec::from_iter(segments.into_iter().map(Expr::Segment));
-        let stale = stale_inputs(context, &segments, &tags).await;
+        let read = planned_read(definition, self.view.visible());
+        let stale = stale_inputs(context, &read.exprs, &read.tags).await;
         let newest = export.state.complete().next();
         let newest = newest.filter(|_| definition.purpose.is_none());
         let refusers = newest.and_then(|one| refusers_warning(one.refusing_people));
@@ -80,6 +77,16 @@ impl VisibleExports {
             );
         }
         message
+    }
+}
+
+/// The tags and segments that a snapshot would read now.
+pub(super) fn planned_read(definition: &ExportDefinition, catalog: &Catalog) -> PlannedRead {
+    let saved = catalog.segment_names_at(catalog.applied);
+    let segments = selected(&definition.segments, saved).into_iter();
+    PlannedRead {
+        exprs: segments.map(Expr::Segment).collect(),
+        tags: selected(&definition.tags, catalog.tag_names_at(catalog.applied)),
     }
 }
 

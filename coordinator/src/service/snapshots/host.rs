@@ -4,13 +4,18 @@ use std::sync::OnceLock;
 
 use serde_json::{Value as Json, json};
 use tagma_channels::{ChannelError, Environment, FileLocation};
-use tagma_core::{ErrorKind, ToMessage, document::ExportDestination, message};
+use tagma_core::{
+    ErrorKind, ToMessage,
+    document::{ExportDefinition, ExportDestination},
+    message,
+};
 use tagma_exports::{Files, Source, StoredDocument};
+use tagma_tag_health::Coverage;
 
-use super::source::ExportSource;
+use super::{calls::planned_read, source::ExportSource};
 use crate::{
     error::{Error, Result},
-    service::{Context, host::NodeHost},
+    service::{Context, host::NodeHost, read::refresh_wait::RefreshWait},
 };
 
 /// The `--channel-…` settings of this coordinator.
@@ -36,6 +41,12 @@ impl tagma_exports::Host for NodeHost {
         let location = FileLocation::new(&settings, &environment).map_err(failed)?;
         let is_copy = self.context.catalog().provenance().is_copy;
         Ok(Box::new(DestinationFiles { location, is_copy }))
+    }
+
+    async fn awaits_refresh(&self, definition: &ExportDefinition, time: i64) -> bool {
+        let read = planned_read(definition, &self.context.catalog());
+        let wait = RefreshWait::new(&self.context, &read, time, Coverage::AllRows).await;
+        wait.is_pending().await
     }
 
     async fn read(&self, document: &StoredDocument) -> Result<Box<dyn Source>> {

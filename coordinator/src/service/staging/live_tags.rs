@@ -88,25 +88,6 @@ pub(in crate::service) async fn live_cycles(
     problems
 }
 
-/// The warning about the inputs of a live tag that change only when they run.
-pub(super) async fn input_warning(
-    sql: &SqlRuntime,
-    staged: &StagedCatalog<'_>,
-    tag: &TagDefinition,
-) -> Option<Message> {
-    let inputs = direct_inputs(sql, staged, tag).await;
-    let inputs = inputs.iter().filter_map(|name| staged.definition(name));
-    let inputs = inputs.filter(|input| !input.live && input.manual().is_none());
-    let names: Vec<String> = inputs.map(|input| format!("`{}`", input.name)).collect();
-    let warning = message!(
-        "live_input_not_live",
-        "it is live, but reads tags that change only when they run: {inputs}. Make them live too, \
-         so that it follows new rows",
-        inputs = names.join(", ")
-    );
-    (!names.is_empty()).then(|| warning.about("tag", &tag.name))
-}
-
 /// The tags that a definition reads directly or through segments.
 async fn direct_inputs(
     sql: &SqlRuntime,

@@ -22,7 +22,7 @@ use tagma_sql::{
 
 use super::{
     derived_tables::{reads_derived, require_derived_level, resolve_reads},
-    live_tags::{input_warning, missing_ticks, not_per_person},
+    live_tags::{missing_ticks, not_per_person},
     tag_rules::check_rules,
 };
 use crate::{
@@ -144,7 +144,6 @@ impl<'a> StagedCatalog<'a> {
         warnings.extend(self.zone_warning(tag));
         if tag.live {
             warnings.extend(self.check_clock(tag)?);
-            warnings.extend(Box::pin(input_warning(sql, self, tag)).await);
         }
         Ok(warnings)
     }
@@ -161,12 +160,6 @@ impl<'a> StagedCatalog<'a> {
             Some(_) => Ok(Some(problem.about("tag", &tag.name))),
             None => Err(Error::new(ErrorKind::Invalid, problem)),
         }
-    }
-
-    /// The staged definition of a tag, or else its current one.
-    pub(super) fn definition(&self, name: &Name) -> Option<&TagDefinition> {
-        let staged = self.staged_tags.get(name.as_str()).copied();
-        staged.or_else(|| self.catalog.tag_at(name.as_str(), self.catalog.applied))
     }
 
     async fn check_computation(

@@ -111,6 +111,7 @@ impl TagService {
         let view = self.context.view().await;
         let tags = wanted(view.visible(), names)?;
         self.context.authorize_tags(view.visible(), &tags)?;
+        self.follow_refreshes(&tags).await;
         let as_of = requested_as_of.unwrap_or_else(|| AsOf(now_micros()));
         let command = Command::OpenJob {
             tags,

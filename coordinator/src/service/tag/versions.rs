@@ -11,7 +11,7 @@ use tagma_core::{
     },
     job::{TagInputs, TagStats},
     schedule::next_due,
-    schema::{Name, TagDefinition},
+    schema::{Name, TagDefinition, TagRefresh},
     sql_summary::SqlSummary,
 };
 use tagma_tag_health::{Freshness, Staleness};
@@ -55,6 +55,8 @@ pub(crate) struct ListedTag {
     pub(crate) creator: Option<String>,
     /// Why its newest values are not current now.
     pub(crate) stale: Option<Staleness>,
+    /// Its setting, or else the default that applies to it.
+    pub(crate) refresh: Option<TagRefresh>,
     /// What its SQL refers to.
     pub(crate) sql: Arc<SqlSummary>,
     /// What a caller needs to see it now, including what it inherits.
@@ -105,6 +107,7 @@ impl TagService {
             tag.sql = lineage.summaries().of_tag(&tag.definition);
             tag.label = lineage.label(&DataObject::Tag(tag.definition.name.clone()));
             tag.stale = freshness.staleness(&tag.definition.name);
+            tag.refresh = graph.refresh_of(&tag.definition);
         }
     }
 
@@ -210,6 +213,7 @@ fn listed(catalog: &Catalog, name: &str, index: LogIndex) -> Option<ListedTag> {
         due: catalog.tags.get(name)?.due.clone(),
         next_due: next_due(catalog, name, now_micros()),
         stale: None,
+        refresh: None,
         sql: Arc::default(),
         label: Label::LOWEST,
     })

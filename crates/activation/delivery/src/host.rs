@@ -552,9 +552,9 @@ pub trait Host: Send + Sync + 'static {
     /// A tag that `expr` reads, which has kept older values because its last run failed.
     fn failed_tag(&self, expr: &str) -> Option<String>;
 
-    /// Whether a tag that `expr` reads is running or due to run, and has not run since `time`.
+    /// Whether a tag that `exprs` read is running or due to run, and has not run since `time`.
     /// A reader that must not act on stale values checks again until this is false.
-    async fn awaits_refresh(&self, expr: &str, time: i64) -> Result<bool>;
+    async fn awaits_refresh(&self, exprs: &[String], time: i64) -> Result<bool>;
 
     /// Name of the built-in table of outcomes.
     fn outcomes_table(&self) -> String;

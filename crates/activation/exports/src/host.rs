@@ -3,7 +3,12 @@
 use arrow::array::RecordBatch;
 use async_trait::async_trait;
 use futures::stream::BoxStream;
-use tagma_core::{ErrorKind, OneId, document::ExportDestination, id::PeopleList, schema::Name};
+use tagma_core::{
+    ErrorKind, OneId,
+    document::{ExportDefinition, ExportDestination},
+    id::PeopleList,
+    schema::Name,
+};
 use tagma_host::Node;
 
 use crate::{Contents, Result, StoredDocument};
@@ -19,6 +24,9 @@ pub trait Host: Node {
     /// # Errors
     /// Invalid if the operator does not allow it, or a secret is missing.
     fn open(&self, destination: &ExportDestination) -> Result<Box<dyn Files>>;
+
+    /// Whether a tag of the export is running or due, and has not run since `time`.
+    async fn awaits_refresh(&self, definition: &ExportDefinition, time: i64) -> bool;
 
     /// Starts to read the latest state with the current grant of the export's author, and records
     /// that in the audit log.

@@ -68,6 +68,8 @@ pub(crate) struct Job {
     next_sweep: i64,
     /// The revision of the document and the index of the purge at the last sweep.
     swept_for: (LogIndex, LogIndex),
+    /// The request for which the next run waits for its tags, and since when.
+    due: Option<(u64, i64)>,
 }
 
 impl Job {
@@ -78,6 +80,7 @@ impl Job {
             permits,
             next_sweep: 0,
             swept_for: Default::default(),
+            due: None,
         }
     }
 
@@ -115,9 +118,16 @@ impl Job {
             return Ok(false);
         };
         let is_due = export.next_run(&catalog, now).is_some_and(|at| at <= now);
-        if let Some(document) = export.document.as_ref().filter(|_| is_due)
+        let request = export.state.requested;
+        self.due.take_if(|(own, _)| !is_due || *own != request);
+        let Some(document) = export.document.as_ref().filter(|_| is_due) else {
+            return Ok(true);
+        };
+        let (_, due) = *self.due.get_or_insert((request, now));
+        if !self.host.awaits_refresh(&document.definition, due).await
             && let Ok(_permit) = Arc::clone(&self.permits).try_acquire_owned()
         {
+            self.due = None;
             let export = self.attempt(&export, document).await?;
             self.unpin().await?;
             self.next_sweep = 0;

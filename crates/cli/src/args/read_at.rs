@@ -1,10 +1,13 @@
 //! At which state of the world a question is answered.
 
 use tagma_client::{Connection, Failure};
-use tagma_core::time;
-use tagma_proto::pb::{cluster::v1::StatusRequest, segment::v1::ReadAt};
+use tagma_core::{ErrorKind, time};
+use tagma_proto::pb::{
+    cluster::v1::StatusRequest, segment::v1::ReadAt, tag::v1::AwaitRefreshRequest,
+};
 
 use super::InstantArg;
+use crate::console::Console;
 
 /// Index, instant and zone of a read.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -28,6 +31,9 @@ pub(crate) struct ReadAtArgs {
     /// Include every write that was committed before this request
     #[arg(long)]
     linearizable: bool,
+    /// Use the current values of tags that are being refreshed, instead of waiting for the new ones
+    #[arg(long)]
+    no_wait: bool,
 }
 
 impl ReadAtArgs {
@@ -47,6 +53,60 @@ impl ReadAtArgs {
             timezone: self.timezone.clone().unwrap_or_default(),
             linearizable: self.linearizable,
         })
+    }
+
+    /// As [`Self::resolve`], once the tags that `read` names are refreshed.
+    ///
+    /// # Errors
+    /// As [`Self::resolve`].
+    pub(crate) async fn after_refresh(
+        &self,
+        read: AwaitRefreshRequest,
+        connection: &Connection,
+        console: &mut Console,
+    ) -> Result<ReadAt, Failure> {
+        let mut at = self.resolve(connection).await?;
+        if self.at.is_none() && !self.no_wait {
+            let refreshed = await_refresh(read, connection, console).await?;
+            at.at_least = at.at_least.max(refreshed);
+        }
+        Ok(at)
+    }
+}
+
+/// A read of these expressions and tags.
+pub(crate) fn read_of<'a>(
+    expressions: impl IntoIterator<Item = &'a String>,
+    tags: &[String],
+) -> AwaitRefreshRequest {
+    AwaitRefreshRequest {
+        expressions: expressions.into_iter().cloned().collect(),
+        tags: tags.to_vec(),
+        ..AwaitRefreshRequest::default()
+    }
+}
+
+/// Waits for the due refreshes of the tags that `read` names. Returns the index that has them.
+///
+/// # Errors
+/// As for every call.
+pub(crate) async fn await_refresh(
+    mut read: AwaitRefreshRequest,
+    connection: &Connection,
+    console: &mut Console,
+) -> Result<Option<u64>, Failure> {
+    loop {
+        let state = match connection.await_refresh(read.clone()).await {
+            // An older server does not have the call.
+            Err(error) if error.kind == ErrorKind::Incompatible => return Ok(None),
+            state => state?,
+        };
+        if !state.waiting {
+            return Ok((state.log_index > 0).then_some(state.log_index));
+        }
+        if read.since_unix_us.replace(state.since_unix_us).is_none() {
+            console.note("waiting for tags to be refreshed: see `tagma tag runs`");
+        }
     }
 }
 

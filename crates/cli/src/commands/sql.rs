@@ -13,7 +13,7 @@ use tagma_load::export::{CsvMembers, CsvOptions, JsonRows, text_of};
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
 
 use crate::{
-    args::{CsvArgs, ReadAtArgs, parse_duration},
+    args::{CsvArgs, ReadAtArgs, parse_duration, read_of},
     console::{Console, Format},
     output::{Grid, Instant, quantity},
 };
@@ -75,13 +75,15 @@ pub(crate) async fn run(
         0
     };
     let sql = text(&args.sql)?;
+    let mut read = read_of([], &[]);
+    read.sql.clone_from(&sql);
     let request = QueryRequest {
         // An older server rejects the declaration, but would ignore the request's field.
         sql: match args.dialect {
             Some(dialect) => dialect.declare(&sql),
             None => sql,
         },
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
         rows_max: args.limit.unwrap_or(usual),
         time_max_ms: args.time.map_or(0, |time| {
             u64::try_from(time.as_millis()).unwrap_or(u64::MAX)

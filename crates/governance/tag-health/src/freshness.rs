@@ -74,7 +74,7 @@ pub(crate) struct Changes {
 pub(crate) struct Attempt {
     /// The index that it read.
     pub(crate) index: LogIndex,
-    as_of: AsOf,
+    pub(crate) as_of: AsOf,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -85,14 +85,16 @@ pub(crate) struct TagStatus {
     /// The changes since `attempt`.
     pub(crate) pending: Changes,
     pub(crate) is_due: bool,
+    /// Whether it has been stale since before the upgrade, and runs only when something needs it.
+    pub(crate) is_deferred: bool,
     pub(crate) is_running: bool,
 }
 
 /// The state of some tags, and of all tags that they read, at one moment.
 pub struct Freshness<'a> {
-    graph: &'a RefreshGraph,
-    catalog: &'a Catalog,
-    now: i64,
+    pub(crate) graph: &'a RefreshGraph,
+    pub(crate) catalog: &'a Catalog,
+    pub(crate) now: i64,
     running: BTreeSet<&'a Name>,
     pub(crate) tags: BTreeMap<&'a Name, TagStatus>,
     /// Every tag comes after those that it reads.
@@ -133,15 +135,6 @@ impl<'a> Freshness<'a> {
         })
     }
 
-    /// Whether an evaluated tag is running or due, and has not run since `time`. Under a stream of
-    /// rows a tag is never current, so one run after `time` is enough.
-    pub fn awaits_refresh(&self, time: i64) -> bool {
-        self.tags.values().any(|status| {
-            (status.is_due || status.is_running)
-                && status.attempt.is_none_or(|attempt| attempt.as_of.0 < time)
-        })
-    }
-
     fn visit(&mut self, name: &Name) {
         let (graph, catalog) = (self.graph, self.catalog);
         let Some((name, node)) = graph.nodes.get_key_value(name) else {
@@ -171,8 +164,10 @@ impl<'a> Freshness<'a> {
             _ if node.follows_events && pending.events => true,
             RefreshRole::None => false,
             RefreshRole::Leads => has_due_input || pending.cause().is_some(),
+            RefreshRole::Implicit => has_due_input || self.is_changed(tag, node, attempt, &pending),
             RefreshRole::Follows => version.is_some() && (has_due_input || pending.refreshed_input),
         };
+        let is_behind = pending.cause().is_some() || inputs().any(|input| input.is_deferred);
         let cause = match version {
             None => is_due.then_some(StaleCause::Definition),
             Some(version) => {
@@ -191,8 +186,31 @@ impl<'a> Freshness<'a> {
             attempt,
             pending,
             is_due,
+            is_deferred: node.role == RefreshRole::Implicit && is_behind && !is_due,
             is_running: self.running.contains(&tag.name),
         }
+    }
+
+    /// Whether one of the `pending` changes has come after the upgrade, if there was one.
+    fn is_changed(
+        &self,
+        tag: &TagDefinition,
+        node: &TagNode,
+        attempt: Option<Attempt>,
+        pending: &Changes,
+    ) -> bool {
+        let upgrade = self.catalog.input_changes.upgrade.as_ref();
+        let Some(upgrade) = upgrade.filter(|one| attempt.is_none_or(|run| run.index < one.index))
+        else {
+            return pending.cause().is_some();
+        };
+        let start = Attempt {
+            index: upgrade.index,
+            as_of: upgrade.time,
+        };
+        let is_redefined = pending.definition > Some(upgrade.index);
+        let later = self.changes(tag, node, start, is_redefined);
+        pending.cause().is_some() && later.cause().is_some()
     }
 
     /// The last attempt, and what has changed since.
@@ -259,15 +277,19 @@ impl<'a> Freshness<'a> {
             data = data.max(catalog.input_changes.last_of_people());
         }
         let newer = || node.tags.iter().filter(|tag| self.is_newer(tag, since));
+        let day = match node.role {
+            RefreshRole::Leads => Some(run.as_of),
+            // Values that were requested for an earlier day stay for the day of their run.
+            RefreshRole::Implicit => catalog.commit_time(since).max(Some(run.as_of)),
+            RefreshRole::None | RefreshRole::Follows => None,
+        };
         Changes {
             definition: segments.chain(lists).chain(own).chain(events).max(),
             events: events.is_some(),
             data: (data > since).then_some(data),
             input: newer().next().is_some(),
             refreshed_input: newer().any(|input| self.graph.is_automatic(input)),
-            date: node.reads_clock
-                && node.role == RefreshRole::Leads
-                && self.is_earlier_day(tag, run.as_of),
+            date: node.reads_clock && day.is_some_and(|day| self.is_earlier_day(tag, day)),
         }
     }
 

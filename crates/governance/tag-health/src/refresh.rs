@@ -17,7 +17,7 @@ use tagma_core::{
 
 use crate::{
     freshness::{Freshness, TagStatus, last_edit},
-    refresh_graph::RefreshGraph,
+    refresh_graph::{RefreshGraph, RefreshRole},
 };
 
 const SECOND: i64 = 1_000_000;
@@ -26,6 +26,8 @@ const HOUR: i64 = 60 * MINUTE;
 
 /// A refresh starts when its inputs have not changed for this long…
 const QUIET: i64 = 3 * SECOND / 2;
+/// …or this long without `refresh: on_load`, so that a pipeline can start its own run…
+const IMPLICIT_QUIET: i64 = 10 * SECOND;
 /// …or when it has waited this long for that.
 const QUIET_WAIT_MAX: i64 = 30 * SECOND;
 
@@ -37,11 +39,21 @@ const LOAD_WAIT_MAX: i64 = HOUR;
 /// After this many runs within an hour, a stream refreshes a tag once per [`STREAM_INTERVAL`].
 const STREAM_BURST: usize = 6;
 const STREAM_INTERVAL: i64 = 5 * MINUTE;
-/// After a refresh, those that a stream causes pause for this many times its duration.
+/// After a refresh, those that a stream or frequent loads cause pause for this many times its
+/// duration. They therefore run for at most a fifth of the time.
 const STREAM_REST: i64 = 4;
 
 /// The pauses after runs that ended without a result.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(600));
+
+/// Which changes a reader waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Coverage {
+    /// All rows that were there when it began, as a send or an export needs.
+    AllRows,
+    /// Only changes that have ended: not an unfinished load, or a steady stream.
+    EndedChanges,
+}
 
 /// Decides which tags the leader refreshes next. Times are Unix microseconds.
 #[derive(Debug, Default)]
@@ -84,28 +96,66 @@ struct Loads<'a> {
     is_repairing: bool,
 }
 
+impl Freshness<'_> {
+    /// The evaluated tags to refresh for a reader that began at `since`; none if it need not wait.
+    /// Under a stream of rows a tag is never current, so one attempt after `since` is enough.
+    pub fn awaited(&self, since: i64, coverage: Coverage) -> Vec<Name> {
+        let is_strict = coverage == Coverage::AllRows;
+        let mut behind = Vec::from_iter(&self.tags);
+        behind.retain(|(_, one)| one.is_due || (is_strict && (one.is_running || one.is_deferred)));
+        if behind.is_empty() {
+            return Vec::new();
+        }
+        let loads = Loads::new(self.catalog, self.now);
+        let mut waits = false;
+        for &(&tag, status) in &behind {
+            if !is_strict && loads.is_loading(&self.graph.nodes[tag].tables) {
+                return Vec::new();
+            }
+            let is_covered =
+                (status.attempt).is_some_and(|run| (since..=self.now).contains(&run.as_of.0));
+            let is_steady =
+                loads.is_only_stream(status) && is_rate_limited(self.catalog, tag, self.now);
+            waits |= !is_covered && (is_strict || !is_steady);
+        }
+        let names = behind.into_iter().filter(|_| waits);
+        names.map(|(tag, _)| Name::clone(tag)).collect()
+    }
+
+    /// The due tags, and the deferred ones that are awaited or read by a due one, inputs first.
+    fn wanted(&self, awaited: &BTreeSet<Name>) -> Vec<&Name> {
+        let mut needed = BTreeSet::from_iter(awaited);
+        let mut wanted = Vec::new();
+        for &tag in self.order.iter().rev() {
+            let status = &self.tags[tag];
+            if status.is_due || (status.is_deferred && needed.contains(tag)) {
+                needed.extend(&self.graph.nodes[tag].tags);
+                wanted.push(tag);
+            }
+        }
+        wanted.reverse();
+        wanted
+    }
+}
+
 impl RefreshPlanner {
-    /// The tags to run together now; none if nothing is ready. `is_awaited` lifts the rate limit,
-    /// because a send is waiting.
+    /// The tags to run together now; none if nothing is ready. The `awaited` tags have no delay and
+    /// no rate limit, because a reader is waiting for them.
     pub fn next(
         &mut self,
         graph: &RefreshGraph,
         catalog: &Catalog,
         now: i64,
-        is_awaited: bool,
+        awaited: &BTreeSet<Name>,
     ) -> Vec<Name> {
         self.follow_clock(now);
         let freshness = Freshness::new(graph, catalog, now, &mut graph.automatic());
-        let is_due = |tag: &Name| freshness.tags.get(tag).is_some_and(|one| one.is_due);
+        let due = freshness.wanted(awaited);
+        let names: BTreeSet<&Name> = due.iter().copied().collect();
+        let is_due = |tag: &Name| names.contains(tag);
         self.waits.retain(|tag, _| is_due(tag));
         self.retries
             .retain(|tag, retry| is_due(tag) && last_edit(catalog, tag) <= retry.index);
-        let due: Vec<&Name> = freshness
-            .order
-            .iter()
-            .copied()
-            .filter(|tag| is_due(tag))
-            .collect();
         if due.is_empty() {
             return Vec::new();
         }
@@ -113,11 +163,16 @@ impl RefreshPlanner {
         let (mut ready, mut delayed) = (BTreeSet::new(), BTreeSet::new());
         for tag in due {
             let (node, status) = (&graph.nodes[tag], &freshness.tags[tag]);
-            let is_loading = node.tables.iter().any(|table| loads.active.contains(table));
-            let is_settled =
-                self.is_settled(catalog, tag, status, is_loading || loads.is_repairing, now);
             let follows = node.tags.iter().any(|input| ready.contains(input));
-            let is_stream = !follows && !is_awaited && loads.is_only_stream(status);
+            let is_urgent = follows || awaited.contains(tag);
+            let quiet = match node.role {
+                _ if is_urgent => 0,
+                RefreshRole::Implicit => IMPLICIT_QUIET,
+                _ => QUIET,
+            };
+            let is_loading = loads.is_loading(&node.tables) || loads.is_repairing;
+            let quiet = (!is_loading).then_some(quiet);
+            let is_settled = self.is_settled(catalog, tag, status, quiet, now);
             let is_blocked = node.tags.iter().any(|input| {
                 delayed.contains(input)
                     || freshness.tags.get(input).is_some_and(|one| one.is_running)
@@ -128,7 +183,7 @@ impl RefreshPlanner {
                 || is_blocked
                 || status.is_running
                 || retry.is_some_and(|retry| now < retry.not_before)
-                || (is_stream && (now < self.rest_until || is_rate_limited(catalog, tag, now)))
+                || (!is_urgent && self.is_paced(catalog, &loads, tag, status, now))
                 || (is_alone && !ready.is_empty())
             {
                 delayed.insert(tag);
@@ -139,7 +194,10 @@ impl RefreshPlanner {
                 break;
             }
         }
-        if let Some(&first) = ready.first() {
+        // Readers that wait all the time must not keep the other tags resting.
+        if let Some(&first) = ready.first()
+            && !ready.iter().any(|tag| awaited.contains(*tag))
+        {
             self.started.insert(Name::clone(first), now);
         }
         ready.into_iter().cloned().collect()
@@ -153,7 +211,7 @@ impl RefreshPlanner {
         let started = tags.first().and_then(|first| self.started.remove(first));
         // The hours of a cancelled runaway must not delay other tags.
         if let Some(started) = started.filter(|_| !matches!(end, Some(RunEnd::Cancelled))) {
-            self.rest_until = now + (now - started) * STREAM_REST;
+            self.rest_until = self.rest_until.max(now) + (now - started) * STREAM_REST;
         }
         for tag in tags {
             self.waits.remove(tag);
@@ -191,26 +249,43 @@ impl RefreshPlanner {
         self.last_call = now;
     }
 
-    /// Whether the tag's inputs have stopped changing, or it has waited long enough for that.
+    /// Whether a tag must pause because a stream or frequent loads keep making it due.
+    fn is_paced(
+        &self,
+        catalog: &Catalog,
+        loads: &Loads<'_>,
+        tag: &Name,
+        status: &TagStatus,
+        now: i64,
+    ) -> bool {
+        let is_resting = now < self.rest_until;
+        if loads.is_only_stream(status) {
+            return is_resting || is_rate_limited(catalog, tag, now);
+        }
+        is_resting && status.pending.definition.is_none() && is_rate_limited(catalog, tag, now)
+    }
+
+    /// Whether the tag's inputs have not changed for the time `quiet`, or it has waited long enough
+    /// for that. `quiet` is `None` while a load delays it.
     fn is_settled(
         &mut self,
         catalog: &Catalog,
         tag: &Name,
         status: &TagStatus,
-        is_loading: bool,
+        quiet: Option<i64>,
         now: i64,
     ) -> bool {
         let wait = self.waits.entry(tag.clone()).or_insert(Wait {
             since: now,
             unblocked: now,
         });
-        if is_loading {
+        let Some(quiet) = quiet else {
             wait.unblocked = now;
             return now - wait.since >= LOAD_WAIT_MAX;
-        }
+        };
         let last = status.pending.data.max(status.pending.definition);
         let changed = last.and_then(|index| catalog.commit_time(index));
-        let is_quiet = changed.is_none_or(|time| now - time.0 >= QUIET)
+        let is_quiet = (quiet == 0 || changed.is_none_or(|time| now - time.0 >= quiet))
             && catalog.pending_merges.is_empty()
             && catalog.pending_unmerges.is_empty();
         is_quiet || now - wait.unblocked >= QUIET_WAIT_MAX
@@ -243,6 +318,10 @@ impl<'a> Loads<'a> {
             last_change,
             is_repairing,
         }
+    }
+
+    fn is_loading(&self, tables: &BTreeSet<Name>) -> bool {
+        tables.iter().any(|table| self.active.contains(table))
     }
 
     /// Whether a tag is due only for rows and merges that no finished load explains.

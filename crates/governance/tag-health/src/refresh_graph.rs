@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     LogIndex,
-    catalog::{Catalog, DataObject, Lineage},
+    catalog::{Catalog, DataObject, Lineage, SAFE_DEFAULTS_LEVEL},
     journal::IDENTITIES,
     schema::{Name, TagDefinition, TagRefresh},
     sql_text::PEOPLE,
@@ -20,7 +20,9 @@ pub(crate) enum RefreshRole {
     None,
     /// It runs after any change of its inputs: it has `refresh: on_load`, or such a tag reads it.
     Leads,
-    /// It runs after a refreshed tag that it reads.
+    /// It has no setting, and runs after any change of its inputs, with a longer delay.
+    Implicit,
+    /// Below [`SAFE_DEFAULTS_LEVEL`], it has no setting and runs after a refreshed input.
     Follows,
 }
 
@@ -34,6 +36,8 @@ pub(crate) struct TagNode {
     /// Whether a new person can get a value without a row in `tables`.
     pub(crate) reads_population: bool,
     pub(crate) reads_clock: bool,
+    /// Whether each run builds on the values of the one before, as a running total does.
+    reads_itself: bool,
     pub(crate) role: RefreshRole,
     /// Whether it runs when one of its events or metrics is redefined, whatever its role.
     pub(crate) follows_events: bool,
@@ -71,7 +75,7 @@ impl RefreshGraph {
         if !catalog.business_events.is_empty() {
             graph.add_events(catalog, lineage);
         }
-        graph.assign_roles(&tags);
+        graph.assign_roles(catalog, lineage, &tags);
         graph
     }
 
@@ -122,22 +126,74 @@ impl RefreshGraph {
         nodes.map(|(name, _)| name)
     }
 
-    /// Whether a tag has `refresh: on_load`, or runs with a tag that has it.
+    /// Whether a tag runs when its inputs change.
     pub fn is_automatic(&self, tag: &Name) -> bool {
         let node = self.nodes.get(tag);
         node.is_some_and(|node| node.role != RefreshRole::None)
     }
 
+    /// A tag's setting, or else its default. A scheduled, live or manual tag has no default.
+    pub fn refresh_of(&self, tag: &TagDefinition) -> Option<TagRefresh> {
+        let node = self.nodes.get(&tag.name).filter(|_| tag.schedule.is_none());
+        let default = node.map(|node| match node.role {
+            RefreshRole::None | RefreshRole::Follows => TagRefresh::Manual,
+            RefreshRole::Leads | RefreshRole::Implicit => TagRefresh::OnLoad,
+        });
+        tag.refresh.or(default)
+    }
+
+    /// The tags that refresh after a run of `tags`, because they read them, directly or not.
+    pub fn readers_of(&self, tags: &BTreeSet<Name>) -> BTreeSet<Name> {
+        let mut readers = BTreeSet::new();
+        loop {
+            let is_known = |tag: &Name| tags.contains(tag) || readers.contains(tag);
+            let found = self.nodes.iter().filter(|(name, node)| {
+                node.role != RefreshRole::None && !is_known(name) && node.tags.iter().any(is_known)
+            });
+            let found = Vec::from_iter(found.map(|(name, _)| name.clone()));
+            if found.is_empty() {
+                return readers;
+            }
+            readers.extend(found);
+        }
+    }
+
+    /// Whether a tag reads its own values, directly or through other tags.
+    fn is_recursive(&self, tag: &Name) -> bool {
+        let mut seen = BTreeSet::new();
+        let mut open = vec![tag];
+        while let Some(name) = open.pop() {
+            let inputs = self.nodes.get(name).into_iter().flat_map(|one| &one.tags);
+            open.extend(inputs.filter(|input| seen.insert(*input)));
+        }
+        self.nodes[tag].reads_itself || seen.contains(tag)
+    }
+
     /// A tag with a schedule or with `refresh: manual` keeps its own timing, and ends a chain.
-    fn assign_roles(&mut self, tags: &[&TagDefinition]) {
+    /// Without a setting, so does a model, and a tag for which the number of runs matters.
+    fn assign_roles(&mut self, catalog: &Catalog, lineage: &Lineage, tags: &[&TagDefinition]) {
+        let has_default = catalog.level >= SAFE_DEFAULTS_LEVEL;
+        let compared = catalog.compared_since_upgrade();
+        let is_manual = |tag: &TagDefinition| {
+            tag.is_model_output(&lineage.summaries().of_tag(tag))
+                || compared.contains(&tag.name)
+                || self.is_recursive(&tag.name)
+        };
         let free = tags.iter();
         let free = free.filter(|tag| tag.refresh.is_none() && tag.schedule.is_none());
+        let free = free.filter(|tag| !has_default || !is_manual(tag));
         let mut free: BTreeSet<Name> = free.map(|tag| tag.name.clone()).collect();
         let on_load = tags.iter().filter(|tag| tag.refreshes_on_load());
         let mut open: Vec<Name> = on_load.map(|tag| tag.name.clone()).collect();
         while let Some(node) = open.pop().and_then(|name| self.nodes.get_mut(&name)) {
             node.role = RefreshRole::Leads;
             open.extend(node.tags.iter().filter_map(|input| free.take(input)));
+        }
+        if has_default {
+            for name in free {
+                self.nodes.entry(name).or_default().role = RefreshRole::Implicit;
+            }
+            return;
         }
         loop {
             let follows = |name: &&Name| {
@@ -235,7 +291,8 @@ impl TagNode {
                 DataObject::List(name) => {
                     node.lists.insert(name);
                 }
-                DataObject::Tag(_) | DataObject::Template(_) | DataObject::Metric(_) => {}
+                DataObject::Tag(_) => node.reads_itself = true,
+                DataObject::Template(_) | DataObject::Metric(_) => {}
             }
         }
         node

@@ -18,7 +18,10 @@ use super::{
     state::{Member, Run},
     waves::{Batch, HeldEntry, SMALL_BATCH_MAX, held_key},
 };
-use crate::{Field, LoadShare, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record};
+use crate::{
+    Field, LoadShare, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record,
+    inputs::DeliveryInputs,
+};
 
 /// How often the position is stored while no one enters, so that it stays readable.
 pub(super) const POSITION_INTERVAL: Duration = Duration::from_secs(60);
@@ -81,7 +84,8 @@ impl Runner {
         let is_scheduled = matches!(run.spec.start, Start::Schedule(_));
         let audience = run.spec.audience.as_deref().unwrap_or("FALSE");
         let due = run.next_start.unwrap_or(now);
-        if host.awaits_refresh(audience, due).await? {
+        let inputs = DeliveryInputs::of_campaign(&run.spec);
+        if host.awaits_refresh(&inputs.0, due).await? {
             // The start stays due, so the next turn follows without a delay of its own.
             tokio::time::sleep(REFRESH_POLL).await;
             return Ok(());

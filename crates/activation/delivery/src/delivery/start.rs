@@ -182,15 +182,22 @@ impl Engine {
         Ok(rules)
     }
 
+    /// The wait of a send or sync that was due at `due`, until its tags cover the rows of then.
+    pub(crate) async fn wait_for_tags(&self, header: &Header, due: i64) -> Result<Option<Next>> {
+        let inputs = DeliveryInputs::of_delivery(&header.spec);
+        let waits = self.host.awaits_refresh(&inputs.0, due).await?;
+        let reason = message!(
+            "waiting_for_tags",
+            "waiting for the tags of the audience to be refreshed"
+        );
+        Ok(waits.then(|| Next::Wait(self.host.now() + MICROS_PER_SECOND / 2, reason)))
+    }
+
     /// Fixes the audience, once the tags that were being refreshed at `due` are current.
     pub(crate) async fn freeze(&self, id: &str, header: &Header, due: i64) -> Result<Next> {
         let (host, audience) = (&self.host, &header.spec.audience);
-        if host.awaits_refresh(audience, due).await? {
-            let reason = message!(
-                "waiting_for_tags",
-                "waiting for the tags of the audience to be refreshed"
-            );
-            return Ok(Next::Wait(host.now() + MICROS_PER_SECOND, reason));
+        if let Some(wait) = self.wait_for_tags(header, due).await? {
+            return Ok(wait);
         }
         if !header.start.reported_failed_tag
             && let Some(problem) = self.failed_tag_problem(audience)

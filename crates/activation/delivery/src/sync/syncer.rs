@@ -41,6 +41,8 @@ pub(super) struct State {
     saved: Progress,
     writer: RecordWriter,
     pub(super) run: Option<Run>,
+    /// The value of `Header::requests` for which the next run waits for its tags, and since when.
+    due: Option<(u32, i64)>,
     /// The calls without a result, in order, and whether they differ from the stored ones.
     pub(super) calls: VecDeque<Call>,
     pub(super) has_unsaved_calls: bool,
@@ -130,6 +132,7 @@ impl Syncer {
             return Ok(Next::Stop);
         } else if !delivery.header.is_running() {
             state.run = None;
+            state.due = None;
             return Ok(Next::Idle);
         }
         let channel = &*engine.open_channel(&delivery.header.spec.channel)?;
@@ -173,6 +176,7 @@ impl State {
             saved,
             progress,
             run: None,
+            due: None,
             calls: calls.into(),
             has_unsaved_calls: !writer.objects().is_empty(),
             writer,
@@ -263,6 +267,12 @@ impl State {
                     channel,
                     members,
                 } = *step;
+                self.due.take_if(|(served, _)| *served != header.requests);
+                let (_, due) = *self.due.get_or_insert((header.requests, now));
+                if let Some(wait) = engine.wait_for_tags(header, due).await? {
+                    return Ok(wait);
+                }
+                self.due = None;
                 let mut difference =
                     difference::compute(engine, delivery, channel, members).await?;
                 self.set_suspects_aside(&mut difference);

@@ -231,6 +231,10 @@ impl Host for FakeHost {
         Ok(Box::new(FakeFiles(self.clone(), root)))
     }
 
+    async fn awaits_refresh(&self, _: &ExportDefinition, _: i64) -> bool {
+        false
+    }
+
     async fn read(&self, document: &StoredDocument) -> Result<Box<dyn Source>> {
         let world = self.0.lock();
         world.check_access()?;

@@ -68,7 +68,7 @@ pub use self::related::{RequestGuests, RowCopies};
 pub use self::scaling::{AdmitCoordinator, ClusterSize, ScalingChange, pod_ordinal};
 pub use self::skipped::{Instead, SkipEntry, Skipped};
 pub use self::static_list::{Frozen, KeepList, KeptList, PartnerImport};
-pub use self::tag_reuse::{InputChanges, ReusedValues, TAG_REUSE_LEVEL};
+pub use self::tag_reuse::{InputChanges, RefreshUpgrade, ReusedValues, TAG_REUSE_LEVEL};
 pub use self::worker::{Assignment, ShardPlacement, Worker, WorkerState};
 pub use self::{command::*, key_files::*, level::*, provenance::*, records::*, state::*};
 pub use self::{creator::Creator, history::History, needed::Needed, replacement::Replacement};

@@ -3,18 +3,21 @@
 //! Changes are recorded as log indexes, so a catalog that is newer than a run can only report more
 //! changes, never fewer. The leader compares definitions and upstream tags itself.
 
+use std::collections::BTreeSet;
+
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
     command::Command,
-    level::ANALYSIS_LEVEL,
+    level::{ANALYSIS_LEVEL, SAFE_DEFAULTS_LEVEL},
     readers::DefinitionKind,
     state::{Catalog, JobId, Published},
 };
 use crate::{
-    id::{LogIndex, TagVersion},
+    id::{AsOf, LogIndex, TagVersion},
     schema::Name,
+    segment::VersionChoice,
 };
 
 /// The level from which input changes are recorded and runs may skip tags.
@@ -30,6 +33,21 @@ pub struct InputChanges {
     /// The last later entry that created people. Below [`ANALYSIS_LEVEL`], it is in `everything`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     created: Option<LogIndex>,
+    /// Set if the cluster had tags when it reached [`SAFE_DEFAULTS_LEVEL`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<RefreshUpgrade>,
+}
+
+/// The entry from which stored tags without a setting follow their data. Earlier changes start no
+/// refresh.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefreshUpgrade {
+    /// Its index.
+    pub index: LogIndex,
+    /// Its commit time.
+    pub time: AsOf,
+    /// The tags that `previous()` read then.
+    compared: BTreeSet<Name>,
 }
 
 /// The origin of the values of a version whose run skipped the tag.
@@ -85,6 +103,20 @@ impl Published {
 }
 
 impl Catalog {
+    /// The tags that `previous()` has read since before the upgrade. They stay manual, because a
+    /// refresh would change which versions their readers compare.
+    pub fn compared_since_upgrade(&self) -> BTreeSet<Name> {
+        let upgrade = self.input_changes.upgrade.as_ref();
+        upgrade.map_or_else(BTreeSet::new, |one| &one.compared & &self.compared_tags())
+    }
+
+    fn compared_tags(&self) -> BTreeSet<Name> {
+        let is_relative = |choice: &VersionChoice| matches!(choice, VersionChoice::Back(_));
+        let mut in_use = self.versions_in_use();
+        in_use.retain(|_, choices| choices.iter().any(is_relative));
+        in_use.into_keys().collect()
+    }
+
     /// Records what an accepted command has changed.
     pub(super) fn record_input_changes(&mut self, index: LogIndex, command: &Command) {
         // Below this level, some coordinators may not record changes.
@@ -123,8 +155,18 @@ impl Catalog {
         if changes_everything {
             self.input_changes = InputChanges {
                 everything: index,
+                upgrade: self.input_changes.upgrade.take(),
                 ..InputChanges::default()
             };
+        }
+        let is_upgrade =
+            matches!(command, Command::RaiseLevel { level } if *level == SAFE_DEFAULTS_LEVEL);
+        if is_upgrade && !self.tags.is_empty() && self.input_changes.upgrade.is_none() {
+            self.input_changes.upgrade = Some(RefreshUpgrade {
+                index,
+                time: AsOf(self.stamp),
+                compared: self.compared_tags(),
+            });
         }
     }
 }

@@ -252,7 +252,7 @@ pub struct TagDefinition {
     /// The tag to use instead of this deprecated or retired one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<Name>,
-    /// Whether it runs when its inputs change. `None`: only together with a tag that does.
+    /// Whether it runs when its inputs change. `None`: the default for such a tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh: Option<TagRefresh>,
     /// Set if its values are names or codes.

@@ -53,15 +53,13 @@ pub enum Warning {
         /// The event.
         event: Name,
     },
-    /// The query reads a tag with `refresh: on_load` whose inputs have changed since its last run.
+    /// The query reads a tag whose inputs have changed since its last run.
     StaleTag {
         /// The tag.
         tag: Name,
         /// Whether a refresh is running or due.
         refreshing: bool,
     },
-    /// The query reads a stale tag that is not refreshed automatically.
-    OutdatedTag(Name),
     /// The query reads a business event whose figures may be wrong.
     Event(EventWarning),
     /// The query reads a column, but not the values of events that did not fit its type.
@@ -127,7 +125,6 @@ impl Warning {
             Self::UnparsedValues { table, column } => Diagnostic::new("unparsed_values_omitted")
                 .with("table", table)
                 .with("column", column),
-            Self::OutdatedTag(tag) => Diagnostic::new("outdated_tag").with("tag", tag),
             Self::TestsLineAmount { event } => {
                 Diagnostic::new("tests_line_amount").with("event", event)
             }
@@ -202,17 +199,13 @@ impl fmt::Display for Warning {
             ),
             Self::StaleTag { tag, .. } => write!(
                 f,
-                "tag `{tag}` is out of date and could not be refreshed: see `tagma tag show {tag}`"
+                "tag `{tag}` is out of date and is not being refreshed: see `tagma tag show {tag}`"
             ),
             Self::Event(warning) => write!(f, "{}", warning.to_message()),
             Self::UnparsedValues { table, column } => write!(
                 f,
                 "the result omits values that did not fit the type of `{table}.{column}`: they are \
                  in `{column}__unparsed`"
-            ),
-            Self::OutdatedTag(tag) => write!(
-                f,
-                "tag `{tag}` is out of date: run `tagma tag run`, or set `refresh: on_load`"
             ),
             Self::TestsLineAmount { event } => write!(
                 f,

@@ -15,7 +15,7 @@ use super::{
     wait,
 };
 use crate::{
-    args::{parse_person, resolve_person},
+    args::{await_refresh, parse_person, read_of, resolve_person},
     commands::launch::{LaunchArgs, Subject},
     console::Console,
     output::{Instant, quantity, text},
@@ -113,6 +113,17 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     let json = args.spec.to_json(connection).await?;
     let subject = Subject::DeliveryJson(json.clone());
+    let is_sample = args.preview || args.test_to.is_some();
+    if is_sample || args.dry_run || args.launch.can_stop(console) {
+        // The send itself waits on the server, and these must show what it will do.
+        let spec: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+        let audience = spec["audience"].as_str().map(str::to_owned);
+        let mut read = read_of(&audience, &[]);
+        read.all_tags = is_sample;
+        if let Some(index) = await_refresh(read, connection, console).await? {
+            connection.wait_served(index).await?;
+        }
+    }
     if args.dry_run {
         args.launch.warn(subject, connection, console).await?;
         return dry_run(json, connection, console).await;

@@ -10,7 +10,7 @@ use tagma_proto::pb::insight::v1::{AffinityRequest, AffinityResponse, Audience};
 
 use super::rows::{parse_table, rows_where};
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     console::Console,
     output::{Grid, Instant, quantity},
 };
@@ -97,6 +97,7 @@ pub(crate) async fn run(
     let rows = rows
         .transpose()?
         .map(|rows| Expr::Leaf(Scalar::Exists(Box::new(rows))));
+    let read = read_of(&args.audience, args.tag.as_slice());
     let request = AffinityRequest {
         rows: rows.map(|rows| audience(print(&rows))),
         column: args.column.clone().unwrap_or_default(),
@@ -106,7 +107,7 @@ pub(crate) async fn run(
         items_max: Some(args.max_items),
         people_min: Some(args.min_people),
         limit: Some(args.limit),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let found = connection.affinity(request).await?;
     let answer = answer(&found, args.audience.as_deref());

@@ -10,7 +10,7 @@ use super::{
     sheet::{LimitArgs, label, moment, note_cut},
 };
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant},
@@ -91,10 +91,12 @@ pub(crate) async fn run(
     let audiences = args.audiences.iter().map(|expr| Audience {
         expression: Some(expr.clone().into()),
     });
+    let mut read = read_of(&args.audiences, &args.tags);
+    read.all_tags = args.tags.is_empty();
     let request = CompareRequest {
         audiences: audiences.collect(),
         tags: args.bins.of(&args.tags)?,
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let compared = connection.compare(request).await?;
     let lines = args.limit.lines(console);

@@ -12,7 +12,7 @@ use super::{
     sheet::{LimitArgs, bar, label, moment, note_cut},
 };
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant},
@@ -95,10 +95,11 @@ pub(crate) async fn run(
     let audience = args.audience.clone().map(|expr| Audience {
         expression: Some(expr.into()),
     });
+    let read = read_of(&args.audience, &args.tags);
     let request = DistributionRequest {
         tags: args.bins.of(&args.tags)?,
         audience,
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
         histogram: args.histogram,
     };
     let spread = connection.distribution(request).await?;

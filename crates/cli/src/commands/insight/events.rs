@@ -20,7 +20,7 @@ use super::{
     sheet::moment,
 };
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     console::{Console, Format},
     output::{Grid, Instant},
 };
@@ -182,10 +182,11 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let read = read_of(&args.audience, args.split_tag.as_slice());
     let request = AnalyzeEventsRequest {
         query: Some(query(args)?),
         audience: args.audience.clone().map(audience),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let found = connection.analyze_events(request).await?;
     let answer = answer(&found);

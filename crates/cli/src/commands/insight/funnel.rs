@@ -20,7 +20,7 @@ use super::{
     sheet::{LimitArgs, moment, note_cut},
 };
 use crate::{
-    args::{ReadAtArgs, parse_span},
+    args::{ReadAtArgs, parse_span, read_of},
     console::Console,
     output::quantity,
 };
@@ -152,6 +152,7 @@ pub(crate) async fn run(
     let audience = args.audience.clone().map(|expr| Audience {
         expression: Some(expr.into()),
     });
+    let read = read_of(&args.audience, &args.tags);
     let request = FunnelRequest {
         expression: Some(expr_to_wire(&funnel).into()),
         audience,
@@ -160,7 +161,7 @@ pub(crate) async fn run(
             step: args.split_step.unwrap_or(1),
             column,
         }),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let came = connection.funnel(request).await?;
     let lines = args.limit.lines(console);

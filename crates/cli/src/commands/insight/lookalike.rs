@@ -12,7 +12,7 @@ use tagma_proto::pb::insight::v1::{
 
 use super::sheet::{label, moment};
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of},
     console::Console,
     output::{Grid, Instant, quantity},
 };
@@ -111,7 +111,12 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let (spec, at) = (Some(args.spec()), Some(args.at.resolve(connection).await?));
+    let mut read = read_of(&args.audience, &args.tags);
+    read.all_tags = args.tags.is_empty();
+    let (spec, at) = (
+        Some(args.spec()),
+        Some(args.at.after_refresh(read, connection, console).await?),
+    );
     if let (Some(name), Some(size)) = (&args.save, args.size) {
         let name = name.to_lowercase();
         let request = SaveLookalikeRequest {

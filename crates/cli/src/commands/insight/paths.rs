@@ -13,7 +13,7 @@ use tagma_proto::{
 
 use super::rows::{condition, parse_table, rows_where};
 use crate::{
-    args::{ReadAtArgs, parse_span},
+    args::{ReadAtArgs, parse_span, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant},
@@ -93,6 +93,7 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let read = read_of(&args.audience, &[]);
     let request = PathsRequest {
         path: Some(Audience {
             expression: Some(expr_to_wire(&args.last_step()?).into()),
@@ -101,7 +102,7 @@ pub(crate) async fn run(
             expression: Some(expr.into()),
         }),
         branches: args.branches,
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let paths = connection.paths(request).await?;
     let answer = json!({

@@ -21,7 +21,7 @@ use super::{
     sheet::moment,
 };
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant},
@@ -104,6 +104,7 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let rows = |what: &str, text: &str| rows_where(what, &args.table, text).map(did);
     let again = args.again.as_ref();
+    let read = read_of(&args.audience, &[]);
     let request = RetentionRequest {
         first: Some(rows("--first", args.first.as_deref().unwrap_or_default())?),
         again: again.map(|again| rows("--again", again)).transpose()?,
@@ -117,7 +118,7 @@ pub(crate) async fn run(
         }
         .into(),
         periods: args.periods,
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
         week_start: args.week_start.clone(),
     };
     let came = connection.retention(request).await?;

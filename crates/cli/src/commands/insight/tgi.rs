@@ -12,7 +12,7 @@ use super::{
     sheet::{LimitArgs, label, moment, note_cut},
 };
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant, quantity},
@@ -100,6 +100,8 @@ pub(crate) async fn run(
     let audience = |expr: &String| Audience {
         expression: Some(expr.clone().into()),
     };
+    let mut read = read_of([&args.audience, &args.against], &args.tags);
+    read.all_tags = args.tags.is_empty();
     let request = TgiRequest {
         tags: args.bins.of(&args.tags)?,
         target: Some(audience(&args.audience)),
@@ -109,7 +111,7 @@ pub(crate) async fn run(
             _ => Some(Against::Audience(audience(&args.against))),
         },
         support_min: args.min_support,
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let found = connection.tgi(request).await?;
     let lines = args.limit.lines(console);

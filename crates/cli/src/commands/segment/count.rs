@@ -6,7 +6,7 @@ use tagma_core::time::print_timestamp;
 use tagma_proto::pb::segment::v1::{CountRequest, CountResponse};
 
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::tag::versions::percent,
     console::Console,
     output::{Grid, Instant, quantity},
@@ -56,9 +56,10 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let read = read_of([&args.expr], &[]);
     let request = CountRequest {
         expression: Some(args.expr.clone().into()),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
         waterfall: args.waterfall,
     };
     let counted = connection.count(request).await?;

@@ -7,7 +7,7 @@ use tagma_proto::pb::segment::v1::{ExplainRequest, ExplainResponse, SubqueryValu
 
 use super::unfold::{Told, unfold};
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of},
     console::Console,
     output::{Grid, Instant},
 };
@@ -76,7 +76,8 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
-    let at = args.at.resolve(connection).await?;
+    let read = read_of([&args.expr], &[]);
+    let at = args.at.after_refresh(read, connection, console).await?;
     let request = ExplainRequest {
         expression: Some(args.expr.clone().into()),
         person: args.person.clone().unwrap_or_default(),

@@ -10,7 +10,7 @@ use tagma_proto::pb::{
 };
 
 use crate::{
-    args::ReadAtArgs,
+    args::{ReadAtArgs, read_of},
     commands::{
         launch::{LaunchArgs, Subject},
         list::ListAnswer,
@@ -56,7 +56,11 @@ pub(crate) async fn run(
     console: &mut Console,
 ) -> Result<(), Failure> {
     let saved = saved(&args.segment, connection).await?;
-    let at = args.at.resolve(connection).await?;
+    let named = saved.as_ref().map(|name| format!("segment('{name}')"));
+    let expr = named.unwrap_or_else(|| args.segment.clone());
+    let mut read = read_of([&expr], &[]);
+    read.export = true;
+    let at = args.at.after_refresh(read, connection, console).await?;
     let list = match (&args.list, &saved) {
         (Some(list), _) => list.to_string(),
         (None, Some(name)) => {
@@ -69,7 +73,6 @@ pub(crate) async fn run(
             return Err(Failure::Usage(message.to_owned()));
         }
     };
-    let expr = saved.map_or_else(|| args.segment.clone(), |name| format!("segment('{name}')"));
     if at.log_index.is_none() {
         args.launch
             .confirm(Subject::Audience(expr.clone()), connection, console)

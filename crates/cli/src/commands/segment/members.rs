@@ -28,7 +28,7 @@ use tagma_proto::{
 
 use super::member_stream::MemberStream;
 use crate::{
-    args::{CsvArgs, OverwriteArgs, ReadAtArgs},
+    args::{CsvArgs, OverwriteArgs, ReadAtArgs, read_of},
     commands::launch::{LaunchArgs, Subject},
     console::Console,
     output::{Bar, Instant, cluster_zone, quantity},
@@ -99,9 +99,11 @@ pub(crate) async fn run(
         // Before anything is asked.
         args.overwrite.existing().check(path)?;
     }
+    let mut read = read_of([&args.expr], &args.with);
+    read.export = true;
     let request = MembersRequest {
         expression: Some(args.expr.clone().into()),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
         with: args.with.clone(),
         identifiers: args.identifiers.clone(),
         after_oneid: args.after.map_or(0, OneId::get),

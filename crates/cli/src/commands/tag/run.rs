@@ -20,8 +20,9 @@ use crate::{
 
 /// Compute tags now and publish them atomically
 ///
-/// Returns when the new versions are readable. A tag whose new values fail its tests keeps its
-/// previous version, as do the tags that depend on it, and the exit code is 1.
+/// Most tags refresh by themselves, and need no run. This returns when the new versions are
+/// readable, and the tags that read them are refreshed. A tag whose new values fail its tests keeps
+/// its previous version, as do the tags that depend on it, and the exit code is 1.
 ///
 /// Without names, a tag whose definition and inputs are unchanged is skipped: its new version
 /// shares the stored values of the previous one. Named tags are always computed. A predicted tag

@@ -1,20 +1,20 @@
 //! Staleness and the timing of refreshes, on a catalog that applies real log entries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::{
     LogIndex, ShardId, TagVersion, Term,
     catalog::{
         ANALYSIS_LEVEL, ApplyDocuments, Batch, BatchRequest, Catalog, Command, CreateCluster,
         CreatedPeople, Entry, JobEnd, JobId, Lineage, ObjectRef, OpenLoad, Outcome, ProducerId,
-        PublishTags, PublishedTag, SqlReads, TableRows,
+        PublishTags, PublishedTag, SAFE_DEFAULTS_LEVEL, SqlReads, TableRows,
     },
     schema::Name,
     sql_summary::{SqlSummaries, SqlSummary, TimeUse},
 };
 
 use super::fake_host::{definition, name};
-use crate::{Freshness, RefreshGraph, RefreshPlanner, StaleCause};
+use crate::{Coverage, Freshness, RefreshGraph, RefreshPlanner, StaleCause};
 
 const SECOND: i64 = 1_000_000;
 /// 2024-10-04 08:00 in Asia/Shanghai.
@@ -27,7 +27,7 @@ struct Leader {
     catalog: Catalog,
     planner: RefreshPlanner,
     now: i64,
-    is_awaited: bool,
+    awaited: BTreeSet<Name>,
 }
 
 fn object() -> ObjectRef {
@@ -43,7 +43,7 @@ impl Leader {
             catalog: Catalog::default(),
             planner: RefreshPlanner::default(),
             now: START,
-            is_awaited: false,
+            awaited: BTreeSet::new(),
         };
         leader.apply(Command::CreateCluster(CreateCluster {
             cluster_id: "c".to_owned(),
@@ -212,7 +212,7 @@ impl Leader {
         let (graph, mut runs) = (self.graph(), Vec::new());
         for _ in 0..seconds {
             self.now += SECOND;
-            let tags = (self.planner).next(&graph, &self.catalog, self.now, self.is_awaited);
+            let tags = (self.planner).next(&graph, &self.catalog, self.now, &self.awaited);
             if !tags.is_empty() {
                 let job = self.run(&tags, failure.filter(|_| tags.contains(&name("bad"))));
                 self.planner
@@ -234,10 +234,19 @@ impl Leader {
         Some((stale.cause, stale.is_refreshing))
     }
 
-    fn awaits(&self, tag: &str, time: i64) -> bool {
+    fn waited(&self, tag: &str, time: i64, coverage: Coverage) -> Vec<Name> {
         let (graph, tag) = (self.graph(), name(tag));
         Freshness::new(&graph, &self.catalog, self.now, &mut [&tag].into_iter())
-            .awaits_refresh(time)
+            .awaited(time, coverage)
+    }
+
+    fn awaits(&self, tag: &str, time: i64) -> bool {
+        !self.waited(tag, time, Coverage::AllRows).is_empty()
+    }
+
+    fn upgrade(&mut self) {
+        let level = SAFE_DEFAULTS_LEVEL;
+        self.apply(Command::RaiseLevel { level });
     }
 }
 
@@ -331,12 +340,16 @@ fn a_stream_refreshes_at_a_bounded_rate_which_a_send_or_a_file_lifts() {
     assert_eq!(stream(&mut leader, 170), 5);
     assert_eq!(stream(&mut leader, 3_000), 10);
 
+    leader.now += SECOND;
     let send = leader.now;
+    leader.write("events", None);
     assert!(leader.awaits("views", send));
-    leader.is_awaited = true;
-    assert_eq!(stream(&mut leader, 31), 1);
+    assert_eq!(leader.waited("views", send, Coverage::EndedChanges), []);
+    leader.awaited.insert(name("views"));
+    assert_eq!(stream(&mut leader, 1), 1);
+    leader.awaited.clear();
+    assert_eq!(stream(&mut leader, 30), 0);
     assert!(leader.stale("views").is_some() && !leader.awaits("views", send));
-    leader.is_awaited = false;
     assert_eq!(leader.pass(10), NONE);
     leader.load("events");
     assert_eq!(leader.pass(3), ["views"]);
@@ -394,4 +407,86 @@ fn a_rollback_stays_until_the_next_change() {
     assert_eq!(leader.stale("spent"), Some((StaleCause::Data, false)));
     leader.load("orders");
     assert_eq!(leader.pass(60), ["spent tier"]);
+}
+
+#[test]
+fn a_tag_without_a_setting_follows_its_data_unless_each_run_counts() {
+    let mut leader = Leader::new();
+    leader.upgrade();
+    leader.define("spent", "orders", "");
+    leader.define("tier", "spent", "");
+    leader.define("total", "orders total", "");
+    leader.define("ping", "orders pong", "");
+    leader.define("pong", "ping", "");
+    leader.define("frozen", "spent", "refresh: manual");
+    leader.define("nightly", "orders", "schedule: 0 3 * * *");
+    assert_eq!(leader.pass(9), NONE, "a pipeline may start its own run");
+    assert_eq!(leader.pass(60), ["spent tier"]);
+
+    let load = leader.begin_load("orders");
+    let began = leader.now;
+    assert_eq!(leader.waited("tier", began, Coverage::EndedChanges), []);
+    leader.end_load(load);
+    let awaited = leader.waited("tier", began, Coverage::EndedChanges);
+    assert_eq!(awaited, ["spent", "tier"].map(name));
+    assert!(!leader.awaits("total", began) && !leader.awaits("nightly", began));
+    leader.awaited.insert(name("spent"));
+    assert_eq!(leader.pass(1), ["spent tier"]);
+    assert!(!leader.awaits("tier", began));
+}
+
+#[test]
+fn the_upgrade_starts_no_run_until_a_change_or_a_send() {
+    let mut leader = Leader::new();
+    leader.define("spent", "orders", "");
+    leader.define("seen", "visits today", "");
+    leader.define("tier", "spent seen", "");
+    leader.define("draft", "returns", "");
+    leader.run(&["spent", "seen", "tier"].map(name), None);
+    leader.load("orders");
+    leader.now += 86_400 * SECOND;
+    leader.upgrade();
+    assert_eq!(leader.pass(600), NONE);
+    assert_eq!(leader.stale("spent"), Some((StaleCause::Data, false)));
+    assert_eq!(
+        leader.waited("tier", leader.now, Coverage::EndedChanges),
+        []
+    );
+    let awaited = leader.waited("tier", leader.now, Coverage::AllRows);
+    assert_eq!(awaited, ["seen", "spent", "tier"].map(name));
+
+    leader.load("visits");
+    assert_eq!(leader.pass(60), ["spent", "seen tier"]);
+    leader.awaited.insert(name("draft"));
+    assert_eq!(leader.pass(60), ["draft"]);
+}
+
+#[test]
+fn a_steady_stream_keeps_tags_recent_in_a_fifth_of_the_time() {
+    const RUN_SECONDS: i64 = 60;
+    let mut leader = Leader::new();
+    leader.upgrade();
+    leader.define("views", "events", "");
+    leader.define("tier", "views", "");
+    let graph = leader.graph();
+    let mut starts = Vec::new();
+    while leader.now < START + 7_200 * SECOND {
+        leader.now += SECOND;
+        leader.write("events", None);
+        let tags = (leader.planner).next(&graph, &leader.catalog, leader.now, &leader.awaited);
+        if !tags.is_empty() {
+            assert_eq!(tags.len(), 2);
+            starts.push(leader.now / SECOND);
+            let job = leader.run(&tags, None);
+            leader.now += RUN_SECONDS * SECOND;
+            (leader.planner).ended(&leader.catalog, &tags, Some(job), leader.now);
+        }
+    }
+    assert!(starts.len() > 12, "{starts:?}");
+    for period in starts.windows(2).map(|pair| pair[1] - pair[0]) {
+        assert!(
+            period >= 5 * RUN_SECONDS && period + RUN_SECONDS < 600,
+            "{starts:?}"
+        );
+    }
 }

@@ -494,6 +494,13 @@ impl tag::tag_service_server::TagService for Fake {
         }))
     }
 
+    async fn await_refresh(
+        &self,
+        _: Request<tag::AwaitRefreshRequest>,
+    ) -> Result<Response<tag::AwaitRefreshResponse>, Status> {
+        Ok(Response::new(tag::AwaitRefreshResponse::default()))
+    }
+
     async fn cancel_run(
         &self,
         _: Request<tag::CancelRunRequest>,

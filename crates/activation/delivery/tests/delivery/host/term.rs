@@ -486,7 +486,7 @@ impl Host for Term {
         self.world.state.lock().people.failed_tag.clone()
     }
 
-    async fn awaits_refresh(&self, _: &str, _: i64) -> Result<bool> {
+    async fn awaits_refresh(&self, _: &[String], _: i64) -> Result<bool> {
         self.call(|state| Ok(state.people.is_refreshing)).await
     }
 

@@ -14,7 +14,98 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/tag/v1/tag_service.proto.
  */
 export const file_tagma_tag_v1_tag_service: GenFile = /*@__PURE__*/
-  fileDesc("Ch50YWdtYS90YWcvdjEvdGFnX3NlcnZpY2UucHJvdG8SDHRhZ21hLnRhZy52MSIxCg1EZWxldGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoCSIjCg5EZWxldGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiEQoPTGlzdFJ1bnNSZXF1ZXN0IjYKEExpc3RSdW5zUmVzcG9uc2USIgoEcnVucxgBIAMoCzIULnRhZ21hLnRhZy52MS5UYWdSdW4i8wIKBlRhZ1J1bhILCgNydW4YASABKAQSJQoFc3RhdGUYAiABKA4yFi50YWdtYS50YWcudjEuUnVuU3RhdGUSDAoEdGFncxgDIAMoCRIRCgl0YWdfY291bnQYBCABKA0SFQoNYXNfb2ZfdW5peF91cxgFIAEoAxIRCglzY2hlZHVsZWQYBiABKAgSFgoOb3BlbmVkX3VuaXhfdXMYByABKAMSGgoNZW5kZWRfdW5peF91cxgIIAEoA0gAiAEBEhMKC3NoYXJkc19kb25lGAkgASgNEg4KBnNoYXJkcxgKIAEoDRINCgVlcnJvchgLIAEoCRIRCglub3RfdGFrZW4YDCABKA0SEgoKcmVxdWVzdF9pZBgNIAEoCRIWCg5vdmVyX2V2ZXJ5Ym9keRgOIAEoCRIxCgxlcnJvcl9kZXRhaWwYDyABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpY0IQCg5fZW5kZWRfdW5peF91cyIfChBDYW5jZWxSdW5SZXF1ZXN0EgsKA3J1bhgBIAEoBCImChFDYW5jZWxSdW5SZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQifQoKUnVuUmVxdWVzdBINCgVuYW1lcxgBIAMoCRIaCg1hc19vZl91bml4X3VzGAIgASgDSACIAQESDwoHbm9fd2FpdBgDIAEoCBISCgpyZXF1ZXN0X2lkGAQgASgJEg0KBWZvcmNlGAUgASgIQhAKDl9hc19vZl91bml4X3VzIscBCgtSdW5SZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSJwoIdmVyc2lvbnMYAiADKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbhInCghmYWlsdXJlcxgDIAMoCzIVLnRhZ21hLnRhZy52MS5GYWlsdXJlEgsKA3J1bhgEIAEoBBIQCgh3YXJuaW5ncxgFIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBiADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyLfAQoHRmFpbHVyZRILCgN0YWcYASABKAkSEQoJbG9nX2luZGV4GAIgASgEEgsKA3J1bhgDIAEoBBIVCg1hc19vZl91bml4X3VzGAQgASgDEicKBXRlc3RzGAUgAygLMhgudGFnbWEudGFnLnYxLkZhaWxlZFRlc3QSDwoHaGVsZF9ieRgGIAEoCRINCgVlcnJvchgHIAEoCRIUCgxvdmVydGFrZW5fYnkYCCABKAQSMQoMZXJyb3JfZGV0YWlsGAkgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMibgoKRmFpbGVkVGVzdBIMCgR0ZXN0GAEgASgJEg0KBWZvdW5kGAIgASgJEhAKCGV4YW1wbGVzGAMgAygDEjEKDGZvdW5kX2RldGFpbBgEIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIkIKC0xpc3RSZXF1ZXN0EhYKCWxvZ19pbmRleBgBIAEoBEgAiAEBEg0KBW5hbWVzGAIgAygJQgwKCl9sb2dfaW5kZXgiLwoMTGlzdFJlc3BvbnNlEh8KBHRhZ3MYASADKAsyES50YWdtYS50YWcudjEuVGFnIqYHCgNUYWcSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEg0KBWxldmVsGAMgASgJEhAKCGNhdGVnb3J5GAQgASgJEg0KBW93bmVyGAUgASgJEi8KB2Rpc3BsYXkYBiADKAsyHi50YWdtYS50YWcudjEuVGFnLkRpc3BsYXlFbnRyeRITCgtkZXNjcmlwdGlvbhgHIAEoCRILCgNzcWwYCCABKAkSKgoGbmV3ZXN0GAkgASgLMhUudGFnbWEudGFnLnYxLlZlcnNpb25IAIgBARITCgtzZW5zaXRpdml0eRgKIAEoCRIOCgZzb3VyY2UYCyABKAkSIQoFcnVsZXMYDCADKAsyEi50YWdtYS50YWcudjEuUnVsZRINCgV0ZXN0cxgNIAMoCRIrCgdmYWlsaW5nGA4gASgLMhUudGFnbWEudGFnLnYxLkZhaWx1cmVIAYgBARISCgpvbl9taXNzaW5nGA8gASgJEg8KB2hpc3RvcnkYECABKA0SEAoIc2NoZWR1bGUYESABKAkSEAoIdGltZXpvbmUYEiABKAkSHQoQbmV4dF9kdWVfdW5peF91cxgTIAEoA0gCiAEBEg4KBm1pc3NlZBgUIAEoDRIMCgRsaXZlGBUgASgIEhsKDmxpdmVfbG9nX2luZGV4GBYgASgESAOIAQESDgoGbWV0aG9kGBcgASgJEg8KB2NyZWF0b3IYGCABKAkSDwoHcmVmcmVzaBgZIAEoCRIMCgR0ZXh0GBogASgJEigKBnZhbHVlcxgbIAMoCzIYLnRhZ21hLnRhZy52MS5WYWx1ZUxhYmVsEiYKBXN0YWxlGBwgASgLMhcudGFnbWEudGFnLnYxLlN0YWxlbmVzcxIdChBsaXZlX25vd191bml4X3VzGB0gASgDSASIAQESMwoOc3FsX3JlZmVyZW5jZXMYHiABKAsyGy50YWdtYS50YWcudjEuU3FsUmVmZXJlbmNlcxIdChVpbmhlcml0ZWRfc2Vuc2l0aXZpdHkYHyABKAkSEwoLaWRlbnRpZnlpbmcYICABKAgSDwoHY29uY2VwdBghIAEoCRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIJCgdfbmV3ZXN0QgoKCF9mYWlsaW5nQhMKEV9uZXh0X2R1ZV91bml4X3VzQhEKD19saXZlX2xvZ19pbmRleEITChFfbGl2ZV9ub3dfdW5peF91cyJKCg1TcWxSZWZlcmVuY2VzEg4KBnRhYmxlcxgBIAMoCRIPCgdjb2x1bW5zGAIgAygJEhgKEHNlbGVjdGVkX2NvbHVtbnMYAyADKAkigwEKClZhbHVlTGFiZWwSDQoFdmFsdWUYASABKAkSNgoHZGlzcGxheRgCIAMoCzIlLnRhZ21hLnRhZy52MS5WYWx1ZUxhYmVsLkRpc3BsYXlFbnRyeRouCgxEaXNwbGF5RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIuCglTdGFsZW5lc3MSDQoFY2F1c2UYASABKAkSEgoKcmVmcmVzaGluZxgCIAEoCCIoCgRSdWxlEhEKCWNvbmRpdGlvbhgBIAEoCRINCgV2YWx1ZRgCIAEoCSK+AwoHVmVyc2lvbhILCgN0YWcYASABKAkSDwoHdmVyc2lvbhgCIAEoBBIRCglsb2dfaW5kZXgYAyABKAQSGAoQc291cmNlX2xvZ19pbmRleBgEIAEoBBIVCg1hc19vZl91bml4X3VzGAUgASgDEgwKBHJvd3MYBiABKAQSEgoKcG9wdWxhdGlvbhgHIAEoBBILCgNtaW4YCCABKAkSCwoDbWF4GAkgASgJEiUKA3RvcBgKIAMoCzIYLnRhZ21hLnRhZy52MS5WYWx1ZUNvdW50EhMKC2R1cmF0aW9uX21zGAsgASgEEhYKDnJvbGxlZF9iYWNrX3RvGAwgASgEEiwKBXJ1bGVzGA0gASgLMhgudGFnbWEudGFnLnYxLlJ1bGVDb3VudHNIAIgBARIPCgdkZWNpbGVzGA4gAygJEgsKA3NxbBgPIAEoCRIUCgxpbnB1dF90YWJsZXMYECADKAkSKgoKaW5wdXRfdGFncxgRIAMoCzIWLnRhZ21hLnRhZy52MS5JbnB1dFRhZxITCgtyZXVzZWRfZnJvbRgSIAEoBBIUCgx1bmZpdF92YWx1ZXMYEyABKARCCAoGX3J1bGVzIigKCElucHV0VGFnEgsKA3RhZxgBIAEoCRIPCgd2ZXJzaW9uGAIgASgEIjQKClJ1bGVDb3VudHMSEQoJdW5tYXRjaGVkGAEgASgEEhMKC292ZXJsYXBwaW5nGAIgASgEIioKClZhbHVlQ291bnQSDQoFdmFsdWUYASABKAkSDQoFY291bnQYAiABKAQiGwoLU2hvd1JlcXVlc3QSDAoEbmFtZRgBIAEoCSKAAQoMU2hvd1Jlc3BvbnNlEh4KA3RhZxgBIAEoCzIRLnRhZ21hLnRhZy52MS5UYWcSJwoIdmVyc2lvbnMYAiADKAsyFS50YWdtYS50YWcudjEuVmVyc2lvbhInCghmYWlsdXJlcxgDIAMoCzIVLnRhZ21hLnRhZy52MS5GYWlsdXJlIkQKD1JvbGxiYWNrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEgoKcmVxdWVzdF9pZBgDIAEoCSJNChBSb2xsYmFja1Jlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBImCgd2ZXJzaW9uGAIgASgLMhUudGFnbWEudGFnLnYxLlZlcnNpb24qhAEKCFJ1blN0YXRlEhkKFVJVTl9TVEFURV9VTlNQRUNJRklFRBAAEhUKEVJVTl9TVEFURV9SVU5OSU5HEAESFwoTUlVOX1NUQVRFX1BVQkxJU0hFRBACEhQKEFJVTl9TVEFURV9GQUlMRUQQAxIXChNSVU5fU1RBVEVfQ0FOQ0VMTEVEEAQy7wMKClRhZ1NlcnZpY2USOgoDUnVuEhgudGFnbWEudGFnLnYxLlJ1blJlcXVlc3QaGS50YWdtYS50YWcudjEuUnVuUmVzcG9uc2USPQoETGlzdBIZLnRhZ21hLnRhZy52MS5MaXN0UmVxdWVzdBoaLnRhZ21hLnRhZy52MS5MaXN0UmVzcG9uc2USPQoEU2hvdxIZLnRhZ21hLnRhZy52MS5TaG93UmVxdWVzdBoaLnRhZ21hLnRhZy52MS5TaG93UmVzcG9uc2USSQoIUm9sbGJhY2sSHS50YWdtYS50YWcudjEuUm9sbGJhY2tSZXF1ZXN0Gh4udGFnbWEudGFnLnYxLlJvbGxiYWNrUmVzcG9uc2USQwoGRGVsZXRlEhsudGFnbWEudGFnLnYxLkRlbGV0ZVJlcXVlc3QaHC50YWdtYS50YWcudjEuRGVsZXRlUmVzcG9uc2USSQoITGlzdFJ1bnMSHS50YWdtYS50YWcudjEuTGlzdFJ1bnNSZXF1ZXN0Gh4udGFnbWEudGFnLnYxLkxpc3RSdW5zUmVzcG9uc2USTAoJQ2FuY2VsUnVuEh4udGFnbWEudGFnLnYxLkNhbmNlbFJ1blJlcXVlc3QaHy50YWdtYS50YWcudjEuQ2FuY2VsUnVuUmVzcG9uc2VCOAoQZGV2LnRhZ21hLnRhZy52MVABWiJ0YWdtYS5kZXYvcHJvdG8vdGFnbWEvdGFnL3YxO3RhZ3YxYgZwcm90bzM", [file_tagma_common_v1_error]);
+  fileDesc("Ch50YWdtYS90YWcvdjEvdGFnX3NlcnZpY2UucHJvdG8SDHRhZ21hLnRhZy52MSKVAQoTQXdhaXRSZWZyZXNoUmVxdWVzdBITCgtleHByZXNzaW9ucxgBIAMoCRIMCgR0YWdzGAIgAygJEgsKA3NxbBgDIAEoCRIQCghhbGxfdGFncxgEIAEoCBIOCgZleHBvcnQYBSABKAgSGgoNc2luY2VfdW5peF91cxgGIAEoA0gAiAEBQhAKDl9zaW5jZV91bml4X3VzIlEKFEF3YWl0UmVmcmVzaFJlc3BvbnNlEg8KB3dhaXRpbmcYASABKAgSFQoNc2luY2VfdW5peF91cxgCIAEoAxIRCglsb2dfaW5kZXgYAyABKAQiMQoNRGVsZXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAkiIwoORGVsZXRlUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIhEKD0xpc3RSdW5zUmVxdWVzdCI2ChBMaXN0UnVuc1Jlc3BvbnNlEiIKBHJ1bnMYASADKAsyFC50YWdtYS50YWcudjEuVGFnUnVuIvMCCgZUYWdSdW4SCwoDcnVuGAEgASgEEiUKBXN0YXRlGAIgASgOMhYudGFnbWEudGFnLnYxLlJ1blN0YXRlEgwKBHRhZ3MYAyADKAkSEQoJdGFnX2NvdW50GAQgASgNEhUKDWFzX29mX3VuaXhfdXMYBSABKAMSEQoJc2NoZWR1bGVkGAYgASgIEhYKDm9wZW5lZF91bml4X3VzGAcgASgDEhoKDWVuZGVkX3VuaXhfdXMYCCABKANIAIgBARITCgtzaGFyZHNfZG9uZRgJIAEoDRIOCgZzaGFyZHMYCiABKA0SDQoFZXJyb3IYCyABKAkSEQoJbm90X3Rha2VuGAwgASgNEhIKCnJlcXVlc3RfaWQYDSABKAkSFgoOb3Zlcl9ldmVyeWJvZHkYDiABKAkSMQoMZXJyb3JfZGV0YWlsGA8gASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCEAoOX2VuZGVkX3VuaXhfdXMiHwoQQ2FuY2VsUnVuUmVxdWVzdBILCgNydW4YASABKAQiJgoRQ2FuY2VsUnVuUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIn0KClJ1blJlcXVlc3QSDQoFbmFtZXMYASADKAkSGgoNYXNfb2ZfdW5peF91cxgCIAEoA0gAiAEBEg8KB25vX3dhaXQYAyABKAgSEgoKcmVxdWVzdF9pZBgEIAEoCRINCgVmb3JjZRgFIAEoCEIQCg5fYXNfb2ZfdW5peF91cyLHAQoLUnVuUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEicKCHZlcnNpb25zGAIgAygLMhUudGFnbWEudGFnLnYxLlZlcnNpb24SJwoIZmFpbHVyZXMYAyADKAsyFS50YWdtYS50YWcudjEuRmFpbHVyZRILCgNydW4YBCABKAQSEAoId2FybmluZ3MYBSADKAkSNAoPd2FybmluZ19kZXRhaWxzGAYgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMi3wEKB0ZhaWx1cmUSCwoDdGFnGAEgASgJEhEKCWxvZ19pbmRleBgCIAEoBBILCgNydW4YAyABKAQSFQoNYXNfb2ZfdW5peF91cxgEIAEoAxInCgV0ZXN0cxgFIAMoCzIYLnRhZ21hLnRhZy52MS5GYWlsZWRUZXN0Eg8KB2hlbGRfYnkYBiABKAkSDQoFZXJyb3IYByABKAkSFAoMb3ZlcnRha2VuX2J5GAggASgEEjEKDGVycm9yX2RldGFpbBgJIAEoCzIbLnRhZ21hLmNvbW1vbi52MS5EaWFnbm9zdGljIm4KCkZhaWxlZFRlc3QSDAoEdGVzdBgBIAEoCRINCgVmb3VuZBgCIAEoCRIQCghleGFtcGxlcxgDIAMoAxIxCgxmb3VuZF9kZXRhaWwYBCABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJCCgtMaXN0UmVxdWVzdBIWCglsb2dfaW5kZXgYASABKARIAIgBARINCgVuYW1lcxgCIAMoCUIMCgpfbG9nX2luZGV4Ii8KDExpc3RSZXNwb25zZRIfCgR0YWdzGAEgAygLMhEudGFnbWEudGFnLnYxLlRhZyKmBwoDVGFnEgwKBG5hbWUYASABKAkSDAoEa2luZBgCIAEoCRINCgVsZXZlbBgDIAEoCRIQCghjYXRlZ29yeRgEIAEoCRINCgVvd25lchgFIAEoCRIvCgdkaXNwbGF5GAYgAygLMh4udGFnbWEudGFnLnYxLlRhZy5EaXNwbGF5RW50cnkSEwoLZGVzY3JpcHRpb24YByABKAkSCwoDc3FsGAggASgJEioKBm5ld2VzdBgJIAEoCzIVLnRhZ21hLnRhZy52MS5WZXJzaW9uSACIAQESEwoLc2Vuc2l0aXZpdHkYCiABKAkSDgoGc291cmNlGAsgASgJEiEKBXJ1bGVzGAwgAygLMhIudGFnbWEudGFnLnYxLlJ1bGUSDQoFdGVzdHMYDSADKAkSKwoHZmFpbGluZxgOIAEoCzIVLnRhZ21hLnRhZy52MS5GYWlsdXJlSAGIAQESEgoKb25fbWlzc2luZxgPIAEoCRIPCgdoaXN0b3J5GBAgASgNEhAKCHNjaGVkdWxlGBEgASgJEhAKCHRpbWV6b25lGBIgASgJEh0KEG5leHRfZHVlX3VuaXhfdXMYEyABKANIAogBARIOCgZtaXNzZWQYFCABKA0SDAoEbGl2ZRgVIAEoCBIbCg5saXZlX2xvZ19pbmRleBgWIAEoBEgDiAEBEg4KBm1ldGhvZBgXIAEoCRIPCgdjcmVhdG9yGBggASgJEg8KB3JlZnJlc2gYGSABKAkSDAoEdGV4dBgaIAEoCRIoCgZ2YWx1ZXMYGyADKAsyGC50YWdtYS50YWcudjEuVmFsdWVMYWJlbBImCgVzdGFsZRgcIAEoCzIXLnRhZ21hLnRhZy52MS5TdGFsZW5lc3MSHQoQbGl2ZV9ub3dfdW5peF91cxgdIAEoA0gEiAEBEjMKDnNxbF9yZWZlcmVuY2VzGB4gASgLMhsudGFnbWEudGFnLnYxLlNxbFJlZmVyZW5jZXMSHQoVaW5oZXJpdGVkX3NlbnNpdGl2aXR5GB8gASgJEhMKC2lkZW50aWZ5aW5nGCAgASgIEg8KB2NvbmNlcHQYISABKAkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCCQoHX25ld2VzdEIKCghfZmFpbGluZ0ITChFfbmV4dF9kdWVfdW5peF91c0IRCg9fbGl2ZV9sb2dfaW5kZXhCEwoRX2xpdmVfbm93X3VuaXhfdXMiSgoNU3FsUmVmZXJlbmNlcxIOCgZ0YWJsZXMYASADKAkSDwoHY29sdW1ucxgCIAMoCRIYChBzZWxlY3RlZF9jb2x1bW5zGAMgAygJIoMBCgpWYWx1ZUxhYmVsEg0KBXZhbHVlGAEgASgJEjYKB2Rpc3BsYXkYAiADKAsyJS50YWdtYS50YWcudjEuVmFsdWVMYWJlbC5EaXNwbGF5RW50cnkaLgoMRGlzcGxheUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiLgoJU3RhbGVuZXNzEg0KBWNhdXNlGAEgASgJEhIKCnJlZnJlc2hpbmcYAiABKAgiKAoEUnVsZRIRCgljb25kaXRpb24YASABKAkSDQoFdmFsdWUYAiABKAkivgMKB1ZlcnNpb24SCwoDdGFnGAEgASgJEg8KB3ZlcnNpb24YAiABKAQSEQoJbG9nX2luZGV4GAMgASgEEhgKEHNvdXJjZV9sb2dfaW5kZXgYBCABKAQSFQoNYXNfb2ZfdW5peF91cxgFIAEoAxIMCgRyb3dzGAYgASgEEhIKCnBvcHVsYXRpb24YByABKAQSCwoDbWluGAggASgJEgsKA21heBgJIAEoCRIlCgN0b3AYCiADKAsyGC50YWdtYS50YWcudjEuVmFsdWVDb3VudBITCgtkdXJhdGlvbl9tcxgLIAEoBBIWCg5yb2xsZWRfYmFja190bxgMIAEoBBIsCgVydWxlcxgNIAEoCzIYLnRhZ21hLnRhZy52MS5SdWxlQ291bnRzSACIAQESDwoHZGVjaWxlcxgOIAMoCRILCgNzcWwYDyABKAkSFAoMaW5wdXRfdGFibGVzGBAgAygJEioKCmlucHV0X3RhZ3MYESADKAsyFi50YWdtYS50YWcudjEuSW5wdXRUYWcSEwoLcmV1c2VkX2Zyb20YEiABKAQSFAoMdW5maXRfdmFsdWVzGBMgASgEQggKBl9ydWxlcyIoCghJbnB1dFRhZxILCgN0YWcYASABKAkSDwoHdmVyc2lvbhgCIAEoBCI0CgpSdWxlQ291bnRzEhEKCXVubWF0Y2hlZBgBIAEoBBITCgtvdmVybGFwcGluZxgCIAEoBCIqCgpWYWx1ZUNvdW50Eg0KBXZhbHVlGAEgASgJEg0KBWNvdW50GAIgASgEIhsKC1Nob3dSZXF1ZXN0EgwKBG5hbWUYASABKAkigAEKDFNob3dSZXNwb25zZRIeCgN0YWcYASABKAsyES50YWdtYS50YWcudjEuVGFnEicKCHZlcnNpb25zGAIgAygLMhUudGFnbWEudGFnLnYxLlZlcnNpb24SJwoIZmFpbHVyZXMYAyADKAsyFS50YWdtYS50YWcudjEuRmFpbHVyZSJECg9Sb2xsYmFja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIPCgd2ZXJzaW9uGAIgASgEEhIKCnJlcXVlc3RfaWQYAyABKAkiTQoQUm9sbGJhY2tSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSJgoHdmVyc2lvbhgCIAEoCzIVLnRhZ21hLnRhZy52MS5WZXJzaW9uKoQBCghSdW5TdGF0ZRIZChVSVU5fU1RBVEVfVU5TUEVDSUZJRUQQABIVChFSVU5fU1RBVEVfUlVOTklORxABEhcKE1JVTl9TVEFURV9QVUJMSVNIRUQQAhIUChBSVU5fU1RBVEVfRkFJTEVEEAMSFwoTUlVOX1NUQVRFX0NBTkNFTExFRBAEMsYECgpUYWdTZXJ2aWNlEjoKA1J1bhIYLnRhZ21hLnRhZy52MS5SdW5SZXF1ZXN0GhkudGFnbWEudGFnLnYxLlJ1blJlc3BvbnNlEj0KBExpc3QSGS50YWdtYS50YWcudjEuTGlzdFJlcXVlc3QaGi50YWdtYS50YWcudjEuTGlzdFJlc3BvbnNlEj0KBFNob3cSGS50YWdtYS50YWcudjEuU2hvd1JlcXVlc3QaGi50YWdtYS50YWcudjEuU2hvd1Jlc3BvbnNlEkkKCFJvbGxiYWNrEh0udGFnbWEudGFnLnYxLlJvbGxiYWNrUmVxdWVzdBoeLnRhZ21hLnRhZy52MS5Sb2xsYmFja1Jlc3BvbnNlEkMKBkRlbGV0ZRIbLnRhZ21hLnRhZy52MS5EZWxldGVSZXF1ZXN0GhwudGFnbWEudGFnLnYxLkRlbGV0ZVJlc3BvbnNlEkkKCExpc3RSdW5zEh0udGFnbWEudGFnLnYxLkxpc3RSdW5zUmVxdWVzdBoeLnRhZ21hLnRhZy52MS5MaXN0UnVuc1Jlc3BvbnNlEkwKCUNhbmNlbFJ1bhIeLnRhZ21hLnRhZy52MS5DYW5jZWxSdW5SZXF1ZXN0Gh8udGFnbWEudGFnLnYxLkNhbmNlbFJ1blJlc3BvbnNlElUKDEF3YWl0UmVmcmVzaBIhLnRhZ21hLnRhZy52MS5Bd2FpdFJlZnJlc2hSZXF1ZXN0GiIudGFnbWEudGFnLnYxLkF3YWl0UmVmcmVzaFJlc3BvbnNlQjgKEGRldi50YWdtYS50YWcudjFQAVoidGFnbWEuZGV2L3Byb3RvL3RhZ21hL3RhZy92MTt0YWd2MWIGcHJvdG8z", [file_tagma_common_v1_error]);
+
+/**
+ * What a read uses. The tags of the caller's row scope are added. Invalid texts, and names that the
+ * caller cannot see, are ignored.
+ *
+ * @generated from message tagma.tag.v1.AwaitRefreshRequest
+ */
+export type AwaitRefreshRequest = Message<"tagma.tag.v1.AwaitRefreshRequest"> & {
+  /**
+   * Segment expressions. Empty: none.
+   *
+   * @generated from field: repeated string expressions = 1;
+   */
+  expressions: string[];
+
+  /**
+   * Names of tags. Empty: none.
+   *
+   * @generated from field: repeated string tags = 2;
+   */
+  tags: string[];
+
+  /**
+   * A SQL query. Empty: none.
+   *
+   * @generated from field: string sql = 3;
+   */
+  sql: string;
+
+  /**
+   * If true, the read uses all tags.
+   *
+   * @generated from field: bool all_tags = 4;
+   */
+  allTags: boolean;
+
+  /**
+   * If true, waits up to two hours, until the tags cover all rows. False: waits up to five minutes,
+   * and not for an unfinished load or a steady stream.
+   *
+   * @generated from field: bool export = 5;
+   */
+  export: boolean;
+
+  /**
+   * `since_unix_us` of the previous response. Absent: this is the first call.
+   *
+   * @generated from field: optional int64 since_unix_us = 6;
+   */
+  sinceUnixUs?: bigint | undefined;
+};
+
+/**
+ * Describes the message tagma.tag.v1.AwaitRefreshRequest.
+ * Use `create(AwaitRefreshRequestSchema)` to create a new message.
+ */
+export const AwaitRefreshRequestSchema: GenMessage<AwaitRefreshRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_tag_v1_tag_service, 0);
+
+/**
+ * @generated from message tagma.tag.v1.AwaitRefreshResponse
+ */
+export type AwaitRefreshResponse = Message<"tagma.tag.v1.AwaitRefreshResponse"> & {
+  /**
+   * True if a refresh is still due or in progress.
+   *
+   * @generated from field: bool waiting = 1;
+   */
+  waiting: boolean;
+
+  /**
+   * Start of the wait, in microseconds since the Unix epoch (UTC).
+   *
+   * @generated from field: int64 since_unix_us = 2;
+   */
+  sinceUnixUs: bigint;
+
+  /**
+   * Log index to pass as `at_least` to the read. 0: none of the tags has a version.
+   *
+   * @generated from field: uint64 log_index = 3;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message tagma.tag.v1.AwaitRefreshResponse.
+ * Use `create(AwaitRefreshResponseSchema)` to create a new message.
+ */
+export const AwaitRefreshResponseSchema: GenMessage<AwaitRefreshResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_tag_v1_tag_service, 1);
 
 /**
  * @generated from message tagma.tag.v1.DeleteRequest
@@ -41,7 +132,7 @@ export type DeleteRequest = Message<"tagma.tag.v1.DeleteRequest"> & {
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
 export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 0);
+  messageDesc(file_tagma_tag_v1_tag_service, 2);
 
 /**
  * @generated from message tagma.tag.v1.DeleteResponse
@@ -60,7 +151,7 @@ export type DeleteResponse = Message<"tagma.tag.v1.DeleteResponse"> & {
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
 export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 1);
+  messageDesc(file_tagma_tag_v1_tag_service, 3);
 
 /**
  * @generated from message tagma.tag.v1.ListRunsRequest
@@ -73,7 +164,7 @@ export type ListRunsRequest = Message<"tagma.tag.v1.ListRunsRequest"> & {
  * Use `create(ListRunsRequestSchema)` to create a new message.
  */
 export const ListRunsRequestSchema: GenMessage<ListRunsRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 2);
+  messageDesc(file_tagma_tag_v1_tag_service, 4);
 
 /**
  * @generated from message tagma.tag.v1.ListRunsResponse
@@ -92,7 +183,7 @@ export type ListRunsResponse = Message<"tagma.tag.v1.ListRunsResponse"> & {
  * Use `create(ListRunsResponseSchema)` to create a new message.
  */
 export const ListRunsResponseSchema: GenMessage<ListRunsResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 3);
+  messageDesc(file_tagma_tag_v1_tag_service, 5);
 
 /**
  * A run that computes one or more tags.
@@ -185,7 +276,8 @@ export type TagRun = Message<"tagma.tag.v1.TagRun"> & {
   notTaken: number;
 
   /**
-   * `request_id` of the call that started the run. Empty: there was none, or the run has ended.
+   * `request_id` of the call that started the run, or `refresh` for an automatic refresh. Empty:
+   * there was none, or the run has ended.
    *
    * @generated from field: string request_id = 13;
    */
@@ -212,7 +304,7 @@ export type TagRun = Message<"tagma.tag.v1.TagRun"> & {
  * Use `create(TagRunSchema)` to create a new message.
  */
 export const TagRunSchema: GenMessage<TagRun> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 4);
+  messageDesc(file_tagma_tag_v1_tag_service, 6);
 
 /**
  * @generated from message tagma.tag.v1.CancelRunRequest
@@ -231,7 +323,7 @@ export type CancelRunRequest = Message<"tagma.tag.v1.CancelRunRequest"> & {
  * Use `create(CancelRunRequestSchema)` to create a new message.
  */
 export const CancelRunRequestSchema: GenMessage<CancelRunRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 5);
+  messageDesc(file_tagma_tag_v1_tag_service, 7);
 
 /**
  * @generated from message tagma.tag.v1.CancelRunResponse
@@ -250,7 +342,7 @@ export type CancelRunResponse = Message<"tagma.tag.v1.CancelRunResponse"> & {
  * Use `create(CancelRunResponseSchema)` to create a new message.
  */
 export const CancelRunResponseSchema: GenMessage<CancelRunResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 6);
+  messageDesc(file_tagma_tag_v1_tag_service, 8);
 
 /**
  * @generated from message tagma.tag.v1.RunRequest
@@ -301,14 +393,15 @@ export type RunRequest = Message<"tagma.tag.v1.RunRequest"> & {
  * Use `create(RunRequestSchema)` to create a new message.
  */
 export const RunRequestSchema: GenMessage<RunRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 7);
+  messageDesc(file_tagma_tag_v1_tag_service, 9);
 
 /**
  * @generated from message tagma.tag.v1.RunResponse
  */
 export type RunResponse = Message<"tagma.tag.v1.RunResponse"> & {
   /**
-   * Log index of the entry that published the run. 0 if `no_wait` was true.
+   * Log index of the entry that published the run, or the refreshed tags that read its tags. 0 if
+   * `no_wait` was true.
    *
    * @generated from field: uint64 log_index = 1;
    */
@@ -337,7 +430,8 @@ export type RunResponse = Message<"tagma.tag.v1.RunResponse"> & {
   run: bigint;
 
   /**
-   * Warnings about the business events that the published tags read. Empty: none.
+   * Warnings about the business events that the published tags read, and about tags that read them
+   * and could not be refreshed. Empty: none.
    *
    * @generated from field: repeated string warnings = 5;
    */
@@ -356,7 +450,7 @@ export type RunResponse = Message<"tagma.tag.v1.RunResponse"> & {
  * Use `create(RunResponseSchema)` to create a new message.
  */
 export const RunResponseSchema: GenMessage<RunResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 8);
+  messageDesc(file_tagma_tag_v1_tag_service, 10);
 
 /**
  * Why a run did not publish new values for a tag. Exactly one of `tests`, `held_by`, `error` and
@@ -437,7 +531,7 @@ export type Failure = Message<"tagma.tag.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 9);
+  messageDesc(file_tagma_tag_v1_tag_service, 11);
 
 /**
  * A pre-publication test that a tag's new values failed.
@@ -479,7 +573,7 @@ export type FailedTest = Message<"tagma.tag.v1.FailedTest"> & {
  * Use `create(FailedTestSchema)` to create a new message.
  */
 export const FailedTestSchema: GenMessage<FailedTest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 10);
+  messageDesc(file_tagma_tag_v1_tag_service, 12);
 
 /**
  * @generated from message tagma.tag.v1.ListRequest
@@ -506,7 +600,7 @@ export type ListRequest = Message<"tagma.tag.v1.ListRequest"> & {
  * Use `create(ListRequestSchema)` to create a new message.
  */
 export const ListRequestSchema: GenMessage<ListRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 11);
+  messageDesc(file_tagma_tag_v1_tag_service, 13);
 
 /**
  * @generated from message tagma.tag.v1.ListResponse
@@ -525,7 +619,7 @@ export type ListResponse = Message<"tagma.tag.v1.ListResponse"> & {
  * Use `create(ListResponseSchema)` to create a new message.
  */
 export const ListResponseSchema: GenMessage<ListResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 12);
+  messageDesc(file_tagma_tag_v1_tag_service, 14);
 
 /**
  * The definition and current state of a tag.
@@ -715,8 +809,8 @@ export type Tag = Message<"tagma.tag.v1.Tag"> & {
   creator: string;
 
   /**
-   * `on_load`: the tag runs automatically after its inputs change. `manual`: it is never refreshed
-   * together with another tag. Empty: not set.
+   * `on_load`: the tag runs automatically after its inputs change. `manual`: it does not. This is
+   * its setting, or else its default. Empty: a scheduled, live or manual tag without a setting.
    *
    * @generated from field: string refresh = 25;
    */
@@ -790,7 +884,7 @@ export type Tag = Message<"tagma.tag.v1.Tag"> & {
  * Use `create(TagSchema)` to create a new message.
  */
 export const TagSchema: GenMessage<Tag> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 13);
+  messageDesc(file_tagma_tag_v1_tag_service, 15);
 
 /**
  * The names that a tag's SQL refers to, in lowercase and sorted. Comments and strings do not count.
@@ -826,7 +920,7 @@ export type SqlReferences = Message<"tagma.tag.v1.SqlReferences"> & {
  * Use `create(SqlReferencesSchema)` to create a new message.
  */
 export const SqlReferencesSchema: GenMessage<SqlReferences> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 14);
+  messageDesc(file_tagma_tag_v1_tag_service, 16);
 
 /**
  * A value of a tag, with its labels.
@@ -854,7 +948,7 @@ export type ValueLabel = Message<"tagma.tag.v1.ValueLabel"> & {
  * Use `create(ValueLabelSchema)` to create a new message.
  */
 export const ValueLabelSchema: GenMessage<ValueLabel> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 15);
+  messageDesc(file_tagma_tag_v1_tag_service, 17);
 
 /**
  * Why a tag's values are not current.
@@ -886,7 +980,7 @@ export type Staleness = Message<"tagma.tag.v1.Staleness"> & {
  * Use `create(StalenessSchema)` to create a new message.
  */
 export const StalenessSchema: GenMessage<Staleness> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 16);
+  messageDesc(file_tagma_tag_v1_tag_service, 18);
 
 /**
  * One rule of a rule-based tag.
@@ -914,7 +1008,7 @@ export type Rule = Message<"tagma.tag.v1.Rule"> & {
  * Use `create(RuleSchema)` to create a new message.
  */
 export const RuleSchema: GenMessage<Rule> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 17);
+  messageDesc(file_tagma_tag_v1_tag_service, 19);
 
 /**
  * A published version of a tag.
@@ -1064,7 +1158,7 @@ export type Version = Message<"tagma.tag.v1.Version"> & {
  * Use `create(VersionSchema)` to create a new message.
  */
 export const VersionSchema: GenMessage<Version> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 18);
+  messageDesc(file_tagma_tag_v1_tag_service, 20);
 
 /**
  * A tag that was read to compute another tag.
@@ -1092,7 +1186,7 @@ export type InputTag = Message<"tagma.tag.v1.InputTag"> & {
  * Use `create(InputTagSchema)` to create a new message.
  */
 export const InputTagSchema: GenMessage<InputTag> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 19);
+  messageDesc(file_tagma_tag_v1_tag_service, 21);
 
 /**
  * Rule match statistics of a rule-based tag.
@@ -1120,7 +1214,7 @@ export type RuleCounts = Message<"tagma.tag.v1.RuleCounts"> & {
  * Use `create(RuleCountsSchema)` to create a new message.
  */
 export const RuleCountsSchema: GenMessage<RuleCounts> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 20);
+  messageDesc(file_tagma_tag_v1_tag_service, 22);
 
 /**
  * A tag value and its frequency.
@@ -1148,7 +1242,7 @@ export type ValueCount = Message<"tagma.tag.v1.ValueCount"> & {
  * Use `create(ValueCountSchema)` to create a new message.
  */
 export const ValueCountSchema: GenMessage<ValueCount> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 21);
+  messageDesc(file_tagma_tag_v1_tag_service, 23);
 
 /**
  * @generated from message tagma.tag.v1.ShowRequest
@@ -1167,7 +1261,7 @@ export type ShowRequest = Message<"tagma.tag.v1.ShowRequest"> & {
  * Use `create(ShowRequestSchema)` to create a new message.
  */
 export const ShowRequestSchema: GenMessage<ShowRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 22);
+  messageDesc(file_tagma_tag_v1_tag_service, 24);
 
 /**
  * @generated from message tagma.tag.v1.ShowResponse
@@ -1200,7 +1294,7 @@ export type ShowResponse = Message<"tagma.tag.v1.ShowResponse"> & {
  * Use `create(ShowResponseSchema)` to create a new message.
  */
 export const ShowResponseSchema: GenMessage<ShowResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 23);
+  messageDesc(file_tagma_tag_v1_tag_service, 25);
 
 /**
  * @generated from message tagma.tag.v1.RollbackRequest
@@ -1234,7 +1328,7 @@ export type RollbackRequest = Message<"tagma.tag.v1.RollbackRequest"> & {
  * Use `create(RollbackRequestSchema)` to create a new message.
  */
 export const RollbackRequestSchema: GenMessage<RollbackRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 24);
+  messageDesc(file_tagma_tag_v1_tag_service, 26);
 
 /**
  * @generated from message tagma.tag.v1.RollbackResponse
@@ -1260,7 +1354,7 @@ export type RollbackResponse = Message<"tagma.tag.v1.RollbackResponse"> & {
  * Use `create(RollbackResponseSchema)` to create a new message.
  */
 export const RollbackResponseSchema: GenMessage<RollbackResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_tag_v1_tag_service, 25);
+  messageDesc(file_tagma_tag_v1_tag_service, 27);
 
 /**
  * The state of a tag run.
@@ -1319,7 +1413,8 @@ export const RunStateSchema: GenEnum<RunState> = /*@__PURE__*/
 export const TagService: GenService<{
   /**
    * Computes tags at the current log index and publishes them atomically. A tag that reads other
-   * tags of the same run sees their new values. Returns after publication unless `no_wait` is true.
+   * tags of the same run sees their new values. Unless `no_wait` is true, it returns when they are
+   * published, and so are the tags that read them and refresh automatically.
    * Not idempotent: a second call starts a second run.
    *
    * @generated from rpc tagma.tag.v1.TagService.Run
@@ -1389,6 +1484,17 @@ export const TagService: GenService<{
     methodKind: "unary";
     input: typeof CancelRunRequestSchema;
     output: typeof CancelRunResponseSchema;
+  },
+  /**
+   * Starts the due refreshes of the tags that a read is about to use, and waits for them. It
+   * returns after at most a second: repeat it while `waiting` is true. Reads themselves never wait.
+   *
+   * @generated from rpc tagma.tag.v1.TagService.AwaitRefresh
+   */
+  awaitRefresh: {
+    methodKind: "unary";
+    input: typeof AwaitRefreshRequestSchema;
+    output: typeof AwaitRefreshResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_tagma_tag_v1_tag_service, 0);
