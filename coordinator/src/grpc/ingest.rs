@@ -101,6 +101,7 @@ impl Ingest {
         let mut write = raw_write(request);
         write.reservation = Some(admission);
         definitions.widen_for(&write).await.map_err(status)?;
+        definitions.classify_statuses(&write).await;
         let recorded = service.write(write).await;
         Ok(write_response(recorded.map_err(status)?))
     }
@@ -491,6 +492,7 @@ async fn open_stream(
             let mut write = raw_write(request);
             write.reservation = Some(Arc::new(reservation));
             definitions.widen_for(&write).await?;
+            definitions.classify_statuses(&write).await;
             Ok(write)
         }
     });

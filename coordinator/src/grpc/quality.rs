@@ -2,6 +2,7 @@
 
 mod load_effect;
 mod range_keys;
+mod row_check;
 mod table_problems;
 
 use tagma_core::{
@@ -88,6 +89,15 @@ impl QualityService for Quality {
         let service = self.service.of(&request)?;
         let keys = service.row_keys(&request.get_ref().rows).map_err(status)?;
         Ok(Response::new(pb::ComputeRowKeysResponse { keys }))
+    }
+
+    async fn check_rows(
+        &self,
+        request: Request<pb::CheckRowsRequest>,
+    ) -> Result<Response<pb::CheckRowsResponse>, Status> {
+        let context = self.context.acting_for(caller(&request)?);
+        let response = row_check::check_rows(&context, request.into_inner()).await;
+        response.map(Response::new)
     }
 
     async fn get_load_effect(

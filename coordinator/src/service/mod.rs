@@ -61,7 +61,7 @@ pub(crate) use self::identity::{history_scan::*, separations::complete_unmerges}
 pub(crate) use self::identity::{merge_waiters::MergeWaiters, reresolve::*};
 pub(crate) use self::identity::{search::LookupOutcome, shared_values::SplitProgress};
 pub(crate) use self::ingest::dead_letters::{DeadLetter, DeadLetterFilter, DeadLetterService};
-pub(crate) use self::ingest::load_effect::{EffectSubject, LoadFigure};
+pub(crate) use self::ingest::load_effect::{EffectSubject, LoadFigure, RowSample, check_rows};
 pub(crate) use self::ingest::quality::{EvaluatedLoad, QualityService};
 pub(crate) use self::ingest::range_keys::{DateRange, KeySelection, RangePosition};
 pub(crate) use self::ingest::table_check::{check_written_tables, list_problems, settle_problems};

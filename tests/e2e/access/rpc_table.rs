@@ -110,7 +110,7 @@ Profile | browse | ListTemplates |
 Profile | define | | DeleteTemplate
 Project | browse | GetProject |
 Quality | browse | ListQuality |
-Quality | load | | SettleProblem ListRangeKeys ComputeRowKeys GetLoadEffect
+Quality | load | | SettleProblem ListRangeKeys ComputeRowKeys CheckRows GetLoadEffect
 Query | operate | ListQueries | CancelQuery
 Retention | browse | GetRetention ListTrash |
 Retention | define load | | RestoreTable PurgeTrash

@@ -32,6 +32,8 @@ async fn rows_that_a_table_already_has_are_reported_with_the_remedy() -> Result<
     shell.write("week3.csv", &orders(1_000..1_100, 10))?;
     check_key(&shell)?;
     check_identical_rows(&shell)?;
+    check_changed_rows(&shell)?;
+    check_hidden_column(&shell)?;
     check_upload(&shell).await
 }
 
@@ -98,6 +100,34 @@ fn check_identical_rows(shell: &Shell<'_>) -> Result<()> {
         0,
         "9 rows before, 3 rows after",
     )
+}
+
+/// The time of an order changes with its row.
+fn check_changed_rows(shell: &Shell<'_>) -> Result<()> {
+    let export = |day: &str| {
+        let text = format!("order_id,customer,updated_at\n1,a,{day}\n2,b,{day}\n");
+        shell.write("changed.csv", &text)
+    };
+    let load = "load changed.csv --table changed --id customer --time updated_at";
+    export("2026-03-01")?;
+    shell.notes(&format!("{load} --create --kind events"), 0)?;
+    export("2026-03-02")?;
+    shell.says(load, 1, "already has at least 2 of its rows")
+}
+
+/// A caller who may not read a column can omit it from new rows only.
+fn check_hidden_column(shell: &Shell<'_>) -> Result<()> {
+    let load = "load parcels.csv --table parcels";
+    shell.write("parcels.csv", "id,customer,note\n1,a,x\n")?;
+    let new = "--create --id customer --kind keyed --key id --sensitivity note=restricted";
+    shell.notes(&format!("{load} {new}"), 0)?;
+    let created = shell.json("token create parcels --role service")?;
+    let token = created["secret"].as_str();
+    let service = Shell { token, ..*shell };
+    shell.write("parcels.csv", "id,customer\n2,a\n")?;
+    service.notes(load, 0)?;
+    shell.write("parcels.csv", "id,customer\n1,a\n")?;
+    service.says(load, 1, "it lacks `note`")
 }
 
 async fn check_upload(shell: &Shell<'_>) -> Result<()> {

@@ -62,6 +62,7 @@ class LoadMethods(ClientBase):
         delete: bool = False,
         replace: bool = False,
         allow_deletions: bool = False,
+        append: bool = False,
         strict: bool = False,
         **options: Any,
     ) -> uploads.UploadReport:
@@ -104,6 +105,7 @@ class LoadMethods(ClientBase):
             delete=delete,
             replace=replace,
             allow_deletions=allow_deletions,
+            append=append,
         )
         request = uploads.LoadUploadRequest(
             options=uploads.FileOptions(**options), target=target, strict=strict

@@ -77,6 +77,9 @@ function MapInput({ setting, value, onChange }: InputProps) {
   );
 }
 
+/** Unless they are set, these flags follow from the table when the connector first runs. */
+const CHOSEN_BY_SERVER = ["null_clears", "tombstones_delete"];
+
 function SettingInput({ setting, value, onChange }: InputProps) {
   const label = useLabel();
   const { name, type, example, required } = setting;
@@ -89,6 +92,7 @@ function SettingInput({ setting, value, onChange }: InputProps) {
       <Checkbox
         label={shared.label}
         checked={value === true}
+        indeterminate={value === undefined && CHOSEN_BY_SERVER.includes(name)}
         onChange={({ target }) => onChange(target.checked)}
       />
     );

@@ -1,6 +1,6 @@
 // Asks what the later files of a new table contain, or whether this file is an exception.
 import { Checkbox, MultiSelect, Radio, Stack } from "@mantine/core";
-import { type Choices, type Mapping, nextFilesFor, replacesRows, scopeColumns } from "./mapping";
+import { type Choices, type Mapping, mayAppend, nextFilesFor, scopeColumns } from "./mapping";
 import { useT } from "./texts";
 
 interface Props {
@@ -10,7 +10,7 @@ interface Props {
 
 export function NextFileFields({ mapping, onChange }: Props) {
   const t = useT();
-  if (replacesRows(mapping.existing)) {
+  if (mayAppend(mapping.existing)) {
     return (
       <Checkbox
         label={t("nextFile.append")}

@@ -262,7 +262,7 @@ export function mappingOf(
     kind,
     name: existing?.name ?? choices.name ?? newName,
     replace: Boolean(choices.replace) && canReplace(rows),
-    append: Boolean(choices.append) && replacesRows(existing),
+    append: Boolean(choices.append) && mayAppend(existing),
     guestsBy: among(guestColumns(rows), guestsBy),
     nextFile,
     rangeScope: among(scopeColumns(rows), scope),
@@ -276,10 +276,8 @@ const isActivity = (kind: string) => kind === "events" || kind === "keyed";
 /** Whether a file of this kind deletes the stored rows that it lacks. */
 export const deletesRows = (nextFile?: string) => nextFile === "complete" || nextFile === "range";
 
-/** Whether a table's next file can delete rows. Lines without a key replace those of their order. */
-export const replacesRows = (table?: Table) =>
-  deletesRows(table?.nextFile) ||
-  Boolean(table?.parent && table.nextFile === "changes" && table.key.includes(ROW_KEY));
+/** Whether a table's next file can delete rows, or is held if it repeats rows or keys. */
+export const mayAppend = (table?: Table) => Boolean(table?.nextFile) || table?.kind === "events";
 
 /** What the later files of a new table can contain. A range of dates needs a time. */
 export function nextFilesFor({ kind, columns }: Rows): NextFile[] {

@@ -38,7 +38,6 @@ export default {
     "修改增量字段会把全部数据重新导入“{table}”；如确有需要，请另建一个连接器",
   connector_keeps_position:
     "连接器“{name}”的查询或数据库已改变，但仍从原来的位置继续，不会读取更早的数据",
-  duplicate_rows: "有 {rows:number} 行与表中已有的数据重复，会被重复计入。请为数据表指定主键",
   object_doubtful: "请检查文件“{url}”的读取结果（{doubt}）",
   dump_may_revert:
     "表“{table}”在 {time} 有过变更，无法根据版本判断先后。早于该时间导出的全量数据会覆盖之后的变更；如果是这样，请撤销这次导入，或导入更新的数据",

@@ -6,6 +6,14 @@ export default {
   empty_fields_keep_values:
     "“{columns}”中的空值不会清除已有的值。如需清除，请用完整文件替换整张表，或在命令行中使用 --null-clears",
   event_mixes_currencies: "事件“{event}”把不同货币的金额直接相加，请只筛选一种货币，或先换算金额",
+  event_lacks_status:
+    "事件“{event}”尚未归类状态 {statuses}，这些行不会被计入。请先在业务事件中为来源“{source}”归类这些状态",
+  hidden_event_lacks_status: "有业务事件尚未归类文件中的某个状态，这些行不会被计入。请联系管理员导入",
+  file_held: "文件“{file}”未导入：{reason}",
+  file_omits_values:
+    "文件缺少“{columns}”，导入后数据表“{table}”中对应行的已有值会变为空。请导入完整的行，或在命令行中用 --exclude {flags} 确认置空",
+  file_repeats_rows:
+    "数据表“{table}”中已有其中至少 {rows:number} 行，导入后会被重复计入。如果是导出范围重叠，请删除这些行，或为数据表指定主键；如果确是不同的记录，请选择“只追加，不删除”{command:omit}",
   object_not_compared: "未能检查 {url} 是否与表中已有的行重复：{reason}",
   serial_dates: "含有 {value} 这样的数字，可能是电子表格的日期序列号。如果是，请把类型改为日期",
   tag_rounds_column:
@@ -14,10 +22,7 @@ export default {
     "即使字段已扩展，标签“{name}”的类型也不能从 {from} 改为 {to}。请指定原类型以舍入，或先删除标签",
   unparsed_values_omitted:
     "结果不含与 {table}.{column} 类型不符的值，它们保存在 {column}__unparsed 中",
-  load_adds_value: "“{column}”出现了新的取值“{value}”（{rows} 行），请检查“{readers}”的筛选条件",
   load_has_unclassified: "事件“{event}”未计入状态尚未归类的行，请让分析师归类",
-  load_loses_value:
-    "“{column}”此前有 {rows} 行为“{value}”，本次导入中却没有，请检查“{readers}”的筛选条件",
   load_not_reviewed: "未能检查数据表“{name}”是否出现新的状态和取值",
   preview_refunds_without_order:
     "有退款对应不到已计入的订单，但仍会从净销售额中扣除（退款共 {total}，已对应 {matched}）",

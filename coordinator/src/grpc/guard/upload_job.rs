@@ -16,7 +16,7 @@ const HEADER: &str = "tagma-upload-job";
 
 /// What the job calls to write its rows, to undo them if it fails, and to compare them with the
 /// table.
-const ACTIONS: [&str; 13] = [
+const ACTIONS: [&str; 14] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
     "IngestService/ListLoads",
@@ -27,6 +27,7 @@ const ACTIONS: [&str; 13] = [
     "IngestService/UndoLoad",
     "QualityService/ListRangeKeys",
     "QualityService/ComputeRowKeys",
+    "QualityService/CheckRows",
     "QualityService/GetLoadEffect",
     "AuthService/WhoAmI",
     "SqlService/Query",

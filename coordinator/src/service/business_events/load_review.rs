@@ -12,10 +12,7 @@ use tagma_core::{
     sql_text::{count_in, quoted},
 };
 use tagma_delivery::consent::Medium;
-use tagma_mapping::events::{
-    ConceptRequest, Host, SqlHost, TableRole, VALUES_MAX, may_change_values, may_have_concepts,
-    table_role, value_changes, value_filters,
-};
+use tagma_mapping::events::{ConceptRequest, TableRole, may_have_concepts, table_role};
 use tokio::time::timeout;
 
 use super::{
@@ -33,7 +30,6 @@ use crate::{
             event_notices::event_notices,
             internal_sql::select,
             point::{ReadPoint, ReadRequest},
-            table_problems::{REPEATED_ROWS, RESPELLED_VALUE},
         },
     },
 };
@@ -81,9 +77,8 @@ pub(crate) async fn review_load(
     if !matches!(table_check, Ok(Ok(()))) {
         tracing::info!(table = %name, "the check of a load is left to the periodic check");
     }
-    let values = Box::pin(value_warnings(context, &catalog, table, loads, &read));
     let mut warnings = Vec::new();
-    let mut checks = vec![statuses, timeout(CHECK_TIMEOUT, values).await];
+    let mut checks = vec![statuses];
     if !removes_values && table.kind == TableKind::Attributes && context.caller.sees_statistics() {
         let kept = Box::pin(kept_value_warnings(context, &catalog, table, loads, &read));
         checks.push(timeout(CHECK_TIMEOUT, kept).await);
@@ -98,7 +93,14 @@ pub(crate) async fn review_load(
             )),
         }
     }
-    add_problems(context, name, loads, &mut warnings).await;
+    for problem in list_problems(context, name.as_str()).await {
+        if problem
+            .load
+            .is_none_or(|id| loads.contains(&ProducerId(id)))
+        {
+            warnings.push(problem.message);
+        }
+    }
     let is_own = |table: &Name, _: Medium| table == name;
     warnings.extend(column_warnings(context, &is_own).await);
     warnings.dedup();
@@ -134,28 +136,6 @@ async fn new_concepts(
     Ok(found.iter().map(|one| one.definition.concept()).collect())
 }
 
-/// Adds the problems that the loads may have caused, unless they are reported otherwise: the loader
-/// reports repeated rows itself.
-async fn add_problems(
-    context: &Context,
-    table: &Name,
-    loads: &[ProducerId],
-    warnings: &mut Vec<Message>,
-) {
-    let is_lost_value = |warning: &Message| warning.diagnostic.id == "load_loses_value";
-    let has_lost_value = warnings.iter().any(is_lost_value);
-    for problem in list_problems(context, table.as_str()).await {
-        let is_reported =
-            problem.kind == REPEATED_ROWS || (problem.kind == RESPELLED_VALUE && has_lost_value);
-        let is_own = problem
-            .load
-            .is_none_or(|id| loads.contains(&ProducerId(id)));
-        if is_own && !is_reported {
-            warnings.push(problem.message);
-        }
-    }
-}
-
 async fn status_warnings(
     context: &Context,
     events: &BTreeSet<Name>,
@@ -182,71 +162,6 @@ async fn status_warnings(
                  classify it",
                 event = notice.event
             ));
-        }
-    }
-    Ok(warnings)
-}
-
-async fn value_warnings(
-    context: &Context,
-    catalog: &Catalog,
-    table: &TableSchema,
-    loads: &[ProducerId],
-    read: &ReadRequest,
-) -> Result<Vec<Message>> {
-    let mut warnings = Vec::new();
-    let producers = Vec::from_iter(loads.iter().filter_map(|load| catalog.producers.get(load)));
-    let loaded: u64 = producers.iter().map(|producer| producer.rows).sum();
-    let earlier = producers
-        .iter()
-        .filter_map(|one| one.first_index.0.checked_sub(1))
-        .min();
-    let is_first = catalog.rows_of(&table.name).rows <= loaded;
-    if earlier.is_none() || is_first || !context.caller.allows(Permission::Count) {
-        return Ok(warnings);
-    }
-    // A replacement also deletes the rows that its files lack.
-    let replacements = catalog.replacements.get(&table.name);
-    let replaced_at = replacements.and_then(|all| all.last()).map(|(at, _)| at.0);
-    let changed = if replaced_at > earlier {
-        u64::MAX
-    } else {
-        loaded
-    };
-    if !may_change_values(table, changed, None) {
-        return Ok(warnings);
-    }
-    let view = context.view().await;
-    let lineage = context.lineage_of(view.whole()).await;
-    let filters = value_filters(catalog, lineage.summaries(), table);
-    let mut columns = BTreeSet::from_iter(filters.iter().map(|filter| &filter.column));
-    // The file's profile rules out columns with many values without a scan.
-    if let Some(last) = catalog
-        .load_quality
-        .get(&table.name)
-        .and_then(|all| all.last())
-    {
-        columns.retain(|name| {
-            let profile = last.profile.column(name.as_str());
-            profile.is_none_or(|column| column.distinct <= VALUES_MAX as u64)
-        });
-    }
-    if columns.is_empty() {
-        return Ok(warnings);
-    }
-    let after = NodeSnapshot::open(context, read).await?;
-    let earlier = ReadRequest {
-        index: earlier.map(LogIndex),
-        ..ReadRequest::default()
-    };
-    let before = NodeSnapshot::open(context, &earlier).await?;
-    let old_table = before.point.named_table(table.name.as_str())?;
-    columns.retain(|name| old_table.column(name.as_str()).is_some());
-    for column in columns {
-        let new = SqlHost(&*after).values(&table.name, column).await?;
-        if may_change_values(table, changed, Some(&new)) {
-            let old = SqlHost(&*before).values(&table.name, column).await?;
-            warnings.extend(value_changes(table, column, &filters, &old, &new));
         }
     }
     Ok(warnings)

@@ -5,7 +5,10 @@ use tagma_core::{
     ErrorKind, LogIndex, Message,
     catalog::{ApplyDocuments, BUSINESS_EVENTS_LEVEL, Catalog, RequestId, SAFE_DEFAULTS_LEVEL},
     message,
-    schema::{AddColumnError, ColumnType, Name, NewColumn, TableSchema, TagDefinition},
+    schema::{
+        AddColumnError, CLEAR_COLUMN, ColumnType, Name, NewColumn, TableKind, TableSchema,
+        TagDefinition,
+    },
 };
 
 use super::definitions::{CatalogService, DeclaredTable};
@@ -240,6 +243,10 @@ pub(super) fn keep_added_columns(catalog: &Catalog, documents: &mut ApplyDocumen
     for table in &mut documents.tables {
         if let Some(current) = catalog.table_at(table.name.as_str(), catalog.applied) {
             table.keep_columns_of(current);
+            // A connector may have added it.
+            if table.kind == TableKind::Attributes && table.column(CLEAR_COLUMN).is_none() {
+                table.columns.extend(current.column(CLEAR_COLUMN).cloned());
+            }
         }
     }
 }

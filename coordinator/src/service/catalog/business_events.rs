@@ -15,6 +15,7 @@ use tagma_core::{
     segment::Scope,
 };
 use tagma_insight::events::check_sum;
+use tagma_mapping::events::keep_inferred_statuses;
 use tagma_sql::{analyse::summarize, guard};
 
 use super::{
@@ -56,6 +57,12 @@ impl CatalogService {
         if let Some(deleted) = deleted {
             self.check_unused(view, &deleted).await?;
             documents.removed.push(deleted);
+        }
+        for event in &mut documents.business_events {
+            let whole = view.whole();
+            if let Some(stored) = whole.business_event_at(event.name.as_str(), whole.applied) {
+                keep_inferred_statuses(event, stored);
+            }
         }
         if documents.has_events_or_metrics() {
             self.require_events_level().await?;

@@ -12,6 +12,7 @@ pub(crate) mod documents;
 pub(super) mod drafts;
 mod event_tags;
 mod hashed_forms;
+mod inferred_statuses;
 mod inherited_labels;
 mod likely_mistakes;
 mod max_age;

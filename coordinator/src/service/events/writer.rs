@@ -27,6 +27,7 @@ use crate::{
     sequencer::{DeadRow, RawWrite},
     service::{
         Context,
+        catalog::definitions::CatalogService,
         ingest::loads::{IngestService, OpenedProducer},
     },
 };
@@ -211,6 +212,8 @@ impl Session {
             copies: None,
             reservation: None,
         };
+        let definitions = CatalogService::new(context.clone());
+        definitions.classify_statuses(&write).await;
         self.is_in_doubt = true;
         let recorded = IngestService::new(context.clone()).write(write).await?;
         self.is_in_doubt = false;

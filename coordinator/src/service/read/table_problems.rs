@@ -19,10 +19,10 @@ use crate::service::Context;
 pub(in crate::service) const RECORD_PREFIX: &str = "table-check/";
 
 /// `TableProblem::kind` of rows that a table has twice.
-pub(in crate::service) const REPEATED_ROWS: &str = "repeated_rows";
+const REPEATED_ROWS: &str = "repeated_rows";
 
 /// `TableProblem::kind` of a value that is spelled in two ways.
-pub(in crate::service) const RESPELLED_VALUE: &str = "respelled_value";
+const RESPELLED_VALUE: &str = "respelled_value";
 
 /// `TableProblem::kind` and ID of events of several Sensors projects.
 const SECOND_PROJECT: &str = "second_project";

@@ -147,6 +147,51 @@ impl EventNotice {
     }
 }
 
+/// Checks that a total does not add up several currencies. `warnings` are those of its query.
+/// `adds_up` is whether it sums amounts of an event without selecting or grouping by a property.
+///
+/// # Errors
+/// The event, and how to get a total for each currency.
+pub fn check_currencies(
+    warnings: &[Warning],
+    adds_up: &dyn Fn(&Name, Option<&Name>) -> bool,
+) -> Result<(), Message> {
+    for warning in warnings {
+        if let Warning::Event(EventWarning::MixedCurrencies(event, property)) = warning
+            && adds_up(event, property.as_ref())
+        {
+            return Err(match property {
+                Some(property) => message!(
+                    "sum_across_currencies",
+                    "event `{event}` has amounts in different currencies, which cannot be added \
+                     up: filter or group by `{property}`, or convert the event's `amount`",
+                    event,
+                    property
+                ),
+                None => message!(
+                    "sum_without_currency",
+                    "event `{event}` has amounts in different currencies, which cannot be added \
+                     up: add the currency to its `properties` and filter or group by that, or \
+                     convert its `amount`",
+                    event
+                ),
+            });
+        }
+    }
+    Ok(())
+}
+
+impl EventMeasure {
+    /// Whether it sums amounts of `event`, and its own filter does not read `property`.
+    pub fn adds_up(&self, event: &Name, property: Option<&Name>) -> bool {
+        let mut filtered = self.filter.iter().flat_map(|filter| filter.columns());
+        let is_amount = |name: &Name| AMOUNTS.contains(&name.as_str());
+        self.event == *event
+            && matches!(&self.aggregate, EventAggregate::Sum(name) if is_amount(name))
+            && filtered.all(|column| Some(&column.name) != property)
+    }
+}
+
 impl ExcludedLines {
     fn described(&self) -> String {
         let noun = if self.rows == 1 { "row" } else { "rows" };

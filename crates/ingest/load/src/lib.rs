@@ -62,9 +62,9 @@ pub use self::sample::{SampledFile, sample_files, trim_samples};
 pub use self::send::attempt::is_deletion;
 pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
-pub use self::send::duplicates::sample_condition;
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
+pub use self::send::row_sample::CHECKED_ROWS_MAX;
 pub use self::send::staged::{NamedFile, load_named};
 pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
 pub use self::table::card_number::propose_next_file_for_rows;
@@ -76,5 +76,5 @@ pub use self::table::next_file::{
     ColumnShape, FileShape, NextFileProposal, matching_tables, propose_next_file,
 };
 pub use self::table::normalization::Normalization;
-pub use self::table::target::zone as table_zone;
+pub use self::table::{row_key::names_a_version, target::zone as table_zone};
 pub use self::upload::import_options;

@@ -243,7 +243,8 @@ pub struct LoadOptions {
     pub mode: LoadMode,
     /// What the later files of a table that is made contain.
     pub next_file: Option<NextFile>,
-    /// Whether [`LoadMode::Add`] only adds rows, whatever the table's `next_file` is.
+    /// Whether [`LoadMode::Add`] only adds rows, whatever the table's `next_file` is, and even if
+    /// an events table has some of them.
     pub appends: bool,
     /// Whether to go ahead where the table's `next_file` would hold the files.
     pub allow_deletions: bool,
@@ -252,7 +253,7 @@ pub struct LoadOptions {
     /// When a replacing dump was taken, UTC microseconds. It is rejected if it could revert a later
     /// write.
     pub taken_at_us: Option<i64>,
-    /// Whether to detect the key of a new table, and report rows that one already has.
+    /// Whether to detect the key of a new table, and check the rows of a file before it is sent.
     pub finds_duplicates: bool,
     /// Whether to reject a file that lacks a stored column with values, even if it has no new name
     /// for that column.

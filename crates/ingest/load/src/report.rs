@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tagma_proto::pb::ingest::v1::{Drift, LoadQuality, RangeChange};
 
-use crate::table::row_key::convert_command;
+use crate::{read::scan::Scan, table::row_key::convert_command};
 
 /// What a load did. Field names are a promise to scripts.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -78,7 +78,7 @@ pub fn is_zero(count: &u64) -> bool {
 pub struct DuplicateRows {
     /// Their number.
     pub rows: u64,
-    /// Whether that number is estimated from a sample of the people.
+    /// Whether only a sample of the file was compared, so that there may be more.
     pub estimated: bool,
     /// The columns by which they were recognized. Empty: the rows are identical.
     pub key: Vec<String>,
@@ -89,56 +89,26 @@ pub struct DuplicateRows {
 }
 
 impl DuplicateRows {
-    /// `found` rows of a load, among the rows of every `one_in`-th person.
+    /// `rows` of a file that were recognized by `key`, or by all their values if that is empty.
     pub(crate) fn new(
         table: &TableSchema,
-        load: &LoadReport,
-        key: Option<(&[Name], KeyScope)>,
-        found: u64,
-        one_in: u64,
+        scan: &Scan,
+        key: &[Name],
+        rows: u64,
+        estimated: bool,
     ) -> Self {
-        let rows = (found * one_in).min(load.rows);
-        let count = match one_in {
-            1 => thousands(rows),
-            _ => format!(
-                "about {} (from a sample of 1 in {one_in} people)",
-                thousands(rows)
-            ),
-        };
-        let convert = key.map(|(key, scope)| {
-            format!(
-                "{} --key-scope {}",
-                convert_command(table, key),
-                scope.name()
-            )
-        });
-        let name = &table.name;
-        let key = names(key.map_or(&[], |(key, _)| key));
-        let (how, remedy) = match &convert {
-            Some(command) => (
-                format!("with the same `{}`", key.join("` and `")),
-                format!("To keep one row per key, run `{command}`"),
-            ),
-            None => (
-                "with the same person and values".to_owned(),
-                format!(
-                    "If columns identify a row, run `tagma table convert {name} --kind keyed --key \
-                     COLUMN`; if a row describes a person, use `--kind attributes`"
-                ),
-            ),
-        };
         let message = format!(
-            "`{}`: table `{name}` already had {count} of these {} rows, {how}, and counts them \
-             twice. {remedy}. To remove this load, run `tagma load undo {}`",
-            load.file,
-            thousands(load.rows),
-            load.producer,
+            "`{}`: table `{}` already had {}{} of its rows, and counts them twice",
+            scan.file.display(),
+            table.name,
+            if estimated { "at least " } else { "" },
+            thousands(rows)
         );
         Self {
             rows,
-            estimated: one_in > 1,
-            key,
-            convert,
+            estimated,
+            key: names(key),
+            convert: (!key.is_empty()).then(|| convert_command(table, key)),
             message,
         }
     }

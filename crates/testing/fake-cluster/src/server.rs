@@ -366,6 +366,13 @@ impl ingest::quality_service_server::QualityService for Fake {
         Ok(Response::new(ingest::ComputeRowKeysResponse { keys }))
     }
 
+    async fn check_rows(
+        &self,
+        _: Request<ingest::CheckRowsRequest>,
+    ) -> Result<Response<ingest::CheckRowsResponse>, Status> {
+        Ok(Response::new(ingest::CheckRowsResponse::default()))
+    }
+
     async fn get_load_effect(
         &self,
         _: Request<ingest::GetLoadEffectRequest>,

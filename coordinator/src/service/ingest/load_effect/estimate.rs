@@ -16,6 +16,7 @@ use super::{
     people::{PeopleEstimate, resolve_people},
     rows::{RowChange, RowLayout, deletion_flags},
     sales::SalesPlan,
+    statuses::with_inferred_statuses,
 };
 use crate::{
     error::{Error, Result},
@@ -65,7 +66,7 @@ pub(super) async fn estimate(
         return Ok(());
     }
 
-    let plans = sales_plans(point, &table, figures);
+    let plans = sales_plans(point, &table, &batch, figures);
     let needed = BTreeSet::from_iter(plans.values().flat_map(|plan| plan.stored_columns(&table)));
     let layout = RowLayout::new(&table, needed);
     let new = layout.planned_rows(&batch, &people)?;
@@ -90,7 +91,7 @@ pub(super) async fn estimate(
     Ok(())
 }
 
-async fn estimate_people(
+pub(super) async fn estimate_people(
     context: &Context,
     point: &ReadPoint,
     table: &TableSchema,
@@ -113,6 +114,7 @@ async fn estimate_people(
 fn sales_plans(
     point: &ReadPoint,
     table: &TableSchema,
+    rows: &RecordBatch,
     figures: &[LoadFigure],
 ) -> BTreeMap<Name, SalesPlan> {
     let scope = point.catalog.event_scope(point.index);
@@ -121,7 +123,8 @@ fn sales_plans(
         let is_shown = figures
             .iter()
             .any(|one| one.event.as_ref() == Some(&event.name));
-        if is_shown && let Some(plan) = SalesPlan::for_estimate(event, &scope, &table.name) {
+        let event = with_inferred_statuses(event, &table.name, rows);
+        if is_shown && let Some(plan) = SalesPlan::for_estimate(&event, &scope, &table.name) {
             plans.insert(event.name.clone(), plan);
         }
     }

@@ -1,11 +1,17 @@
 //! Figures before and after a load: measured for finished loads, estimated for unsent rows.
+//! Also the checks that hold unsent rows which would make figures wrong.
 
 mod budget;
 mod estimate;
 mod figures;
 mod people;
+mod row_check;
 mod rows;
 mod sales;
+mod statuses;
+mod stored_matches;
 
 pub(super) use self::figures::load_effect;
 pub(crate) use self::figures::{EffectSubject, LoadFigure};
+pub(crate) use self::row_check::{RowSample, check_rows};
+pub(in crate::service) use self::statuses::distinct_strings;

@@ -162,7 +162,11 @@ fn totals_sql(lines: &str) -> String {
 }
 
 /// Subqueries that together have `rows`. The lines of one order are in the same one.
-fn relations(layout: &RowLayout<'_>, branch: &Branch, rows: &[EffectRow]) -> Vec<String> {
+pub(super) fn relations(
+    layout: &RowLayout<'_>,
+    branch: &Branch,
+    rows: &[EffectRow],
+) -> Vec<String> {
     let key = Vec::from_iter(
         branch
             .occurrence

@@ -8,12 +8,12 @@ use tagma_core::{
     schema::{Column, ColumnType, Name, Sensitivity, TableKind, TableSchema},
     sql_text::{count_in, people_count, quoted, string_literal},
 };
-use tagma_load::{events::SENSORS_PROJECT, sample_condition};
+use tagma_load::events::SENSORS_PROJECT;
 use tagma_mapping::{
     events::{VALUES_MAX, ValueCounts, value_filters},
     table_check::{
         FREQUENT_ONE_IN, REPEATS_MIN, ROWS_MIN, Totals, amount_column, category_columns,
-        changed_mean, has_fallen, is_repeated, repeats_sql, respelling,
+        changed_mean, has_fallen, is_repeated, repeats_sql, respelling, sample_condition,
     },
 };
 

@@ -168,6 +168,10 @@ pub struct Statuses {
     /// The class of each status, by its text. `None` is NULL.
     #[serde(with = "as_pairs")]
     pub classes: BTreeMap<Option<String>, StatusClass>,
+    /// Those of `classes` that got their class from their wording when rows arrived. It has no key
+    /// in documents.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub inferred: BTreeSet<String>,
 }
 
 /// Stores the classes as a list, because the key of a JSON object cannot be null.

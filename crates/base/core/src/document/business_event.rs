@@ -194,6 +194,7 @@ fn statuses(fields: &mut Fields<'_>) -> Option<Statuses> {
     Some(Statuses {
         value: value?,
         classes,
+        inferred: Default::default(),
     })
 }
 

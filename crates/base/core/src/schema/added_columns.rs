@@ -111,12 +111,18 @@ impl TableSchema {
         Ok(extended)
     }
 
-    /// This table with those of `columns` that it does not have yet.
+    /// This table with those of `columns` that it does not have yet. A source that clears values
+    /// can add `_clear` to any attributes table.
     ///
     /// # Errors
     /// [`AddColumnError`] for the first column that cannot be added.
     pub fn with_columns(&self, columns: &[NewColumn]) -> Result<Self, AddColumnError> {
-        if !self.add_columns {
+        let is_clear = |new: &NewColumn| {
+            self.kind == super::TableKind::Attributes
+                && new.name.as_str() == CLEAR_COLUMN
+                && new.column_type == ColumnType::Text
+        };
+        if !self.add_columns && !matches!(columns, [only] if is_clear(only)) {
             return Err(AddColumnError::NotAllowed(self.name.clone()));
         }
         let mut table = self.clone();
@@ -125,7 +131,7 @@ impl TableSchema {
             if table.accepts(&name) {
                 continue;
             }
-            if table.is_reserved(&name) {
+            if table.is_reserved(&name) && !is_clear(new) {
                 return Err(AddColumnError::Reserved(name));
             }
             if table.columns.len() >= ADDED_COLUMNS_MAX {

@@ -129,7 +129,8 @@ pub(crate) struct LoadArgs {
     /// no versions and was written to since
     #[arg(long, value_name = "TIME", requires = "replace", value_parser = parse_taken_at)]
     taken_at: Option<i64>,
-    /// Do not look for rows that an events table already has, and detect no key for a new one
+    /// Hold no file for repeated rows, omitted columns or unknown statuses, and detect no key for a
+    /// new table
     #[arg(long)]
     no_duplicate_check: bool,
     /// Identifier type, and its column if the name differs; can be repeated, highest priority

@@ -18,7 +18,8 @@ pub(super) struct NextFileArgs {
     /// Column that limits what a range of dates replaces, such as the store; can be repeated
     #[arg(long, value_name = "COLUMN", value_parser = parse_column, requires = "next_file")]
     range_scope: Vec<Name>,
-    /// Only add the rows, even if the table's files are complete lists or ranges of dates
+    /// Only add the rows, even if the table's files are complete lists or ranges of dates, or an
+    /// events table already has some of them
     #[arg(long, conflicts_with_all = ["replace", "delete", "allow_deletions"])]
     pub(super) append: bool,
     /// Show what the load would change, and load nothing

@@ -85,9 +85,13 @@ pub(crate) struct KafkaArgs {
     /// Continue past the first change that has lost a column of its source table
     #[arg(long, requires = "envelope")]
     allow_missing_columns: bool,
-    /// Delete the row that the key of a tombstone (a message without a value) names
+    /// Delete the row that the key of a tombstone (a message without a value) names, also in a
+    /// stream that was started without this default
     #[arg(long, conflicts_with = "envelope")]
     tombstones_delete: bool,
+    /// Keep the rows that the keys of tombstones name
+    #[arg(long, conflicts_with_all = ["envelope", "tombstones_delete"])]
+    skip_tombstones: bool,
     /// Position to start from if no offset is stored yet
     #[arg(long, value_enum, default_value_t)]
     from: StartFlag,
@@ -187,7 +191,8 @@ pub(crate) async fn run(
         from: args.from.into(),
         skips_deleted: args.skip_deleted,
         allows_rewind: args.allow_rewind,
-        tombstones_delete: args.tombstones_delete,
+        tombstones_delete: (args.tombstones_delete || args.skip_tombstones)
+            .then_some(args.tombstones_delete),
         changes: args.changes(),
         until_end: args.until_end,
         linger: args.linger,

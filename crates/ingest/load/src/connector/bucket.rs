@@ -12,10 +12,10 @@ use std::{
 use serde::Deserialize;
 use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
-    Diagnostic, Message,
+    Message,
     catalog::{Catalog, LoadInfo},
     message,
-    schema::{Name, TableSchema},
+    schema::{Name, NextFile, TableSchema},
 };
 use tagma_proto::pb::ingest::v1::Load;
 use tagma_store::{BucketOptions, BucketUrl, Credentials, Patience};
@@ -213,7 +213,7 @@ impl BucketSource {
     ) -> Result<Vec<Message>, Failure> {
         let mut options = self.options(&job.document.table, job.environment.as_ref())?;
         options.holds_missing_columns = job.is_only_writer();
-        options.appends = !has_ranges(&job.host.catalog(), &job.document.table);
+        options.appends = has_complete_lists(&job.host.catalog(), &job.document.table);
         options.allow_deletions = request.allows_deletions;
         let mut found = list_objects(&self.url, &options.bucket, options.format.is_some()).await?;
         found.objects.retain(|(_, bytes)| *bytes > 0);
@@ -402,16 +402,6 @@ fn report(
     outcome: &LoadOutcome,
     warnings: &mut Vec<Message>,
 ) -> bool {
-    let duplicates = outcome
-        .loads
-        .iter()
-        .filter_map(|load| load.duplicates.as_ref());
-    warnings.extend(duplicates.map(|found| {
-        Message::new(
-            &found.message,
-            Diagnostic::new("duplicate_rows").with("rows", found.rows),
-        )
-    }));
     for reason in outcome
         .loads
         .iter()
@@ -506,10 +496,10 @@ async fn load_object(
     Ok(outcome)
 }
 
-/// Whether each object replaces some rows. A complete list needs the `replace` setting.
-fn has_ranges(catalog: &Catalog, table: &Name) -> bool {
+/// Such a table's objects only add rows, unless the connector has the `replace` setting.
+fn has_complete_lists(catalog: &Catalog, table: &Name) -> bool {
     let table = catalog.table_at(table.as_str(), catalog.applied);
-    table.is_some_and(replaces_part)
+    table.is_some_and(|table| table.next_file == Some(NextFile::Complete))
 }
 
 fn replaced(partial: &Load) -> Failure {

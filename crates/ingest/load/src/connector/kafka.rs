@@ -81,7 +81,7 @@ pub(super) struct KafkaSource {
     ignore_unknown: bool,
     skip_deleted: bool,
     allow_rewind: bool,
-    tombstones_delete: bool,
+    tombstones_delete: Option<bool>,
     pub(super) envelope: Option<String>,
     source_table: Option<String>,
     skip_truncates: bool,
@@ -100,7 +100,9 @@ impl Source for KafkaSource {
     }
 
     fn deletions(&self, table: &TableSchema, _request: &RunRequest) -> Result<Deletions, Failure> {
-        if let Some(rule) = tombstone_obstacle(table).filter(|_| self.tombstones_delete) {
+        if let Some(rule) =
+            tombstone_obstacle(table).filter(|_| self.tombstones_delete == Some(true))
+        {
             return Err(invalid_setting("tombstones_delete", rule));
         }
         Ok(match (&self.envelope, table.kind) {
@@ -172,7 +174,7 @@ impl KafkaSource {
             }
             return Ok(None);
         };
-        if self.tombstones_delete {
+        if self.tombstones_delete == Some(true) {
             let rule = "it is for plain rows: with `envelope`, the changes delete rows";
             return Err(invalid_setting("tombstones_delete", rule));
         }

@@ -94,6 +94,10 @@ impl ConnectorJob {
         if old.split(' ').filter_map(pair).any(goes_back) {
             request.check_duplicates(table)?;
         }
+        let mut tombstones = crate::stream::TombstoneDefault::default();
+        for producer in producers.values() {
+            tombstones.add(producer);
+        }
         for (partition, offset) in new {
             let producer = &producers[&partition];
             let write = WriteRequest {
@@ -101,7 +105,7 @@ impl ConnectorJob {
                 epoch: producer.epoch,
                 sequence: producer.last_sequence + 1,
                 table: table.name.to_string(),
-                position: Some(offset.to_string()),
+                position: Some(tombstones.reset_position(offset)),
                 ..WriteRequest::default()
             };
             self.connection.write(write).await?;

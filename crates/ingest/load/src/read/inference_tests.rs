@@ -70,7 +70,8 @@ fn ambiguous_numbers_follow_the_table() {
     assert_eq!(loaded.rows, ["a|1.20"]);
     assert!(loaded.decisions.is_empty(), "{loaded:?}");
     let loaded = add(&point, "b.csv", WHOLE).expect("loaded");
-    assert!(loaded.decisions[0].starts_with(AMBIGUOUS), "{loaded:?}");
+    assert_eq!(loaded.rows, ["a|3.00", "b|1.20", "c|850.00"]);
+    assert!(loaded.decisions.is_empty(), "{loaded:?}");
 }
 
 #[test]
@@ -86,15 +87,20 @@ fn typed_numbers_ignore_the_notation_of_the_table() {
 }
 
 #[test]
-fn an_ambiguous_file_is_reported_or_rejected() {
-    let error = load("a.csv", WHOLE.as_bytes(), &options()).expect_err("ambiguous");
-    assert!(error.to_string().contains(AMBIGUOUS), "{error}");
+fn an_ambiguous_file_is_rejected() {
+    for text in [WHOLE, "id;m\na;3.000\nb;1.255\n", "id,m\na,3.000\nb,850\n"] {
+        let error = load("a.csv", text.as_bytes(), &options()).expect_err("ambiguous");
+        assert!(error.to_string().contains(AMBIGUOUS), "{error}");
+    }
     let weights = create("a.csv", "id,m\na,3.000\nb,1.255\n");
     assert_eq!(weights.rows, ["a|3.000", "b|1.255"]);
-    assert!(weights.decisions[0].starts_with(AMBIGUOUS), "{weights:?}");
-    let warning = warning_in(&weights.decisions[0]);
-    assert_eq!(warning, Some("column `m` is ambiguous"));
-    assert_eq!(weights.table.expect("a table").decimal_mark, None);
+    assert!(weights.decisions.is_empty(), "{weights:?}");
+    let weights = weights.table.expect("a table");
+    assert_eq!(weights.decimal_mark, None);
+    assert_eq!(
+        rows(&weights, "id,m\na,1.250\nb,2\n"),
+        ["a|1.250", "b|2.000"]
+    );
     assert!(
         create("a.csv", "id;m\na;3.000\nb;0.500\n")
             .decisions

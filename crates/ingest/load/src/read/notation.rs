@@ -1,8 +1,8 @@
 //! Decides how the columns of files write numbers and dates, and what to do if nothing decides.
 //!
 //! A column's own values come first. Without evidence there, it follows the flags, its file, the
-//! table, and last the other files of the command. A number such as `1.200` that nothing decides is
-//! read with a decimal point and reported. If that is probably wrong, the file is rejected.
+//! table, and last the other files of the command. A file is rejected if nothing decides a number
+//! such as `1.200`, unless its format is one in which a point does not mark thousands.
 
 use std::sync::Arc;
 
@@ -88,12 +88,10 @@ pub(super) fn decide(scan: &mut Scan, overall: Evidence) {
         if flags.decimal_mark() == Some(DecimalMark::Point) {
             continue;
         }
-        match judge_ambiguity(column, &context, &table, scan.format) {
-            Some(Ok(warning)) => scan.decisions.push(warning),
+        match ambiguity(column, &context, &table, scan.format) {
             // The load changes nothing, but the rows that the table has may be wrong.
-            Some(Err(problem)) if scan.is_known => scan.decisions.push(problem),
-            Some(Err(problem)) => scan.ambiguity = scan.ambiguity.take().or(Some(problem)),
-            None => {}
+            Some(problem) if scan.is_known => scan.decisions.push(problem),
+            problem => scan.ambiguity = scan.ambiguity.take().or(problem),
         }
     }
 }
@@ -141,17 +139,29 @@ fn rounding_warning(column: &ScannedColumn, Example { row, value }: &Example) ->
     )
 }
 
-/// For a column whose numbers such as `1.200` were read with a decimal point: a warning, or the
-/// reason to reject the file. `None` if there are none, or the evidence supports that reading.
-fn judge_ambiguity(
+/// The reason to reject a file whose numbers such as `1.200` have two plausible readings.
+fn ambiguity(
     column: &ScannedColumn,
     context: &ColumnContext,
     table: &TableFacts,
     format: Format,
-) -> Option<Result<Message, Message>> {
+) -> Option<Message> {
     let ambiguity = column.ambiguity.as_ref()?;
+    let scale = match table.types.get(&column.name) {
+        Some(ColumnType::Decimal { scale, .. }) => Some(*scale),
+        _ => None,
+    };
+    // Locales that group with a point do not delimit fields with a comma.
+    let may_be_local = context.source == NumberSource::OtherDelimited || format == Format::Workbook;
+    let is_new = !table.types.contains_key(&column.name);
+    let may_be_thousands = context.related.has_decimal_comma()
+        || ambiguity.suggests_thousands && (may_be_local || is_new)
+        || scale.map_or(may_be_local, |scale| scale < 3);
+    if !may_be_thousands || context.related.decimal_mark() == Some(DecimalMark::Point) {
+        return None;
+    }
     let Example { row, value } = &ambiguity.example;
-    let cause = message!(
+    let mut problem = message!(
         "ambiguous_point",
         "column `{column}` is ambiguous, because the point of `{value}` in row {row} can mark \
          decimals or thousands",
@@ -159,29 +169,8 @@ fn judge_ambiguity(
         value,
         row
     );
-    let remedy = "use --decimal-comma --thousands . if it marks thousands, or --thousands , if it \
-                  marks decimals; for all files of a table, set `decimal_mark: comma` or \
-                  `decimal_mark: point` in its definition";
-    let with_remedy = |more: &str| {
-        Message::new(
-            format!("{cause}{more}: {remedy}"),
-            (*cause.diagnostic).clone(),
-        )
-    };
-    let warning = || Ok(with_remedy(". It is read as a decimal point"));
-    if context.related.decimal_mark() == Some(DecimalMark::Point) {
-        return ambiguity.suggests_thousands.then(warning);
-    }
-    let declared = table.types.get(&column.name);
-    let has_fewer_decimals =
-        matches!(declared, Some(ColumnType::Decimal { scale, .. }) if *scale < 3);
-    // Locales that group with a point do not delimit fields with a comma.
-    let may_be_local = format != Format::Json && context.source != NumberSource::CommaDelimited;
-    let is_probably_wrong = context.related.has_decimal_comma()
-        || has_fewer_decimals
-        || ambiguity.suggests_thousands && may_be_local;
-    Some(match is_probably_wrong {
-        true => Err(with_remedy("")),
-        false => warning(),
-    })
+    problem.text += ": use --decimal-comma --thousands . if it marks thousands, or --thousands , \
+                     if it marks decimals; for all files of a table, set `decimal_mark: comma` or \
+                     `decimal_mark: point` in its definition";
+    Some(problem)
 }

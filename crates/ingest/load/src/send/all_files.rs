@@ -11,14 +11,12 @@ use tagma_proto::pb::ingest::v1::WaitingRows;
 use super::{
     attempt::choose_suffix,
     chunks::RejectedRow,
-    duplicates::{SentFile, find_duplicates},
     earlier::{EarlierLoads, superseded},
     file_order::{FILES_AT_ONCE, FileOrder},
     load_files::{Run, Scanned},
     members::ExtraNumbers,
     merges::merges_landed,
     next_file::is_range,
-    omitted::OmittedColumns,
     one_file::OneFile,
     waiting::WaitingChildren,
 };
@@ -84,27 +82,18 @@ impl Run<'_> {
         let (connection, table) = (self.session.connection, &target.table);
         let planned = self.plan(scanned, table).await?;
         self.hold_reused_keys(&planned, table).await?;
-        let (stop, mut omitted) = (&self.session.stop, None);
-        let is_range = is_range(self.options, table);
+        let stop = &self.session.stop;
         if self.options.finds_duplicates {
             for (file, _) in &planned {
                 self.check_repeated_keys(file, table).await?;
             }
-            let plans = Vec::from_iter(planned.iter().map(|(_, plan)| plan));
-            let counting = OmittedColumns::before_load(connection, table, &plans);
-            omitted = stop.run_until_cancelled(counting).await.flatten();
         }
         let mut extra_numbers = None;
         if self.options.finds_duplicates && self.done.unique_type.is_none() {
             let counting = ExtraNumbers::before_load(connection, self.options);
             extra_numbers = stop.run_until_cancelled(counting).await.flatten();
         }
-        let sent = if is_range {
-            self.send_ranges(&planned, target).await?;
-            Vec::new()
-        } else {
-            self.send(&planned, target, &[]).await?
-        };
+        self.send_checked(scanned, &planned, target).await?;
         self.done.waiting = WaitingChildren::of(&table.name, self.settle().await?);
         self.done.quarantined = crate::Quarantined::by(connection, &self.done.loads).await?;
         if let Some(before) = extra_numbers {
@@ -117,17 +106,42 @@ impl Run<'_> {
         {
             self.tell(LoadEvent::Note(&warning));
         }
-        // The deletions of a range would count as lost values.
-        let has_deleted = self.done.range.as_ref().is_some_and(|one| one.deleted > 0);
-        if let Some(omitted) = omitted.filter(|_| !has_deleted) {
-            let comparing = omitted.warning(connection, &self.done.loads);
-            let warning = stop.run_until_cancelled(comparing).await.flatten();
-            self.done.warnings.extend(warning);
+        Ok(())
+    }
+
+    /// Sends the files that the checks of their rows do not hold.
+    async fn send_checked(
+        &mut self,
+        scanned: &[Scanned],
+        planned: &[(&Scanned, FilePlan)],
+        target: &Target,
+    ) -> Result<(), Failure> {
+        let table = &target.table;
+        let mut checks = self.row_checks(scanned, table).await?;
+        let mut accepted = Vec::new();
+        let mut repeats = BTreeMap::new();
+        for (file, plan) in planned {
+            if checks.finds_repeats(table) && !accepted.is_empty() {
+                self.send(&std::mem::take(&mut accepted), target, &[])
+                    .await?;
+            }
+            match self.check_rows(&mut checks, file, plan, table).await {
+                Ok(report) => {
+                    repeats.insert(file.scan.file.display().to_string(), report);
+                    accepted.push((*file, plan.clone()));
+                }
+                Err(failure) => self.fail(&file.source.path, failure)?,
+            }
         }
-        if !sent.is_empty() {
-            let finding = find_duplicates(connection, table, &sent, &mut self.done.loads);
-            // The load is complete, with or without this check.
-            self.session.stop.run_until_cancelled(finding).await;
+        if is_range(self.options, table) {
+            self.send_ranges(&accepted, target).await?;
+        } else if !accepted.is_empty() {
+            self.send(&accepted, target, &[]).await?;
+        }
+        for load in &mut self.done.loads {
+            let report = repeats.remove(&load.file).unwrap_or_default();
+            load.duplicates = report.duplicates;
+            load.duplicates_unchecked = report.unchecked;
         }
         Ok(())
     }
@@ -157,14 +171,13 @@ impl Run<'_> {
         Ok((mappings, earlier))
     }
 
-    /// Returns the files whose rows are to be compared with those that the table had. `markers`
-    /// are the deletions that follow the rows of a single file.
+    /// `markers` are the deletions that follow the rows of a single file.
     pub(super) async fn send(
         &mut self,
         planned: &[(&Scanned, FilePlan)],
         target: &Target,
         markers: &[RecordBatch],
-    ) -> Result<Vec<SentFile>, Failure> {
+    ) -> Result<(), Failure> {
         let (mappings, earlier) = self.identify(planned, target).await?;
         self.session.progress.expect(
             planned.iter().map(|(file, _)| file.source.bytes).sum(),
@@ -173,7 +186,6 @@ impl Run<'_> {
         let turns = FileOrder::new(!self.options.stops_on_error);
         let mut waiting = planned.iter().zip(opened_after(planned)).enumerate();
         let mut loads = FuturesOrdered::new();
-        let mut sent = Vec::new();
         let mut guests_hint = None;
         for (file, _) in planned {
             while loads.len() < FILES_AT_ONCE
@@ -207,7 +219,6 @@ impl Run<'_> {
                     self.note_wrong(&loaded.wrong);
                     guests_hint = guests_hint.or(loaded.guests_hint);
                     self.done.loads.push(loaded.report);
-                    sent.extend(loaded.sent);
                 }
                 Err(failure) => self.fail(&file.source.path, failure)?,
             }
@@ -216,7 +227,7 @@ impl Run<'_> {
         if let Some(hint) = guests_hint {
             self.tell(LoadEvent::Note(&hint));
         }
-        Ok(sent)
+        Ok(())
     }
 
     /// Waits until the merges that all files decided have landed, and everything is served.

@@ -18,12 +18,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{
-    duplicates::{FileOutline, OutlineBuilder},
-    file_order::FileTurn,
-    next_file::compares_file_times,
-    window::Window,
-};
+use super::{file_order::FileTurn, next_file::compares_file_times, window::Window};
 use crate::{
     Session,
     read::{
@@ -59,8 +54,6 @@ pub(crate) struct SendResult {
     pub(crate) quality: Option<LoadQuality>,
     /// For each column that has any, the number of values such as `N/A` that were read as null.
     pub(crate) null_markers: BTreeMap<String, u64>,
-    /// What the request's `outline` found.
-    pub(super) outline: Option<FileOutline>,
 }
 
 /// What is sent.
@@ -77,8 +70,6 @@ pub(crate) struct SendRequest<'a> {
     pub(crate) table: &'a TableSchema,
     /// Where nulls take away what earlier rows gave.
     pub(crate) clears: Option<Clears>,
-    /// Set if the rows are compared with the table afterwards.
-    pub(super) outline: Option<OutlineBuilder>,
     /// Whether the file's profile is stored, and compared with those of other loads.
     pub(super) is_profiled: bool,
     /// Rows of the file.
@@ -119,7 +110,7 @@ impl SendRequest<'_> {
     /// As for every call; what makes the file unfit; [`Failure::Interrupted`] where the session was
     /// stopped: what was on its way is taken, and the same load goes on behind it.
     pub(crate) async fn send(
-        mut self,
+        self,
         load: &Load,
         chunks: Box<dyn Chunks>,
     ) -> Result<SendResult, Failure> {
@@ -132,14 +123,13 @@ impl SendRequest<'_> {
             markers: self.markers.to_vec(),
             file_rows: self.rows,
             clears: self.clears.clone(),
-            outline: self.outline.take(),
             taken: load.rows + load.rejected,
             progress: self.progress.clone(),
             null_markers: BTreeMap::new(),
         };
         let reading = tokio::task::spawn_blocking(move || {
             let profile = reader.read_all(&sender);
-            profile.map(|profile| (profile, reader.null_markers, reader.outline))
+            profile.map(|profile| (profile, reader.null_markers))
         });
         self.turn.to_send().await;
         self.progress.begin();
@@ -148,7 +138,7 @@ impl SendRequest<'_> {
             return Err(self.interrupted(state.row));
         }
         self.turn.all_taken();
-        let (profile, null_markers, outline) = reading
+        let (profile, null_markers) = reading
             .await
             .map_err(|error| Failure::internal("cannot read the file", error))??;
         self.progress.done();
@@ -172,7 +162,6 @@ impl SendRequest<'_> {
             wrong: state.wrong,
             quality: closed.quality,
             null_markers,
-            outline: outline.map(OutlineBuilder::finish),
         })
     }
 
@@ -258,7 +247,6 @@ struct Reader {
     markers: Vec<RecordBatch>,
     file_rows: u64,
     clears: Option<Clears>,
-    outline: Option<OutlineBuilder>,
     /// Rows of the file that were taken already, wrong ones included: these are not sent.
     taken: u64,
     progress: Progress,
@@ -279,9 +267,6 @@ impl Reader {
             }
             let sifted = read.sift(&self.schema);
             self.profiler.add(&sifted.good);
-            if let Some(outline) = &mut self.outline {
-                outline.add(&sifted.good);
-            }
             let rows = sifted.rows();
             let sifted = sifted.behind(self.taken);
             let left = sifted.as_ref().map_or(0, Sifted::rows);

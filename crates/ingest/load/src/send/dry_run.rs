@@ -126,9 +126,11 @@ impl Run<'_> {
         let zone = target::zone(connection, &table).await?;
         let secret = target::row_key_secret(connection, &table).await?;
         let mut collected = CollectedRows::default();
+        let mut checks = self.row_checks(&files, &table).await?;
         for file in &files {
             let mut plan = plan::plan(&file.scan, options, &table, zone)?;
             plan.row_key_secret.clone_from(&secret);
+            self.check_rows(&mut checks, file, &plan, &table).await?;
             collected.clears = options.null_clears.then(|| Clears::of(&plan, &table));
             let reading = self.read_rows(file, &plan, collected, CollectedRows::add);
             let (read, rejected) = reading.await?;

@@ -1,114 +1,21 @@
-//! Finds the values that a load removes because its files lack a stored column, and holds the load
-//! if that column seems to have disappeared from its source.
-//!
-//! A row of a `keyed` or `reference` table replaces the whole earlier row. The values of the
-//! omitted columns are counted before and after the load, with the caller's permissions, so a
-//! column that the replaced rows never had causes no warning.
+//! Holds a load if a stored column seems to have disappeared from its source.
 
-use tagma_client::{Connection, Failure, thousands};
-use tagma_core::schema::{DELETED_COLUMN, Name, TableKind, TableSchema};
+use tagma_client::{Connection, Failure};
+use tagma_core::schema::{TableKind, TableSchema};
 
 use crate::{
-    Format, LoadOptions, LoadReport,
-    query::QueryOptions,
+    Format, LoadOptions,
     read::scan::Scan,
     table::{
-        missing_columns::{self, MissingColumns, RenameCandidate, absent_columns, with_values},
-        plan::{self, FilePlan},
+        missing_columns::{MissingColumns, RenameCandidate, absent_columns, with_values},
+        plan,
     },
 };
 
-const QUERY_TIME_MAX_MS: u64 = 10_000;
-
-/// Columns that a warning names.
-const NAMED_MAX: usize = 5;
-
-/// The stored columns that a file lacks, and how many values each had before the load.
-pub(super) struct OmittedColumns<'a> {
-    table: &'a Name,
-    columns: Vec<&'a Name>,
-    counts: Vec<u64>,
-}
-
-impl<'a> OmittedColumns<'a> {
-    /// `None` if no value can be lost, or if the values cannot be counted.
-    pub(super) async fn before_load(
-        connection: &Connection,
-        table: &'a TableSchema,
-        plans: &[&FilePlan],
-    ) -> Option<Self> {
-        let has =
-            |plan: &FilePlan, name: &str| plan.columns.iter().any(|c| c.name.as_str() == name);
-        // Deletions also reduce the counts.
-        let deletes = plans.iter().any(|plan| has(plan, DELETED_COLUMN));
-        if deletes || !matches!(table.kind, TableKind::Keyed | TableKind::Reference) {
-            return None;
-        }
-        let mut columns = Vec::from_iter(table.columns.iter().map(|column| &column.name));
-        columns.retain(|name| plans.iter().any(|plan| !has(plan, name.as_str())));
-        if columns.is_empty() {
-            return None;
-        }
-        let counts = count_values(connection, &table.name, &columns).await?;
-        counts.iter().any(|count| *count > 0).then_some(Self {
-            table: &table.name,
-            columns,
-            counts,
-        })
-    }
-
-    /// The warning after `loads`, if an omitted column now has fewer values.
-    pub(super) async fn warning(
-        &self,
-        connection: &Connection,
-        loads: &[LoadReport],
-    ) -> Option<String> {
-        let sent = loads.iter().filter(|l| !l.already_loaded && l.rows > 0);
-        let undo = match Vec::from_iter(sent).as_slice() {
-            [] => return None,
-            [load] => format!("run `tagma load undo {}`", load.producer),
-            _ => "undo these loads".to_owned(),
-        };
-        let after = count_values(connection, self.table, &self.columns).await?;
-        let mut lost = Vec::new();
-        for ((name, before), after) in self.columns.iter().zip(&self.counts).zip(after) {
-            if after < *before {
-                lost.push(format!("{} of `{name}`", thousands(before - after)));
-            }
-        }
-        if lost.len() > NAMED_MAX {
-            let others = lost.split_off(NAMED_MAX).len();
-            lost.push(format!("those of {others} more columns"));
-        }
-        (!lost.is_empty()).then(|| {
-            format!(
-                "values in table `{}` became null, because a row replaces the whole earlier row \
-                 and the source lacks their columns: {}. To keep them, {undo} and load complete \
-                 rows",
-                self.table,
-                lost.join(", ")
-            )
-        })
-    }
-}
-
-async fn count_values(
-    connection: &Connection,
-    table: &Name,
-    columns: &[&Name],
-) -> Option<Vec<u64>> {
-    let options = QueryOptions {
-        time_max_ms: QUERY_TIME_MAX_MS,
-        ..QueryOptions::default()
-    };
-    let counts = missing_columns::count_values(connection, table, columns, options).await;
-    counts.ok()
-}
-
 /// Checks that a file has not lost a stored column that has values.
 ///
-/// A file that only omits columns may be meant to, so it is held only if it also has a likely new
-/// name for one, or with [`LoadOptions::holds_missing_columns`].
+/// A file that only omits columns may be meant to, so it is held here only if it also has a
+/// likely new name for one, or with [`LoadOptions::holds_missing_columns`].
 ///
 /// # Errors
 /// Invalid, with the columns and how to continue.

@@ -7,14 +7,13 @@ use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
     Diagnostic, ErrorKind,
     catalog::LoadInfo,
-    schema::{ColumnType, DELETED_COLUMN, TableKind},
+    schema::{ColumnType, DELETED_COLUMN},
 };
 use tagma_proto::pb::ingest::v1::{Load, OpenLoadRequest};
 
 use super::{
     chunks::{self, RejectedRow},
     deletions::DeletionChunks,
-    duplicates::{OutlineBuilder, SentFile},
     earlier::{EarlierLoads, advice, is_plain},
     file_order::FileTurn,
     next_file::{file_rows, is_range},
@@ -38,8 +37,6 @@ pub(super) struct LoadedFile {
     pub(super) report: LoadReport,
     /// Its first rejected rows.
     pub(super) wrong: Vec<RejectedRow>,
-    /// Set if its rows are to be compared with those that the table had.
-    pub(super) sent: Option<SentFile>,
     /// How the table could keep the rows that have no identifier.
     pub(super) guests_hint: Option<String>,
 }
@@ -113,7 +110,6 @@ impl OneFile<'_> {
             return Ok(LoadedFile {
                 report,
                 wrong: Vec::new(),
-                sent: None,
                 guests_hint: None,
             });
         }
@@ -121,7 +117,6 @@ impl OneFile<'_> {
             self.refuse_beside_broken(&load).await?;
         }
         self.session.progress.opened(load.producer);
-        let compares = self.options.finds_duplicates && table.kind == TableKind::Events;
         let own_columns = plan.without_computed_key(self.scan);
         let sending = chunks::SendRequest {
             session: self.session,
@@ -132,7 +127,6 @@ impl OneFile<'_> {
             confirms_deletions: self.options.allow_deletions && is_range(self.options, table),
             table,
             clears: self.options.null_clears.then(|| Clears::of(plan, table)),
-            outline: compares.then(|| OutlineBuilder::new(self.scan, plan, table)),
             is_profiled: mode != LoadMode::Delete,
             rows: self.scan.rows,
             progress,
@@ -151,16 +145,9 @@ impl OneFile<'_> {
             report.rows = file_rows(&load, self.scan);
         }
         super::expired::add_note(&mut report, table, done.quality.as_ref());
-        let outline = done.outline.filter(|_| load.rows > 0);
-        let sent = outline.map(|outline| SentFile {
-            producer: load.producer,
-            first_index: load.first_log_index,
-            outline,
-        });
         Ok(LoadedFile {
             report,
             wrong,
-            sent,
             guests_hint: guests_hint(table, done.quality.as_ref()),
         })
     }

@@ -93,13 +93,16 @@ impl Converter {
         }
         let table = &self.options.table;
         let messages = messages.into_iter();
-        let mut entries: Vec<Entry> = if self.options.tombstones_delete {
+        let setting = self.options.tombstones_delete;
+        let by_default = position.tombstones_delete && tombstone_obstacle(table).is_none();
+        let mut entries: Vec<Entry> = if setting.unwrap_or(by_default) {
             if let Some(reason) = tombstone_obstacle(table) {
                 return (Vec::new(), Some((position.offset, reason.to_owned())));
             }
             messages.map(|one| deleting_entry(table, one)).collect()
         } else {
-            if table.kind != TableKind::Events && messages.as_slice().iter().any(is_tombstone) {
+            let is_undecided = setting.is_none() && table.kind != TableKind::Events;
+            if is_undecided && messages.as_slice().iter().any(is_tombstone) {
                 progress.warn(
                     "a tombstone was skipped, and deletes nothing: use --tombstones-delete, or in \
                      a connector `tombstones_delete: true`",

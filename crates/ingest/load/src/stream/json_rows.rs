@@ -24,7 +24,7 @@ pub(crate) fn json_write(
         skips_deleted: false,
         allows_rewind: false,
         changes: None,
-        tombstones_delete: false,
+        tombstones_delete: None,
         until_end: false,
         linger: Duration::ZERO,
         discover_every: Duration::ZERO,

@@ -51,6 +51,7 @@ pub use self::log_source::{
 };
 pub(crate) use self::new_columns::{common_type, is_personal, type_of};
 pub use self::options::{StartFrom, StreamOptions};
+pub(crate) use self::position::TombstoneDefault;
 pub use self::position::listed_position;
 pub use self::report::{PartitionStatus, StreamProgress, StreamReport};
 pub use self::run::{Streaming, stream, stream_with_progress};

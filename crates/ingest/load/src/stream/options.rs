@@ -34,7 +34,8 @@ pub struct StreamOptions {
     /// Whether to continue in a topic that was recreated, or a log that was truncated.
     pub allows_rewind: bool,
     /// Whether a tombstone deletes the row that its key names. Only without `changes`.
-    pub tombstones_delete: bool,
+    /// `None`: it does if the table allows that, in a stream first read from feature level 9.
+    pub tombstones_delete: Option<bool>,
     /// `None`: each message is a plain row.
     pub changes: Option<ChangeOptions>,
     /// Whether to stop at the ends that partitions have at the start.

@@ -22,7 +22,7 @@ use super::{
     entry::Entry,
     log_source::{Bounds, FetchLimits, Fetched, LogSource, SourceError},
     metrics,
-    position::Position,
+    position::{Position, TombstoneDefault},
     report::{Operation, StreamProgress},
     rewind::{LogState, Rewind},
     rows::Rows,
@@ -51,6 +51,8 @@ pub(super) struct Partition<S> {
     pub(super) partition: i32,
     /// Where to begin if it was never read.
     pub(super) from: StartFrom,
+    /// Shared by all partitions.
+    pub(super) tombstones: watch::Sender<TombstoneDefault>,
 }
 
 /// A request that was taken: its sequence, the offset behind it, what it did.
@@ -95,6 +97,7 @@ impl<S: LogSource> Partition<S> {
     async fn start(&self) -> Result<Running, Failure> {
         let producer = self.open().await?;
         self.progressed.succeeded(Operation::Write(self.partition));
+        let tombstones_delete = self.tombstone_default(&producer).await;
         let has_level = producer.feature_level >= ROW_CHANGES_LEVEL;
         if self.options.changes.is_some() && !has_level {
             let message = format!(
@@ -105,10 +108,7 @@ impl<S: LogSource> Partition<S> {
         let bounds = self.bounds().await?;
         self.progressed.succeeded(Operation::Read(self.partition));
         let known = !producer.position.is_empty();
-        let at = |offset| Position {
-            offset,
-            ..Position::default()
-        };
+        let at = |offset| Position::starting_at(offset, tombstones_delete);
         let stored = match (known, self.from) {
             (true, _) => self.position(&producer)?,
             (false, StartFrom::Earliest) => at(bounds.first),
@@ -139,6 +139,18 @@ impl<S: LogSource> Partition<S> {
             self.launch(&mut running, Rows::default());
         }
         Ok(running)
+    }
+
+    /// Waits until the other partitions have shown whether the stream is new.
+    async fn tombstone_default(&self, producer: &OpenProducerResponse) -> bool {
+        self.tombstones.send_modify(|default| default.add(producer));
+        let mut shared = self.tombstones.subscribe();
+        // It cannot fail, because this partition has a sender.
+        drop(shared.wait_for(TombstoneDefault::is_known).await);
+        let mut deletes = false;
+        self.tombstones
+            .send_modify(|default| deletes = default.choose());
+        deletes
     }
 
     async fn open(&self) -> Result<OpenProducerResponse, Failure> {

@@ -7,10 +7,14 @@
 //! | `topic=HEX` | The ID of the topic that was read |
 //! | `epoch=NUMBER@OFFSET` | The leader epoch of the last message, and its first offset read |
 //! | `change=…` | The [`ChangeClock`] of a topic with change envelopes |
+//! | `tombstones=delete` | Tombstones delete rows unless the options say otherwise |
 //!
 //! Below feature level 6, only the offset is stored, because release 0.2.0 reads nothing else.
 
 use std::fmt;
+
+use tagma_core::catalog::SAFE_DEFAULTS_LEVEL;
+use tagma_proto::pb::ingest::v1::OpenProducerResponse;
 
 use super::change::ChangeClock;
 
@@ -22,6 +26,8 @@ pub(super) struct Position {
     pub(super) topic_id: Option<u128>,
     pub(super) epoch: Option<LeaderEpoch>,
     pub(super) clock: ChangeClock,
+    /// The default of `StreamOptions::tombstones_delete`, which is chosen at the first read.
+    pub(super) tombstones_delete: bool,
 }
 
 /// The leader epoch of the last message that was read.
@@ -33,6 +39,15 @@ pub(super) struct LeaderEpoch {
 }
 
 impl Position {
+    /// Where a partition starts, or starts again.
+    pub(super) fn starting_at(offset: i64, tombstones_delete: bool) -> Self {
+        Self {
+            offset,
+            tombstones_delete,
+            ..Self::default()
+        }
+    }
+
     /// `None` if `text` is not a position.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split(' ');
@@ -49,6 +64,7 @@ impl Position {
                     position.epoch = Some(LeaderEpoch { number, start });
                 }
                 ("change", clock) => position.clock = ChangeClock::parse(clock)?,
+                ("tombstones", "delete") => position.tombstones_delete = true,
                 _ => return None,
             }
         }
@@ -90,7 +106,47 @@ impl fmt::Display for Position {
         if self.clock != ChangeClock::default() {
             write!(f, " change={}", self.clock)?;
         }
+        if self.tombstones_delete {
+            f.write_str(" tombstones=delete")?;
+        }
         Ok(())
+    }
+}
+
+/// The default for tombstones, which is the same in all partitions of a stream: that of any stored
+/// position, or else that of the feature level.
+#[derive(Debug, Default)]
+pub(crate) struct TombstoneDefault {
+    /// The partitions whose producer has not been added yet.
+    pub(super) unopened: usize,
+    chosen: Option<bool>,
+    level: u32,
+}
+
+impl TombstoneDefault {
+    /// Adds the producer of a partition.
+    pub(crate) fn add(&mut self, producer: &OpenProducerResponse) {
+        let stored = Position::parse(&producer.position);
+        self.chosen = self
+            .chosen
+            .or(stored.map(|stored| stored.tombstones_delete));
+        self.level = producer.feature_level;
+        self.unopened = self.unopened.saturating_sub(1);
+    }
+
+    /// Whether further producers cannot change the result.
+    pub(super) fn is_known(&self) -> bool {
+        self.chosen.is_some() || self.unopened == 0
+    }
+
+    /// Whether tombstones delete rows. The first result also applies to later partitions.
+    pub(super) fn choose(&mut self) -> bool {
+        *self.chosen.get_or_insert(self.level >= SAFE_DEFAULTS_LEVEL)
+    }
+
+    /// The position of a partition that is reset to `offset`.
+    pub(crate) fn reset_position(&mut self, offset: i64) -> String {
+        Position::starting_at(offset, self.choose()).to_string()
     }
 }
 
@@ -107,10 +163,31 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_a_stream_that_is_new_at_level_9_follows_tombstones() {
+        for (stored, feature_level, expected) in [
+            (["", ""], 9, "5 tombstones=delete"),
+            (["", ""], 8, "5"),
+            (["", "42 topic=1"], 9, "5"),
+            (["42 tombstones=delete", ""], 9, "5 tombstones=delete"),
+        ] {
+            let mut default = TombstoneDefault::default();
+            for position in stored {
+                default.add(&OpenProducerResponse {
+                    position: position.to_owned(),
+                    feature_level,
+                    ..OpenProducerResponse::default()
+                });
+            }
+            assert_eq!(default.reset_position(5), expected);
+        }
+    }
+
+    #[test]
     fn stored_positions_are_read_as_they_were_written() {
         for text in [
             "42",
             "42 topic=ab01",
+            "42 tombstones=delete",
             "42 topic=1 epoch=3@40 change=17,ff,a3.b40",
         ] {
             let position = Position::parse(text).expect(text);

@@ -86,7 +86,7 @@ impl Rewind {
             offset,
             topic_id,
             epoch,
-            clock: position.clock.clone(),
+            ..position.clone()
         })
     }
 

@@ -65,7 +65,7 @@ fn builder(ignores_unknown: bool) -> RowsBuilder {
         from: StartFrom::Earliest,
         skips_deleted: false,
         allows_rewind: false,
-        tombstones_delete: false,
+        tombstones_delete: None,
         changes: None,
         until_end: false,
         linger: Duration::ZERO,

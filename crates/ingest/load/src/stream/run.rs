@@ -6,6 +6,7 @@ use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::ListProducersRequest;
 use tokio::{
+    sync::watch,
     task::JoinSet,
     time::{Instant, sleep_until},
 };
@@ -16,6 +17,7 @@ use super::{
     ChangeOptions, StartFrom, StreamOptions, StreamProgress, StreamReport,
     log_source::{LogSource, SourceError},
     partition::Partition,
+    position::TombstoneDefault,
     report::Operation,
 };
 
@@ -72,6 +74,7 @@ async fn run_to_end<S: LogSource>(
         streaming,
         progressed,
         known: BTreeSet::new(),
+        tombstones: watch::Sender::new(TombstoneDefault::default()),
         tasks: JoinSet::new(),
     };
     let mut outcome = run.serve(tell).await;
@@ -90,6 +93,7 @@ struct Run<S> {
     stop: CancellationToken,
     progressed: Arc<StreamProgress>,
     known: BTreeSet<i32>,
+    tombstones: watch::Sender<TombstoneDefault>,
     tasks: JoinSet<Result<(), Failure>>,
 }
 
@@ -188,6 +192,9 @@ impl<S: LogSource> Run<S> {
     }
 
     fn add(&mut self, partitions: BTreeSet<i32>, from: StartFrom) {
+        let new = partitions.difference(&self.known).count();
+        self.tombstones
+            .send_modify(|default| default.unopened += new);
         for partition in partitions {
             if !self.known.insert(partition) {
                 continue;
@@ -200,6 +207,7 @@ impl<S: LogSource> Run<S> {
                 stop: self.stop.clone(),
                 partition,
                 from,
+                tombstones: self.tombstones.clone(),
             };
             self.tasks.spawn(task.run().in_current_span());
         }

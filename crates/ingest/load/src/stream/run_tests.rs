@@ -114,9 +114,9 @@ impl Bench {
     }
 
     /// Waits until a partition stands at an offset.
-    async fn reaches(&self, partition: i32, position: &str) {
+    async fn reaches(&self, partition: i32, offset: &str) {
         let wait = async {
-            while self.position(partition) != position {
+            while self.position(partition).split(' ').next() != Some(offset) {
                 tokio::task::yield_now().await;
             }
         };
@@ -164,7 +164,7 @@ fn options() -> StreamOptions {
         from: StartFrom::Earliest,
         skips_deleted: false,
         allows_rewind: false,
-        tombstones_delete: false,
+        tombstones_delete: None,
         changes: None,
         until_end: false,
         linger: Duration::from_millis(1),
@@ -211,7 +211,7 @@ async fn every_message_is_a_row_a_dead_letter_or_nothing_and_offsets_go_on() {
     );
     assert_eq!(
         (bench.position(0), bench.position(1)),
-        ("7".into(), "1".into())
+        ("7 tombstones=delete".into(), "1 tombstones=delete".into())
     );
 
     bench.log.send(0, Some(&message(7)));

@@ -158,7 +158,7 @@ pub(crate) async fn with_values(
 ///
 /// # Errors
 /// Those of an SQL query.
-pub(crate) async fn count_values(
+async fn count_values(
     connection: &Connection,
     table: &Name,
     columns: &[&Name],

@@ -37,7 +37,7 @@ pub(crate) fn has_shared_column(key: &[Name]) -> bool {
 }
 
 /// Whether a name is that of the time at which a row was last changed.
-pub(crate) fn names_a_version(name: &Name) -> bool {
+pub fn names_a_version(name: &Name) -> bool {
     let flat = name.as_str().replace('_', "");
     VERSIONS.split(' ').any(|word| word == flat)
 }

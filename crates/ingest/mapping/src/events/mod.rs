@@ -7,6 +7,7 @@ mod amounts;
 mod concepts;
 mod conversion;
 mod host;
+mod inferred_statuses;
 mod lines;
 mod lookups;
 mod prepaid;
@@ -18,7 +19,7 @@ mod sample;
 mod source;
 mod statuses;
 mod totals;
-mod value_changes;
+mod value_filters;
 pub(crate) mod words;
 
 pub use self::amounts::currency_column;
@@ -29,6 +30,7 @@ pub use self::concepts::{
 pub(crate) use self::concepts::{Content, Headers};
 pub use self::conversion::conversions;
 pub use self::host::{Host, Select, SqlHost, VALUES_MAX, ValueCounts};
+pub use self::inferred_statuses::{infer_statuses, keep_inferred_statuses, status_column};
 pub use self::preview::{Preview, StatusTotal, preview};
 pub use self::properties::{FileColumn, PropertyRoles, catalogue_key, is_top_up};
 pub(crate) use self::propose::can_be_source;
@@ -36,7 +38,7 @@ pub use self::propose::{Proposal, ProposalRequest, TableRole, propose, table_rol
 pub use self::questions::Question;
 pub(crate) use self::statuses::suggested_class;
 pub use self::statuses::{StatusChoice, classify};
-pub use self::value_changes::{ValueFilter, may_change_values, value_changes, value_filters};
+pub use self::value_filters::{ValueFilter, value_filters};
 
 #[cfg(test)]
 mod tests;

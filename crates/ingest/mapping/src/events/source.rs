@@ -393,6 +393,7 @@ impl<'a> SourceDraft<'a, '_> {
             let status = Statuses {
                 value: column(name),
                 classes: classes.collect(),
+                inferred: Default::default(),
             };
             let is_status = words::STATUS.fits(table, name) || !status.classes.is_empty();
             let rows = &self.sample.rows;

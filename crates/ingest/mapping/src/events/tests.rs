@@ -1,6 +1,6 @@
 //! Proposals for made-up rows in the layouts of common exports, with tables in memory.
 
-use std::{collections::BTreeMap, fs, slice::from_ref};
+use std::{collections::BTreeMap, fs};
 
 use async_trait::async_trait;
 use futures::FutureExt;
@@ -406,50 +406,4 @@ fn the_purchases_of_a_funnel_are_converted() {
         let mut expr = funnel(old);
         assert_eq!(converter.expr(&mut expr).map(|()| expr), Some(funnel(new)));
     }
-}
-
-#[test]
-fn only_frequent_changes_of_a_filtered_column_are_reported() {
-    let shop = export("log");
-    let filter = ValueFilter {
-        reader: name("spent"),
-        column: name("event"),
-        strings: ["pay".to_owned()].into(),
-    };
-    let counts = |values: &[(&str, u64)]| -> ValueCounts {
-        values
-            .iter()
-            .map(|&(value, rows)| (Some(value.to_owned()), rows))
-            .collect()
-    };
-    let ids = |after: &[(&str, u64)]| {
-        let before = counts(&[("pay", 450), ("view", 50)]);
-        let found = value_changes(
-            &shop.tables[0],
-            &filter.column,
-            from_ref(&filter),
-            &before,
-            &counts(after),
-        );
-        Vec::from_iter(found.iter().map(|one| one.diagnostic.id.as_str())).join(" ")
-    };
-    assert_eq!(
-        ids(&[("pay", 450), ("Pay", 450), ("view", 100)]),
-        "load_adds_value load_loses_value"
-    );
-    assert_eq!(ids(&[("pay", 900), ("view", 50), ("test", 2)]), "");
-    assert_eq!(ids(&[("pay", 450), ("view", 53)]), "");
-}
-
-#[test]
-fn a_load_that_cannot_add_or_lose_a_frequent_value_is_not_compared() {
-    let mut table = export("log").tables.remove(0);
-    table.kind = tagma_core::schema::TableKind::Keyed;
-    assert!(!may_change_values(&table, 9, None));
-    assert!(may_change_values(&table, 10, None));
-    let mut after = vec![(Some("pay".to_owned()), 10_000)];
-    assert!(!may_change_values(&table, 100, Some(&after)));
-    assert!(may_change_values(&table, 500, Some(&after)));
-    after.push((Some("Pay".to_owned()), 100));
-    assert!(may_change_values(&table, 100, Some(&after)));
 }

@@ -8,7 +8,7 @@ mod spelling;
 mod totals;
 
 pub use self::columns::{amount_column, category_columns};
-pub use self::repeats::{REPEATS_MIN, is_repeated, repeats_sql};
+pub use self::repeats::{REPEATS_MIN, is_repeated, repeats_sql, sample_condition};
 pub use self::spelling::{FREQUENT_ONE_IN, Respelling, respelling};
 pub use self::totals::{Totals, changed_mean, has_fallen};
 

@@ -30,3 +30,19 @@ pub fn repeats_sql(table: &TableSchema, arrivals: &Range<i64>, condition: &str) 
         groups = groups.join(", ")
     )
 }
+
+/// The SQL condition for the rows of one in `one_in` people, and of as many orders of guests.
+pub fn sample_condition(table: &TableSchema, one_in: u64) -> String {
+    let owner = match &table.guests {
+        Some(guests) => {
+            let order = Vec::from_iter(guests.by.iter().map(quoted)).join(", ");
+            format!("coalesce(oneid, xxhash64({order}))")
+        }
+        None => "oneid".to_owned(),
+    };
+    if one_in > 1 {
+        format!("{owner} % {one_in} = 0")
+    } else {
+        "TRUE".to_owned()
+    }
+}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Totals, changed_mean, has_fallen, is_repeated, respelling};
+use super::{Totals, changed_mean, has_fallen, is_repeated, respelling, sample_condition};
 use crate::events::ValueCounts;
 
 fn counts(values: &[(&str, u64)]) -> ValueCounts {
@@ -85,4 +85,16 @@ fn a_mean_changes_tenfold_in_twenty_rows() {
     assert_eq!(changed(19, 5_000.0), None);
     assert_eq!(changed(20, 450.0), None);
     assert_eq!(changed(20, -50.0), None);
+}
+
+#[test]
+fn guests_are_sampled_by_their_order() {
+    let till = "table: till\nkind: events\ntime: at\nidentifiers: {member: member}\n\
+                guests: {by: [store, receipt]}\n\
+                columns: {at: date, store: text, receipt: int}\n";
+    let mut table = tagma_core::document::declared_tables(till).remove(0);
+    let by_order = r#"coalesce(oneid, xxhash64("store", "receipt")) % 3 = 0"#;
+    assert_eq!(sample_condition(&table, 3), by_order);
+    table.guests = None;
+    assert_eq!(sample_condition(&table, 3), "oneid % 3 = 0");
 }

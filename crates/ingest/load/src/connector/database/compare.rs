@@ -64,7 +64,7 @@ impl DatabaseRun<'_> {
         let (job, table, started) = (self.job, self.table, now());
         let fetched = self.fetch(Selection::All).await?;
         let page = fetched.page.as_ref();
-        let mut comparer = RowComparer::open(job, self.source, table, page).await?;
+        let mut comparer = RowComparer::open(self, page).await?;
         let mut keys = StoredKeys::default();
         let keeps = self.source.missing == Some(MissingRows::Keep);
         let mut found = comparer.compare((!keeps).then_some(&mut keys)).await?;
@@ -94,7 +94,7 @@ impl DatabaseRun<'_> {
         self.write_selected(page, found.writes).await?;
         // If a person was merged since the index, a deletion has also hit the other person's rows.
         if deletes && is_per_person {
-            let mut comparer = RowComparer::open(job, self.source, table, page).await?;
+            let mut comparer = RowComparer::open(self, page).await?;
             let found = comparer.compare(None).await?;
             result.uncleared = found.uncleared;
             self.write_selected(page, found.writes).await?;

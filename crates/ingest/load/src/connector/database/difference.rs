@@ -23,12 +23,12 @@ use tagma_proto::pb::{
 use tokio::task::yield_now;
 
 use super::{
-    DatabaseSource,
     decide::Differences,
     deletions::StoredKeys,
     fingerprint::{ComparedColumns, EncodedColumn, GUEST, NO_OWNER, RowKind, arrow_failure, typed},
     partitions::{PARTITIONS, Partitions},
     row_set::RowSet,
+    run::DatabaseRun,
 };
 use crate::{
     NoProgress,
@@ -60,11 +60,11 @@ pub(super) struct RowComparer<'a> {
 impl<'a> RowComparer<'a> {
     /// Chooses a log index that includes all earlier writes and the merges that they caused.
     pub(super) async fn open(
-        job: &'a ConnectorJob,
-        source: &DatabaseSource,
-        table: &'a TableSchema,
+        run: &DatabaseRun<'a>,
         page: Option<&'a PlannedSource>,
     ) -> Result<Self, Failure> {
+        let job = run.job;
+        let table = run.table;
         let applied = job.host.catalog().applied.0;
         merges_landed(&job.connection, &NoProgress, table.name.as_str(), applied).await?;
         let request = CountRequest {
@@ -83,9 +83,9 @@ impl<'a> RowComparer<'a> {
         Ok(Self {
             job,
             table,
-            null_clears: source.null_clears,
+            null_clears: run.clears(page),
             page,
-            columns: ComparedColumns::new(table, &names, &source.cursor),
+            columns: ComparedColumns::new(table, &names, &run.source.cursor),
             index,
             partitions: Partitions::new(),
             identities: RowSet::default(),

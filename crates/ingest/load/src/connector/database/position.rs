@@ -39,6 +39,9 @@ pub(super) struct Position {
     /// Short digests of the table's columns that the query lacks. `None`: unknown, or too many.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) lacks: Option<String>,
+    /// The default of `null_clears`, which is chosen in the first run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) clears: bool,
 }
 
 /// The differences that the last complete comparison has left.
@@ -203,6 +206,7 @@ mod tests {
             is_comparing: true,
             first_run: Some(i64::MAX),
             lacks: Some("0".repeat(LACKED_MAX * DIGEST_DIGITS)),
+            clears: false,
             comparison: Some(Comparison {
                 is_unrequested: false,
                 started: i64::MAX,
@@ -216,5 +220,11 @@ mod tests {
         };
         assert!(serde_json::to_string(&full).unwrap().len() <= POSITION_BYTES_MAX);
         assert_eq!(full.warnings(&Name::new("c").unwrap(), false).len(), 6);
+        let of_attributes = Position {
+            clears: true,
+            source_changed: false,
+            ..full
+        };
+        assert!(serde_json::to_string(&of_attributes).unwrap().len() <= POSITION_BYTES_MAX);
     }
 }

@@ -114,7 +114,7 @@ impl DatabaseRun<'_> {
         page: &PlannedSource,
         unseen: Option<RowSet>,
     ) -> Result<RowSet, Failure> {
-        let mut comparer = RowComparer::open(self.job, self.source, self.table, Some(page)).await?;
+        let mut comparer = RowComparer::open(self, Some(page)).await?;
         let mut found = comparer.compare(None).await?;
         if found.invalid > 0 {
             self.warnings.push(message!(
@@ -180,13 +180,17 @@ impl DatabaseRun<'_> {
             ));
         }
         if !self.allows_overlap && self.source.overlap()? != Overlap::Rows(0) {
-            self.warnings.push(message!(
+            let problem = message!(
                 "late_rows_missed",
                 "rows that are committed late are missed, because table `{table}` does not store \
                  `{cursor}` with its type: add that column, or accept this with `overlap: 0`",
                 table,
                 cursor
-            ));
+            );
+            if self.is_new() {
+                return Err(Failure::invalid(problem));
+            }
+            self.warnings.push(problem);
         }
         if !fetched.unknown.is_empty() {
             self.warnings.push(message!(

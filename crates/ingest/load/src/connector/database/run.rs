@@ -10,7 +10,8 @@ use tagma_cells::column_name;
 use tagma_client::{Failure, Progress};
 use tagma_core::{
     Message,
-    schema::{CLEAR_COLUMN, ColumnType, DELETED_COLUMN, TableKind, TableSchema},
+    catalog::SAFE_DEFAULTS_LEVEL,
+    schema::{CLEAR_COLUMN, ColumnType, DELETED_COLUMN, Name, NewColumn, TableKind, TableSchema},
     time::{parse_date, parse_timestamp},
 };
 
@@ -29,8 +30,11 @@ use crate::{
         header::excludes,
         source::{Copies, Source},
     },
-    send::staged::{PlannedSource, plan_source},
-    table::plan::column_types,
+    send::{
+        row_check::check_statuses,
+        staged::{PlannedSource, plan_source},
+    },
+    table::{add_columns::add_columns, plan::column_types},
 };
 
 /// A stored position counts the writes of a page, so this must not decrease.
@@ -73,6 +77,7 @@ impl DatabaseSource {
         request: &RunRequest,
     ) -> Result<Vec<Message>, Failure> {
         let mut run = DatabaseRun::open(self, job, table).await?;
+        run.choose_clearing().await?;
         run.follow_source().await?;
         let reread = run.reread(seen).await?;
         let mut read = run.read_pages(reread).await?;
@@ -134,7 +139,7 @@ impl<'a> DatabaseRun<'a> {
         job: &'a ConnectorJob,
         table: &'a TableSchema,
     ) -> Result<Self, Failure> {
-        if source.null_clears && table.column(CLEAR_COLUMN).is_none() {
+        if source.null_clears == Some(true) && table.column(CLEAR_COLUMN).is_none() {
             let rule = "it requires a table of kind attributes with a text column `_clear`";
             return Err(invalid_setting("null_clears", rule));
         }
@@ -148,6 +153,39 @@ impl<'a> DatabaseRun<'a> {
             allows_overlap: true,
             warnings: Vec::new(),
         })
+    }
+
+    /// Whether this is the first run, and the feature level lets it follow its source.
+    pub(super) fn is_new(&self) -> bool {
+        self.writer.is_new() && self.job.host.catalog().level >= SAFE_DEFAULTS_LEVEL
+    }
+
+    /// Lets NULL clear values in an attributes table that a new connector is the first to write.
+    /// Beside other writers, NULL may only mean that this source lacks the value.
+    async fn choose_clearing(&mut self) -> Result<(), Failure> {
+        let table = self.table;
+        self.writer.position.clears |= self.is_new()
+            && self.source.null_clears.is_none()
+            && table.kind == TableKind::Attributes
+            && self.job.host.catalog().rows_of(&table.name).rows == 0;
+        if self.writer.position.clears && table.column(CLEAR_COLUMN).is_none() {
+            let column = NewColumn {
+                name: Name::new(CLEAR_COLUMN).expect("a valid name"),
+                column_type: ColumnType::Text,
+                display_name: None,
+                is_personal: false,
+            };
+            add_columns(&self.job.connection, &table.name, &[column]).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether NULL in a page clears earlier values. A query with its own `_clear` says which.
+    pub(super) fn clears(&self, page: Option<&PlannedSource>) -> bool {
+        let mut columns = page.iter().flat_map(|page| &page.plan.columns);
+        let has_own = columns.any(|column| column.name.as_str() == CLEAR_COLUMN);
+        let by_default = self.writer.position.clears && self.table.kind == TableKind::Attributes;
+        self.source.null_clears.unwrap_or(by_default && !has_own)
     }
 
     /// Starts again if the query or the database has changed, because the position could skip rows.
@@ -180,6 +218,7 @@ impl<'a> DatabaseRun<'a> {
             let (Some(page), Some(last)) = (&fetched.page, &fetched.survey.last) else {
                 return Ok(seen);
             };
+            check_statuses(&self.job.session(), page).await?;
             let reader = self.resume(page)?;
             (self
                 .writer
@@ -195,7 +234,7 @@ impl<'a> DatabaseRun<'a> {
 
     /// A reader of the page's writes that are not committed yet.
     fn resume(&self, page: &PlannedSource) -> Result<PageReader, Failure> {
-        let open = || PageReader::open(page, self.source.null_clears, None);
+        let open = || PageReader::open(page, self.clears(Some(page)), None);
         let mut reader = open()?;
         let Some(committed) = &self.writer.position.partial else {
             return Ok(reader);
@@ -225,7 +264,7 @@ impl<'a> DatabaseRun<'a> {
         let Some(page) = page.filter(|_| !rows.is_empty()) else {
             return Ok(());
         };
-        let reader = PageReader::open(page, self.source.null_clears, Some(rows))?;
+        let reader = PageReader::open(page, self.clears(Some(page)), Some(rows))?;
         self.writer.write_rows(reader).await
     }
 

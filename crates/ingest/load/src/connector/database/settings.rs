@@ -31,7 +31,7 @@ pub(crate) struct DatabaseSource {
     compare: Option<String>,
     pub(super) missing: Option<MissingRows>,
     pub(super) exclude: Vec<String>,
-    pub(super) null_clears: bool,
+    pub(super) null_clears: Option<bool>,
     pub(super) resend_changed: bool,
     password: Option<String>,
     tls_ca: Option<String>,

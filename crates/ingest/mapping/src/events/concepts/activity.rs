@@ -119,29 +119,14 @@ impl<'a> ActivityDraft<'a, '_> {
         }
     }
 
-    fn class(&self, value: &str) -> Option<StatusClass> {
-        let is_no_show = NO_SHOW.matches(value);
-        if is_no_show && self.kind == EventKind::Booking {
-            Some(StatusClass::Counted)
-        } else if is_no_show || VOID.matches(value) {
-            Some(StatusClass::Cancelled)
-        } else if UPCOMING.matches(value) {
-            let is_booking = self.kind == EventKind::Booking;
-            // A confirmed service has been given.
-            (is_booking || value.starts_with('待')).then_some(StatusClass::Pending)
-        } else if ATTENDED.matches(value) {
-            Some(StatusClass::Counted)
-        } else {
-            suggested_class(value, false)
-        }
-    }
-
     async fn choose_status(&mut self) -> Result<()> {
         let table = self.table;
         let mut found: Vec<(&Name, ValueCounts)> = Vec::new();
         for name in OUTCOME.columns(table, is_text) {
             let values = self.host.values(&table.name, name).await?;
-            if values.len() <= VALUES_MAX && texts(&values).any(|one| self.class(one).is_some()) {
+            if values.len() <= VALUES_MAX
+                && texts(&values).any(|one| activity_class(self.kind, one).is_some())
+            {
                 found.push((name, values));
             }
         }
@@ -155,9 +140,10 @@ impl<'a> ActivityDraft<'a, '_> {
         let mut status = Statuses {
             value: column(name),
             classes: Default::default(),
+            inferred: Default::default(),
         };
         for value in texts(&values) {
-            let class = self.class(value);
+            let class = activity_class(self.kind, value);
             let entry = class.map(|class| (Some(value.to_owned()), class));
             status.classes.extend(entry);
         }
@@ -236,5 +222,23 @@ impl<'a> ActivityDraft<'a, '_> {
             self.source.matches_refunds = self.source.can_match_refunds();
         }
         Ok(())
+    }
+}
+
+/// The class of a well-known status of a service, a visit or a booking.
+pub(crate) fn activity_class(kind: EventKind, value: &str) -> Option<StatusClass> {
+    let is_no_show = NO_SHOW.matches(value);
+    let is_booking = kind == EventKind::Booking;
+    if is_no_show && is_booking {
+        Some(StatusClass::Counted)
+    } else if is_no_show || VOID.matches(value) {
+        Some(StatusClass::Cancelled)
+    } else if UPCOMING.matches(value) {
+        // A confirmed service has been given.
+        (is_booking || value.starts_with('待')).then_some(StatusClass::Pending)
+    } else if ATTENDED.matches(value) {
+        Some(StatusClass::Counted)
+    } else {
+        suggested_class(value, false)
     }
 }

@@ -7,6 +7,7 @@ mod propose;
 mod tags;
 pub(super) mod words;
 
+pub(super) use self::activity::activity_class;
 pub(crate) use self::content::{Content, Headers};
 pub use self::propose::{
     ConceptDefinition, ConceptProposal, ConceptRequest, Proposals, may_have_concepts,

@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/ingest/v1/quality_service.proto.
  */
 export const file_tagma_ingest_v1_quality_service: GenFile = /*@__PURE__*/
-  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkiwQEKFExpc3RSYW5nZUtleXNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEikKBXJhbmdlGAIgASgLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRISCgpwYWdlX3Rva2VuGAMgASgJEi4KB3BhcmVudHMYBCADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzEisKBGtleXMYBSADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzIh4KDFBhcmVudFZhbHVlcxIOCgZ2YWx1ZXMYASADKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCLEAQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIOCgZwYXJlbnQYCCABKAkiJQoVQ29tcHV0ZVJvd0tleXNSZXF1ZXN0EgwKBHJvd3MYASABKAwiJgoWQ29tcHV0ZVJvd0tleXNSZXNwb25zZRIMCgRrZXlzGAEgAygJInwKFEdldExvYWRFZmZlY3RSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg0KBWxvYWRzGAIgAygEEhAKCHJvd3NfaXBjGAMgASgMEhAKCHJlcGxhY2VzGAQgASgIEhUKCGF0X2xlYXN0GAUgASgESACIAQFCCwoJX2F0X2xlYXN0IkUKFUdldExvYWRFZmZlY3RSZXNwb25zZRIsCgdmaWd1cmVzGAEgAygLMhsudGFnbWEuaW5nZXN0LnYxLkxvYWRGaWd1cmUiegoKTG9hZEZpZ3VyZRIMCgRuYW1lGAEgASgJEg0KBWV2ZW50GAIgASgJEhMKBmJlZm9yZRgDIAEoCUgAiAEBEhIKBWFmdGVyGAQgASgJSAGIAQESEQoJZXN0aW1hdGVkGAUgASgIQgkKB19iZWZvcmVCCAoGX2FmdGVyMu0DCg5RdWFsaXR5U2VydmljZRJYCgtMaXN0UXVhbGl0eRIjLnRhZ21hLmluZ2VzdC52MS5MaXN0UXVhbGl0eVJlcXVlc3QaJC50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXNwb25zZRJeCg1TZXR0bGVQcm9ibGVtEiUudGFnbWEuaW5nZXN0LnYxLlNldHRsZVByb2JsZW1SZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLlNldHRsZVByb2JsZW1SZXNwb25zZRJeCg1MaXN0UmFuZ2VLZXlzEiUudGFnbWEuaW5nZXN0LnYxLkxpc3RSYW5nZUtleXNSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkxpc3RSYW5nZUtleXNSZXNwb25zZRJhCg5Db21wdXRlUm93S2V5cxImLnRhZ21hLmluZ2VzdC52MS5Db21wdXRlUm93S2V5c1JlcXVlc3QaJy50YWdtYS5pbmdlc3QudjEuQ29tcHV0ZVJvd0tleXNSZXNwb25zZRJeCg1HZXRMb2FkRWZmZWN0EiUudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
+  fileDesc("CiV0YWdtYS9pbmdlc3QvdjEvcXVhbGl0eV9zZXJ2aWNlLnByb3RvEg90YWdtYS5pbmdlc3QudjEiIwoSTGlzdFF1YWxpdHlSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJItcBChNMaXN0UXVhbGl0eVJlc3BvbnNlEisKBWxvYWRzGAEgAygLMhwudGFnbWEuaW5nZXN0LnYxLkxvYWRRdWFsaXR5EhAKCHdhcm5pbmdzGAIgAygJEhoKEnByb3Bvc2VkX3NlbnNpdGl2ZRgDIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYBCADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCghwcm9ibGVtcxgFIAMoCzIdLnRhZ21hLmNvbW1vbi52MS5UYWJsZVByb2JsZW0inwMKC0xvYWRRdWFsaXR5EhAKCHByb2R1Y2VyGAEgASgEEg0KBXRhYmxlGAIgASgJEgwKBGZpbGUYAyABKAkSEQoJbG9nX2luZGV4GAQgASgEEhgKEGZpbmlzaGVkX3VuaXhfdXMYBSABKAMSDAoEcm93cxgGIAEoBBIQCghyZWplY3RlZBgHIAEoBBIPCgdjcmVhdGVkGAggASgEEi0KB3Byb2ZpbGUYCSABKAsyHC50YWdtYS5pbmdlc3QudjEuRmlsZVByb2ZpbGUSOAoLaWRlbnRpZmllcnMYCiADKAsyIy50YWdtYS5pbmdlc3QudjEuSWRlbnRpZmllckNvdmVyYWdlEhkKEXByZXZpb3VzX3Byb2R1Y2VyGAsgASgEEhUKDXByZXZpb3VzX2ZpbGUYDCABKAkSJQoFZHJpZnQYDSADKAsyFi50YWdtYS5pbmdlc3QudjEuRHJpZnQSLQoHcmVmdXNlZBgOIAMoCzIcLnRhZ21hLmluZ2VzdC52MS5SZWZ1c2VkUm93cxISCgpzdXBwcmVzc2VkGA8gASgEIpUBCgtGaWxlUHJvZmlsZRIMCgRyb3dzGAEgASgEEi0KB3JlZnVzZWQYAiADKAsyHC50YWdtYS5pbmdlc3QudjEuUmVmdXNlZFJvd3MSLwoHY29sdW1ucxgDIAMoCzIeLnRhZ21hLmluZ2VzdC52MS5Db2x1bW5Qcm9maWxlEhgKEGNvbHVtbnNfbGVmdF9vdXQYBCABKA0iKwoLUmVmdXNlZFJvd3MSDgoGcmVhc29uGAEgASgJEgwKBHJvd3MYAiABKAQihwIKDUNvbHVtblByb2ZpbGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhUKDWlzX2lkZW50aWZpZXIYAyABKAgSDQoFbnVsbHMYBCABKAQSDwoHcmVmdXNlZBgFIAEoBBIQCghkaXN0aW5jdBgGIAEoBBIQCghpc19leGFjdBgHIAEoCBIQCgNtaW4YCCABKAlIAIgBARIQCgNtYXgYCSABKAlIAYgBARIrCgN0b3AYCiADKAsyHi50YWdtYS5pbmdlc3QudjEuRnJlcXVlbnRWYWx1ZRITCgZ1bmxpa2UYCyABKARIAogBAUIGCgRfbWluQgYKBF9tYXhCCQoHX3VubGlrZSIsCg1GcmVxdWVudFZhbHVlEg0KBXZhbHVlGAEgASgJEgwKBHJvd3MYAiABKAQiYgoSSWRlbnRpZmllckNvdmVyYWdlEgwKBHR5cGUYASABKAkSDAoEcm93cxgCIAEoBBIOCgZ1c2FibGUYAyABKAQSDwoHYmxvY2tlZBgEIAEoBBIPCgdpbnZhbGlkGAUgASgEIrkBCgVEcmlmdBIMCgRydWxlGAEgASgJEg8KB3N1YmplY3QYAiABKAkSDgoGYmVmb3JlGAMgASgJEgsKA25vdxgEIAEoCRIPCgdtZXNzYWdlGAUgASgJEjIKDWJlZm9yZV9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIvCgpub3dfZGV0YWlsGAcgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiMQoUU2V0dGxlUHJvYmxlbVJlcXVlc3QSDQoFdGFibGUYASABKAkSCgoCaWQYAiABKAkiOwoVU2V0dGxlUHJvYmxlbVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBBIPCgdzZXR0bGVkGAIgASgNIj8KCURhdGVSYW5nZRIRCglmaXJzdF9kYXkYASABKAkSEAoIbGFzdF9kYXkYAiABKAkSDQoFc2NvcGUYAyADKAkiwQEKFExpc3RSYW5nZUtleXNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEikKBXJhbmdlGAIgASgLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRISCgpwYWdlX3Rva2VuGAMgASgJEi4KB3BhcmVudHMYBCADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzEisKBGtleXMYBSADKAsyHS50YWdtYS5pbmdlc3QudjEuUGFyZW50VmFsdWVzIh4KDFBhcmVudFZhbHVlcxIOCgZ2YWx1ZXMYASADKAkiWgoVTGlzdFJhbmdlS2V5c1Jlc3BvbnNlEhAKCHJvd3NfaXBjGAEgASgMEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIWCg5oYXNfbGF0ZXJfcm93cxgDIAEoCCLEAQoLUmFuZ2VDaGFuZ2USKgoGcmFuZ2VzGAEgAygLMhoudGFnbWEuaW5nZXN0LnYxLkRhdGVSYW5nZRINCgV0b3RhbBgCIAEoBBIPCgdkZWxldGVkGAMgASgEEg0KBWFkZGVkGAQgASgEEgwKBGhlbGQYBSABKAkSDwoHbWVzc2FnZRgGIAEoCRIrCgZkZXRhaWwYByABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIOCgZwYXJlbnQYCCABKAkiJQoVQ29tcHV0ZVJvd0tleXNSZXF1ZXN0EgwKBHJvd3MYASABKAwiJgoWQ29tcHV0ZVJvd0tleXNSZXNwb25zZRIMCgRrZXlzGAEgAygJInIKEENoZWNrUm93c1JlcXVlc3QSDQoFdGFibGUYASABKAkSEAoIcm93c19pcGMYAiABKAwSCwoDa2V5GAMgAygJEhcKD29taXR0ZWRfY29sdW1ucxgEIAMoCRIXCg9zdGF0dXNfcm93c19pcGMYBSABKAwi+gEKEUNoZWNrUm93c1Jlc3BvbnNlEg8KB2VuYWJsZWQYASABKAgSEAoIaGFzX3Jvd3MYAiABKAgSFgoOc3RhdHVzX2NvbHVtbnMYAyADKAkSGQoRY29uZGl0aW9uX2NvbHVtbnMYBCADKAkSFAoMdW5jbGFzc2lmaWVkGAUgASgJEjgKE3VuY2xhc3NpZmllZF9kZXRhaWwYBiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxIUCgxsb3N0X2NvbHVtbnMYByADKAkSFQoNcmVwZWF0ZWRfcm93cxgIIAEoBBISCgp1bmNvbXBhcmVkGAkgASgJInwKFEdldExvYWRFZmZlY3RSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg0KBWxvYWRzGAIgAygEEhAKCHJvd3NfaXBjGAMgASgMEhAKCHJlcGxhY2VzGAQgASgIEhUKCGF0X2xlYXN0GAUgASgESACIAQFCCwoJX2F0X2xlYXN0IkUKFUdldExvYWRFZmZlY3RSZXNwb25zZRIsCgdmaWd1cmVzGAEgAygLMhsudGFnbWEuaW5nZXN0LnYxLkxvYWRGaWd1cmUiegoKTG9hZEZpZ3VyZRIMCgRuYW1lGAEgASgJEg0KBWV2ZW50GAIgASgJEhMKBmJlZm9yZRgDIAEoCUgAiAEBEhIKBWFmdGVyGAQgASgJSAGIAQESEQoJZXN0aW1hdGVkGAUgASgIQgkKB19iZWZvcmVCCAoGX2FmdGVyMsEECg5RdWFsaXR5U2VydmljZRJYCgtMaXN0UXVhbGl0eRIjLnRhZ21hLmluZ2VzdC52MS5MaXN0UXVhbGl0eVJlcXVlc3QaJC50YWdtYS5pbmdlc3QudjEuTGlzdFF1YWxpdHlSZXNwb25zZRJeCg1TZXR0bGVQcm9ibGVtEiUudGFnbWEuaW5nZXN0LnYxLlNldHRsZVByb2JsZW1SZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLlNldHRsZVByb2JsZW1SZXNwb25zZRJeCg1MaXN0UmFuZ2VLZXlzEiUudGFnbWEuaW5nZXN0LnYxLkxpc3RSYW5nZUtleXNSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkxpc3RSYW5nZUtleXNSZXNwb25zZRJhCg5Db21wdXRlUm93S2V5cxImLnRhZ21hLmluZ2VzdC52MS5Db21wdXRlUm93S2V5c1JlcXVlc3QaJy50YWdtYS5pbmdlc3QudjEuQ29tcHV0ZVJvd0tleXNSZXNwb25zZRJSCglDaGVja1Jvd3MSIS50YWdtYS5pbmdlc3QudjEuQ2hlY2tSb3dzUmVxdWVzdBoiLnRhZ21hLmluZ2VzdC52MS5DaGVja1Jvd3NSZXNwb25zZRJeCg1HZXRMb2FkRWZmZWN0EiUudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXF1ZXN0GiYudGFnbWEuaW5nZXN0LnYxLkdldExvYWRFZmZlY3RSZXNwb25zZUJBChNkZXYudGFnbWEuaW5nZXN0LnYxUAFaKHRhZ21hLmRldi9wcm90by90YWdtYS9pbmdlc3QvdjE7aW5nZXN0djFiBnByb3RvMw", [file_tagma_common_v1_error, file_tagma_common_v1_event_notice]);
 
 /**
  * @generated from message tagma.ingest.v1.ListQualityRequest
@@ -830,6 +830,132 @@ export const ComputeRowKeysResponseSchema: GenMessage<ComputeRowKeysResponse> = 
   messageDesc(file_tagma_ingest_v1_quality_service, 17);
 
 /**
+ * @generated from message tagma.ingest.v1.CheckRowsRequest
+ */
+export type CheckRowsRequest = Message<"tagma.ingest.v1.CheckRowsRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * At most 4,000 rows to compare with the stored ones, as in `WriteRequest.rows_ipc`, without
+   * deletions. Empty: nothing is compared.
+   *
+   * @generated from field: bytes rows_ipc = 2;
+   */
+  rowsIpc: Uint8Array;
+
+  /**
+   * For an `events` table, the columns that identify a row of the file. Empty: rows are compared
+   * in all columns.
+   *
+   * @generated from field: repeated string key = 3;
+   */
+  key: string[];
+
+  /**
+   * For a `keyed` or `reference` table, the stored columns that the file lacks. Empty: none.
+   *
+   * @generated from field: repeated string omitted_columns = 4;
+   */
+  omittedColumns: string[];
+
+  /**
+   * At most 4,000 rows with the file's distinct values of `status_columns` and
+   * `condition_columns`, as an Arrow IPC stream. Empty: statuses are not checked.
+   *
+   * @generated from field: bytes status_rows_ipc = 5;
+   */
+  statusRowsIpc: Uint8Array;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.CheckRowsRequest.
+ * Use `create(CheckRowsRequestSchema)` to create a new message.
+ */
+export const CheckRowsRequestSchema: GenMessage<CheckRowsRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 18);
+
+/**
+ * @generated from message tagma.ingest.v1.CheckRowsResponse
+ */
+export type CheckRowsResponse = Message<"tagma.ingest.v1.CheckRowsResponse"> & {
+  /**
+   * True if the cluster checks rows, which it does from feature level 9.
+   *
+   * @generated from field: bool enabled = 1;
+   */
+  enabled: boolean;
+
+  /**
+   * True if the table has received rows.
+   *
+   * @generated from field: bool has_rows = 2;
+   */
+  hasRows: boolean;
+
+  /**
+   * The columns from which business events take a status. Empty: none.
+   *
+   * @generated from field: repeated string status_columns = 3;
+   */
+  statusColumns: string[];
+
+  /**
+   * The other columns that decide whether a row belongs to such an event. Empty: none.
+   *
+   * @generated from field: repeated string condition_columns = 4;
+   */
+  conditionColumns: string[];
+
+  /**
+   * The statuses that have no class and get none by their wording, with the remedy. Empty: none.
+   *
+   * @generated from field: string unclassified = 5;
+   */
+  unclassified: string;
+
+  /**
+   * Translatable form of `unclassified`. Absent: that is empty.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic unclassified_detail = 6;
+   */
+  unclassifiedDetail?: Diagnostic | undefined;
+
+  /**
+   * Those of `omitted_columns` in which stored values would become null. Empty: none.
+   *
+   * @generated from field: repeated string lost_columns = 7;
+   */
+  lostColumns: string[];
+
+  /**
+   * Number of rows of `rows_ipc` that an `events` table already has. 0: none, or as few as can be
+   * equal by chance.
+   *
+   * @generated from field: uint64 repeated_rows = 8;
+   */
+  repeatedRows: bigint;
+
+  /**
+   * Why `rows_ipc` was not compared with the table. Empty: it was, or it is empty.
+   *
+   * @generated from field: string uncompared = 9;
+   */
+  uncompared: string;
+};
+
+/**
+ * Describes the message tagma.ingest.v1.CheckRowsResponse.
+ * Use `create(CheckRowsResponseSchema)` to create a new message.
+ */
+export const CheckRowsResponseSchema: GenMessage<CheckRowsResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_ingest_v1_quality_service, 19);
+
+/**
  * @generated from message tagma.ingest.v1.GetLoadEffectRequest
  */
 export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest"> & {
@@ -875,7 +1001,7 @@ export type GetLoadEffectRequest = Message<"tagma.ingest.v1.GetLoadEffectRequest
  * Use `create(GetLoadEffectRequestSchema)` to create a new message.
  */
 export const GetLoadEffectRequestSchema: GenMessage<GetLoadEffectRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 18);
+  messageDesc(file_tagma_ingest_v1_quality_service, 20);
 
 /**
  * @generated from message tagma.ingest.v1.GetLoadEffectResponse
@@ -894,7 +1020,7 @@ export type GetLoadEffectResponse = Message<"tagma.ingest.v1.GetLoadEffectRespon
  * Use `create(GetLoadEffectResponseSchema)` to create a new message.
  */
 export const GetLoadEffectResponseSchema: GenMessage<GetLoadEffectResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 19);
+  messageDesc(file_tagma_ingest_v1_quality_service, 21);
 
 /**
  * One figure before and after a load.
@@ -944,7 +1070,7 @@ export type LoadFigure = Message<"tagma.ingest.v1.LoadFigure"> & {
  * Use `create(LoadFigureSchema)` to create a new message.
  */
 export const LoadFigureSchema: GenMessage<LoadFigure> = /*@__PURE__*/
-  messageDesc(file_tagma_ingest_v1_quality_service, 20);
+  messageDesc(file_tagma_ingest_v1_quality_service, 22);
 
 /**
  * Reports the data quality of loaded files: column statistics, rejected rows, and drift from the
@@ -994,6 +1120,17 @@ export const QualityService: GenService<{
     methodKind: "unary";
     input: typeof ComputeRowKeysRequestSchema;
     output: typeof ComputeRowKeysResponseSchema;
+  },
+  /**
+   * Checks a sample of a file before it is loaded, for rows that would make figures wrong. A first
+   * call without rows returns what to sample. Changes nothing.
+   *
+   * @generated from rpc tagma.ingest.v1.QualityService.CheckRows
+   */
+  checkRows: {
+    methodKind: "unary";
+    input: typeof CheckRowsRequestSchema;
+    output: typeof CheckRowsResponseSchema;
   },
   /**
    * Returns figures before and after finished loads, or estimates them for rows that are not loaded

@@ -208,8 +208,8 @@ export type UploadReport = Message<"tagma.ingest.v1.UploadReport"> & {
   replacement?: ReplaceTableResponse | undefined;
 
   /**
-   * Rows of the file that an `events` table already had, and now counts twice. Absent: none were
-   * found.
+   * Rows of the file that an `events` table already had, and now counts twice. Only a load with
+   * `UploadTarget.append` adds such rows. Absent: none were found.
    *
    * @generated from field: tagma.ingest.v1.DuplicateRows duplicates = 10;
    */
@@ -340,7 +340,7 @@ export type DuplicateRows = Message<"tagma.ingest.v1.DuplicateRows"> & {
   rows: bigint;
 
   /**
-   * True if `rows` is estimated from a sample of the people.
+   * True if `rows` is estimated from a sample.
    *
    * @generated from field: bool estimated = 2;
    */

@@ -1,0 +1,126 @@
+//! Checks a sample of a file before it is loaded. A loader holds the file if the sample has an
+//! unclassified status, would remove stored values, or repeats stored rows.
+
+use std::time::Duration;
+
+use arrow::array::RecordBatch;
+use bytes::Bytes;
+use tagma_cells::RowLimit;
+use tagma_core::{
+    ErrorKind, Message,
+    catalog::SAFE_DEFAULTS_LEVEL,
+    schema::{Name, TableKind, TableSchema},
+};
+use tagma_load::CHECKED_ROWS_MAX;
+use tokio::time::timeout;
+
+use super::{
+    statuses::{StatusColumns, unclassified},
+    stored_matches::{lost_columns, repeated_rows},
+};
+use crate::{
+    error::{Error, Result},
+    service::{
+        Context,
+        read::point::{ReadPoint, ReadRequest},
+    },
+};
+
+/// The time that each check may add to the load of a file.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A sample of a file, as in `CheckRowsRequest`.
+pub(crate) struct RowSample {
+    pub(crate) rows_ipc: Bytes,
+    pub(crate) key: Vec<Name>,
+    pub(crate) omitted_columns: Vec<Name>,
+    pub(crate) status_rows_ipc: Bytes,
+}
+
+/// What is checked for a table, and what is wrong with a sample, as in `CheckRowsResponse`.
+#[derive(Default)]
+pub(crate) struct RowVerdict {
+    pub(crate) is_enabled: bool,
+    pub(crate) has_rows: bool,
+    pub(crate) columns: StatusColumns,
+    pub(crate) unclassified: Option<Message>,
+    pub(crate) lost_columns: Vec<Name>,
+    pub(crate) repeated_rows: u64,
+    pub(crate) uncompared: Option<String>,
+}
+
+/// A check that fails or is too slow holds nothing: the table's check covers the rows afterwards.
+///
+/// # Errors
+/// NotFound for an unknown table; Invalid for a malformed or long sample.
+#[tagma_macros::boxed]
+pub(crate) async fn check_rows(
+    context: &Context,
+    name: &Name,
+    sample: RowSample,
+) -> Result<RowVerdict> {
+    let catalog = context.catalog();
+    let table = catalog.table_at(name.as_str(), catalog.applied);
+    let table = table.ok_or_else(|| Error::unknown("table", name.as_str(), None))?;
+    if catalog.level < SAFE_DEFAULTS_LEVEL {
+        return Ok(RowVerdict::default());
+    }
+    let mut verdict = RowVerdict {
+        is_enabled: true,
+        has_rows: catalog.rows_of(name).rows > 0,
+        columns: StatusColumns::of(&catalog, table),
+        ..RowVerdict::default()
+    };
+    if let Some(rows) = decode(table, sample.status_rows_ipc)? {
+        match limited(unclassified(context, table, &rows)).await {
+            Ok(found) => verdict.unclassified = found,
+            // The message may quote values of the rows.
+            Err(error) => tracing::info!(table = %name, kind = ?error.kind(), "statuses unchecked"),
+        }
+    }
+    let Some(rows) = decode(table, sample.rows_ipc)? else {
+        return Ok(verdict);
+    };
+    let compared = if table.kind == TableKind::Events {
+        let repeated = limited(repeated_rows(context, table, &rows, &sample.key)).await;
+        repeated.map(|count| verdict.repeated_rows = count)
+    } else {
+        let lost = limited(lost_columns(context, table, &rows, sample.omitted_columns)).await;
+        lost.map(|columns| verdict.lost_columns = columns)
+    };
+    verdict.uncompared = compared.err().map(|error| error.to_string());
+    Ok(verdict)
+}
+
+/// A snapshot with everything that is committed, such as the previous file of the same command.
+pub(super) async fn latest_point(context: &Context) -> Result<ReadPoint> {
+    let read = ReadRequest {
+        linearizable: true,
+        ..ReadRequest::default()
+    };
+    ReadPoint::resolve(context, &read).await
+}
+
+async fn limited<T>(check: impl Future<Output = Result<T>>) -> Result<T> {
+    let seconds = CHECK_TIMEOUT.as_secs();
+    let slow = |_| {
+        Error::new(
+            ErrorKind::Timeout,
+            format!("the check took over {seconds} s"),
+        )
+    };
+    timeout(CHECK_TIMEOUT, check).await.map_err(slow)?
+}
+
+/// `None` if `ipc` is empty.
+fn decode(table: &TableSchema, ipc: Bytes) -> Result<Option<RecordBatch>> {
+    if ipc.is_empty() {
+        return Ok(None);
+    }
+    let rows = RowLimit::of_estimate(table.columns.len()).read(ipc)?;
+    if rows.num_rows() > CHECKED_ROWS_MAX {
+        let message = format!("a sample can have at most {CHECKED_ROWS_MAX} rows");
+        return Err(Error::new(ErrorKind::Invalid, message));
+    }
+    Ok(Some(rows))
+}
