@@ -102,7 +102,10 @@ test.each(languages)("a stale tag says so wherever it is used (%s)", async (lang
   const { server, sell, apply } = await shop();
   const [words, detail] = [useTagsT.in(language), useDetailT.in(language)];
   const aggregate = { table: "orders", function: "count" };
-  await apply({ tag: "bought", aggregate }, { segment: "again", expr: "bought > 1" });
+  await apply(
+    { tag: "bought", aggregate, refresh: "manual" },
+    { segment: "again", expr: "bought > 1" },
+  );
   await cliOf(server, "tag", "run");
   await sell([`c1,${day(1)},1,10.50,paid`]);
   const people = { expr: "segment('again')" };

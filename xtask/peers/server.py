@@ -171,7 +171,11 @@ class Server:
         return seconds
 
     def define(self, tags: dict[str, str]) -> None:
-        documents = (f"tag: {name}\nhistory: 1\n{body}\n" for name, body in tags.items())
+        """Defines tags that run only on request, so that no refresh disturbs a measurement."""
+        documents = []
+        for name, body in tags.items():
+            refresh = "" if "live:" in body or "refresh:" in body else "refresh: manual\n"
+            documents.append(f"tag: {name}\nhistory: 1\n{refresh}{body}\n")
         self.apply("---\n".join(documents))
 
     def apply(self, documents: str) -> None:

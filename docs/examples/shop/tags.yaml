@@ -12,7 +12,6 @@ source: members.city
 tag: spend
 kind: decimal(18,2)
 sql: SELECT oneid, sum(net_amount) AS value FROM purchase GROUP BY oneid
-refresh: on_load
 tests:
   - range: {min: 0}
 ---

@@ -307,29 +307,28 @@ async fn scoped_results_equal_the_intersection() -> Result<()> {
 }
 
 #[test]
-fn a_scope_on_a_tag_that_runs_only_on_request_warns() -> Result<()> {
+fn a_scope_follows_the_data_of_its_tag() -> Result<()> {
     const DEFINITIONS: &str = "
 identifier: member
 ---
-{table: members, kind: attributes, identifiers: {member: id}, columns: {store: text, city: text}}
+{table: members, kind: attributes, identifiers: {member: id}, columns: {store: text}}
 ---
 {tag: store, kind: category, source: members.store}
----
-{tag: city, kind: category, source: members.city, refresh: on_load}
----
-{segment: north, expr: store = 'north'}
 ";
     let store = Store::empty(&[])?;
     let file = store.file("all.yaml", DEFINITIONS)?;
     store.admin.ask(&["apply", "-f", &file])?;
-    let warnings = |name: &str, scope: &str| -> Result<Value> {
-        let create = ["token", "create", name, "--role=marketer", "--scope", scope];
-        Ok(store.admin.ask(&create)?["warnings"].take())
+    let load = |rows: &str| -> Result<Value> {
+        let file = store.file("members.csv", &format!("id,store\n{rows}"))?;
+        store.admin.ask(&["load", &file, "--table", "members"])
     };
     load("ann,north\nbo,north\n")?;
-    let north = store.session(&["--role=marketer", "--scope=store = 'north'"])?;
-    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 2);
+    let scope = "--scope=store = 'north'";
+    let create = ["token", "create", "north", "--role=marketer", scope];
+    let created = store.admin.ask(&create)?;
+    let north = store.admin.with_token(created["secret"].as_str());
+    assert_eq!(north.count("TRUE")?, 2);
     load("ann,north\nbo,south\n")?;
-    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 1);
+    assert_eq!(north.count("TRUE")?, 1);
     Ok(())
 }

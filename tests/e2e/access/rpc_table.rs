@@ -88,8 +88,7 @@ List | define_segments | | WriteList DeleteList
 List | define_segments count | | FreezeSegment
 Lookalike | count | Lookalike |
 Lookalike | define_segments count | | SaveLookalike
-ManualTag | | AwaitRefresh |
-Tag | browse | ListManualTags |
+ManualTag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
 Model | count | GetModel ReviewPredictions |
 Model | lookup | ExplainScore |
@@ -131,6 +130,7 @@ Slot | browse count | PreviewSlot |
 Slot | lookup | ExplainSlots |
 Slot | deliver | GetSlotReport | SaveSlot DeleteSlot
 Sql | sql | Query Describe GetAccessRevision |
+Tag | | AwaitRefresh |
 Tag | browse | List Show ListRuns |
 Tag | define_tags | | Run CancelRun Rollback Delete
 TagHealth | browse count | ListHealth |

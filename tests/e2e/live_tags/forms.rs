@@ -242,13 +242,9 @@ fn a_new_version_of_an_input_is_followed(shop: &Shop) -> Result<()> {
     let gold = "tag: gold\nkind: bool\nlive: true\n\
                 rules: [{when: \"run_grade = 'gold'\", value: true}]\n";
     fs::write(&path, gold)?;
-    let applied = shop.server.client().ask(&["apply", "-f", &path])?;
-    let warning = "reads tags that change only when they run: `run_grade`";
-    assert!(applied.to_string().contains(warning), "{applied}");
+    shop.server.client().ask(&["apply", "-f", &path])?;
     is_live(shop.server.client(), "gold")?;
     shop.load("members", "who,grade\ndan,gold\n")?;
-    assert_eq!(shop.count("gold")?, 1);
-    shop.ask("tag run run_grade")?;
     assert_eq!(shop.count("gold")?, 2);
     wait_until("the leader has run the reader", || {
         let tag = shop.tag("gold")?;

@@ -8,6 +8,7 @@ use super::shop::Shop;
 
 const SPENT: &str = "
 tag: spent
+refresh: manual
 kind: int
 sql: SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders GROUP BY oneid
 ";

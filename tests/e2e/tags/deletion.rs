@@ -27,6 +27,7 @@ sections: [{heading: All, tags: [spent]}]
 
 const OTHER: &str = "
 tag: spent
+refresh: manual
 kind: category
 sql: SELECT oneid, max(item) AS value FROM orders GROUP BY oneid
 ";

@@ -1,8 +1,8 @@
-//! Tags with `refresh: on_load` follow loads, merges and undos, and stale tags say so.
+//! Tags follow loads, merges and undos, and stale tags say so.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tagma_tests::harness::wait_until;
+use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
 
@@ -69,9 +69,10 @@ fn tags_follow_their_data() -> Result<()> {
     assert_eq!(stale(&shop)?, "capped: data, item: data");
     assert_eq!(high(&shop)?, 1);
     let warned = count(&shop, "capped > 0 AND item IS NOT NULL")?;
-    let warning = "tag `capped` is out of date and could not be refreshed: see `tagma tag show \
+    let warning = "tag `capped` is out of date and is not being refreshed: see `tagma tag show \
                    capped`";
-    let outdated = "tag `item` is out of date: run `tagma tag run`, or set `refresh: on_load`";
+    let outdated =
+        "tag `item` is out of date and is not being refreshed: see `tagma tag show item`";
     assert_eq!(
         (&warned["count"], &warned["warnings"]),
         (&json!(2), &json!([warning, outdated]))
@@ -111,6 +112,87 @@ fn tags_follow_their_data() -> Result<()> {
         .ask(&["tgi", "--in", "tier = 'high'"])?
         .to_string();
     ensure!(tgi.contains("spent") && !tgi.contains("item"), "{tgi}");
+    Ok(())
+}
+
+const WITHOUT_SETTINGS: &str = "
+{tag: spent, aggregate: {table: orders, function: sum, column: amount}}
+---
+{tag: tier, kind: category, rules: [{when: spent >= 100, value: high}]}
+---
+tag: runs
+kind: int
+sql: SELECT oneid, coalesce(runs, 0) + 1 AS value FROM people
+";
+
+#[test]
+fn queries_and_runs_of_the_command_line_see_refreshed_tags() -> Result<()> {
+    let mut shop = Shop::start("")?;
+    sell(&mut shop, &["a,2026-01-01,soap,40", "b,2026-01-01,tea,160"])?;
+    shop.apply(WITHOUT_SETTINGS)?;
+    assert_eq!(shop.client().count("tier = 'high'")?, 1);
+    assert_eq!(shop.show("tier")?["tag"]["refresh"], "on_load");
+
+    sell(&mut shop, &["a,2026-01-02,soap,70"])?;
+    let sql = ["sql", "SELECT min(spent) AS least FROM people"];
+    assert_eq!(shop.client().ask(&sql)?["rows"][0]["least"], 110);
+
+    sell(&mut shop, &["c,2026-01-03,gold,500"])?;
+    shop.client().ask(&["tag", "run", "spent"])?;
+    let counted = shop
+        .client()
+        .ask(&["count", "tier = 'high'", "--no-wait"])?;
+    assert_eq!(counted["count"], 3);
+    assert_eq!(counted["warnings"], Value::Null);
+
+    // Each run of this tag counts, so only a request starts one.
+    assert_eq!(shop.client().count("runs > 0")?, 0);
+    assert_eq!(shop.show("runs")?["tag"]["refresh"], "manual");
+    Ok(())
+}
+
+#[test]
+fn sends_syncs_and_exports_cover_the_rows_before_them() -> Result<()> {
+    let files = tempfile::tempdir()?;
+    let directory = files.path().to_string_lossy();
+    let server = Server::start_with(&["--shards", "1", "--channel-file-roots", &directory])?;
+    let mut shop = Shop::over(server, WITHOUT_SETTINGS)?;
+    shop.apply(&format!(
+        "{{channel: box, kind: sandbox}}\n---\n\
+         {{channel: out, kind: files, settings: {{location: '{directory}/sets'}}}}\n---\n\
+         {{export: lake, destination: {{location: '{directory}/lake'}}, tags: [spent]}}"
+    ))?;
+    sell(&mut shop, &["a,2026-01-01,soap,40", "b,2026-01-01,tea,60"])?;
+    shop.client().ask(&["tag", "run"])?;
+    let is_current =
+        |shop: &Shop| -> Result<bool> { Ok(shop.show("spent")?["tag"]["stale"].is_null()) };
+
+    // Only the message reads the tag.
+    sell(&mut shop, &["b,2026-01-02,gold,500"])?;
+    let content = "--content=text=You have spent {{ spent }}";
+    let send = ["deliver", "TRUE", "--channel=box", content, "--wait"];
+    shop.client().ask(&send)?;
+    assert!(is_current(&shop)?);
+
+    sell(&mut shop, &["c,2026-01-03,gold,500"])?;
+    let sync = [
+        "deliver",
+        "tier = 'high'",
+        "--channel=out",
+        "--set=high",
+        "--wait",
+    ];
+    let synced = shop.client().ask(&sync)?;
+    assert_eq!(synced["sync"]["members"], 2, "{synced}");
+
+    sell(&mut shop, &["d,2026-01-04,gold,500"])?;
+    shop.client().ask(&["export", "run", "lake"])?;
+    assert!(is_current(&shop)?);
+
+    sell(&mut shop, &["e,2026-01-05,gold,500"])?;
+    let out = format!("--out={directory}/high.csv");
+    let written = shop.client().ask(&["members", "tier = 'high'", &out])?;
+    assert_eq!(written["count"], 4);
     Ok(())
 }
 

@@ -11,22 +11,27 @@ key: [item]
 columns: {item: text, price: int}
 ---
 tag: spent
+refresh: manual
 kind: int
 sql: SELECT oneid, CAST(sum(amount) AS BIGINT) AS value FROM orders GROUP BY oneid
 ---
 tag: listed
+refresh: manual
 kind: int
 sql: SELECT oneid, max(price) AS value FROM orders JOIN prices USING (item) GROUP BY oneid
 ---
 tag: past
+refresh: manual
 kind: int
 sql: SELECT oneid, count(*) AS value FROM orders WHERE at < now() GROUP BY oneid
 ---
 tag: big
+refresh: manual
 kind: bool
 rules: [{when: spent > 5, value: true}]
 ---
 tag: known
+refresh: manual
 kind: bool
 sql: SELECT oneid, true AS value FROM people
 ";
@@ -75,7 +80,7 @@ fn unchanged_tags_are_skipped() -> Result<()> {
     let load = ["load", &prices.to_string_lossy(), "--table", "prices"];
     shop.client().ask(&load)?;
     run(&shop, &[], "listed past")?;
-    shop.apply("tag: big\nkind: bool\nrules: [{when: spent > 8, value: true}]\n")?;
+    shop.apply("{tag: big, refresh: manual, kind: bool, rules: [{when: spent > 8, value: true}]}")?;
     run(&shop, &[], "big past")?;
     shop.client()
         .ask(&["tag", "rollback", "spent", "--version", "1"])?;

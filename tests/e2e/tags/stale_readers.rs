@@ -8,6 +8,7 @@ use super::shop::Shop;
 
 const DEFINITIONS: &str = "
 tag: spent
+refresh: manual
 aggregate: {table: orders, function: sum, column: amount}
 ---
 tag: nightly
@@ -28,7 +29,8 @@ start: {event: {table: orders}}
 steps: [{send: {channel: box, content: {text: Your offer}}}]
 ";
 
-const OUTDATED: &str = "tag `spent` is out of date: run `tagma tag run`, or set `refresh: on_load`";
+const OUTDATED: &str =
+    "tag `spent` is out of date and is not being refreshed: see `tagma tag show spent`";
 
 #[test]
 fn every_reader_warns_of_a_stale_tag() -> Result<()> {

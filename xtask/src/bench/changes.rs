@@ -46,10 +46,12 @@ const MEMBERS_TABLE: &str = "identifiers: {crm_id: crm_id}
 columns: {card: text, city: text, points: int}
 ---
 tag: points
+refresh: manual
 kind: int
 sql: SELECT oneid, sum(points) AS value FROM members GROUP BY oneid
 ---
 tag: city
+refresh: manual
 kind: category
 sql: SELECT oneid, max(city) AS value FROM members GROUP BY oneid
 ";

@@ -164,7 +164,7 @@ function useMethodFacts({
 function SettingFacts({ document }: { document: TagDocument }) {
   const [t, words, common, { f, language }] = [useT(), useTagsT(), useCommon(), useVocabulary()];
   const { display = {}, tests = [], level = "derived", sensitivity = "internal" } = document;
-  const hasTiming = document.schedule || document.live || document.refresh;
+  const hasTiming = Boolean(document.schedule || document.live || document.refresh);
   const items = [
     { label: common("name"), value: f.list(Object.values(display)) },
     {
@@ -175,10 +175,7 @@ function SettingFacts({ document }: { document: TagDocument }) {
     { label: words("owner"), value: document.owner },
     { label: words("level"), value: levelName(words, level) },
     { label: words("sensitivity"), value: sensitivityName(words, sensitivity) },
-    {
-      label: t("schedule"),
-      value: hasTiming ? scheduleWords(t, localeOf(language), document) : undefined,
-    },
+    hasTiming && { label: t("schedule"), value: scheduleWords(t, localeOf(language), document) },
     { label: t("tests"), value: f.list(tests.map((test) => testWords(t, words, f, test))) },
   ];
   return <Facts items={items} />;

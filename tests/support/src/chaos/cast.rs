@@ -69,10 +69,10 @@ impl Cast {
                 TagKind::Bool => format!("bool_or({column}) AS value FROM actors GROUP BY oneid"),
                 _ => format!("max({column}) AS value FROM actors GROUP BY oneid"),
             };
-            format!("tag: {name}\nkind: '{kind}'\nsql: 'SELECT oneid, {value}'\n")
+            format!("tag: {name}\nrefresh: manual\nkind: '{kind}'\nsql: 'SELECT oneid, {value}'\n")
         });
         let member = format!(
-            "tag: {MEMBER}\nkind: int\n\
+            "tag: {MEMBER}\nrefresh: manual\nkind: int\n\
              sql: SELECT oneid, count(*) AS value FROM actors GROUP BY oneid\n"
         );
         let documents: Vec<String> = [table, member].into_iter().chain(tags).collect();

@@ -22,10 +22,12 @@ normalize: none
 priority: 1
 ---
 tag: visits_one
+refresh: manual
 kind: int
 sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 ---
 tag: visits_two
+refresh: manual
 kind: int
 sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 ";

@@ -71,7 +71,7 @@ pub(super) fn documents() -> String {
         let _infallible = writeln!(columns, "  {tag}: {column}");
         let _infallible = writeln!(
             documents,
-            "---\ntag: {tag}\nkind: {kind}\nsource: {TABLE}.{tag}"
+            "---\ntag: {tag}\nrefresh: manual\nkind: {kind}\nsource: {TABLE}.{tag}"
         );
     }
     format!(
