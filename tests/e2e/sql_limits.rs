@@ -49,10 +49,10 @@ fn with_little() -> Result<Server> {
     define(server.client(), server.folder())?;
     let long = |letter: &str| format!("replace(city, 'h', '{}')", letter.repeat(5_000));
     let tags = format!(
-        "tag: far\nkind: int\nlevel: base\n\
+        "tag: far\nkind: int\nlevel: base\nrefresh: manual\n\
          sql: SELECT oneid, max(levenshtein({}, {})) AS value FROM orders GROUP BY oneid\n\
          ---\n\
-         tag: pairs\nkind: int\nlevel: base\n\
+         tag: pairs\nkind: int\nlevel: base\nrefresh: manual\n\
          sql: SELECT a.oneid, count(*) AS value FROM orders a, \
          (SELECT 1 AS one FROM orders b, orders c, orders d) AS others GROUP BY a.oneid\n",
         long("x"),

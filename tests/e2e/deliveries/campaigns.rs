@@ -122,7 +122,8 @@ pub(super) fn rows(header: &str, customers: Range<usize>, rest: &str) -> String 
 fn waves_are_held(shop: &Shop) -> Result<()> {
     let define = |below: u32| {
         shop.apply(&format!(
-            "tag: member\nkind: bool\nsql: SELECT oneid, n < {below} AS value FROM customers"
+            "tag: member\nkind: bool\nrefresh: manual\n\
+             sql: SELECT oneid, n < {below} AS value FROM customers"
         ))?;
         shop.run("tag run member", &[])
     };
@@ -160,7 +161,11 @@ fn waves_are_held(shop: &Shop) -> Result<()> {
     assert_eq!(held["cause"], "undo");
     shop.run("campaign admit welcome --people 30", &[])?;
     progress(shop, "welcome", 50, 0)?;
-    shop.run("campaign end welcome", &[]).map(drop)
+    shop.run("campaign end welcome", &[])?;
+    // The next parts select people by their original numbers.
+    let numbers = Vec::from_iter((50..520).map(|n| format!("M{n},{n}\n")));
+    shop.load("customers", &format!("member_no,n\n{}", numbers.concat()))?;
+    Ok(())
 }
 
 fn a_dated_goal_counts_later_rows_of_the_same_day(shop: &Shop) -> Result<()> {

@@ -26,6 +26,7 @@ pub(super) const EVENTS: [&str; 4] = ["view", "cart", "it's", "支付"];
 
 const DEFINITIONS: &str = "
 tag: stage
+refresh: manual
 kind: category
 sql: SELECT oneid, max(name) AS value FROM events WHERE ts >= now() GROUP BY oneid
 ---

@@ -46,6 +46,7 @@ identifiers: {device: device}
 columns: {note: text}
 ---
 tag: spent
+refresh: manual
 kind: int
 sql: SELECT oneid, sum(amount) AS value FROM visits GROUP BY oneid
 ---

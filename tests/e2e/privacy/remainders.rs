@@ -32,7 +32,7 @@ fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()>
         let expr = format!("EXISTS (SELECT 1 FROM visits WHERE note = '{text}' OR amount = 4)");
         format!("---\nsegment: {name}\nexpr: {expr}\n")
     };
-    let tag = "tag: last_note\nkind: text\non_missing: keep_last\n\
+    let tag = "tag: last_note\nkind: text\nrefresh: manual\non_missing: keep_last\n\
                sql: SELECT oneid, max(note) AS value FROM visits GROUP BY oneid\n";
     let quoting = ["edited", "deleted", "current"].map(|name| segment(name, &gone));
     apply(&server, &format!("{tag}{}", quoting.concat()))?;
@@ -73,8 +73,9 @@ fn a_purge_leaves_nothing_in_kept_values_and_earlier_definitions() -> Result<()>
 fn expired_values_leave_load_statistics_and_earlier_tag_versions() -> Result<()> {
     let server = start()?;
     let client = server.client();
-    let tags = "{tag: card, kind: text, source: cards.note}\n---\n\
-                {tag: pinned, kind: bool, sql: 'SELECT oneid, true AS value FROM cards'}";
+    let tags = "{tag: card, refresh: manual, kind: text, source: cards.note}\n---\n\
+                {tag: pinned, refresh: manual, kind: bool, \
+                sql: 'SELECT oneid, true AS value FROM cards'}";
     apply(&server, tags)?;
     let describes = |table: &str, label: &str| {
         let shown = run(client, &format!("table show {table}"))?.to_string();
@@ -270,5 +271,29 @@ fn an_erasure_of_many_people_searches_every_table_and_the_trash() -> Result<()> 
     assert_eq!(names("unsearched_table"), BTreeSet::new());
     let cards = format!("cards_deleted_at_{}", deleted["index"]);
     assert_eq!(names("mention"), BTreeSet::from([cards.as_str(), "till"]));
+    Ok(())
+}
+
+#[test]
+fn the_latest_date_of_a_load_holds_an_older_list_until_it_expires() -> Result<()> {
+    let server = start()?;
+    let client = server.client();
+    let table = "{table: members, kind: attributes, identifiers: {member: member}, time: day, \
+                 next_file: complete, max_age: 90d, columns: {day: date}}";
+    apply(&server, table)?;
+    let day = |age: i64| (Utc::now() - Duration::days(age)).date_naive().to_string();
+    let [expired, older, latest] = [400, 30, 10].map(day);
+    let list = |last: &str| [format!("a,{expired}"), format!("b,{last}")];
+    load(&server, "members", "member,day", &list(&latest))?;
+    let shown_dates = || {
+        let shown = run(client, "table show members")?.to_string();
+        anyhow::Ok([&expired, &latest].map(|date| shown.contains(date.as_str())))
+    };
+    assert_eq!(shown_dates()?, [false, true]);
+    let held = load(&server, "members", "member,day", &list(&older));
+    let held = format!("{:#}", held.err().context("it is not held")?);
+    assert!(held.contains("looks like an older export"), "{held}");
+    run(client, "max-age table members 5d --yes")?;
+    assert_eq!(shown_dates()?, [false, false]);
     Ok(())
 }

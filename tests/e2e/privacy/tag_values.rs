@@ -10,15 +10,16 @@ use tagma_tests::harness::{Server, wait_until};
 use super::decode::{find_markers, marker};
 
 const TAGS: &str = "
-{tag: n, kind: int, source: members.n, history: 5}
+{tag: n, refresh: manual, kind: int, source: members.n, history: 5}
 ---
-{tag: city, kind: category, source: members.city, history: 5}
+{tag: city, refresh: manual, kind: category, source: members.city, history: 5}
 ---
-{tag: note, kind: text, source: members.note, history: 5}
+{tag: note, refresh: manual, kind: text, source: members.note, history: 5}
 ---
-{tag: likes, kind: set, sql: 'SELECT oneid, city AS value FROM members'}
+{tag: likes, refresh: manual, kind: set, sql: 'SELECT oneid, city AS value FROM members'}
 ---
 tag: place
+refresh: manual
 kind: int
 sql: SELECT oneid, rank() OVER (ORDER BY n DESC) AS value FROM members
 ---
@@ -28,6 +29,7 @@ live: true
 sql: SELECT oneid, last_value(item ORDER BY ts) AS value FROM orders GROUP BY oneid
 ---
 tag: checked
+refresh: manual
 kind: category
 source: members.city
 tests: [{accepted: [north, south]}]

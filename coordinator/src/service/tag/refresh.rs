@@ -69,7 +69,7 @@ impl TagService {
         drop(timeout(REFRESH_END_TIMEOUT, ended).await);
     }
 
-    /// Waits for the published tags that refresh because they read those of a run that began at
+    /// Waits for the tags that refresh because they read those of a run that began at
     /// `since`. Returns the index that has them all, and a warning for each that stays stale.
     #[tagma_macros::boxed]
     pub(crate) async fn refresh_readers(
@@ -85,10 +85,7 @@ impl TagService {
         let published = BTreeSet::from_iter(published.map(|tag| tag.name.clone()));
         let graph = tag_graph(&self.context, &catalog).await;
         let mut readers = Vec::from_iter(graph.readers_of(&published));
-        readers.retain(|tag| {
-            catalog.version_at(tag.as_str(), catalog.applied).is_some()
-                && run.failures.iter().all(|(failed, _)| failed != tag)
-        });
+        readers.retain(|tag| run.failures.iter().all(|(failed, _)| failed != tag));
         let read = PlannedRead {
             exprs: Vec::new(),
             tags: readers,

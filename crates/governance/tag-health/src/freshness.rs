@@ -160,14 +160,18 @@ impl<'a> Freshness<'a> {
         let inputs = || node.tags.iter().filter_map(|input| self.tags.get(input));
         let (attempt, pending) = self.pending(tag, node, version);
         let has_due_input = inputs().any(|input| input.is_due);
+        // Values from a tag that has never run would be wrong, and not merely old.
+        let lacks_input = attempt.is_none() && inputs().any(TagStatus::is_idle_without_run);
         let is_due = match node.role {
             _ if node.follows_events && pending.events => true,
             RefreshRole::None => false,
             RefreshRole::Leads => has_due_input || pending.cause().is_some(),
+            RefreshRole::Implicit if lacks_input => false,
             RefreshRole::Implicit => has_due_input || self.is_changed(tag, node, attempt, &pending),
             RefreshRole::Follows => version.is_some() && (has_due_input || pending.refreshed_input),
         };
         let is_behind = pending.cause().is_some() || inputs().any(|input| input.is_deferred);
+        let is_implicit = node.role == RefreshRole::Implicit;
         let cause = match version {
             None => is_due.then_some(StaleCause::Definition),
             Some(version) => {
@@ -186,7 +190,7 @@ impl<'a> Freshness<'a> {
             attempt,
             pending,
             is_due,
-            is_deferred: node.role == RefreshRole::Implicit && is_behind && !is_due,
+            is_deferred: is_implicit && is_behind && !is_due && !lacks_input,
             is_running: self.running.contains(&tag.name),
         }
     }
@@ -316,6 +320,12 @@ pub(crate) fn last_edit(catalog: &Catalog, tag: &Name) -> LogIndex {
     let state = catalog.tags.get(tag);
     let last = state.and_then(|state| state.definitions.iter().next_back());
     last.map_or(LogIndex::ZERO, |(index, _)| index)
+}
+
+impl TagStatus {
+    fn is_idle_without_run(&self) -> bool {
+        self.attempt.is_none() && !self.is_due && !self.is_deferred
+    }
 }
 
 impl Changes {

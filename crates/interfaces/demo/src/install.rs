@@ -49,10 +49,9 @@ pub(crate) const DEFINITIONS: &[(&str, &str)] = example_files![
     "templates.yaml",
 ];
 
-/// A file of the example's tags, with `refresh: on_load` in each. The example lacks that key,
-/// because the leader would repeat each run with a past `as_of` for the current day.
-pub(crate) fn with_refresh_on_load(tags: &str) -> String {
-    tags.replace("\nkind: ", "\nrefresh: on_load\nkind: ")
+/// A file of the example's tags, with this value of `refresh` in each.
+pub(crate) fn with_refresh(tags: &str, refresh: &str) -> String {
+    tags.replace("\nkind: ", &format!("\nrefresh: {refresh}\nkind: "))
 }
 
 /// Checks that the demo would not be mixed with other data.

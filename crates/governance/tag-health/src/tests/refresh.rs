@@ -419,6 +419,7 @@ fn a_tag_without_a_setting_follows_its_data_unless_each_run_counts() {
     leader.define("ping", "orders pong", "");
     leader.define("pong", "ping", "");
     leader.define("frozen", "spent", "refresh: manual");
+    leader.define("waiting", "frozen", "");
     leader.define("nightly", "orders", "schedule: 0 3 * * *");
     assert_eq!(leader.pass(9), NONE, "a pipeline may start its own run");
     assert_eq!(leader.pass(60), ["spent tier"]);

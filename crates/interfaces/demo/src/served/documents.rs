@@ -8,7 +8,7 @@ use tagma_proto::pb::{
     slot::v1::{ListSlotsRequest, SaveSlotRequest},
 };
 
-use crate::install::{DEFINITIONS, apply, with_refresh_on_load};
+use crate::install::{DEFINITIONS, apply, with_refresh};
 
 const NAMES: &str = include_str!("../../templates/clinic/names.yaml");
 const NEGLECTED_TAGS: &str = include_str!("../../served/neglected_tags.yaml");
@@ -35,7 +35,8 @@ pub(super) const LIVE_TAGS: [&str; 4] = [
 pub(crate) async fn define(connection: &Connection, today: i32) -> Result<(), Failure> {
     let mut files =
         example(|name| matches!(name, "identifiers.yaml" | "tables.yaml" | "events.yaml"));
-    files.extend(tag_files());
+    // A refresh would put a version for today between those of the past weeks.
+    files.extend(tag_files("manual"));
     files.push(neglected_tags(today));
     apply(connection, files).await?;
     for file in example(|name| name == "segments.yaml") {
@@ -108,9 +109,8 @@ pub(super) fn live_tag_files() -> Vec<SourceFile> {
 
 /// The tags with `refresh: on_load` or `live: true`.
 pub(super) fn refreshing_tag_files() -> Vec<SourceFile> {
-    let mut files = tag_files();
+    let mut files = tag_files("on_load");
     for file in &mut files {
-        file.text = with_refresh_on_load(&file.text);
         for tag in LIVE_TAGS {
             let refreshing = format!("tag: {tag}\nrefresh: on_load");
             let live = format!("tag: {tag}\nlive: true");
@@ -136,12 +136,15 @@ pub(crate) fn json_documents(text: &str) -> Result<Vec<String>, Failure> {
     json.map_err(|error| Failure::internal("cannot read a document of the demo", error))
 }
 
-fn tag_files() -> Vec<SourceFile> {
+fn tag_files(refresh: &str) -> Vec<SourceFile> {
     let mut files = example(|name| name.starts_with("tags/"));
     files.push(SourceFile {
         name: "clinic/tags/names.yaml".to_owned(),
         text: NAMES.to_owned(),
     });
+    for file in &mut files {
+        file.text = with_refresh(&file.text, refresh);
+    }
     files
 }
 

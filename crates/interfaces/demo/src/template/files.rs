@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     FileFormat, Settings, campaigns, generate,
-    install::{DEFINITIONS, REFERENCE_TABLES, files_in, with_refresh_on_load},
+    install::{DEFINITIONS, REFERENCE_TABLES, files_in, with_refresh},
     source::Source,
 };
 
@@ -69,7 +69,7 @@ impl ProjectTemplate {
             name: format!("definitions/{name}"),
             // These are the files that the clinic shares with the demo.
             text: if name.starts_with("tags/") || name == "names.yaml" {
-                with_refresh_on_load(text)
+                with_refresh(text, "on_load")
             } else {
                 text.to_owned()
             },

@@ -44,9 +44,13 @@ fn of_table(table: &Table) -> String {
 pub(super) fn of_tags(plans: &[TagPlan], tables: &[Table]) -> String {
     let document = |plan: &TagPlan| {
         let (name, kind) = (&plan.name, kind_text(plan.kind));
-        let live = if plan.is_live { "live: true\n" } else { "" };
+        let timing = if plan.is_live {
+            "live: true\n"
+        } else {
+            "refresh: manual\n"
+        };
         let origin = origin(plan, tables);
-        format!("tag: '{name}'\nkind: {kind}\n{live}{origin}")
+        format!("tag: '{name}'\nkind: {kind}\n{timing}{origin}")
     };
     let documents: Vec<String> = plans.iter().map(document).collect();
     documents.join("---\n")
