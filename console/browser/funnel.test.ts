@@ -82,9 +82,6 @@ test.each(languages)("a marketer builds a funnel and opens its bars (%s)", async
   expect(sizes.map(Number)).toEqual([viewers, viewers - repeaters, repeaters]);
   await expectExact(tab, ...bars, page.locator("dd button").last());
   expect(await tab.axe()).toEqual([]);
-  await page.getByLabel(t("mode.once")).uncheck();
-  await expect.poll(() => shown(tab)).toEqual([viewers, viewers]);
-  await page.getByLabel(t("mode.once")).check();
 
   // An invalid window keeps what was typed, also through a reload.
   const window = page.getByRole("textbox", { name: t("window") });

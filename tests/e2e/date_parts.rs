@@ -138,20 +138,12 @@ fn check_funnels(client: &Client) -> Result<()> {
     };
     let counts = |answer: &Value| json!([answer["steps"][0]["count"], answer["steps"][1]["count"]]);
 
-    let shared = funnel("event = 'pay'", &[])?;
-    ensure!(counts(&shared) == json!([2, 2]), "{shared}");
-    let warning = "one row of `events` may satisfy funnel steps 1 and 2, and then counts for both; \
-                   to require a separate row for each step, use `--mode once` in `tagma funnel` \
-                   or `mode => 'once'` in funnel_step()";
-    ensure!(shared["warnings"] == json!([warning]), "{shared}");
+    for flags in [&[][..], &["--mode", "once"]] {
+        let repeated = funnel("event = 'pay'", flags)?;
+        ensure!(counts(&repeated) == json!([2, 1]), "{repeated}");
+        ensure!(repeated["warnings"].is_null(), "{repeated}");
+    }
     let expr = "funnel_step(INTERVAL '30 days', events, event = 'pay', event = 'pay') = 2";
-    let counted = client.ask(&["count", expr])?;
-    ensure!(counted["warnings"] == json!([warning]), "{counted}");
-
-    let once = funnel("event = 'pay'", &["--mode", "once"])?;
-    ensure!(counts(&once) == json!([2, 1]), "{once}");
-    ensure!(once["warnings"].is_null(), "{once}");
-    let disjoint = funnel("event = 'view'", &[])?;
-    ensure!(disjoint["warnings"].is_null(), "{disjoint}");
+    ensure!(client.count(expr)? == 1);
     Ok(())
 }

@@ -67,7 +67,7 @@ b,2,2026-03-20 00:00:00,2026-03-05,10,3,4
 ";
 
 /// Conditions, each with the people who satisfy it.
-const AUDIENCES: [(&str, &str); 18] = [
+const AUDIENCES: [(&str, &str); 20] = [
     ("EXISTS (SELECT 1 FROM purchase)", "abc"),
     (
         "EXISTS (SELECT 1 FROM purchase WHERE category IS NULL)",
@@ -83,7 +83,9 @@ const AUDIENCES: [(&str, &str); 18] = [
         "EXISTS (SELECT 1 FROM purchase WHERE ts >= '2026-03-05T00:00:01Z')",
         "c",
     ),
-    ("(SELECT count(*) FROM purchase) = 2", "abc"),
+    ("(SELECT count(*) FROM purchase) = 2", "bc"),
+    ("(SELECT count(1) FROM purchase) = 1", "a"),
+    ("(SELECT count(ts) FROM purchase) = 2", "abc"),
     ("(SELECT metric(purchase.orders) FROM purchase) = 2", "bc"),
     (
         "(SELECT metric(purchase.repeat_rate) FROM purchase) = 0",
@@ -178,13 +180,6 @@ fn conditions_and_analyses_count_occurrences_of_all_sources() -> Result<()> {
     let cohorts = fields(client, retention, "cohorts", ["count", "returned"])?;
     assert_eq!(cohorts, json!([[3, [3, 1]], [1, [1]]]));
 
-    let lines = client.ask(&["count", "(SELECT count(*) FROM purchase) > 1"])?;
-    assert!(
-        lines["warnings"]
-            .to_string()
-            .contains("metric(purchase.count)"),
-        "{lines}"
-    );
     for (expr, problem) in [
         (
             "(SELECT metric(purchase.orders) FROM till) > 1",

@@ -103,6 +103,9 @@ fn funnel(client: &Client, rows: &[Row], rng: &mut StdRng) -> Result<()> {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let found = client.ask(&arguments)?;
 
+    // A row is never two steps.
+    let mut rule = rule;
+    rule.modes.insert(FunnelMode::Once);
     let levels = (0..PEOPLE).map(|person| {
         let mut own: Vec<&Row> = rows.iter().filter(|row| row.person == person).collect();
         // Stable: arrival decides between equals.

@@ -29,16 +29,18 @@ OVERVIEW_METRICS = ["sales", "net_sales", "orders", "buyers", "average_order", "
 # For each of them, the decimal places that make it an integer.
 OVERVIEW_PLACES = [2, 2, 0, 0, 9, 9]
 
+# The other systems compute no row for a person without orders.
+COUNT = "table: purchase, include_zero: false, function"
 TEN_TAGS = {
-    "orders": "aggregate: {table: purchase, function: count}",
-    "orders_90d": "aggregate: {table: purchase, days: 90, function: count}",
+    "orders": f"aggregate: {{{COUNT}: count}}",
+    "orders_90d": f"aggregate: {{{COUNT}: count, days: 90}}",
     "spent": "aggregate: {table: purchase, function: sum, column: net_amount}",
     "spent_365d": "aggregate: {table: purchase, days: 365, function: sum, column: net_amount}",
     "average_order": "aggregate: {table: purchase, function: avg, column: amount}",
     "largest_order": "aggregate: {table: purchase, function: max, column: amount}",
     "first_order": "first: {table: purchase, value: date}",
     "days_since_order": "last: {table: purchase, value: days_since}",
-    "categories": "aggregate: {table: purchase, function: count_distinct, column: category}",
+    "categories": f"aggregate: {{{COUNT}: count_distinct, column: category}}",
     "favourite": "preference: {table: purchase, column: category, amount: net_amount}",
 }
 TAGS = TEN_TAGS | {"rfm": "rfm: {table: purchase, days: 365}"}

@@ -39,7 +39,6 @@ const VALUES_SHOWN = 5;
 const BLANK = "…";
 
 export const MODES = [
-  [FunnelMode.ONCE, "mode.once"],
   [FunnelMode.STRICT_ORDER, "mode.strictOrder"],
   [FunnelMode.REENTRY, "mode.reentry"],
   [FunnelMode.STRICT_INCREASE, "mode.strictIncrease"],
@@ -184,7 +183,7 @@ export function aggregateWords(
 ): string {
   if (aggregate === "metric")
     return column === `${table}.count` ? v.t("measure.count") : metricName(v, column);
-  if (aggregate === "count" && isStateTable(v, table)) return v.t("state.count");
+  if (aggregate === "count") return v.t(isStateTable(v, table) ? "state.count" : "measure.count");
   if (aggregate === "sum" || aggregate === "distinct" || !v.events.has(table))
     return v.t(`measure.${aggregate}`);
   return v.t(`measure.lines.${aggregate}`);

@@ -14,7 +14,7 @@ use crate::{
     identity::Checkpoints,
     service::{
         Context, archive, check_written_tables, complete_unmerges,
-        retention::settings::move_cutoffs,
+        level_8_tags::rederive_level_8_tags, retention::settings::move_cutoffs,
     },
     settings::Settings,
 };
@@ -101,6 +101,9 @@ pub(crate) fn leader_jobs(
             .with_backoff(tag_scheduler::TICK, tag_scheduler::TICK),
         LeaderJob::periodic("key_files", limits.interval.min(SECOND), |context| {
             context.key_publisher().advance().boxed()
+        }),
+        LeaderJob::periodic("tag_meanings", SECOND / 2, |context| {
+            rederive_level_8_tags(context).boxed()
         }),
         LeaderJob::periodic("unmerges", 2 * SECOND, complete_unmerges),
         LeaderJob::periodic("row_expiry", SECOND, |context| {

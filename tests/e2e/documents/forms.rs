@@ -33,10 +33,6 @@ fn paid(rows: &[Order], days: i64) -> Vec<&Order> {
     rows.filter(|row| window.contains(&row.at)).collect()
 }
 
-fn positive(count: usize) -> Option<String> {
-    (count > 0).then(|| count.to_string())
-}
-
 fn total<'o>(rows: impl IntoIterator<Item = &'o Order>) -> Option<i64> {
     let amounts = rows.into_iter().filter_map(|row| row.cents);
     amounts.reduce(|sum, cents| sum + cents)
@@ -72,12 +68,14 @@ fn aggregates(people: &[Vec<Order>]) -> Vec<Case> {
     let case = |form, kind, value: &dyn Fn(&[Order]) -> _| (form, kind, each(people, value));
     vec![
         case(json!({"aggregate": recent}), "int", &|rows| {
-            positive(paid(rows, 7).len())
+            Some(paid(rows, 7).len().to_string())
         }),
         case(json!({"aggregate": binned}), "category", &bin),
-        case(of("count_days", None), "int", &|rows| positive(days(rows))),
+        case(of("count_days", None), "int", &|rows| {
+            Some(days(rows).to_string())
+        }),
         case(of("count_distinct", Some("value")), "int", &|rows| {
-            (!rows.is_empty()).then(|| items(rows).to_string())
+            Some(items(rows).to_string())
         }),
         case(of("sum", Some("amount")), "decimal(18,2)", &|rows| {
             total(rows).map(money)
@@ -125,6 +123,12 @@ fn filters(people: &[Vec<Order>]) -> Vec<Case> {
         }),
         case("ts >= '2026-02-25' AND ts < DATE '2026-02-28'", &|row| {
             (25..28).contains(&day(row).day())
+        }),
+        case("ts BETWEEN '2026-02-25' AND '2026-02-27'", &|row| {
+            (25..28).contains(&day(row).day())
+        }),
+        case("ts = today() - INTERVAL '3 days'", &|row| {
+            day(row) == local_day(now()) - TimeDelta::days(3)
         }),
         case("ts < TIMESTAMP '2026-02-20 15:00:00'", &|row| {
             row.at < now() - TimeDelta::hours(9 * 24 + 12)

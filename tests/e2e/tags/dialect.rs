@@ -13,7 +13,7 @@ use crate::documents::editor::Editor;
 const TAIL: &str = "
 tag: tail
 kind: text
-sql: SELECT oneid, max(substr(item, -2)) AS value FROM orders GROUP BY oneid
+sql: SELECT oneid, max(concat(substr(item, -2), left(item, -4))) AS value FROM orders GROUP BY oneid
 ";
 
 const OTHERS: &str = r#"
@@ -40,7 +40,7 @@ fn rows(shop: &Shop, arguments: &[&str]) -> Result<Value> {
 async fn a_dialect_reaches_runs_live_tags_and_queries() -> Result<()> {
     let mut shop = Shop::start("")?;
     let warned = shop.apply(TAIL)?;
-    ensure!(warned["warnings"].to_string().contains("right(s, n)"));
+    ensure!(warned["warnings"].to_string().contains("length(s) - 2"));
     let lines = [
         "a,2026-01-01,soap1,3",
         "a,2026-01-01,soap2,4",
@@ -48,7 +48,7 @@ async fn a_dialect_reaches_runs_live_tags_and_queries() -> Result<()> {
     ];
     shop.sell(&lines.map(str::to_owned))?;
     shop.client().ask(&["tag", "run"])?;
-    ensure!(shop.client().count("tail = 'soap2'")? == 1);
+    ensure!(shop.client().count("tail = 'p2s'")? == 1);
 
     // Adding only the dialect changes the tag, so the next run does not skip it.
     let applied = shop.apply(&format!("{TAIL}dialect: spark\n---{OTHERS}"))?;

@@ -5,6 +5,7 @@ mod deletion;
 mod dialect;
 mod gate;
 mod killed;
+mod meanings;
 mod refresh;
 mod runaway;
 mod schedule;

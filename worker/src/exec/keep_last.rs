@@ -1,4 +1,5 @@
-//! `on_missing: keep_last`: who has no new value keeps the one of the last published version.
+//! The values of people for whom a run computes none: the zero of a count or a sum, or with
+//! `on_missing: keep_last` the value of the last published version.
 
 use tagma_core::Value;
 use tagma_core::schema::{Name, OnMissing, TagDefinition};
@@ -11,6 +12,36 @@ use super::error::Result;
 use super::run_tags::{Computed, Error, JobOf};
 use super::snapshot::Snapshot;
 use crate::tags::Tags;
+
+/// The new values, and [`TagDefinition::filled_value`] for all other living people.
+///
+/// # Errors
+/// The value does not fit the tag.
+pub(super) async fn fill_zeros(
+    threads: &SqlThreads,
+    snapshot: &Snapshot,
+    tag: &TagDefinition,
+    new: Computed,
+) -> Result<Computed> {
+    let Some(zero) = tag.filled_value() else {
+        return Ok(new);
+    };
+    let people = living_people(snapshot)?;
+    let name = tag.name.clone();
+    let filling = async move {
+        let section = fill_with(
+            name.as_str(),
+            &new.section,
+            &people,
+            &mut |_, people, zeros| {
+                zeros.resize(people.len(), zero.clone());
+                Ok(())
+            },
+        );
+        with_section(name, new, section)
+    };
+    threads.run(filling).await?
+}
 
 /// The new values, and between them those that the last version has of others who are alive.
 ///
@@ -32,23 +63,25 @@ pub(super) async fn keep_last(
     let Some(last) = snapshot.section(tags, slot, manifest).await? else {
         return Ok(new);
     };
-    let people = (
-        snapshot.state.people.at(snapshot.index)?,
-        snapshot.state.ordinals,
-    );
+    let people = living_people(snapshot)?;
     let name = tag.name.clone();
-    threads
-        .run(async move { with_last(name, new, &last, &people) })
-        .await?
+    let filling = async move {
+        let section = fill(name.as_str(), &new.section, &last, &people);
+        with_section(name, new, section)
+    };
+    threads.run(filling).await?
 }
 
-fn with_last(
+fn living_people(snapshot: &Snapshot) -> Result<(AliveView, u32)> {
+    let alive = snapshot.state.people.at(snapshot.index)?;
+    Ok((alive, snapshot.state.ordinals))
+}
+
+fn with_section(
     name: Name,
     new: Computed,
-    last: &TagSection,
-    people: &(AliveView, u32),
+    section: Result<EncodedSection, section::Error>,
 ) -> Result<Computed> {
-    let section = fill(name.as_str(), &new.section, last, people);
     let mut section = section.map_err(|source| Error::Values { tag: name, source })?;
     section.stats.unfit = new.section.stats.unfit;
     Ok(Computed { section, ..new })
@@ -59,7 +92,24 @@ pub(super) fn fill(
     name: &str,
     new: &EncodedSection,
     last: &TagSection,
+    people: &(AliveView, u32),
+) -> Result<EncodedSection, section::Error> {
+    fill_with(name, new, people, &mut |chunk, people, kept| {
+        if chunk < last.chunks() {
+            last.values(chunk, people, kept)?;
+        }
+        Ok(())
+    })
+}
+
+/// Adds the substitutes of some people of a chunk to an empty list.
+type Substitutes<'a> = dyn FnMut(u32, &[u16], &mut Vec<Value>) -> Result<(), section::Error> + 'a;
+
+fn fill_with(
+    name: &str,
+    new: &EncodedSection,
     (alive, ordinals): &(AliveView, u32),
+    substitutes: &mut Substitutes<'_>,
 ) -> Result<EncodedSection, section::Error> {
     let new = TagSection::parse(new.bytes.clone(), name)?;
     let mut builder = SectionBuilder::new(new.kind(), *ordinals).with_format(new.format());
@@ -68,9 +118,7 @@ pub(super) fn fill(
         let people = (0..=u16::MAX).take(chunk_len(*ordinals, chunk) as usize);
         let people: Vec<u16> = people.collect();
         new.values(chunk, &people, &mut values)?;
-        if chunk < last.chunks() {
-            last.values(chunk, &people, &mut kept)?;
-        }
+        substitutes(chunk, &people, &mut kept)?;
         // Who is newer than the last version has nothing in it.
         kept.resize(people.len(), Value::Null);
         let both = values.drain(..).zip(kept.drain(..));

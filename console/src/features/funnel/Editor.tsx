@@ -1,13 +1,11 @@
 // The funnel's settings: steps, times, order, audience and breakdown.
 import { Checkbox, MultiSelect, Stack } from "@mantine/core";
 import type { ReactNode } from "react";
-import { isBusinessEvent } from "@/api/businessEvents";
 import { useTags } from "@/api/catalog";
 import { FunnelMode } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { emptyRows, TimeWindowInput } from "@/conditions";
 import { LengthInput } from "@/conditions/inputs/LengthInput";
 import { toggleMode } from "@/conditions/model/sequence";
-import { useVocabulary } from "@/conditions/vocabulary";
 import { FormPart, type FormProps } from "@/features/analysis/AnalysisPage";
 import { AudiencePart } from "@/features/analysis/AudiencePart";
 import { RowsInput } from "@/features/analysis/RowsInput";
@@ -23,7 +21,6 @@ import { useFitPeriod } from "./useFitPeriod";
 const SPAN_UNITS = ["second", "minute", "hour", "day"] as const;
 const BREAKDOWNS_MAX = 3;
 const MODES = [
-  [FunnelMode.ONCE, "mode.once"],
   [FunnelMode.STRICT_INCREASE, "mode.increase"],
   [FunnelMode.STRICT_ORDER, "mode.order"],
   [FunnelMode.REENTRY, "mode.reentry"],
@@ -91,10 +88,6 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
   const t = useT();
   const set = (changes: Partial<FunnelForm>) => onChange(changed(form, changes));
   const { modes, gap } = form;
-  const { tables } = useVocabulary();
-  // An occurrence of a business event always fills only one step.
-  const isForced = (mode: FunnelMode) =>
-    mode === FunnelMode.ONCE && tablesOf(form).some((name) => isBusinessEvent(tables.get(name)));
   return (
     <Stack gap="xs">
       {MODES.filter(
@@ -104,8 +97,7 @@ function Order({ form, onChange }: FormProps<FunnelForm>) {
           key={key}
           ml={mode === FunnelMode.REENTRY ? 28 : undefined}
           label={t(key)}
-          checked={modes.includes(mode) || isForced(mode)}
-          disabled={isForced(mode)}
+          checked={modes.includes(mode)}
           onChange={() => onChange(toggleMode(form, mode))}
         />
       ))}

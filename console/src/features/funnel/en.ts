@@ -28,7 +28,6 @@ export const en = {
   "split.other": "Other values",
   "split.note": "Each row requires its value at step {{step}}. A person can be in several rows.",
   order: "Order",
-  "mode.once": "One row fills only one step",
   "mode.increase": "Each step is later than the one before",
   "mode.order": "No other events between steps",
   "mode.reentry": "Completed steps may repeat",

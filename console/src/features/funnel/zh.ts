@@ -30,7 +30,6 @@ export const zh: Translation<typeof en> = {
   "split.other": "其他",
   "split.note": "按第 {{step}} 步的取值分别统计，同一客户可能计入多行。",
   order: "顺序规则",
-  "mode.once": "一条记录只算一步",
   "mode.increase": "后一步的时间必须晚于前一步",
   "mode.order": "步骤之间不能有其他事件",
   "mode.reentry": "允许重复已完成的步骤",

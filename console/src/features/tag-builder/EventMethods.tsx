@@ -49,7 +49,9 @@ export function AggregateForm({ form, onChange }: FormProps) {
           <Checkbox
             ml="xs"
             label={t("includeZero")}
-            checked={aggregate.includeZero}
+            checked={
+              aggregate.includeZero ?? (aggregate.function !== "sum" && !form.settings.keepLast)
+            }
             onChange={({ target }) => set({ includeZero: target.checked })}
           />
         )}

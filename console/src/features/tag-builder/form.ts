@@ -112,7 +112,8 @@ export interface TagForm {
   aggregate: OrderLines & {
     function: AggregateFunction;
     column: string;
-    includeZero: boolean;
+    /** Unset: the default of the function. */
+    includeZero?: boolean;
     bins: Bin[];
   };
   firstLast: { end: "first" | "last"; value: (typeof FIRST_LAST_VALUES)[number]; column: string };
@@ -148,7 +149,7 @@ export function emptyForm(): TagForm {
     revision: "",
     rules: { layers: [newLayer(), newLayer()], otherwise: "" },
     events: { rows: emptyRows(), window: { kind: "all" }, formula: "" },
-    aggregate: { function: "count", column: "", includeZero: false, bins: [] },
+    aggregate: { function: "count", column: "", bins: [] },
     firstLast: { end: "last", value: "days_since", column: "" },
     preference: { column: "", top: "3", byAmount: false, amount: "" },
     recommend: recommendFields({ column: "" }),

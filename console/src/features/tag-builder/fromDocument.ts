@@ -102,7 +102,7 @@ async function readMethod(document: TagDocument, syntax: Syntax): Promise<Partia
     return { method: "manual", manual: { values, days: String(days ?? "") } };
   }
   if (aggregate) {
-    const { column = "", include_zero: includeZero = false, bins = [] } = aggregate;
+    const { column = "", include_zero: includeZero, bins = [] } = aggregate;
     return {
       method: "aggregate",
       events: await readEvents(aggregate, syntax),

@@ -49,7 +49,7 @@ export function newForm(language: Language, template?: string): TagForm {
     frequency: {
       method: "aggregate",
       events: within(90),
-      aggregate: { ...form.aggregate, includeZero: true },
+      aggregate: form.aggregate,
     },
     lifecycle: {
       rules: { layers: STAGES.map((stage) => newLayer(t(`stage.${stage}`))), otherwise: "" },

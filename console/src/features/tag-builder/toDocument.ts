@@ -79,7 +79,7 @@ async function methodKeys(form: TagForm, syntax: Syntax): Promise<MethodKeys> {
         column: needsColumn(aggregate.function) ? aggregate.column : undefined,
         order: dependsOnOrders(aggregate.function) ? aggregate.order : undefined,
         refunds: optional(aggregate.refunds ?? ""),
-        include_zero: (aggregate.includeZero && canBeZero(aggregate.function)) || undefined,
+        include_zero: canBeZero(aggregate.function) ? aggregate.includeZero : undefined,
         bins: bins.length > 0 ? bins : undefined,
       },
     };

@@ -71,6 +71,7 @@ function useMethodFacts({
   rfm,
   source,
   dialect,
+  on_missing,
 }: TagDocument): Fact[] {
   const [t, words, v] = [useT(), useTagsT(), useVocabulary()];
   const keys = aggregate ?? first ?? last ?? preference ?? recommend ?? rfm;
@@ -113,7 +114,9 @@ function useMethodFacts({
     const measure = aggregate.column
       ? t("measureOf", { measure: name, column: column(aggregate.column) })
       : name;
-    add(t("measure"), aggregate.include_zero ? t("includeZero", { measure }) : measure);
+    const isZeroByDefault = aggregate.function.startsWith("count") && on_missing !== "keep_last";
+    const hasZero = aggregate.include_zero ?? isZeroByDefault;
+    add(t("measure"), hasZero ? t("includeZero", { measure }) : measure);
     const cases = aggregate.bins?.map(({ value, below }, index, bins) => ({
       value,
       when: t(below === undefined ? "bin.last" : index === 0 ? "bin.first" : "bin.middle", {

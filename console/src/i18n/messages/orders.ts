@@ -28,8 +28,6 @@ export default {
     "“{event}”的一笔订单可能有多行明细，此条件只比较单行金额。如需比较整单，请改用 order_amount（整单金额）",
   sum_beside_event:
     "直接对“{table}”求和会包含已取消订单等“{event}”不计入的记录，如需排除，请改用“{event}”",
-  sums_order_amount:
-    "“{event}”的每行明细都重复整单金额（order_amount），求和或求平均会重复计算订单，请改用金额（amount），或查询 {event}_occurrences",
   tag_reads_outcome_orders: "标签的 SQL 不能把触达结果按订单汇总，请改用规则分层，或直接读取数据表",
   tag_zone_splits_orders:
     "“{event}”的条件与时区有关，单独设置了时区的标签可能漏算或重复计算订单。请去掉标签的时区、改用规则分层，或用带时区偏移的时间写这些条件",

@@ -243,7 +243,7 @@ impl CatalogService {
             let name = &segment.name;
             match bind(&named, &staged, as_of, own) {
                 Ok((_, found)) => {
-                    warnings.extend(StagedCatalog::date_warnings("segment", name, found))
+                    warnings.extend(StagedCatalog::definition_warnings("segment", name, found))
                 }
                 Err(error) => wrong.push(error.to_message().about("segment", name)),
             }

@@ -10,7 +10,10 @@ use tagma_core::{
 use super::definitions::{CatalogService, rejection};
 use crate::{
     error::{Error, Result},
-    service::{authz::View, staging::staged::StagedCatalog},
+    service::{
+        authz::View,
+        staging::{order_sums::rejected_sum, staged::StagedCatalog},
+    },
 };
 
 impl CatalogService {
@@ -76,6 +79,11 @@ impl CatalogService {
         for old in stored {
             let mut tag = old.clone();
             let mut problem = staged.expand_tags(std::slice::from_mut(&mut tag)).pop();
+            if problem.is_some() && rejected_sum(view.whole(), view.whole().applied, old).is_some()
+            {
+                // It is broken without these documents too.
+                continue;
+            }
             if problem.is_none() && tag != *old {
                 let checked = staged.check_tag(self.context.sql.sql(), &tag).await;
                 problem = checked.err().map(|error| error.to_message());

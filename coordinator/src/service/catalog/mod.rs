@@ -14,6 +14,7 @@ mod event_tags;
 mod hashed_forms;
 mod inferred_statuses;
 mod inherited_labels;
+pub(crate) mod level_8_tags;
 mod likely_mistakes;
 mod max_age;
 mod message_documents;

@@ -514,7 +514,11 @@ pub(super) fn condition_sql(
     let rows = Box::new(selection.filtered().map_err(wrong)?);
     let exists = Expr::Leaf(Scalar::Exists(rows));
     reader.point.bind_saved(&[&exists])?;
-    selection.filter_sql().map_err(wrong)
+    let scope = reader.point.catalog.event_scope(reader.point.index);
+    selection
+        .with_whole_days(&scope)
+        .filter_sql()
+        .map_err(wrong)
 }
 
 pub(super) fn time_error(error: TimeError) -> Error {

@@ -112,7 +112,8 @@ impl PeopleReader {
         let rows = Box::new(selection.filtered().map_err(invalid)?);
         self.point
             .bind_saved(&[&Expr::Leaf(Scalar::Exists(rows))])?;
-        Ok(selection)
+        let scope = self.point.catalog.event_scope(self.point.index);
+        Ok(selection.with_whole_days(&scope))
     }
 }
 

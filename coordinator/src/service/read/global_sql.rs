@@ -10,9 +10,11 @@ use tagma_core::{
     catalog::{Catalog, FEATURE_LEVEL},
     id::Owners,
     job::{SqlQuestion, SqlRowScope, Workload},
+    meanings::has_new_meanings,
     schema::{Column, ColumnType, Derivation, Name, TableSchema, TagKind},
     segment::{Scope, TagSlot},
     sql_summary::SqlSummary,
+    sql_text::declare_default_dialect,
     sql_views::{declare_guest_views, declare_views},
     time::zone,
 };
@@ -252,7 +254,11 @@ impl SqlSnapshot {
         asked: (&str, &str, Option<TagKind>),
         stop: &Stop,
     ) -> Result<(Question, SqlSummary)> {
-        let planned = planned_here(self.question(asked))?;
+        let level = context.catalog().level;
+        let mut planned = planned_here(self.question(asked))?;
+        if self.is_user_sql && has_new_meanings(level) {
+            planned.sql = declare_default_dialect(&planned.sql);
+        }
         // The parser needs the stack of the SQL threads.
         let analysis = async move { (summarize_request(&planned), planned) };
         let threads = context.sql.for_workload(self.workload);
@@ -274,9 +280,10 @@ impl SqlSnapshot {
             events: &self.events,
             metrics: self.metrics.as_deref().unwrap_or_default(),
         };
+        let scope = scope.at_level(level);
         let mut metrics = String::new();
         if self.metrics.is_some() {
-            metrics = declare_metrics(&mut summary, &scope, context.catalog().level)?;
+            metrics = declare_metrics(&mut summary, &scope, level)?;
         }
         let all_derived = self.derived_in(planned.zone.name(), &scope);
         let mut derived = Vec::from_iter(all_derived.iter());
@@ -299,7 +306,7 @@ impl SqlSnapshot {
             .sql;
         derived.retain(|table| is_named_in(table, &planned.sql));
         if !derived.is_empty() {
-            require_derived_level(context.catalog().level)?;
+            require_derived_level(level)?;
         }
         planned.tables.extend(derived.into_iter().cloned());
         planned.sql.insert_str(0, &metrics);

@@ -1,10 +1,10 @@
-//! Warnings about sums that include rows which a purchase excludes, or an order once per line.
+//! Warnings about sums that include rows which a purchase excludes.
 
 use std::collections::BTreeSet;
 
 use tagma_core::{
     LogIndex,
-    business_event::{BusinessEvent, EventKind, EventSource, columns::ORDER_AMOUNT},
+    business_event::{BusinessEvent, EventKind, EventSource},
     catalog::Catalog,
     schema::Name,
     segment::{Aggregate, RowFigure, RowPlan, Scalar, Warning},
@@ -28,16 +28,6 @@ pub(in crate::service) fn sums_in_sql(
             if !reads_event && ignores_status(source, table, &is_summed, &is_read) && calls_sum(sql)
             {
                 warnings.insert(warning(event, table));
-            }
-        }
-    }
-    let names = summary.tables.iter();
-    let mut tables = names.filter_map(|name| catalog.table_at(name.as_str(), index));
-    if summary.sums_order_amount && tables.all(|table| table.column(ORDER_AMOUNT).is_none()) {
-        for event in catalog.business_events_at(index) {
-            let is_repeated = event.has_key() && !event.has_property(ORDER_AMOUNT);
-            if is_repeated && summary.tables.contains(&event.name) {
-                warnings.insert(Warning::SumsOrderAmount(event.name.clone()));
             }
         }
     }
@@ -129,7 +119,7 @@ mod tests {
     use crate::testing::documents;
 
     #[test]
-    fn only_a_sum_that_ignores_the_status_or_repeats_orders_gets_a_warning() {
+    fn only_a_sum_that_ignores_the_status_gets_a_warning() {
         let documents = documents(
             "{business_event: purchase, kind: purchase, sources: [{table: orders, amount: paid, \
              status: {value: state, counted: [paid], cancelled: [closed]}}, \
@@ -141,8 +131,6 @@ mod tests {
             let history = catalog.business_events.entry(event.name.clone());
             history.or_default().set(LogIndex(1), Some(event));
         }
-        let per_order = "SELECT avg(order_amount) FROM (SELECT max(order_amount) AS order_amount \
-                         FROM purchase GROUP BY oneid, occurrence) o";
         for (sql, count) in [
             ("SELECT SUM (paid) FROM orders", 1),
             ("SELECT sum(paid) FROM orders WHERE state = 'paid'", 0),
@@ -154,10 +142,6 @@ mod tests {
                 0,
             ),
             ("SELECT sum(amount) FROM purchase", 0),
-            ("SELECT avg(2 * p.order_amount) FROM purchase p", 1),
-            ("SELECT sum(amount / order_amount) FROM purchase", 0),
-            (per_order, 0),
-            (per_order.replace("max(", "sum(").as_str(), 1),
         ] {
             let warnings = sums_in_sql(&catalog, LogIndex(1), sql, &summarize(sql));
             assert_eq!(warnings.len(), count, "{sql}");

@@ -2,6 +2,7 @@
 
 pub(super) mod derived_tables;
 pub(super) mod live_tags;
+pub(super) mod order_sums;
 mod order_tables;
 pub(super) mod sql_dependencies;
 pub(super) mod staged;

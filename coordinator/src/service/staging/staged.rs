@@ -185,7 +185,7 @@ impl<'a> StagedCatalog<'a> {
                 }
                 warnings.extend(found);
             }
-            return Ok(Self::date_warnings("tag", &tag.name, warnings));
+            return Ok(Self::definition_warnings("tag", &tag.name, warnings));
         }
         if let Some(source) = &tag.source {
             self.check_source(source)?;
@@ -208,21 +208,14 @@ impl<'a> StagedCatalog<'a> {
         Ok(named.collect())
     }
 
-    /// The binder's warnings about dates, each after `subject`. Queries report the others.
-    pub(in crate::service) fn date_warnings(
+    /// The binder's warnings about a definition, each after its name. Queries report the others.
+    pub(in crate::service) fn definition_warnings(
         kind: &str,
         name: &Name,
         warnings: Vec<Warning>,
     ) -> Vec<Message> {
         let warnings = warnings.into_iter();
-        let shown = warnings.filter(|warning| {
-            matches!(
-                warning,
-                Warning::DateIsMidnight { .. }
-                    | Warning::CountsLines { .. }
-                    | Warning::TestsLineAmount { .. }
-            )
-        });
+        let shown = warnings.filter(|one| matches!(one, Warning::TestsLineAmount { .. }));
         Vec::from_iter(shown.map(|warning| warning.to_message().about(kind, name)))
     }
 
@@ -531,6 +524,10 @@ impl Scope for StagedCatalog<'_> {
         let zone = || self.zone.to_owned();
         table.timezone.get_or_insert_with(zone);
         Some(table)
+    }
+
+    fn level(&self) -> u32 {
+        self.catalog.level
     }
 
     fn cluster_zone(&self) -> Option<&str> {

@@ -369,7 +369,7 @@ impl Run<'_> {
         }
         for attempt in 1.. {
             let mut rows = Vec::new();
-            let asked = (tag.sql.as_str(), own_zone.as_str(), Some(tag.kind));
+            let asked = (tag.query_sql(), own_zone.as_str(), Some(tag.kind));
             let computed = async {
                 let answer = seen.ask(self.context, asked, Duration::MAX).await?;
                 let writer = RowWriter::new(&self.context.store, self.job, tag.kind, &mut rows);

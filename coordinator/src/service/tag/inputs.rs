@@ -8,7 +8,7 @@ use std::{
 
 use tagma_core::{
     ErrorKind, LogIndex,
-    catalog::Catalog,
+    catalog::{Catalog, SAFE_DEFAULTS_LEVEL},
     job::{RulePlan, TagJobSpec},
     schema::{Name, TableSchema, TagDefinition},
     segment::Scope,
@@ -41,6 +41,18 @@ pub(super) struct TagReads {
 /// The reads of a run's tags by name. A tag that cannot be planned has none: the shards report
 /// what is wrong with it.
 pub(super) type RunReads = BTreeMap<Name, TagReads>;
+
+/// Spells out what the forms of a run's tags mean, for workers and for the fingerprints.
+pub(super) fn resolve_forms(catalog: &Catalog, index: LogIndex, tags: &mut [TagDefinition]) {
+    if catalog.level < SAFE_DEFAULTS_LEVEL {
+        return;
+    }
+    let scope = catalog.event_scope(index);
+    for tag in tags {
+        tag.resolve_form(&scope);
+        tag.defer_zeros();
+    }
+}
 
 /// The job that computes `tags` at `index`, without the values of global tags.
 pub(super) fn job_spec(

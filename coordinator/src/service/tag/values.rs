@@ -29,7 +29,7 @@ use super::{
     checks::{LiveVersion, PublicationChecks},
     finalize::settle,
     global::given_tags,
-    inputs::{RunReads, filter_outcomes, job_spec, run_reads},
+    inputs::{RunReads, filter_outcomes, job_spec, resolve_forms, run_reads},
     live::LiveRun,
     manifests::ManifestReader,
     skip::ChangeDetector,
@@ -43,7 +43,7 @@ use crate::{
     service::{
         authz::View,
         read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
-        staging::tag_rules::rule_plans,
+        staging::{order_sums::rejected_sum, tag_rules::rule_plans},
     },
 };
 
@@ -247,6 +247,10 @@ impl TagService {
         let (computed, mut failed) = (&prepared.spec.tags, prepared.untrained.clone());
         let mut manifests = ManifestReader::new(&self.context.store);
         for (tag, entry) in computed.iter().zip(&manifest.tags) {
+            if let Some(problem) = rejected_sum(&run.catalog, run.index, tag) {
+                let reason = FailureReason::Error(problem.to_stored(run.catalog.level));
+                failed.insert(tag.name.clone(), reason);
+            }
             let last = drift_baseline(run, tag, &mut manifests).await?;
             let tests = checks.failed_tests(tag, entry, last.as_ref()).await?;
             if !tests.is_empty() {
@@ -308,6 +312,7 @@ impl TagService {
     async fn prepare(&self, run: &OpenRun) -> Result<PreparedRun> {
         let zone = self.context.cluster()?.zone;
         let mut tags = run.tags.clone();
+        resolve_forms(&run.catalog, run.index, &mut tags);
         let requested = run.requested_as_of;
         let mut live = LiveRun::new(&run.catalog, run.index, &tags, requested, run.is_manual)?;
         Box::pin(live.fix_thresholds(&self.context, &run.catalog, run.index, &mut tags)).await?;

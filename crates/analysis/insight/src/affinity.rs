@@ -201,7 +201,10 @@ fn column_items(point: &dyn Snapshot, exists: Expr, name: &str) -> Result<Purcha
         days: None,
         business_event: event.map(EventShape::of),
     };
-    let source = selection.sql_source().map_err(invalid)?;
+    let source = selection
+        .with_whole_days(&*point.names())
+        .sql_source()
+        .map_err(invalid)?;
     let filter = selection
         .filter
         .map_or_else(String::new, |text| format!("({text}) AND "));

@@ -109,6 +109,7 @@ async fn common_values(
             days: None,
             business_event: None,
         };
+        let rows = rows.with_whole_days(&*point.names());
         // A condition that SQL cannot express affects only which values are named.
         filters.extend(rows.filter_sql().ok().flatten());
     }

@@ -20,6 +20,7 @@ pub mod journal;
 pub mod known_bug;
 pub mod limits;
 pub mod live;
+pub mod meanings;
 pub mod message;
 pub mod msgpack;
 pub mod number;

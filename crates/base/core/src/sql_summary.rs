@@ -10,6 +10,7 @@ use std::{
 use crate::{
     business_event::MetricRef,
     catalog::{Catalog, TagState},
+    meanings::MeaningChange,
     schema::{Name, TagDefinition, ViewDefinition},
     sql_text::PEOPLE,
 };
@@ -73,6 +74,8 @@ pub struct SqlSummary {
     pub time: TimeUse,
     /// Whether it may train a recommendation model.
     pub trains_model: bool,
+    /// What the default dialect changes in it, if it names no other one.
+    pub meaning_changes: BTreeSet<MeaningChange>,
 }
 
 impl SqlSummary {

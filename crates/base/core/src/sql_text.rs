@@ -4,6 +4,7 @@
 use crate::{
     Value,
     schema::{Name, TableSchema},
+    sql_views::split_views,
 };
 
 /// The built-in table that has a row for each person and a column for each tag.
@@ -70,6 +71,18 @@ impl SqlDialect {
             .eq(["set", "dialect"])
             .then(|| (name.trim().trim_matches('\''), query))
     }
+}
+
+/// Precedes a user's query that names no dialect, which the guard then translates like the others.
+/// Tagma's own SQL has no declaration.
+pub const DEFAULT_DIALECT: &str = "SET dialect = default;\n";
+
+/// A user's query with [`DEFAULT_DIALECT`], unless it starts with a declaration.
+pub fn declare_default_dialect(sql: &str) -> String {
+    if SqlDialect::declaration(sql).is_some() || !split_views(sql).0.is_empty() {
+        return sql.to_owned();
+    }
+    format!("{DEFAULT_DIALECT}{sql}")
 }
 
 /// A name as a quoted SQL identifier. Names contain no quotes.

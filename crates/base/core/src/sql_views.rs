@@ -12,6 +12,7 @@ use crate::{
         BusinessEvent, EventRead, EventView, Expansion, Lines, NULL_ONEID, columns::ORDER_AMOUNT,
         expand, has_guests,
     },
+    meanings::has_new_meanings,
     message,
     schema::{ARRIVAL, Derivation, Name, TableSchema},
     segment::{BindError, Scope, nearest},
@@ -36,7 +37,8 @@ pub struct ExpandedSql {
 /// Declares the views of `events` that `sql` reads. `summary` is that of `sql`.
 ///
 /// # Errors
-/// `sql` declares a view itself, or an event does not fit the tables of `scope`.
+/// `sql` declares a view itself or sums `order_amount` over lines, or an event does not fit the
+/// tables of `scope`.
 pub fn declare_views(
     sql: &str,
     summary: &SqlSummary,
@@ -112,7 +114,11 @@ fn declare_events(
                 continue;
             }
             let text = if view == event.name {
-                lines(event, summary, scope).map(|lines| query(&lines))
+                let lines = lines(event, summary, scope).map_err(|error| error.to_message())?;
+                if repeats_orders(&lines, summary, scope) {
+                    event.check_sum(&Name::new(ORDER_AMOUNT).expect("a valid name"))?;
+                }
+                Ok(query(&lines))
             } else {
                 event.view_query(EventView::Occurrences, scope, query)
             };
@@ -127,6 +133,16 @@ fn declare_events(
     }
     expanded.sql += sql;
     Ok(expanded)
+}
+
+/// Whether a query adds up the amount of an order once for each of its `lines`.
+fn repeats_orders(lines: &Expansion, summary: &SqlSummary, scope: &dyn Scope) -> bool {
+    let names = summary.tables.iter();
+    let mut tables = names.filter_map(|name| scope.table(name.as_str()));
+    summary.sums_order_amount
+        && has_new_meanings(scope.level())
+        && lines.branches.iter().any(|branch| branch.has_several_lines)
+        && tables.all(|table| table.column(ORDER_AMOUNT).is_none())
 }
 
 /// The FNV-1a hash of an event's sources.

@@ -168,6 +168,10 @@ impl Scope for CatalogScope<'_> {
         Some(table)
     }
 
+    fn level(&self) -> u32 {
+        self.catalog.level
+    }
+
     fn cluster_zone(&self) -> Option<&str> {
         Some(self.zone)
     }

@@ -345,9 +345,13 @@ fn tag_values<const N: usize>(
     values: impl Fn(&[Sale]) -> [String; N],
 ) -> Query {
     let people = group(sales, |sale| sale.oneid);
+    let without_sales = |tag: &str| match tag {
+        "orders_60d" | "skus" | "live_orders" => "0",
+        _ => "",
+    };
     let row = |oneid: i64| match people.get(&oneid) {
         Some(own) => format!("{}|{oneid}", values(own).join("|")),
-        None => format!("{}{oneid}", "|".repeat(N)),
+        None => format!("{}|{oneid}", tags.map(without_sales).join("|")),
     };
     let mut columns = tags.to_vec();
     columns.push("oneid");
@@ -412,7 +416,7 @@ pub(super) fn run_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
         let recent_orders = orders(&last_days(own, 60)).len();
         let so_far = select(own, |sale| sale.day <= TODAY);
         [
-            cell((recent_orders > 0).then_some(recent_orders)),
+            recent_orders.to_string(),
             money(net(own)),
             cell(totals.iter().copied().max().map(money)),
             (paid(own) as f64 / 100.0 / totals.len() as f64).to_string(),

@@ -164,7 +164,7 @@ fn zero_divides_to_null_and_null_spreads() {
 }
 
 #[test]
-fn a_date_meets_a_timestamp_as_its_local_midnight() {
+fn a_date_meets_a_timestamp_as_its_local_day() {
     // Midnight of 1970-01-01 in Shanghai is 16:00 UTC of the day before: both were seen at it
     // or later; 04:00 on the second of January there is 20:00 UTC.
     let not_before = |day| compare(CompareOp::GtEq, tag("seen"), Scalar::Literal(day));
@@ -174,6 +174,8 @@ fn a_date_meets_a_timestamp_as_its_local_midnight() {
         ask_leaf(not_before(text("1970-01-02 04:00:00.000001"))),
         people(&[])
     );
+    let on = |day| compare(CompareOp::Eq, tag("seen"), Scalar::Literal(day));
+    assert_eq!(ask_leaf(on(text("1970-01-02"))), people(&[1]));
     let local = Literal::LocalTimestamp(hours(28));
     assert_eq!(ask_leaf(not_before(local)), people(&[1]));
     let from = Box::new(Scalar::Today);

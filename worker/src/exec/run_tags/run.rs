@@ -24,7 +24,7 @@ use super::rewrite::rewrite_sections;
 use super::sql::SqlRunner;
 use crate::exec::error::Result;
 use crate::exec::global_values::by_given;
-use crate::exec::keep_last::keep_last;
+use crate::exec::keep_last::{fill_zeros, keep_last};
 use crate::exec::models::by_model;
 use crate::exec::packs::PackWriter;
 use crate::exec::rules::by_rules;
@@ -243,7 +243,7 @@ impl ShardRun<'_> {
         })
     }
 
-    /// Adds the values that `on_missing` keeps, and the shard's deciles.
+    /// Adds zeros, the values that `on_missing` keeps, and the shard's deciles.
     async fn complete(&self, position: usize, computed: Computed) -> Result<Computed> {
         let Inputs {
             tags,
@@ -252,6 +252,7 @@ impl ShardRun<'_> {
             ..
         } = self.inputs;
         let tag = &job.spec.tags[position];
+        let computed = fill_zeros(self.threads, snapshot, tag, computed).await?;
         let mut computed = keep_last(self.threads, (tags, snapshot), (job, tag), computed).await?;
         let stats = &computed.section.stats;
         let (Some(min), Some(max)) = (stats.min.clone(), stats.max.clone()) else {

@@ -39,7 +39,7 @@ carts_DAYSd aggregate: {table: shop_events, event: cart, days: DAYS, function: c
 last_channel_DAYSd last: {table: shop_events, days: DAYS, column: channel}
 favorite_DAYSd preference: {PAID, days: DAYS, column: channel, amount: amount}
 top_items_DAYSd preference: {PAID, days: DAYS, column: item, top: 3}
-hesitant_DAYSd kind: bool, rules: [{when: carts_DAYSd > 0 AND orders_DAYSd IS NULL, value: true}]
+hesitant_DAYSd kind: bool, rules: [{when: carts_DAYSd > 0 AND orders_DAYSd = 0, value: true}]
 tier_DAYSd aggregate: {PAID, days: DAYS, function: sum, column: amount, include_zero: true, \
   bins: [{below: 100, value: low}, {below: 1000, value: medium}, {value: high}]}
 big_order_DAYSd kind: bool, sql: \"SELECT oneid, max(amount) >= 400 AS value FROM shop_events \

@@ -98,7 +98,9 @@ impl CatalogService {
             (values, Some(rules))
         };
         let mut rfm = None;
-        if let Some(form) = &tag.form
+        let mut resolved = tag.clone();
+        resolved.resolve_form(&previewer.point.catalog.event_scope(previewer.point.index));
+        if let Some(form) = &resolved.form
             && let Some(form) = form.over_rows()
             && let Computation::Rfm(measures) = &form.computation
         {
@@ -231,7 +233,7 @@ impl Previewer<'_> {
     }
 
     async fn sql_values(&self, tag: &TagDefinition) -> Result<ValueSummary> {
-        let mut batches = self.ask(&tag.sql, Some(tag.kind)).await?;
+        let mut batches = self.ask(tag.query_sql(), Some(tag.kind)).await?;
         let mut reader = PersonValues::new(tag.kind);
         let mut counter = ValueCounter::new(tag.kind);
         let mut people = Vec::new();

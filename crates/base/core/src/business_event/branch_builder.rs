@@ -71,6 +71,7 @@ impl<'a> BranchBuilder<'a> {
         let mut tables = SourceTables {
             own: derived.unwrap_or_else(|| stored.own.clone()),
             lookups: stored.lookups.clone(),
+            level: stored.level,
         };
         if let Some(lines) = self.joined_lines() {
             tables.lookups.extend(lines.joined_lookups());

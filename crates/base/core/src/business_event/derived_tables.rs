@@ -270,6 +270,7 @@ impl<'a> EventPart<'a> {
             let tables = SourceTables {
                 own: self.joined(self.table_name("_lines")?, link)?,
                 lookups: orders.tables.lookups.clone(),
+                level: orders.tables.level,
             };
             let amount = TypedValue {
                 scalar: summed.map_or(NULL, |_| column(&fixed_name(LineJoin::AMOUNT))),
@@ -310,7 +311,14 @@ impl<'a> EventPart<'a> {
         }
         let branch = self.branch(self.orders(), tables, filter, columns);
         let zone = zone.or(tables.own.timezone.as_deref()).unwrap_or(self.zone);
-        bind_lines(&branch, &declared, &Definitions::default(), AsOf(0), zone)
+        let names = Definitions::default();
+        bind_lines(
+            &branch,
+            &declared,
+            &names.at_level(tables.level),
+            AsOf(0),
+            zone,
+        )
     }
 
     /// A read of `tables` with the time and the key of `part`, and only the lookups that it needs.

@@ -5,7 +5,7 @@ use crate::{
     AsOf,
     document::{Declarations, Document, ToDocument, parse_documents},
     schema::{Derivation, LineLink, Name, TableSchema},
-    segment::{RowPlan, Warning, bind, parse},
+    segment::{RowPlan, Scope, Warning, bind, parse},
     sql_summary::SqlSummary,
     sql_views::{declare_guest_views, declare_views, split_views},
 };
@@ -174,7 +174,8 @@ fn a_read_of_orders_alone_omits_the_child() {
         (EVENT, "metric(purchase.count) FROM purchase", "orders"),
         (EVENT, "sum(amount) FROM purchase", "orders"),
         (EVENT, "max(order_amount) FROM purchase", "orders"),
-        (EVENT, "count(*) FROM purchase", "_order0_purchase"),
+        (EVENT, "count(*) FROM purchase", "orders"),
+        (EVENT, "count(ts) FROM purchase", "_order0_purchase"),
         (EVENT, "max(amount) FROM purchase", "_order0_purchase"),
         (EVENT, "sum(one) FROM purchase", "_order0_purchase"),
         (
@@ -294,6 +295,20 @@ fn a_segment_cannot_add_up_order_amounts() {
         let is_sum = error.map(|error| error.diagnostic().id == "events_sums_order_amount");
         assert_eq!(is_sum, is_rejected.then_some(true), "{value}");
     }
+}
+
+#[test]
+fn sql_cannot_add_up_order_amounts() {
+    let declared = Declarations::of(&[TABLES, FLAT]);
+    let scope = declared.scope();
+    let summary = SqlSummary {
+        tables: [Name::new("purchase").unwrap()].into(),
+        sums_order_amount: true,
+        ..SqlSummary::default()
+    };
+    let error = declare_views("SELECT 1", &summary, scope.events, &scope).unwrap_err();
+    assert_eq!(error.diagnostic.id, "events_sums_order_amount");
+    assert!(declare_views("SELECT 1", &summary, scope.events, &scope.at_level(8)).is_ok());
 }
 
 #[test]

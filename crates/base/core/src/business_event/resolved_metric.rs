@@ -146,6 +146,7 @@ impl Resolver<'_> {
         let view = SourceTables {
             own: schema.map_err(|error| error.to_message()).under(&["of"])?,
             lookups: Vec::new(),
+            level: self.scope.level(),
         };
         if let EventAggregate::Sum(name) = &measure.aggregate {
             view.number(&column(name)).under(&["sum"])?;

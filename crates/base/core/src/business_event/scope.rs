@@ -121,6 +121,10 @@ impl Scope for EventScope<'_> {
         names.map(ToString::to_string).collect()
     }
 
+    fn level(&self) -> u32 {
+        self.catalog.level
+    }
+
     fn cluster_zone(&self) -> Option<&str> {
         Some(self.catalog.zone_at(self.index))
     }

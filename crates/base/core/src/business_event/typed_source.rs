@@ -11,10 +11,13 @@ use super::{
     typed_lines::{TypedLines, occurrence},
 };
 use crate::{
-    AsOf, Message, ToMessage, ValueType, message,
+    AsOf, Message, ToMessage, ValueType,
+    meanings::has_new_meanings,
+    message,
     number::FLOAT_SCALE,
     schema::{
         Column, ColumnType, HIDDEN_COLUMNS, LineLink, Name, TableKind, TableSchema, operand_with,
+        with_whole_days,
     },
     segment::{
         Aggregate, ArithmeticOp, BindError, ColumnRef, Expr, Join, Literal, RowFigure, Rows,
@@ -35,6 +38,8 @@ pub(super) struct TypedValue {
 pub(super) struct SourceTables {
     pub(super) own: TableSchema,
     pub(super) lookups: Vec<(Join, TableSchema)>,
+    /// The feature level, which selects the meaning of a date.
+    pub(super) level: u32,
 }
 
 pub(super) struct TypedStatuses {
@@ -231,6 +236,7 @@ impl SourceTables {
         let mut tables = Self {
             own,
             lookups: Vec::new(),
+            level: scope.level(),
         };
         for (position, lookup) in lookups.iter().enumerate() {
             let added = tables.add_lookup(lookup, used, scope);
@@ -400,11 +406,18 @@ impl SourceTables {
             };
             resolved.insert(read.clone(), (reference, found.column_type));
         }
-        let scalar = written.map_columns(&|read| Scalar::Column(resolved[read].0.clone()));
+        let mut scalar = written.map_columns(&|read| Scalar::Column(resolved[read].0.clone()));
         let column_type = match written {
             Scalar::Column(read) if resolved[read].1 == ColumnType::Float => decimal(FLOAT_SCALE),
             Scalar::Column(read) => resolved[read].1,
-            _ => self.computed_type(&scalar, &resolved.into_values().collect())?,
+            _ => {
+                let inputs = BTreeMap::from_iter(resolved.into_values());
+                let computed = self.computed_type(&scalar, &inputs)?;
+                if has_new_meanings(self.level) {
+                    scalar = with_whole_days(&scalar, &|read| inputs.get(read).copied());
+                }
+                computed
+            }
         };
         Ok(TypedValue {
             scalar,

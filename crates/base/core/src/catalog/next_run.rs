@@ -162,6 +162,10 @@ impl Scope for AfterRun<'_> {
         self.scope.tag_version(newest, choice)
     }
 
+    fn level(&self) -> u32 {
+        self.scope.level()
+    }
+
     fn tag_names(&self) -> Vec<String> {
         self.scope.tag_names()
     }

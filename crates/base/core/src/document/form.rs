@@ -114,7 +114,8 @@ impl Fields<'_> {
         let function = self.choice("function", &AggregateFunction::ALL.map(|f| (f.name(), f)));
         let has_column = self.has("column");
         let column = self.optional_name("column").map(|(name, _)| name);
-        let include_zero = self.flag("include_zero").is_some_and(|(flag, _)| flag);
+        let zero = self.flag("include_zero").map(|(flag, _)| flag);
+        let include_zero = zero == Some(true);
         let bins = self.bins();
         let has_order = self.has("order");
         let lines = self.order_lines(table);
@@ -148,6 +149,7 @@ impl Fields<'_> {
             function,
             column,
             include_zero,
+            omits_zero: zero == Some(false) && function.is_count(),
             bins,
             lines: lines?,
         })

@@ -251,6 +251,7 @@ impl ToDocument for RowForm {
                     .optional("order", form.lines.order.as_ref())
                     .optional("refunds", form.lines.refunds.as_ref())
                     .with("include_zero", Node::Flag(form.include_zero))
+                    .unless_true("include_zero", !form.omits_zero)
                     .with("bins", Node::List(bins.collect()))
             }
             Computation::First(value) | Computation::Last(value) => match value {

@@ -7,7 +7,6 @@ use crate::{
     id::AsOf,
     schedule::Schedule,
     segment::{Expr, references},
-    sql_views::split_views,
     time::{self, TimeError, local_date, local_midnight},
 };
 
@@ -78,11 +77,8 @@ impl TagDefinition {
                     *own = Threshold::Given(found.unwrap_or_else(|| "NULL".to_owned()));
                 }
             }
-            tag.sql = form.sql(tag.kind)?;
-            if let Some(expanded) = &mut tag.expanded_sql {
-                let views = expanded.len() - split_views(expanded).1.len();
-                expanded.replace_range(views.., &tag.sql);
-            }
+            let sql = form.sql(tag.kind)?;
+            tag.replace_sql(sql);
         }
         Ok(tag)
     }

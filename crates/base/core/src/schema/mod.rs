@@ -32,13 +32,13 @@ pub use self::concept::Concept;
 pub use self::dashboard::{TILES_MAX, Tile, TileKind};
 pub use self::derivation::{Derivation, LineJoin, LineLink, OrderFacts};
 pub use self::evolution::NoSuccessor;
-pub(crate) use self::form::operand_with;
 pub use self::form::{
     AggregateForm, AggregateFunction, Bin, Computation, EventShape, EventValue, ExperimentForm,
     LifetimeValue, LookalikeForm, LookalikeModel, ManualForm, ModelForm, ModelMethod, OrderLines,
     PreferenceForm, RFM_CLASSES, ReasonTexts, RecommendForm, RecommendOptions, RfmForm, RowForm,
     RowSelection, TagForm, Threshold,
 };
+pub(crate) use self::form::{operand_with, with_whole_days};
 pub use self::identifier::{
     HashOf, IdentifierType, LimitWindow, Normalizer, PersonLimit, PhoneSpelling,
 };

@@ -13,6 +13,7 @@ use crate::{
     limits::TAG_HISTORY_DEFAULT,
     segment::{Expr, Warning},
     sql_text::SqlDialect,
+    sql_views::split_views,
     value::{Value, ValueType},
 };
 
@@ -264,7 +265,8 @@ pub struct TagDefinition {
     /// What it stands for. No other tag has the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concept: Option<Concept>,
-    /// `sql` with the views of `events`. The leader derives it again when one of them changes.
+    /// `sql` with the views of `events`, and with the default dialect if that affects it. The
+    /// leader derives it again when one of the events changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expanded_sql: Option<String>,
     /// The business events that `sql` reads.
@@ -308,6 +310,11 @@ impl TagDefinition {
     /// Its SQL as workers run it, over tables only.
     pub fn executed_sql(&self) -> &str {
         self.expanded_sql.as_deref().unwrap_or(&self.sql)
+    }
+
+    /// [`Self::executed_sql`] without the views of business events.
+    pub fn query_sql(&self) -> &str {
+        split_views(self.executed_sql()).1
     }
 
     /// The document key that defines its values.

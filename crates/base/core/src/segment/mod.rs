@@ -30,6 +30,7 @@ mod tree;
 mod version;
 mod warning;
 
+pub(crate) use self::bind::meaning_changes;
 pub use self::bind::{
     BindError, Bound, BoundBranch, LinePlan, RowScope, SavedSegment, Scope, bind, bind_branches,
     bind_each, bind_lines, bind_many, bind_order_branches, bind_within, rows_are_disjoint,

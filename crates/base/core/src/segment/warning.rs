@@ -20,13 +20,6 @@ pub enum Warning {
         /// The value that nobody has.
         value: String,
     },
-    /// One row can satisfy consecutive steps of a funnel, and the funnel's modes allow that.
-    OverlappingSteps {
-        /// The funnel's table.
-        table: Name,
-        /// The steps, numbered from 1, that can share a row with the following step.
-        steps: Vec<usize>,
-    },
     /// Shards continued without the rows of a corrupt log entry.
     MissingRows {
         /// The entry.
@@ -40,18 +33,6 @@ pub enum Warning {
         tag: Name,
         /// The tag to use instead.
         replacement: Option<Name>,
-    },
-    /// A timestamp must be at most, or equal to, a date, which omits that day after midnight.
-    DateIsMidnight {
-        /// The comparison.
-        condition: String,
-        /// The date, as written.
-        date: String,
-    },
-    /// `count(*)` reads a business event whose occurrences can have several lines.
-    CountsLines {
-        /// The event.
-        event: Name,
     },
     /// The query reads a tag whose inputs have changed since its last run.
     StaleTag {
@@ -86,8 +67,6 @@ pub enum Warning {
         /// The event.
         event: Name,
     },
-    /// SQL sums or averages `order_amount` over the lines of this event.
-    SumsOrderAmount(Name),
     /// The query reads the table of consent, which lacks many recent statements.
     ConsentBehind(Name),
     /// The warning of a worker that is too old to send more than its text.
@@ -101,22 +80,12 @@ impl Warning {
             Self::UnknownValue { tag, value } => Diagnostic::new("unknown_value")
                 .with("tag", tag)
                 .with("value", value),
-            Self::OverlappingSteps { table, steps } => {
-                let steps: Vec<String> = steps.iter().map(ToString::to_string).collect();
-                Diagnostic::new("overlapping_steps")
-                    .with("table", table)
-                    .with("steps", steps.join(", "))
-            }
             Self::MissingRows { entry, shards } => Diagnostic::new("missing_rows")
                 .with("entry", entry)
                 .with("shards", shards),
             Self::DeprecatedTag { tag, replacement } => Diagnostic::new("deprecated_tag")
                 .with("tag", tag)
                 .with_optional("replacement", replacement.as_ref()),
-            Self::DateIsMidnight { condition, date } => Diagnostic::new("date_is_midnight")
-                .with("condition", condition)
-                .with("date", date),
-            Self::CountsLines { event } => Diagnostic::new("counts_lines").with("event", event),
             Self::StaleTag { tag, refreshing } if *refreshing => {
                 Diagnostic::new("refreshing_tag").with("tag", tag)
             }
@@ -132,9 +101,6 @@ impl Warning {
             Self::SumBesideEvent { table, event } => Diagnostic::new("sum_beside_event")
                 .with("table", table)
                 .with("event", event),
-            Self::SumsOrderAmount(event) => {
-                Diagnostic::new("sums_order_amount").with("event", event)
-            }
             Self::ConsentBehind(table) => Diagnostic::new("consent_behind").with("table", table),
             Self::Text(_) => Diagnostic::default(),
         }
@@ -153,17 +119,6 @@ impl fmt::Display for Warning {
             Self::UnknownValue { tag, value } => {
                 write!(f, "no person has the value '{value}' for tag `{tag}`")
             }
-            Self::OverlappingSteps { table, steps } => {
-                let pair = |step: &usize| format!("{step} and {}", step + 1);
-                let pairs: Vec<String> = steps.iter().map(pair).collect();
-                write!(
-                    f,
-                    "one row of `{table}` may satisfy funnel steps {}, and then counts for both; \
-                     to require a separate row for each step, use `--mode once` in `tagma funnel` \
-                     or `mode => 'once'` in funnel_step()",
-                    pairs.join(", or ")
-                )
-            }
             Self::ConsentBehind(table) => write!(
                 f,
                 "`{table}` is still being updated after a large change, and lacks refusals: run \
@@ -178,21 +133,6 @@ impl fmt::Display for Warning {
                 Some(other) => write!(f, "tag `{tag}` is deprecated: use `{other}` instead"),
                 None => write!(f, "tag `{tag}` is deprecated"),
             },
-            Self::DateIsMidnight { condition, date } => {
-                // A string cannot be shifted.
-                let keyword = if date.starts_with('\'') { "DATE " } else { "" };
-                write!(
-                    f,
-                    "in `{condition}`, {date} is the midnight that starts that day, so the rest of \
-                     the day does not match; to include it, end the range with \
-                     `< {keyword}{date} + INTERVAL '1 day'`"
-                )
-            }
-            Self::CountsLines { event } => write!(
-                f,
-                "count(*) counts the lines of `{event}`, and one occurrence can have several; to \
-                 count occurrences, use metric({event}.count)"
-            ),
             Self::StaleTag { tag, refreshing } if *refreshing => write!(
                 f,
                 "tag `{tag}` is being refreshed: the result uses its previous values"
@@ -221,11 +161,6 @@ impl fmt::Display for Warning {
                 f,
                 "a sum over `{table}` includes rows that the event `{event}` does not count, such \
                  as cancelled orders; to omit them, read `{event}`"
-            ),
-            Self::SumsOrderAmount(event) => write!(
-                f,
-                "each line of `{event}` repeats `order_amount`, so a sum or an average counts an \
-                 order once per line; sum `amount`, or read `{event}_occurrences`"
             ),
             Self::Text(text) => f.write_str(text),
         }

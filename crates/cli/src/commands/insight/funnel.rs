@@ -88,7 +88,7 @@ enum Mode {
     Reentry,
     /// Each step must have a later timestamp than the previous one
     StrictIncrease,
-    /// Each row can match only one step
+    /// No effect: a row always matches only one step
     Once,
 }
 

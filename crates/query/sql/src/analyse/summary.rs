@@ -19,14 +19,20 @@ use super::clock::time_use;
 use crate::global::{Question, table_columns};
 use crate::guard::syntax::{as_string, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
-use crate::guard::{Error, WithScopes, called_metric, read_allowed_forms, translate_ad_hoc_query};
+use crate::guard::{
+    Error, WithScopes, called_metric, default_dialect_changes, read_allowed_forms,
+    translate_ad_hoc_query,
+};
 use crate::session::TRAIN_MODEL;
 
 /// The summary of the SQL of a tag or a saved view; [`SqlSummary::unknown`] if it is not one query
 /// of the allowed forms.
 pub fn summarize(sql: &str) -> SqlSummary {
     match read_allowed_forms(sql) {
-        Ok(mut query) => summarize_query(&mut query),
+        Ok(mut query) => SqlSummary {
+            meaning_changes: default_dialect_changes(sql),
+            ..summarize_query(&mut query)
+        },
         Err(_) => SqlSummary::unknown(),
     }
 }
@@ -196,7 +202,7 @@ impl Collector {
         let name = plain_name(&function.name);
         self.summary.trains_model |= name == TRAIN_MODEL;
         let is_mean_of_order = name == "avg" && self.reductions.last() == Some(&true);
-        self.is_reduced |= is_mean_of_order || name == "row_number";
+        self.is_reduced |= is_mean_of_order || (name == "row_number" && is_per_order(function));
         self.summary.metrics.extend(called_metric(function));
         self.criteria
             .extend(function.filter.as_deref().map(address));
@@ -302,6 +308,15 @@ fn reduces_to_orders(select: &Select) -> bool {
     });
     (!is_plain || select.distinct.is_some())
         && names.any(|name| name == OCCURRENCE || name == ORDER_AMOUNT)
+}
+
+/// Whether a window function is computed over the lines of each order.
+fn is_per_order(function: &Function) -> bool {
+    let Some(WindowType::WindowSpec(window)) = &function.over else {
+        return false;
+    };
+    let mut keys = window.partition_by.iter().filter_map(column_of);
+    keys.any(|name| name == OCCURRENCE)
 }
 
 fn excludes_refunds(condition: &Expr) -> bool {

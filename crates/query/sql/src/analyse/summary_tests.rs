@@ -221,3 +221,23 @@ fn a_request_may_use_what_only_ad_hoc_queries_have() {
         assert_eq!(summary.trains_model, trains_model, "{sql}");
     }
 }
+
+#[test]
+fn a_sum_of_order_amounts_is_found_unless_lines_are_reduced_to_orders() {
+    let per_order = "SELECT avg(order_amount) FROM (SELECT max(order_amount) AS order_amount \
+                     FROM purchase GROUP BY oneid, occurrence) o";
+    let first_lines = "SELECT sum(order_amount) FROM (SELECT order_amount, row_number() OVER \
+                       (PARTITION BY oneid, occurrence) AS n FROM purchase) o WHERE n = 1";
+    let top = "SELECT oneid, row_number() OVER (ORDER BY sum(order_amount) DESC) + \
+               sum(order_amount) FROM purchase GROUP BY oneid";
+    for (sql, is_found) in [
+        ("SELECT avg(2 * p.order_amount) FROM purchase p", true),
+        ("SELECT sum(amount / order_amount) FROM purchase", false),
+        (per_order, false),
+        (per_order.replace("max(", "sum(").as_str(), true),
+        (first_lines, false),
+        (top, true),
+    ] {
+        assert_eq!(known(sql).sums_order_amount, is_found, "{sql}");
+    }
+}

@@ -51,8 +51,8 @@ pub use self::parameters::{ParameterType, ParameterizedSql, ScalarType};
 pub use self::postgres::{POSTGRES, declare_postgres};
 pub use self::read::check_text;
 pub(crate) use self::read::{
-    read_ad_hoc_query, read_allowed_forms, read_query, read_with_placeholders, text_warnings,
-    translate_ad_hoc_query,
+    default_dialect_changes, read_ad_hoc_query, read_allowed_forms, read_query,
+    read_with_placeholders, text_warnings, translate_ad_hoc_query,
 };
 pub(crate) use self::translate::DIALECT_FUNCTIONS;
 pub(crate) use self::unique_names::{

@@ -1,13 +1,16 @@
 //! From text to a query of the allowed forms.
 
+use std::collections::BTreeSet;
+
 use sqlparser::ast::{Expr, Query, Statement};
-use tagma_core::sql_text::SqlDialect;
+use tagma_core::meanings::MeaningChange;
+use tagma_core::sql_text::{DEFAULT_DIALECT, SqlDialect};
 use tagma_core::sql_views::split_views;
 
 use super::error::{self, Error};
 use super::metadata::{self, TableList};
 use super::syntax::{arguments, is_placeholder, plain_name, string};
-use super::translate::{portability_warnings, translate};
+use super::translate::{portability_warnings, translate, translate_default};
 use super::walk::{Node, Step, walk_query};
 use super::{allowed, dialect, metrics, postgres, rewrite, size, tables, tokens, views};
 
@@ -140,10 +143,20 @@ pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
     warnings
 }
 
+/// What the default dialect changes in `sql`, whether or not `sql` declares it.
+pub(crate) fn default_dialect_changes(sql: &str) -> BTreeSet<MeaningChange> {
+    match parsed(split_views(sql).1, &mut Vec::new()) {
+        Ok((None, mut query)) => translate_default(&mut query).unwrap_or_default(),
+        _ => BTreeSet::new(),
+    }
+}
+
 pub(super) fn rewritten(sql: &str) -> Result<Box<Query>, Error> {
     let (dialect, mut query) = parsed(sql, &mut Vec::new())?;
     if let Some(dialect) = dialect {
         translate(&mut query, dialect)?;
+    } else if sql.starts_with(DEFAULT_DIALECT) {
+        translate_default(&mut query)?;
     }
     rewrite::rewrite(&mut query)?;
     Ok(query)
@@ -154,7 +167,10 @@ fn parsed(
     sql: &str,
     warnings: &mut Vec<String>,
 ) -> Result<(Option<SqlDialect>, Box<Query>), Error> {
-    let (dialect, sql) = SqlDialect::split(sql);
+    let (dialect, sql) = match sql.strip_prefix(DEFAULT_DIALECT) {
+        Some(query) => (None, query),
+        None => SqlDialect::split(sql),
+    };
     if let Some((name, _)) = SqlDialect::declaration(sql) {
         let reason = SqlDialect::from_name(name).err();
         let reason = reason.unwrap_or_else(|| "it declares two dialects: keep one".to_owned());

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tagma_core::{
     OneId, Value,
     schema::Name,
-    segment::{ColumnRef, FunnelStep, Rows, Scalar, Sequence},
+    segment::{ColumnRef, FunnelMode, FunnelStep, Rows, Scalar, Sequence},
 };
 
 use super::{Evaluator, scalar::Column, types::Type};
@@ -53,7 +53,10 @@ impl Evaluator<'_> {
             conditions: &funnel.steps,
             exclusion: funnel.exclusion.as_ref(),
         };
-        let level = |events: Vec<Event>| funnel_level(&funnel.rule, &events);
+        // In the language, a row is never two steps.
+        let mut rule = funnel.rule.clone();
+        rule.modes.insert(FunnelMode::Once);
+        let level = |events: Vec<Event>| funnel_level(&rule, &events);
         let events = self.events(&asked, people)?.into_iter();
         Ok(events
             .map(|events| Value::Int(level(events) as i128))

@@ -13,6 +13,7 @@ use super::{
     number,
     scalar::{Column, and_columns},
     text,
+    tree::scalar_parts,
     types::{Type, literal_type},
 };
 use crate::oracle::OracleError;
@@ -38,9 +39,53 @@ impl Evaluator<'_> {
         if !equality && (self.is_category(left) || self.is_category(right)) {
             return Err(OracleError::Mismatch("order of a category".to_owned()));
         }
-        let left = self.column(left, met, people)?;
-        let right = self.column(right, met, people)?;
-        Ok(compare_columns(op, &left, &right))
+        self.compare_as(op, [left, right], met, people)
+    }
+
+    /// Compares two values as type `met`. A timestamp that meets a date stands for its local day.
+    fn compare_as(
+        &self,
+        op: CompareOp,
+        sides: [&Scalar; 2],
+        met: Type,
+        people: &[OneId],
+    ) -> Result<Column, OracleError> {
+        let mut columns = Vec::new();
+        for (own, other, op) in [
+            (sides[0], sides[1], op),
+            (sides[1], sides[0], op.mirrored()),
+        ] {
+            let mut column = self.column(own, met, people)?;
+            // No time of day is before its day's start, so these two need no conversion.
+            if met == Type::Timestamp
+                && !matches!(op, CompareOp::Lt | CompareOp::GtEq)
+                && self.is_day(other)?
+                && !self.is_day(own)?
+            {
+                let may_fail = is_stored(own) && is_stored(other);
+                let start = |value: Value| match self.day_start(&value) {
+                    Err(_) if !may_fail => Ok(value),
+                    start => start,
+                };
+                column = column.into_iter().map(start).collect::<Result<_, _>>()?;
+            }
+            columns.push(column);
+        }
+        Ok(compare_columns(op, &columns[0], &columns[1]))
+    }
+
+    fn is_day(&self, scalar: &Scalar) -> Result<bool, OracleError> {
+        Ok(match scalar {
+            Scalar::Literal(text @ Literal::Text(_)) => self.read(text, Type::Date).is_ok(),
+            other => self.type_of(other)? == Type::Date,
+        })
+    }
+
+    fn day_start(&self, value: &Value) -> Result<Value, OracleError> {
+        let Value::Timestamp(micros) = value else {
+            return Ok(Value::Null);
+        };
+        Ok(Value::Timestamp(self.midnight(self.local_day(*micros)?)?))
     }
 
     fn is_category(&self, scalar: &Scalar) -> bool {
@@ -68,11 +113,8 @@ impl Evaluator<'_> {
                 let literal = Scalar::Literal(literal.clone());
                 self.compare_growth(CompareOp::Eq, value, &literal, people)?
             } else {
-                let wanted = self.as_wanted(vec![self.read(literal, met)?; people.len()], met)?;
-                let pairs = self.column(value, met, people)?.into_iter().zip(wanted);
-                pairs
-                    .map(|(value, wanted)| compare_values(CompareOp::Eq, &value, &wanted))
-                    .collect()
+                let literal = Scalar::Literal(literal.clone());
+                self.compare_as(CompareOp::Eq, [value, &literal], met, people)?
             };
             for (so_far, truth) in result.iter_mut().zip(truths) {
                 match (&*so_far, &truth) {
@@ -102,11 +144,8 @@ impl Evaluator<'_> {
             let below = self.compare(CompareOp::LtEq, value, high, people)?;
             return Ok(and_columns(above, below));
         }
-        let value = self.column(value, met, people)?;
-        let low = self.column(low, met, people)?;
-        let high = self.column(high, met, people)?;
-        let above = compare_columns(CompareOp::GtEq, &value, &low);
-        let below = compare_columns(CompareOp::LtEq, &value, &high);
+        let above = self.compare_as(CompareOp::GtEq, [value, low], met, people)?;
+        let below = self.compare_as(CompareOp::LtEq, [value, high], met, people)?;
         Ok(and_columns(above, below))
     }
 
@@ -170,6 +209,15 @@ impl Evaluator<'_> {
         self.type_of(value)?.meet(Type::Text)?;
         self.column(value, Type::Text, people)
     }
+}
+
+/// Whether a value can differ between people or rows.
+fn is_stored(scalar: &Scalar) -> bool {
+    let is_read = matches!(
+        scalar,
+        Scalar::Tag(_) | Scalar::VersionedTag(..) | Scalar::Column(_) | Scalar::Subquery(_)
+    );
+    is_read || scalar_parts(scalar).into_iter().any(is_stored)
 }
 
 fn compare_columns(op: CompareOp, left: &[Value], right: &[Value]) -> Column {

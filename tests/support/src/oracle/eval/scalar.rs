@@ -99,7 +99,7 @@ impl Evaluator<'_> {
     }
 
     /// Dates that meet timestamps are local midnights.
-    pub(super) fn as_wanted(&self, column: Column, want: Type) -> Result<Column, OracleError> {
+    fn as_wanted(&self, column: Column, want: Type) -> Result<Column, OracleError> {
         let convert = |value| match value {
             Value::Date(day) if want == Type::Timestamp => {
                 Ok(Value::Timestamp(self.midnight(day)?))

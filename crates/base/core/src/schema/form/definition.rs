@@ -74,8 +74,12 @@ pub struct AggregateForm {
     pub function: AggregateFunction,
     /// Its argument; `None` exactly if it takes none.
     pub column: Option<Name>,
-    /// Whether people without rows count as 0.
+    /// Whether people without rows count as 0. See [`crate::schema::TagDefinition::resolve_form`]
+    /// for the default of a count.
     pub include_zero: bool,
+    /// Whether it is a count with `include_zero: false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub omits_zero: bool,
     /// In ascending order; empty: the value is the number itself.
     pub bins: Vec<Bin>,
     /// How rows make up purchases.

@@ -1,6 +1,7 @@
 //! Tags that need no SQL: a computation that is stored as structure.
 
 mod condition_sql;
+mod defaults;
 mod definition;
 mod lookalike;
 mod manual;
@@ -11,6 +12,7 @@ mod recommend;
 mod sql;
 mod tag_form;
 mod typing;
+mod whole_days;
 
 pub(crate) use self::condition_sql::operand_with;
 pub use self::definition::{
@@ -24,3 +26,4 @@ pub use self::order_lines::OrderLines;
 pub use self::over_event::EventShape;
 pub use self::recommend::{ReasonTexts, RecommendForm, RecommendOptions};
 pub use self::tag_form::TagForm;
+pub(crate) use self::whole_days::with_whole_days;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    definition::{AggregateFunction, Computation, RowSelection},
+    definition::{AggregateFunction, Computation, RowForm, RowSelection},
     order_lines::LineSql,
     tag_form::TagForm,
 };
@@ -13,10 +13,12 @@ use crate::{
         BusinessEvent,
         columns::{IS_REFUND, OCCURRENCE, SOURCE},
     },
+    meanings::has_new_meanings,
     message,
     schema::TagDefinition,
     segment::Scope,
     sql_summary::SqlSummary,
+    sql_text::declare_default_dialect,
     sql_views::declare_views,
 };
 
@@ -58,7 +60,7 @@ impl EventShape {
 }
 
 impl TagDefinition {
-    /// Derives the parts of the tag that depend on business events: the SQL of a form over one,
+    /// Derives the parts of the tag that depend on tables and business events: the SQL of a form,
     /// [`Self::expanded_sql`] and [`Self::events`].
     ///
     /// # Errors
@@ -69,41 +71,59 @@ impl TagDefinition {
         scope: &dyn Scope,
         summarize: fn(&str) -> SqlSummary,
     ) -> Result<(), Message> {
+        let is_new = has_new_meanings(scope.level());
         if let Some(TagForm::Rows(form)) = self.form.as_deref_mut() {
-            let Some(event) = events.iter().find(|event| event.name == form.rows.table) else {
-                return Ok(());
-            };
-            if form.order_lines().is_some() || !form.rows.events.is_empty() {
-                return Err(message!(
-                    "form_overrides_event",
-                    "`{event}` is a business event, which defines its own rows, orders and \
-                     refunds: remove `event`, `order` and `refunds`",
-                    event = event.name
-                ));
+            let event = events.iter().find(|event| event.name == form.rows.table);
+            if let Some(event) = event {
+                form.check_event(event)?;
+                form.rows.business_event = Some(EventShape::of(event));
             }
-            let summed = match &form.computation {
-                Computation::Aggregate(form) => match form.function {
-                    AggregateFunction::Sum | AggregateFunction::Avg => form.column.as_ref(),
-                    _ => None,
-                },
-                Computation::Preference(form) => form.amount.as_ref(),
-                Computation::Rfm(form) => Some(&form.amount),
-                _ => None,
-            };
-            summed.map_or(Ok(()), |column| event.check_sum(column))?;
-            form.rows.business_event = Some(EventShape::of(event));
-            self.sql = form.sql(self.kind)?;
+            if let Computation::Aggregate(aggregate) = &mut form.computation {
+                // Older nodes would drop it, and then store another definition.
+                aggregate.omits_zero &= is_new;
+            }
+            let mut resolved = self.clone();
+            resolved.resolve_form(scope);
+            if let Some(form) = resolved.form {
+                self.sql = form.sql(self.kind)?;
+            }
+            if event.is_none() {
+                return Ok(());
+            }
         } else if !self.is_written_in_sql() {
             return Ok(());
         }
-        let summary = if events.is_empty() {
-            SqlSummary::default()
-        } else {
-            summarize(&self.sql)
-        };
-        let expanded = declare_views(&self.sql, &summary, events, scope)?;
-        self.expanded_sql = (!expanded.events.is_empty()).then_some(expanded.sql);
+        let summary = summarize(&self.sql);
+        let mut sql = self.sql.clone();
+        if is_new && self.is_written_in_sql() && !summary.meaning_changes.is_empty() {
+            sql = declare_default_dialect(&sql);
+        }
+        let expanded = declare_views(&sql, &summary, events, scope)?;
+        self.expanded_sql = (expanded.sql != self.sql).then_some(expanded.sql);
         self.events = expanded.events;
         Ok(())
+    }
+}
+
+impl RowForm {
+    fn check_event(&self, event: &BusinessEvent) -> Result<(), Message> {
+        if self.order_lines().is_some() || !self.rows.events.is_empty() {
+            return Err(message!(
+                "form_overrides_event",
+                "`{event}` is a business event, which defines its own rows, orders and refunds: \
+                 remove `event`, `order` and `refunds`",
+                event = event.name
+            ));
+        }
+        let summed = match &self.computation {
+            Computation::Aggregate(form) => match form.function {
+                AggregateFunction::Sum | AggregateFunction::Avg => form.column.as_ref(),
+                _ => None,
+            },
+            Computation::Preference(form) => form.amount.as_ref(),
+            Computation::Rfm(form) => Some(&form.amount),
+            _ => None,
+        };
+        summed.map_or(Ok(()), |column| event.check_sum(column))
     }
 }

@@ -1,8 +1,11 @@
 //! The way in: one expression, or several over one list of tags.
 
+use std::collections::BTreeSet;
+
 use super::{error::BindError, scope::Scope, set::Binder};
 use crate::{
     id::AsOf,
+    meanings::MeaningChange,
     segment::{
         plan::{Plan, Predicate, TagSlot},
         row_plan::RowPlan,
@@ -87,6 +90,18 @@ pub fn bind(
     Ok((plan, bound.warnings))
 }
 
+/// The parts of an expression, without its nested segments, whose meaning depends on the level.
+pub(crate) fn meaning_changes(
+    expr: &Expr,
+    scope: &dyn Scope,
+    as_of: AsOf,
+    zone: &str,
+) -> Result<BTreeSet<MeaningChange>, BindError> {
+    let mut binder = Binder::new(scope, as_of, zone)?;
+    binder.root(expr)?;
+    Ok(binder.changes)
+}
+
 /// Binds several expressions against one list of tags. Limits hold for each of them.
 ///
 /// # Errors
@@ -139,6 +154,9 @@ pub fn bind_within(
     let mut binder = Binder::new(first, as_of, zone)?;
     let mut predicates = Vec::with_capacity(exprs.len());
     for (expr, scope) in exprs {
+        if scope.level() != binder.scope.level() {
+            binder.rows.stop_sharing();
+        }
         binder.scope = *scope;
         predicates.push(binder.root(expr)?);
     }

@@ -11,12 +11,13 @@ use super::{
 };
 use crate::{
     business_event::{Branch, BusinessEvent, EventRead, Grain, Lines, columns, expand_in_zone},
+    meanings::MeaningChange,
     schema::{Column, Name},
     segment::{
         conjuncts::EVENT,
         plan::{Node, NodeKind},
         row_plan::{OccurrenceKey, RowFigure, RowQuery},
-        rows::{Aggregate, ColumnRef, Rows},
+        rows::{Aggregate, ColumnRef, Rows, Subquery},
         timeline::{FunnelMode, FunnelStep},
         tree::{ArithmeticOp, Literal, Scalar},
         warning::Warning,
@@ -60,15 +61,27 @@ impl Binder<'_> {
             if query.aggregate == Aggregate::Sum {
                 read.lines = Lines::WithRefunds;
             }
-            let warning = Warning::CountsLines {
-                event: event.name.clone(),
-            };
-            if query.argument.is_none() && event.has_key() && !self.warnings.contains(&warning) {
-                self.warnings.push(warning);
-            }
         }
-        let by_occurrence = matches!(call, Scalar::Sequence(_) | Scalar::PathStep(_));
-        let parts = self.event_queries(&event, rows, &read, call, by_occurrence)?;
+        let by_occurrence = match call {
+            Scalar::Sequence(_) | Scalar::PathStep(_) => true,
+            Scalar::Subquery(query) if counts_rows(query) => {
+                let zone = self.outermost.name();
+                let lines = expand_in_zone(&event, self.scope, &read, zone, None)?.branches;
+                lines.iter().any(|branch| branch.has_several_lines)
+                    && self.follows(MeaningChange::CountsOrders)
+            }
+            _ => false,
+        };
+        let parts = match call {
+            Scalar::Subquery(query) if by_occurrence => {
+                let count = Scalar::Subquery(Box::new(Subquery {
+                    argument: None,
+                    ..(**query).clone()
+                }));
+                self.event_queries(&event, rows, &read, &count, true)?
+            }
+            _ => self.event_queries(&event, rows, &read, call, by_occurrence)?,
+        };
         Ok(Some(self.rows.event_result(parts)))
     }
 
@@ -191,10 +204,7 @@ impl Binder<'_> {
         let expanded = &branch.expanded;
         self.rows.branch = None;
         self.rows.open = Some(branch.source);
-        // The caller did not write this condition, and cannot act on its warnings.
-        let warnings = self.warnings.len();
         let lines = self.optional_condition(expanded.rows.filter.as_ref())?;
-        self.warnings.truncate(warnings);
         self.rows.open = None;
         query.tests.extend(lines.tests);
         query.checks.extend(lines.checks);
@@ -255,6 +265,15 @@ impl Binder<'_> {
         }
         Ok(())
     }
+}
+
+/// Whether it is `count(*)` or its other spelling, `count(1)`.
+fn counts_rows(query: &Subquery) -> bool {
+    query.aggregate == Aggregate::Count
+        && matches!(
+            query.argument,
+            None | Some(Scalar::Literal(Literal::Int(_)))
+        )
 }
 
 /// Checks the columns whose values a sum adds up. Conditions and divisors may read any column.

@@ -72,7 +72,7 @@ impl Binder<'_> {
         let steps = funnel.steps.len();
         let of_steps = own.iter().filter(|(index, _)| *index < steps);
         let of_steps = Vec::from_iter(of_steps.map(|(index, condition)| (*index, condition)));
-        self.warn_of_overlap(funnel, table, &of_steps);
+        let rule = self.funnel_rule(funnel, &of_steps);
         let conditions = own
             .into_iter()
             .map(|(index, condition)| match index < steps {
@@ -86,7 +86,7 @@ impl Binder<'_> {
             checks,
             figure: RowFigure::FunnelPart(Box::new(FunnelPart {
                 first: 0,
-                rule: funnel.rule.clone(),
+                rule,
                 steps,
                 conditions: conditions.collect(),
             })),

@@ -170,12 +170,12 @@ impl Binder<'_> {
     }
 
     /// Counts values that are about to be written into the plan once more.
-    fn repeat(&mut self, values: &[&Node], part: &Scalar) -> Result<(), BindError> {
+    pub(super) fn repeat(&mut self, values: &[&Node], part: &Scalar) -> Result<(), BindError> {
         self.repeated_bytes += values.iter().map(|value| bytes(value)).sum::<usize>();
         if self.repeated_bytes <= SEGMENT_REPEATED_BYTES_MAX {
             return Ok(());
         }
-        let problem = "the expression is too large after expanding growth()";
+        let problem = "the expression is too large after expanding growth() or dates";
         let hint = "compute the operands as separate tags";
         Err(Self::misfit(part, problem, hint))
     }

@@ -3,7 +3,7 @@
 use super::{
     error::BindError,
     family::{Family, common, family},
-    fold::{folded, literal},
+    fold::folded,
     set::Binder,
 };
 use crate::{
@@ -24,31 +24,32 @@ impl Binder<'_> {
         negated: bool,
         part: &Scalar,
     ) -> Result<Node, BindError> {
-        let mut value = self.value(value, None)?;
-        let wanted = self.list_type(value.value_type, list, part)?;
-        let mut items = Vec::with_capacity(list.len());
+        let node = self.value(value, None)?;
+        let wanted = self.list_type(node.value_type, list, part)?;
+        let value = self.operand(value, node, wanted);
+        let mut operands = Vec::with_capacity(list.len());
         for item in list {
-            if let NodeKind::Literal(item) = self.literal(item, Some(wanted), part)?.kind {
-                items.push(item);
-            }
+            let node = self.literal(item, Some(wanted), part)?;
+            operands.push(self.operand(&Scalar::Literal(item.clone()), node, wanted));
         }
-        if wanted == ValueType::Timestamp {
-            value = self.lifted(value);
-            for item in &mut items {
-                let lifted = self.lifted(literal(item.value_type(), item.clone()));
-                if let NodeKind::Literal(instant) = lifted.kind {
-                    *item = instant;
-                    continue;
-                }
-                // The date starts outside years 1 to 9999. As with `=`, that is an error only
-                // where the condition is evaluated.
-                let kind = NodeKind::Compare {
-                    op: CompareOp::Eq,
-                    left: Box::new(value),
-                    right: Box::new(lifted),
-                };
-                return Ok(folded(ValueType::Bool, kind));
+        if let Some(test) = self.in_days(&value, &operands, negated, part)? {
+            return Ok(test);
+        }
+        let value = value.node;
+        let mut items = Vec::with_capacity(list.len());
+        for item in operands {
+            if let NodeKind::Literal(constant) = item.node.kind {
+                items.push(constant);
+                continue;
             }
+            // The date starts outside years 1 to 9999. As with `=`, that is an error only where
+            // the condition is evaluated.
+            let kind = NodeKind::Compare {
+                op: CompareOp::Eq,
+                left: Box::new(value),
+                right: Box::new(item.node),
+            };
+            return Ok(folded(ValueType::Bool, kind));
         }
         if family(value.value_type) == Family::Number {
             items = numbers(items, value.value_type);

@@ -87,7 +87,7 @@ impl Binder<'_> {
         read.lines = measure.read().lines;
         let mut parts = self.event_queries(event, &rows, &read, &call, by_occurrence)?;
         if by_occurrence {
-            // Explanations show this text, and `count(*)` would mean lines.
+            // Explanations show this text.
             let counted = format!("metric({}.count)", event.name);
             parts[0].text = parts[0].text.replacen("count(*)", &counted, 1);
         }

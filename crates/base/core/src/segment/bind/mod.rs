@@ -8,7 +8,6 @@ mod calendar;
 mod certain;
 mod choice;
 mod date_bounds;
-mod day_end;
 mod disjoint;
 mod error;
 mod events;
@@ -28,7 +27,9 @@ mod set;
 mod simplify;
 mod timeline;
 mod value;
+mod whole_days;
 
+pub(crate) use self::bound::meaning_changes;
 pub use self::bound::{Bound, RowScope, bind, bind_each, bind_many, bind_within};
 pub use self::branches::{BoundBranch, bind_branches, bind_order_branches};
 pub use self::disjoint::rows_are_disjoint;

@@ -5,6 +5,7 @@ use super::{
     family::{Family, family, is_category},
     fold::folded,
     set::Binder,
+    whole_days::Operand,
 };
 use crate::{
     limits::LIKE_PATTERN_BYTES_MAX,
@@ -22,11 +23,7 @@ impl Binder<'_> {
             return Ok(kind);
         }
         match scalar {
-            Scalar::Compare { op, left, right } => {
-                let kind = self.compare(*op, left, right, scalar)?;
-                self.warn_of_day_end(scalar, &kind);
-                Ok(kind)
-            }
+            Scalar::Compare { op, left, right } => self.compare(*op, left, right, scalar),
             Scalar::In {
                 value,
                 list,
@@ -38,16 +35,8 @@ impl Binder<'_> {
                 high,
                 negated,
             } => {
-                let nodes = self.ordered(&[value, low, high], scalar)?;
-                let [value, low, high] = nodes.map(Box::new);
-                let kind = NodeKind::Between {
-                    value,
-                    low,
-                    high,
-                    negated: *negated,
-                };
-                self.warn_of_day_end(scalar, &kind);
-                Ok(kind)
+                let operands = self.operands(&[value, low, high], true, scalar)?;
+                self.range(operands, *negated, scalar)
             }
             Scalar::Like { pattern, .. } if pattern.len() > LIKE_PATTERN_BYTES_MAX => {
                 let problem =
@@ -120,7 +109,7 @@ impl Binder<'_> {
         Ok(folded(ValueType::Bool, chain(items?)))
     }
 
-    pub(super) fn compare(
+    fn compare(
         &mut self,
         op: CompareOp,
         left: &Scalar,
@@ -132,47 +121,37 @@ impl Binder<'_> {
             let problem = "a comparison with NULL is never true";
             return Err(Self::misfit(part, problem, "use IS NULL or IS NOT NULL"));
         }
-        let [left, right] = match op {
-            CompareOp::Eq | CompareOp::NotEq => {
-                let (nodes, _) = self.unified(&[left, right], None, part)?;
-                Self::exactly(nodes, part)?
-            }
-            _ => self.ordered(&[left, right], part)?,
-        };
-        Ok(NodeKind::Compare {
-            op,
-            left: Box::new(left),
-            right: Box::new(right),
-        })
+        let is_ordered = !matches!(op, CompareOp::Eq | CompareOp::NotEq);
+        let [left, right] = self.operands(&[left, right], is_ordered, part)?;
+        Ok(self.comparison(op, left, right))
     }
 
-    /// Operands of one family that has an order.
-    fn ordered<const N: usize>(
+    /// Operands of one family, which must have an order if `is_ordered` is set.
+    fn operands<const N: usize>(
         &mut self,
-        operands: &[&Scalar; N],
+        written: &[&Scalar; N],
+        is_ordered: bool,
         part: &Scalar,
-    ) -> Result<[Node; N], BindError> {
-        let (nodes, value_type) = self.unified(operands, None, part)?;
-        if family(value_type) == Family::Bool {
+    ) -> Result<[Operand; N], BindError> {
+        let (nodes, value_type) = self.meeting(written, None, part)?;
+        if is_ordered && family(value_type) == Family::Bool {
             return Err(Self::misfit(
                 part,
                 "boolean values cannot be ordered",
                 "use `=` or `<>`",
             ));
         }
-        if nodes.iter().any(|node| is_category(node, self.tags())) {
+        if is_ordered && nodes.iter().any(|node| is_category(node, self.tags())) {
             return Err(Self::misfit(
                 part,
                 "category values cannot be ordered",
                 "use `=`, IN, LIKE, prefix() or contains()",
             ));
         }
-        Self::exactly(nodes, part)
-    }
-
-    fn exactly<const N: usize>(nodes: Vec<Node>, part: &Scalar) -> Result<[Node; N], BindError> {
+        let pairs = written.iter().zip(nodes);
+        let operands = pairs.map(|(written, node)| self.operand(written, node, value_type));
         let misfit = |_| Self::misfit(part, "wrong number of operands", "");
-        nodes.try_into().map_err(misfit)
+        Vec::from_iter(operands).try_into().map_err(misfit)
     }
 
     pub(super) fn text_operand(

@@ -2,6 +2,8 @@
 
 use crate::{
     business_event::{BusinessEvent, Metric},
+    catalog::FEATURE_LEVEL,
+    meanings::AtLevel,
     schema::TableSchema,
     segment::{
         plan::TagSlot,
@@ -45,6 +47,17 @@ pub trait Scope {
     /// The zone of a query that names none, if the scope knows it.
     fn cluster_zone(&self) -> Option<&str> {
         None
+    }
+    /// The feature level, which selects the meanings: see [`crate::meanings`].
+    fn level(&self) -> u32 {
+        FEATURE_LEVEL
+    }
+    /// The same names with the meanings of `level`.
+    fn at_level(&self, level: u32) -> AtLevel<'_>
+    where
+        Self: Sized,
+    {
+        AtLevel { scope: self, level }
     }
     /// The business event of that name. It is not among the tables.
     fn business_event(&self, _name: &str) -> Option<BusinessEvent> {

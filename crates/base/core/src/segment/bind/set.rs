@@ -1,6 +1,6 @@
 //! Sets: connectives, nested segments, leaves.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     error::BindError,
@@ -12,6 +12,7 @@ use super::{
 use crate::{
     id::{AsOf, TagVersion},
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NESTED_BYTES_MAX, SEGMENT_NODES_MAX},
+    meanings::{MeaningChange, has_new_meanings},
     schema::Name,
     segment::{
         nearest,
@@ -37,6 +38,8 @@ pub(super) struct Binder<'a> {
     pub(super) rows: RowBinding,
     /// Warnings so far, without duplicates.
     pub(super) warnings: Vec<Warning>,
+    /// The meanings so far that depend on the level, without those of nested segments.
+    pub(super) changes: BTreeSet<MeaningChange>,
     slots: Vec<TagSlot>,
     /// Positions in `slots`, by tag and by its version unless that is the newest.
     places: BTreeMap<(Name, Option<TagVersion>), usize>,
@@ -66,6 +69,7 @@ impl<'a> Binder<'a> {
             outermost: zone,
             rows: RowBinding::default(),
             warnings: Vec::new(),
+            changes: BTreeSet::new(),
             slots: Vec::new(),
             places: BTreeMap::new(),
             nodes: 0,
@@ -82,6 +86,14 @@ impl<'a> Binder<'a> {
 
     pub(super) fn tags(&self) -> &[TagSlot] {
         &self.slots
+    }
+
+    /// Whether the level has a meaning on which the result depends.
+    pub(super) fn follows(&mut self, change: MeaningChange) -> bool {
+        if self.open.is_empty() {
+            self.changes.insert(change);
+        }
+        has_new_meanings(self.scope.level())
     }
 
     /// Binds one of the expressions; limits are counted anew.

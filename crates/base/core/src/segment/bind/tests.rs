@@ -1,13 +1,14 @@
 //! Binding: names, types, zones, nested segments, simplification.
 
 mod date_parts;
-mod day_end;
 mod events;
 mod growth;
 mod history;
+mod meanings;
 mod overlap;
 mod random;
 mod rows;
 mod sets;
 mod typing;
+mod whole_days;
 mod world;

@@ -2,14 +2,13 @@
 
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
-    schema::Name,
+    meanings::{MeaningChange, has_new_meanings},
     segment::{
         conjuncts::EVENT,
         row_plan::{RowCondition, RowFigure, RowPath},
         rows::ColumnRef,
-        timeline::{FunnelMode, FunnelStep, PathStep, Sequence},
+        timeline::{FunnelMode, FunnelRule, FunnelStep, PathStep, Sequence},
         tree::Scalar,
-        warning::Warning,
     },
     value::ValueType,
 };
@@ -35,10 +34,10 @@ impl Binder<'_> {
     ) -> Result<(RowFigure, ValueType), BindError> {
         self.refuse_without_time("funnel_step()", source, part)?;
         let steps = self.row_conditions(&funnel.steps)?;
-        self.warn_of_overlap(funnel, &funnel.table, &Vec::from_iter((0..).zip(&steps)));
+        let rule = self.funnel_rule(funnel, &Vec::from_iter((0..).zip(&steps)));
         let exclusion = funnel.exclusion.as_ref();
         let figure = RowFigure::FunnelStep {
-            rule: funnel.rule.clone(),
+            rule,
             steps,
             exclusion: exclusion
                 .map(|exclusion| self.row_condition(exclusion))
@@ -79,31 +78,27 @@ impl Binder<'_> {
         ))
     }
 
-    /// Only consecutive steps matter: a row that fills two steps also fills those between them.
-    /// `conditions` are those on `table`, each with the index of its step.
-    pub(super) fn warn_of_overlap(
+    /// The rule of a funnel, in which a row fills only one step. `conditions` are those on one
+    /// table, each with the index of its step.
+    pub(super) fn funnel_rule(
         &mut self,
         funnel: &FunnelStep,
-        table: &Name,
         conditions: &[(usize, &RowCondition)],
-    ) {
-        let modes = &funnel.rule.modes;
-        if modes.contains(&FunnelMode::Once) || modes.contains(&FunnelMode::StrictIncrease) {
-            return;
+    ) -> FunnelRule {
+        let mut rule = funnel.rule.clone();
+        let has = |mode| funnel.rule.modes.contains(&mode);
+        // A row that fills two steps also fills those between them.
+        let mut pairs = conditions.windows(2);
+        if !has(FunnelMode::Once)
+            && !has(FunnelMode::StrictIncrease)
+            && pairs.any(|pair| pair[0].0 + 1 == pair[1].0 && !are_disjoint(pair[0].1, pair[1].1))
+        {
+            self.follows(MeaningChange::FunnelOnce);
         }
-        let steps: Vec<usize> = conditions
-            .windows(2)
-            .filter(|pair| pair[0].0 + 1 == pair[1].0 && !are_disjoint(pair[0].1, pair[1].1))
-            .map(|pair| pair[1].0)
-            .collect();
-        if steps.is_empty() {
-            return;
+        if has_new_meanings(self.scope.level()) {
+            rule.modes.insert(FunnelMode::Once);
         }
-        let table = table.clone();
-        let warning = Warning::OverlappingSteps { table, steps };
-        if !self.warnings.contains(&warning) {
-            self.warnings.push(warning);
-        }
+        rule
     }
 
     fn row_conditions(&mut self, conditions: &[Scalar]) -> Result<Vec<RowCondition>, BindError> {

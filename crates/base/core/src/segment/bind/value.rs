@@ -101,9 +101,23 @@ impl Binder<'_> {
         }
     }
 
-    /// Binds operands that meet each other: text literals take the type that the others have in
-    /// common, dates are lifted where a timestamp is among them.
-    pub(super) fn unified(
+    /// As [`Self::meeting`], with dates lifted where a timestamp is among them.
+    fn unified(
+        &mut self,
+        operands: &[&Scalar],
+        wanted: Option<ValueType>,
+        part: &Scalar,
+    ) -> Result<(Vec<Node>, ValueType), BindError> {
+        let (mut nodes, whole) = self.meeting(operands, wanted, part)?;
+        if whole == ValueType::Timestamp {
+            nodes = nodes.into_iter().map(|node| self.lifted(node)).collect();
+        }
+        Ok((nodes, whole))
+    }
+
+    /// Binds operands that meet each other, and finds their common type. Text literals take the
+    /// type of the others.
+    pub(super) fn meeting(
         &mut self,
         operands: &[&Scalar],
         wanted: Option<ValueType>,
@@ -140,9 +154,6 @@ impl Binder<'_> {
                 ));
             };
             whole = wider;
-        }
-        if whole == ValueType::Timestamp {
-            nodes = nodes.into_iter().map(|node| self.lifted(node)).collect();
         }
         Ok((nodes, whole))
     }

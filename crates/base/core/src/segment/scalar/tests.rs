@@ -123,7 +123,7 @@ fn comparisons() {
         "t = 'Ab%'",
         "b",
         "b = TRUE",
-        "day < at",
+        "day = at",
         "day = '1970-01-31'",
         "n IN (1, 7)",
         "n NOT IN (1, 2)",
@@ -132,6 +132,7 @@ fn comparisons() {
         "n BETWEEN m AND 9 OR TRUE",
     ]);
     none_hold(&[
+        "day < at",
         "n = 8",
         "n <> 7",
         "t = 'ab%'",

@@ -3,10 +3,12 @@
 //! `fixtures/check_dialects.py` compares the expected results with MariaDB's and Spark's.
 
 use serde_json::Value as Json;
+use tagma_core::meanings::MeaningChange;
 use tagma_core::schema::{TableKind, TableSchema, TagKind};
-use tagma_core::sql_text::SqlDialect;
+use tagma_core::sql_text::{SqlDialect, declare_default_dialect};
 
 use super::dialects::Fixture;
+use crate::analyse::summarize;
 use crate::guard::{DIALECT_FUNCTIONS, check_text};
 use crate::sql_warnings;
 use crate::test_world::{name, table};
@@ -91,7 +93,7 @@ fn warnings(sql: &str) -> Vec<String> {
         time: Some(name("day")),
         ..table("by_day", TableKind::Events)
     };
-    let tags = [("spent", TagKind::Int), ("seen", TagKind::Timestamp)];
+    let tags = [("seen", TagKind::Timestamp)];
     let tags = tags.map(|(tag, kind)| (name(tag), kind)).to_vec();
     sql_warnings(sql, vec![table("events", TableKind::Events), by_day], tags)
 }
@@ -107,16 +109,10 @@ fn assert_warns(sql: &str, words: &str) {
 #[test]
 fn idioms_of_other_dialects_get_a_warning_with_the_portable_spelling() {
     for (expression, words) in [
-        ("substr(kind, -4)", "right(s, n)"),
-        ("substring(kind FROM -qty FOR 1)", "right(s, n)"),
-        ("mid(kind, 0, 2)", "the position 1"),
         ("left(kind, -1)", "length(s) - 2"),
         (r"kind RLIKE '^\\d{17}$'", "[0-9] for"),
         (r"regexp_extract(kind, '(\\d)', 1)", "[0-9] for"),
         (r"replace(kind, '\t', '')", "chr(9)"),
-        ("regexp_replace(kind, '[^0-9]', '')", "'g'"),
-        ("regexp_replace(kind, '^a|b$', '')", "'g'"),
-        ("regexp_replace(kind, '(a)', '$1x', 'g')", "${1}"),
         ("concat(kind, '!')", "concat_ws('', a, b)"),
         ("position('a', kind)", "position(part IN s)"),
         ("extract(dow FROM ts)", "dayofweek(t)"),
@@ -125,12 +121,10 @@ fn idioms_of_other_dialects_get_a_warning_with_the_portable_spelling() {
         ("CAST(amount AS SIGNED)", "round(x)"),
         ("CAST(ts AS BIGINT)", "unix_timestamp(t)"),
         ("group_concat(kind, '-')", "SEPARATOR"),
-        ("last_value(qty, true) OVER (ORDER BY ts)", "IGNORE NULLS"),
-        ("split(kind, '|')", "string_split(s, '|')"),
     ] {
         assert_warns(&format!("SELECT {expression} FROM events"), words);
     }
-    assert_warns("SELECT substr(s, -4) FROM unknown", "set the dialect");
+    assert_warns("SELECT left(s, -4) FROM unknown", "set the dialect");
     assert_warns(
         r"SET dialect = spark; SELECT 'a' RLIKE '\d'",
         r"write `\\d`",
@@ -149,22 +143,57 @@ fn idioms_of_other_dialects_get_a_warning_with_the_portable_spelling() {
 }
 
 #[test]
-fn ranking_people_who_lack_the_tag_gets_a_warning() {
-    let rank = "SELECT oneid, ntile(5) OVER (ORDER BY spent";
-    for sql in [
-        format!("{rank} DESC) FROM people"),
-        format!("{rank}) FROM people WHERE seen IS NOT NULL"),
-        "SELECT * FROM people ORDER BY spent DESC LIMIT 10".to_owned(),
+fn the_default_dialect_has_the_intended_results() {
+    let fixture = Fixture::new();
+    let ranked = |value: &str, order: &str| {
+        let rows = "(SELECT 1 AS x UNION ALL SELECT 2 UNION ALL SELECT NULL) v";
+        format!("(SELECT r FROM (SELECT x, {value} AS r FROM {rows} {order}) u WHERE x IS NULL)")
+    };
+    for (expression, expected) in [
+        ("substr(id, -4)".to_owned(), "0136"),
+        ("mid(w, 0, 2)".to_owned(), "Ab"),
+        ("regexp_replace('1-2-3', '-', '')".to_owned(), "123"),
+        ("regexp_replace('1-2-3', '-', '', 'u')".to_owned(), "12-3"),
+        ("regexp_replace(w, '(b)', '$1x')".to_owned(), "Abx c"),
+        (r"regexp_replace(w, '(b)', '\1\1')".to_owned(), "Abb c"),
+        ("element_at(split('a|b', '|'), 2)".to_owned(), "b"),
+        (ranked("rank() OVER (ORDER BY x DESC)", ""), "3"),
+        (ranked("rank() OVER (ORDER BY x)", ""), "3"),
+        (ranked("rank() OVER (ORDER BY x DESC NULLS FIRST)", ""), "1"),
+        (ranked("ntile(3) OVER (ORDER BY x DESC)", ""), "NULL"),
+        (ranked("ntile(3) OVER (ORDER BY x NULLS LAST)", ""), "3"),
+        (
+            ranked("ntile(3) OVER s", "WINDOW s AS (ORDER BY x)"),
+            "NULL",
+        ),
+        (ranked("last_value(x, true) OVER (ORDER BY x)", ""), "2"),
+        (ranked("7", "ORDER BY x DESC LIMIT 2"), "NULL"),
     ] {
-        assert_warns(&sql, "add WHERE spent IS NOT NULL");
+        let sql = declare_default_dialect(&format!("SELECT {expression} FROM {ROW}"));
+        let found = fixture.ask(&sql, 2);
+        assert!(agrees(&found, expected), "{expression}: {found:?}");
     }
-    for sql in [
-        format!("{rank} DESC NULLS LAST) FROM people"),
-        format!("{rank} DESC) FROM people WHERE spent > 0"),
-        "SELECT * FROM people ORDER BY spent LIMIT 10".to_owned(),
-        "SELECT spent, count(*) AS n FROM people GROUP BY 1 ORDER BY n DESC LIMIT 3".to_owned(),
+}
+
+#[test]
+fn a_summary_says_what_the_default_dialect_changes() {
+    use MeaningChange::{NullOrder, SqlFunction};
+    for (sql, change) in [
+        ("SELECT substr(s, -4) FROM t", Some(SqlFunction)),
+        ("SELECT s FROM t ORDER BY 1 DESC", Some(NullOrder)),
+        ("SELECT substr(s, 1, 4) FROM t ORDER BY s, oneid DESC", None),
+        ("SELECT s FROM t ORDER BY s DESC NULLS LAST", None),
+        ("SELECT ntile(5) OVER (ORDER BY n) FROM t", Some(NullOrder)),
+        (
+            "SELECT ntile(5) OVER (ORDER BY n DESC) FROM t WHERE n IS NOT NULL",
+            None,
+        ),
+        ("SET dialect = spark; SELECT substr(s, -4) FROM t", None),
     ] {
-        assert_eq!(warnings(&sql), [""; 0], "{sql}");
+        for sql in [sql.to_owned(), declare_default_dialect(sql)] {
+            let changes = summarize(&sql).meaning_changes;
+            assert_eq!(Vec::from_iter(changes), Vec::from_iter(change), "{sql}");
+        }
     }
 }
 

@@ -184,7 +184,7 @@ fn all_of(mut tests: Vec<Expr>) -> Option<Expr> {
     Some(binary(all_of(tests)?, BinaryOperator::And, right))
 }
 
-fn as_bool(expr: &Expr) -> Option<bool> {
+pub(super) fn as_bool(expr: &Expr) -> Option<bool> {
     match expr {
         Expr::Value(value) => match value.value {
             Value::Boolean(value) => Some(value),

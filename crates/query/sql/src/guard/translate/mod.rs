@@ -3,15 +3,18 @@
 //! A translated query gives the dialect's result or an error. `lexer` reads the dialect's literals
 //! and comments, `spark.txt` and `mysql.txt` redefine functions, and `query`, `expressions` and
 //! `calls` handle what a template cannot. What depends on types is marked for planning with a
-//! [`crate::session::Conversion`]. `portability` warns about SQL that declares no dialect.
+//! [`crate::session::Conversion`]. SQL that names no dialect passes through `default_dialect`, and
+//! `portability` warns about what has two plausible meanings in it.
 
 mod calls;
+mod default_dialect;
 mod expressions;
 mod lexer;
 mod portability;
 mod query;
 
 pub(crate) use self::calls::DIALECT_FUNCTIONS;
+pub(super) use self::default_dialect::translate_default;
 pub(super) use self::lexer::dialect_tokens;
 pub(super) use self::portability::portability_warnings;
 pub(super) use self::query::translate;

@@ -48,6 +48,9 @@ pub(super) fn tag_over(
         panic!("not a tag");
     };
     tag.expand_events(&[*event], &scope, summarize)?;
+    // As in a run, whose worker adds the zeros of a count.
+    tag.resolve_form(&scope);
+    tag.defer_zeros();
     Ok(tag)
 }
 

@@ -697,8 +697,8 @@ export type FunnelStep = Message<"tagma.segment.v1.FunnelStep"> & {
   gapS?: bigint | undefined;
 
   /**
-   * Stricter matching rules. Empty: other rows can occur between steps, and one row can satisfy
-   * several steps.
+   * Stricter matching rules. Empty: other rows can occur between steps. A row always satisfies at
+   * most one step.
    *
    * @generated from field: repeated tagma.segment.v1.FunnelMode modes = 4;
    */
@@ -1651,7 +1651,7 @@ export enum FunnelMode {
   STRICT_INCREASE = 3,
 
   /**
-   * One row can satisfy at most one step of a chain.
+   * No effect: a row always satisfies at most one step of a chain.
    *
    * @generated from enum value: FUNNEL_MODE_ONCE = 4;
    */

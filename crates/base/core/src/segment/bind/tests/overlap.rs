@@ -1,24 +1,21 @@
-//! The warnings about funnel steps that one row can fill.
+//! Which funnels have consecutive steps that one row can satisfy.
 
-use super::world::{NOW, World};
-use crate::segment::{RowScope, Scope, Warning, bind_many, bind_within, parse};
+use super::world::{World, plan};
+use crate::{
+    meanings::{MeaningChange, changes_of_expr},
+    segment::parse,
+};
 
-/// The steps of a funnel with these arguments that overlap with the following step.
 #[track_caller]
-fn overlapping(arguments: &str) -> Vec<usize> {
+fn overlaps(arguments: &str) -> bool {
     let text = format!("funnel_step(60, events, {arguments}) >= 2");
-    let tree = parse(&text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    let bound = bind_many(&[&tree], &World::empty(), NOW, "UTC");
-    let bound = bound.unwrap_or_else(|error| panic!("{text}: {error}"));
-    match bound.warnings.as_slice() {
-        [] => Vec::new(),
-        [Warning::OverlappingSteps { steps, .. }] => steps.clone(),
-        other => panic!("{text}: {other:?}"),
-    }
+    plan(&text);
+    let tree = parse(&text).expect("it was bound");
+    changes_of_expr(&tree, &World::empty(), "UTC").contains(&MeaningChange::FunnelOnce)
 }
 
 #[test]
-fn steps_that_exclude_each_other_have_no_warning() {
+fn steps_that_exclude_each_other_do_not_overlap() {
     for (a, b) in [
         ("event = 'view'", "event = 'pay'"),
         ("'view' = action", "event = 'pay'"),
@@ -41,13 +38,13 @@ fn steps_that_exclude_each_other_have_no_warning() {
         ("ts < today()", "ts >= today()"),
         ("month(ts) = 1", "month(ts) IN (2, 3)"),
     ] {
-        assert!(overlapping(&format!("{a}, {b}")).is_empty(), "{a}, {b}");
-        assert!(overlapping(&format!("{b}, {a}")).is_empty(), "{b}, {a}");
+        assert!(!overlaps(&format!("{a}, {b}")), "{a}, {b}");
+        assert!(!overlaps(&format!("{b}, {a}")), "{b}, {a}");
     }
 }
 
 #[test]
-fn steps_that_one_row_can_satisfy_have_a_warning() {
+fn steps_that_one_row_can_satisfy_overlap() {
     for (a, b) in [
         ("event = 'pay'", "action = 'pay'"),
         ("event = 'pay'", "event = 'pay' AND amount > 100"),
@@ -67,32 +64,16 @@ fn steps_that_one_row_can_satisfy_have_a_warning() {
         ("amount < 100", "qty > 100"),
         ("amount NOT BETWEEN 1 AND 9", "amount > 20"),
     ] {
-        assert_eq!(overlapping(&format!("{a}, {b}")), [1], "{a}, {b}");
-        assert_eq!(overlapping(&format!("{b}, {a}")), [1], "{b}, {a}");
+        assert!(overlaps(&format!("{a}, {b}")), "{a}, {b}");
+        assert!(overlaps(&format!("{b}, {a}")), "{b}, {a}");
     }
 }
 
 #[test]
 fn only_consecutive_steps_and_permissive_modes_matter() {
-    assert!(overlapping("qty = 1, qty = 2, qty = 1").is_empty());
-    assert_eq!(overlapping("qty = 1, qty = 1, qty = 2, qty = 2"), [1, 3]);
-    assert_eq!(overlapping("paid, paid, mode => 'strict_order'"), [1]);
-    assert!(overlapping("paid, paid, mode => 'once'").is_empty());
-    assert!(overlapping("paid, paid, mode => 'strict_increase'").is_empty());
-}
-
-#[test]
-fn a_row_scope_causes_no_warning() {
-    let world = World::empty();
-    let expr = parse("funnel_step(60, events, paid, paid) = 2").expect("valid");
-    let row_scope = RowScope {
-        expr: &expr,
-        names: &world,
-        as_of: NOW,
-        zone: "UTC",
-    };
-    let query = parse("is_vip").expect("valid");
-    let exprs = [(&query, &world as &dyn Scope)];
-    let bound = bind_within(&exprs, Some(&row_scope), NOW, "UTC").expect("valid");
-    assert!(bound.warnings.is_empty());
+    assert!(!overlaps("qty = 1, qty = 2, qty = 1"));
+    assert!(overlaps("qty = 1, qty = 1, qty = 2, qty = 2"));
+    assert!(overlaps("paid, paid, mode => 'strict_order'"));
+    assert!(!overlaps("paid, paid, mode => 'once'"));
+    assert!(!overlaps("paid, paid, mode => 'strict_increase'"));
 }

@@ -4,7 +4,7 @@ use super::world::{NOW, World};
 use crate::{
     schema::TagKind,
     segment::{
-        Expr, Plan, Scope, TagSlot, Warning, bind,
+        Expr, Plan, Scope, TagSlot, bind,
         scalar::{Input, contains_person},
         tests::generate::{Random, TAGS},
     },
@@ -74,9 +74,7 @@ fn no_tree_panics() {
             continue;
         };
         bound += 1;
-        // Random trees compare timestamps with dates, but have no funnels.
-        let is_of_date = |warning| matches!(warning, Warning::DateIsMidnight { .. });
-        assert!(warnings.into_iter().all(is_of_date));
+        assert!(warnings.is_empty());
         let values = person(&plan, seed);
         let _ = contains_person(&plan.root, &mut |input| answer(&plan, &values, input));
     }

@@ -51,7 +51,7 @@ fn text_takes_the_type_of_what_it_meets() {
     assert_eq!(right("birthday = '1970-01-02'").kind, day(1));
     // Shanghai is eight hours ahead.
     assert_eq!(
-        right("last_order > '1970-01-01'").kind,
+        right("last_order >= '1970-01-01'").kind,
         instant(-28_800_000_000)
     );
     assert_eq!(right("last_order > '1970-01-01 08:00'").kind, instant(0));
@@ -93,7 +93,8 @@ fn dates_that_meet_timestamps_are_local_midnights() {
         instant(-28_800_000_000)
     );
     let NodeKind::In { value, list, .. } =
-        leaf("birthday IN (DATE '1970-01-01', TIMESTAMP '1970-01-01T00:00:00Z')").kind
+        leaf("date_trunc('day', last_order) IN (DATE '1970-01-01', TIMESTAMP '1970-01-01 08:00')")
+            .kind
     else {
         panic!("no list");
     };

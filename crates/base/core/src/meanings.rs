@@ -1,0 +1,186 @@
+//! Where a definition means something else below [`SAFE_DEFAULTS_LEVEL`], during an upgrade from
+//! version 0.5.0.
+
+use std::collections::BTreeSet;
+
+use crate::{
+    AsOf, Message, ToMessage, Value,
+    business_event::{BusinessEvent, Metric},
+    catalog::{Catalog, SAFE_DEFAULTS_LEVEL, is_level_of_earlier_release},
+    message,
+    schema::{TableSchema, TagDefinition, TagForm},
+    segment::{
+        Expr, Predicate, Rows, SavedSegment, Scalar, Scope, TagSlot, VersionChoice, VersionLookup,
+        bind, leaves, meaning_changes, scalar::eval,
+    },
+    sql_summary::SqlSummary,
+};
+
+/// Any time will do to find how an expression is bound: 2026-01-01.
+const SOME_TIME: AsOf = AsOf(1_767_225_600_000_000);
+
+/// Why a result can change with the level.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum MeaningChange {
+    /// A date that is compared with a timestamp is its whole day, not its midnight.
+    WholeDays,
+    /// `count(*)` over a business event counts occurrences, not lines.
+    CountsOrders,
+    /// A row fills at most one step of a funnel.
+    FunnelOnce,
+    /// A count tag is 0 for a person without rows, who had no value.
+    ZeroCount,
+    /// In SQL, NULL is not the highest value.
+    NullOrder,
+    /// A function in SQL has another result.
+    SqlFunction,
+    /// SQL sums `order_amount` over lines, which is rejected.
+    SumsOrderAmount,
+}
+
+impl ToMessage for MeaningChange {
+    fn to_message(&self) -> Message {
+        match self {
+            Self::WholeDays => message!("meaning_whole_days", "a date stands for its whole day"),
+            Self::CountsOrders => {
+                message!("meaning_counts_orders", "count(*) counts orders, not lines")
+            }
+            Self::FunnelOnce => {
+                message!(
+                    "meaning_funnel_once",
+                    "a row fills only one step of a funnel"
+                )
+            }
+            Self::ZeroCount => {
+                message!("meaning_zero_count", "a count is 0 for people without rows")
+            }
+            Self::NullOrder => {
+                message!(
+                    "meaning_null_order",
+                    "NULL does not rank as the highest value"
+                )
+            }
+            Self::SqlFunction => message!(
+                "meaning_sql_function",
+                "substr, regexp_replace, split, first_value or last_value has another result"
+            ),
+            Self::SumsOrderAmount => message!(
+                "meaning_sums_order_amount",
+                "a sum of `order_amount` counts an order once per line, and is rejected: sum \
+                 `amount`"
+            ),
+        }
+    }
+}
+
+/// Whether definitions have the meanings of this version. A new cluster has them from its start.
+pub fn has_new_meanings(level: u32) -> bool {
+    level >= SAFE_DEFAULTS_LEVEL || !is_level_of_earlier_release(level)
+}
+
+/// The changes in an expression itself, not in the segments and tags that it reads. Empty if it
+/// cannot be bound. See also [`differs_by_zero`].
+pub fn changes_of_expr(expr: &Expr, scope: &dyn Scope, zone: &str) -> BTreeSet<MeaningChange> {
+    let before = AtLevel {
+        scope,
+        level: SAFE_DEFAULTS_LEVEL - 1,
+    };
+    meaning_changes(expr, &before, SOME_TIME, zone).unwrap_or_default()
+}
+
+/// The changes in a tag itself. `summary` is that of its SQL, and `zone` is the cluster's.
+pub fn changes_of_tag(
+    tag: &TagDefinition,
+    summary: &SqlSummary,
+    scope: &dyn Scope,
+    zone: &str,
+) -> BTreeSet<MeaningChange> {
+    let mut changes = BTreeSet::new();
+    if tag.is_written_in_sql() {
+        changes.clone_from(&summary.meaning_changes);
+    }
+    if summary.sums_order_amount && tag.is_written_in_sql() && !tag.events.is_empty() {
+        changes.insert(MeaningChange::SumsOrderAmount);
+    }
+    if tag.counts_zero_by_default() {
+        changes.insert(MeaningChange::ZeroCount);
+    }
+    let mut selections = Vec::from_iter(tag.events.iter().map(|event| Rows {
+        table: event.clone(),
+        join: None,
+        filter: None,
+    }));
+    if let Some(form) = tag.form.as_deref().and_then(TagForm::over_rows) {
+        let lines = form.order_lines();
+        let refunds = lines.and_then(|lines| lines.refund_rows(&form.rows.table).ok()?);
+        selections.extend(form.rows.filtered().into_iter().chain(refunds));
+    }
+    let exists = |rows| Expr::Leaf(Scalar::Exists(Box::new(rows)));
+    let selections = Vec::from_iter(selections.into_iter().map(exists));
+    let zone = tag.timezone.as_deref().unwrap_or(zone);
+    for expr in tag.conditions().chain(&selections) {
+        changes.extend(changes_of_expr(expr, scope, zone));
+    }
+    changes
+}
+
+/// Whether an expression itself can tell the 0 of a count tag with [`MeaningChange::ZeroCount`]
+/// from no value.
+pub fn differs_by_zero(expr: &Expr, catalog: &Catalog, scope: &dyn Scope, zone: &str) -> bool {
+    leaves(expr).into_iter().any(|leaf| {
+        let tags = leaf.tags().into_iter();
+        let tags = tags.filter_map(|name| catalog.tag_called(name.as_str(), catalog.applied));
+        let mut counts = tags.filter(|tag| tag.counts_zero_by_default());
+        let Some(zero) = counts.find_map(TagDefinition::zero_value) else {
+            return false;
+        };
+        let Ok((plan, _)) = bind(leaf, scope, SOME_TIME, zone) else {
+            return false;
+        };
+        match &plan.root {
+            Predicate::Leaf(test) if plan.tags.len() == 1 && plan.rows.queries.is_empty() => {
+                let holds = |value: &Value| {
+                    matches!(eval(test, &mut |_| value.clone()), Ok(Value::Bool(true)))
+                };
+                holds(&zero) != holds(&Value::Null)
+            }
+            _ => true,
+        }
+    })
+}
+
+/// The names of a scope, with the meanings of another level: see [`Scope::at_level`].
+pub struct AtLevel<'a> {
+    pub(crate) scope: &'a dyn Scope,
+    pub(crate) level: u32,
+}
+
+macro_rules! delegate {
+    ($($method:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
+        $(fn $method(&self, $($argument: $kind),*) -> $result {
+            self.scope.$method($($argument),*)
+        })*
+    };
+}
+
+impl Scope for AtLevel<'_> {
+    fn level(&self) -> u32 {
+        self.level
+    }
+
+    delegate! {
+        tag(name: &str) -> Option<TagSlot>;
+        tag_version(newest: &TagSlot, choice: VersionChoice) -> VersionLookup;
+        tag_names() -> Vec<String>;
+        segment(name: &str) -> Option<SavedSegment>;
+        segment_names() -> Vec<String>;
+        list_names() -> Vec<String>;
+        table(name: &str) -> Option<TableSchema>;
+        table_names() -> Vec<String>;
+        cluster_zone() -> Option<&str>;
+        business_event(name: &str) -> Option<BusinessEvent>;
+        business_event_names() -> Vec<String>;
+        metric(name: &str) -> Option<Metric>;
+        metric_names() -> Vec<String>;
+    }
+}

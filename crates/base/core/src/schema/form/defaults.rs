@@ -1,0 +1,104 @@
+//! What a form means beyond its keys: a date in a filter is its whole day, and a count is 0 for a
+//! person without rows.
+
+use super::{
+    definition::{AggregateForm, Computation},
+    tag_form::TagForm,
+    whole_days::rewrite_text,
+};
+use crate::{
+    Value,
+    meanings::has_new_meanings,
+    schema::{OnMissing, TagDefinition, TagKind},
+    segment::Scope,
+    sql_views::split_views,
+};
+
+impl TagDefinition {
+    /// Spells out the defaults of its form, so that the SQL of the form has their meaning. The
+    /// stored form is as it was written.
+    pub fn resolve_form(&mut self, scope: &dyn Scope) {
+        let has_zero = has_new_meanings(scope.level()) && self.counts_zero_by_default();
+        match self.form.as_deref_mut() {
+            Some(TagForm::Rows(form)) => {
+                form.rows = form.rows.with_whole_days(scope);
+                let lines = match &mut form.computation {
+                    Computation::Aggregate(aggregate) => {
+                        aggregate.include_zero |= has_zero;
+                        &mut aggregate.lines
+                    }
+                    Computation::Rfm(rfm) => &mut rfm.lines,
+                    _ => return,
+                };
+                rewrite_text(&mut lines.refunds, &form.rows.table, scope);
+            }
+            Some(TagForm::Model(form)) => {
+                form.rows = form.rows.with_whole_days(scope);
+                form.eligible = form.eligible.take().map(|rows| rows.with_whole_days(scope));
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether it is a count that leaves `include_zero` to the default. With `keep_last`, a person
+    /// without rows keeps the last count instead.
+    pub(crate) fn counts_zero_by_default(&self) -> bool {
+        let is_default = |form: &AggregateForm| !form.include_zero && !form.omits_zero;
+        let form = self.aggregate();
+        self.on_missing == OnMissing::Empty
+            && form.is_some_and(|form| form.function.is_count() && is_default(form))
+    }
+
+    /// The value that a worker gives the people for whom a run's SQL returns none.
+    pub fn filled_value(&self) -> Option<Value> {
+        let is_filled = !self.live && self.aggregate()?.include_zero;
+        is_filled.then(|| self.zero_value())?
+    }
+
+    /// Leaves [`Self::filled_value`] to the worker. Without the join with `people`, the SQL can
+    /// share a scan with other tags.
+    pub fn defer_zeros(&mut self) {
+        if self.filled_value().is_none() {
+            return;
+        }
+        let Some(mut form) = self.form.as_deref().and_then(TagForm::over_rows).cloned() else {
+            return;
+        };
+        if let Computation::Aggregate(aggregate) = &mut form.computation {
+            aggregate.include_zero = false;
+        }
+        if let Ok(sql) = form.sql(self.kind) {
+            self.replace_sql(sql);
+        }
+    }
+
+    /// Replaces the SQL with one that reads the same views.
+    pub(crate) fn replace_sql(&mut self, sql: String) {
+        if let Some(expanded) = &mut self.expanded_sql {
+            let views = expanded.len() - split_views(expanded).1.len();
+            expanded.replace_range(views.., &sql);
+        }
+        self.sql = sql;
+    }
+
+    /// The value of an `aggregate` tag whose number is 0.
+    pub(crate) fn zero_value(&self) -> Option<Value> {
+        let is_positive = |number: &String| {
+            !number.starts_with('-') && number.contains(|digit| matches!(digit, '1'..='9'))
+        };
+        let mut bins = self.aggregate()?.bins.iter();
+        let bin = bins.find(|bin| bin.below.as_ref().is_none_or(is_positive));
+        Some(match (bin, self.kind) {
+            (Some(bin), _) => Value::Text(bin.value.clone()),
+            (None, TagKind::Decimal { scale, .. }) => Value::Decimal { unscaled: 0, scale },
+            (None, _) => Value::Int(0),
+        })
+    }
+
+    fn aggregate(&self) -> Option<&AggregateForm> {
+        match &self.form.as_deref()?.over_rows()?.computation {
+            Computation::Aggregate(form) => Some(form),
+            _ => None,
+        }
+    }
+}
