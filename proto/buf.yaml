@@ -1,5 +1,5 @@
-# What `cargo xtask proto` runs where there is node; proto/tests/contract checks the same rules
-# with nothing but Rust, in every test run.
+# The lints that `cargo xtask proto` runs if Node.js is installed. proto/tests/contract checks the
+# same rules, and breaking changes, in every test run.
 version: v2
 lint:
   use:
@@ -13,6 +13,3 @@ lint:
   ignore_only:
     # Without prefixes, the option of an RPC fits on one line.
     ENUM_VALUE_PREFIX: [tagma/api/v1/rule.proto]
-breaking:
-  use:
-    - FILE

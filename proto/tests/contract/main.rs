@@ -12,5 +12,7 @@ mod descriptors;
 mod lint;
 mod names;
 mod released;
+#[path = "../../../tests/fixtures/compatibility/removals.rs"]
+mod removals;
 mod rules;
 mod surface;

@@ -1,14 +1,14 @@
 //! The release that must not break: `proto/released.binpb`.
 //!
-//! `cargo xtask proto --update` writes it anew, which belongs to making a release: from then on
-//! nothing in it may change. It is replaced only after the check has passed, so it includes every
-//! earlier release.
+//! `cargo xtask proto --update` rewrites it, as a step of a release. It is replaced only after the
+//! check has passed, so it includes every earlier release, except for the listed removals.
 
 use prost::Message;
 use prost_types::FileDescriptorSet;
 
 use super::breaking::broken;
 use super::descriptors::{current, without_comments};
+use super::removals::{removals, unlisted};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released.binpb");
 
@@ -21,7 +21,7 @@ fn what_was_released_is_still_there() {
     let mut released = FileDescriptorSet::decode(bytes.as_slice()).expect("a descriptor set");
     released.file.retain(|one| one.name().starts_with("tagma/"));
     assert!(!released.file.is_empty());
-    let broken = broken(&released, &current());
+    let broken = unlisted("proto", broken(&released, &current()), &removals());
     assert!(
         broken.is_empty(),
         "clients of the last release break:\n{}",

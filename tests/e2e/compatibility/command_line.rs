@@ -1,4 +1,5 @@
-//! The current binary has every command, flag, positional argument and default of every release.
+//! The current binary has every command, flag, positional argument and default of every release,
+//! except for the listed removals.
 //!
 //! Owns reading these from `--help`, without the help texts, and the format of the golden file.
 
@@ -9,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use tagma_tests::harness::binary;
 
 use super::fixture::{COMMAND_LINE, Fixture};
+use super::removals::{removals, unlisted};
 
 /// Commands and arguments (`tagma up`, `tagma up --shards`, `tagma count #1`), each with the
 /// properties that a caller can rely on (`optional`, `takes a value`, `default 16`).
@@ -21,7 +23,7 @@ fn released_commands_flags_and_defaults_still_exist() -> Result<()> {
         let released = parse_table(&fixture.read(COMMAND_LINE)?);
         let name = fixture.directory.display();
         ensure!(released.len() > 1, "{name}: {COMMAND_LINE} is empty");
-        let removed = removals(&released, &current);
+        let removed = unlisted("command", losses(&released, &current), &removals());
         ensure!(removed.is_empty(), "{name}:\n{}", removed.join("\n"));
     }
     Ok(())
@@ -63,7 +65,7 @@ fn parse_table(text: &str) -> CommandLine {
 }
 
 /// What `released` has and `current` lacks.
-fn removals(released: &CommandLine, current: &CommandLine) -> Vec<String> {
+fn losses(released: &CommandLine, current: &CommandLine) -> Vec<String> {
     let mut found = Vec::new();
     for (name, properties) in released {
         let Some(now) = current.get(name) else {
@@ -178,7 +180,7 @@ Options:
           - json
 ";
     let released = parse_table(&format_table(&parse_arguments("up", help)));
-    let after = |old, new| removals(&released, &parse_arguments("up", &help.replace(old, new)));
+    let after = |old, new| losses(&released, &parse_arguments("up", &help.replace(old, new)));
     assert!(after("words", "other words").is_empty());
     assert!(after("Options:", "Options:\n      --new\n").is_empty());
     assert_eq!(after("--shards", "--parts"), ["`up --shards` is missing"]);

@@ -1,8 +1,11 @@
-//! The `@post` and `@click` directives of scripts: one request to the server's HTTP port.
+//! The `@post`, `@webhook` and `@click` directives of scripts: one request to the HTTP port.
 
 use anyhow::{Context, Result};
+use base64::{Engine, engine::general_purpose::STANDARD};
 use reqwest::{header::LOCATION, redirect::Policy};
+use ring::hmac;
 use serde_json::{Value, json};
+use tagma_fake_channels::webhook::SECRET;
 use tagma_tests::harness::PATIENCE;
 use tokio::runtime::Runtime;
 
@@ -30,11 +33,26 @@ pub(super) fn click(address: &str, link: &str) -> Result<Value> {
 /// query carries its own credentials.
 pub(super) fn post(address: &str, token: Option<&str>, path: &str, body: &str) -> Result<Value> {
     let path = path.strip_prefix(PUBLIC_URL).unwrap_or(path);
+    let token = token.filter(|_| !path.contains('?'));
+    let header = token.map(|token| ("authorization", format!("Bearer {token}")));
+    send(address, path, header, body)
+}
+
+/// Posts JSON to a webhook connector that has the default signature header.
+pub(super) fn webhook(address: &str, connector: &str, body: &str) -> Result<Value> {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
+    let signature = STANDARD.encode(hmac::sign(&key, body.as_bytes()));
+    let path = format!("/callbacks/connectors/{connector}");
+    let header = ("x-hub-signature-256", signature);
+    send(address, &path, Some(header), body)
+}
+
+fn send(address: &str, path: &str, header: Option<(&str, String)>, body: &str) -> Result<Value> {
     Runtime::new()?.block_on(async {
         let client = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
         let mut request = client.build()?.post(format!("http://{address}{path}"));
-        if let Some(token) = token.filter(|_| !path.contains('?')) {
-            request = request.bearer_auth(token);
+        if let Some((name, value)) = header {
+            request = request.header(name, value);
         }
         let request = request.header("content-type", "application/json");
         let response = request.body(body.to_owned()).send().await?;

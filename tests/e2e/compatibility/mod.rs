@@ -2,6 +2,7 @@
 //!
 //! The fixtures and how to record one are described in `tests/fixtures/compatibility/README.md`.
 
+mod changed_results;
 mod command_line;
 mod comparison;
 mod fixed_port;
@@ -11,6 +12,8 @@ mod month_partitions;
 mod record;
 mod refunds;
 mod refusals;
+#[path = "../../fixtures/compatibility/removals.rs"]
+mod removals;
 mod script;
 mod services;
 mod stored_names;

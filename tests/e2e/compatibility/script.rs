@@ -162,6 +162,9 @@ impl<'a> ScriptRunner<'a> {
                 let address = self.variables.expand("${HTTP}")?;
                 http::post(&address, self.server.client().token(), path, body)
             }
+            ["@webhook", connector, body] => {
+                http::webhook(&self.variables.expand("${HTTP}")?, connector, body)
+            }
             ["@click", link] => http::click(&self.variables.expand("${HTTP}")?, link),
             ["@objects", url] => self.services.list_objects(url),
             ["@object", url] => self.services.read_object(url),

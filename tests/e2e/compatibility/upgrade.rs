@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::comparison::{HistoryEnd, differences};
 use super::fixture::{Fixture, Origin, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup};
+use super::removals::{removals, unlisted};
 use super::script::ScriptRunner;
 
 /// One test, because the replays of a fixture share its fixed ports.
@@ -71,6 +72,7 @@ fn replay(fixture: &Fixture, origin: Origin) -> Result<()> {
                 }
             }
         }
+        let found = unlisted("json", found, &removals());
         ensure!(found.is_empty(), "{file}:\n{}", found.join("\n"));
     }
     Ok(())

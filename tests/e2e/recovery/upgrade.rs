@@ -20,8 +20,8 @@ use crate::cluster::held_twice;
 use crate::event_analysis::result_rows::{compare, extract};
 
 /// The version and the commit of the last release, and its feature level.
-const RELEASE: [&str; 2] = ["0.4.0", "54a0c40f53eabd64430781de354442a71d4c6aa8"];
-const RELEASE_LEVEL: u32 = 7;
+const RELEASE: [&str; 2] = ["0.5.0", "6a8639074f75b7d2a49cc7e2e8bd50f9b3b8f407"];
+const RELEASE_LEVEL: u32 = 8;
 
 const HOLD: &str = "--hold-feature-level";
 const KEY_FILES: &str = "--checkpoint-keys=10";
@@ -146,7 +146,7 @@ fn roll_and_finalize(site: &mut Site, shop: &Orders, old: &Path) -> Result<()> {
     site.runbook("TagmaUpgradeNotFinalized", &[])?;
     wait_for_highest_level(&shop.client)?;
     check_purchases(shop)?;
-    check_page(site, true)?;
+    check_page(site)?;
     keyed_orders::buy(site, shop, "after", 2)?;
     move_tickets(site)
 }
@@ -169,9 +169,8 @@ fn check_purchases(shop: &Orders) -> Result<()> {
     Ok(())
 }
 
-/// Checks the page of a customer with one order of 7. The release's coordinators report no lines
-/// in a month, so that number is compared only with `checks_lines`.
-fn check_page(site: &Site, checks_lines: bool) -> Result<()> {
+/// Checks the page of a customer with one order of 7.
+fn check_page(site: &Site) -> Result<()> {
     let person = "email:p1-7@example.com";
     let summary = SummarizePersonRequest {
         person: person.to_owned(),
@@ -200,7 +199,7 @@ fn check_page(site: &Site, checks_lines: bool) -> Result<()> {
             event.months.len() == 1 && is_seven(&event.months[0].net_amount),
             "{event:?}"
         );
-        ensure!(!checks_lines || event.months[0].lines == 1, "{event:?}");
+        ensure!(event.months[0].lines == 1, "{event:?}");
         let entries = profiles.timeline(timeline).await?.into_inner().entries;
         let orders = Vec::from_iter(entries.into_iter().filter_map(|entry| entry.occurrence));
         ensure!(
@@ -241,9 +240,7 @@ fn roll(site: &mut Site, shop: &Orders, nodes: &[&str], old: Option<&Path>) -> R
     );
     let context = || format!("after {nodes:?}");
     check_purchases(shop).with_context(context)?;
-    // After the first roll, the workers lack `PersonLines`, and the new coordinators use SQL.
-    let checks_lines = old.is_none() && nodes.contains(&"c1");
-    check_page(site, checks_lines).with_context(context)?;
+    check_page(site).with_context(context)?;
     ensure!(shop.client.status()?["feature_level"] == RELEASE_LEVEL);
     shop.check(1).with_context(context)
 }

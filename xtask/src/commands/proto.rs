@@ -40,13 +40,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         println!("skipped the buf checks: they need Node.js with npx");
         return Ok(());
     }
-    let buf = |name, arguments: &[&str]| {
-        let all = [&["--yes", "--package", BUF, "--", "buf"], arguments].concat();
-        Stage::program(&workspace, name, "npx", &all).run()
-    };
-    buf("buf lint", &["lint", "proto"])?;
-    buf(
-        "buf breaking",
-        &["breaking", "proto", "--against", "proto/released.binpb"],
-    )
+    let lint = ["--yes", "--package", BUF, "--", "buf", "lint", "proto"];
+    Stage::program(&workspace, "buf lint", "npx", &lint).run()
 }
