@@ -13,7 +13,7 @@ use tagma_proto::{
         RemoveCoordinatorResponse, RemoveWorkerRequest, RemoveWorkerResponse, ScaleRequest,
         ScaleResponse, SetReplicationRequest, SetReplicationResponse, SetTimezoneRequest,
         SetTimezoneResponse, Shard, ShardHolder, SkipEntryRequest, SkipEntryResponse,
-        StatusRequest, StatusResponse, cluster_service_client::ClusterServiceClient,
+        StatusRequest, StatusResponse, UpgradeChange, cluster_service_client::ClusterServiceClient,
         cluster_service_server::ClusterService,
     },
 };
@@ -45,6 +45,32 @@ impl Cluster {
             coordinators: service::CoordinatorService::new(context.clone()),
             forwarder: Forwarder::new(context),
         }
+    }
+
+    async fn finalize_upgrade_here(
+        &self,
+        request: FinalizeUpgradeRequest,
+        sees_all_names: bool,
+    ) -> Result<FinalizeUpgradeResponse, Status> {
+        if !request.dry_run {
+            self.service.finalize_upgrade().await.map_err(status)?;
+        }
+        let changes = self.service.upgrade_changes().await.map_err(status)?;
+        let changes = changes.into_iter().map(|change| {
+            let mut shown = UpgradeChange {
+                kind: change.kind.name().to_owned(),
+                ..UpgradeChange::default()
+            };
+            if sees_all_names {
+                shown.name = change.name;
+                shown.cause = change.cause.text;
+            }
+            shown
+        });
+        Ok(FinalizeUpgradeResponse {
+            feature_level: self.service.status().map_err(status)?.feature_level,
+            changes: changes.collect(),
+        })
     }
 
     /// The leader's status; `None` if this node leads, or no leader responds.
@@ -305,10 +331,8 @@ impl ClusterService for Cluster {
         &self,
         request: Request<FinalizeUpgradeRequest>,
     ) -> Result<Response<FinalizeUpgradeResponse>, Status> {
-        let here = |_| async move {
-            let finalized = self.service.finalize_upgrade().await.map_err(status);
-            finalized.map(|feature_level| FinalizeUpgradeResponse { feature_level })
-        };
+        let sees_all_names = caller(&request)?.label_limit() == Label::HIGHEST;
+        let here = |request| self.finalize_upgrade_here(request, sees_all_names);
         self.forwarder.led(request, here).await
     }
 

@@ -15,7 +15,7 @@ use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     raft::MemberState,
-    service::{Context, hand_over},
+    service::{ClusterService, Context, hand_over},
 };
 
 /// How often the next step is looked for.
@@ -46,8 +46,14 @@ async fn step(context: &Context) -> Result<()> {
     } else {
         context.served.worker_level(&catalog)
     };
-    if let Some(command) = next_entry(&catalog, &members, level_max) {
-        return take(context, command).await;
+    match next_entry(&catalog, &members, level_max) {
+        Some(Command::RaiseLevel { level }) => {
+            return ClusterService::new(context.clone())
+                .raise_level(level)
+                .await;
+        }
+        Some(command) => return take(context, command).await,
+        None => {}
     }
     // One that is removed leads on until another one has a vote: that is a step, too.
     let own = catalog.coordinators.get(&context.node);

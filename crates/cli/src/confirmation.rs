@@ -80,6 +80,7 @@ pub(crate) fn warning(mut matches: &ArgMatches) -> Option<String> {
     let flag = |id: &str| matches.try_get_one::<bool>(id).ok().flatten().copied();
     let is_harmless = flag("settled") == Some(true)
         || flag("prune") == Some(false)
+        || flag("dry_run") == Some(true)
         || (path.ends_with("cluster repair") && !matches.contains_id("accept_loss"));
     let loss = loss(&path).filter(|_| flag(SKIP) == Some(false) && !is_harmless)?;
     Some(format!("`{path}` {loss}. This cannot be undone."))

@@ -17,3 +17,4 @@ pub(super) mod sickness;
 pub(super) mod status;
 mod timezone;
 mod upgrade;
+mod upgrade_review;

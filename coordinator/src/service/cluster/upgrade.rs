@@ -1,12 +1,15 @@
-//! Finalizes an upgrade whose feature level is held.
+//! Raises the feature level, and finalizes an upgrade whose level is held.
 
 use tagma_core::{
     ErrorKind,
-    catalog::{Command, FEATURE_LEVEL, WorkerState},
+    catalog::{Command, FEATURE_LEVEL, RECORDS_LEVEL, SAFE_DEFAULTS_LEVEL, WorkerState},
     message,
 };
 
-use super::status::ClusterService;
+use super::{
+    status::ClusterService,
+    upgrade_review::{self, UpgradeChange},
+};
 use crate::error::{Error, Result};
 
 impl ClusterService {
@@ -63,7 +66,53 @@ impl ClusterService {
             );
             return Err(Error::new(ErrorKind::Conflict, message));
         }
-        self.take(Command::RaiseLevel { level }).await?;
+        self.raise_level(level).await?;
         Ok(level)
+    }
+
+    /// What the upgrade to this version's level changes, or has changed. Only on the leader.
+    ///
+    /// # Errors
+    /// Corrupt if a campaign or a delivery cannot be read.
+    pub(crate) async fn upgrade_changes(&self) -> Result<Vec<UpgradeChange>> {
+        let catalog = self.context.catalog();
+        if catalog.level < SAFE_DEFAULTS_LEVEL {
+            return upgrade_review::review(&self.context).await;
+        }
+        upgrade_review::stored(&catalog)
+    }
+
+    /// Commits a higher level. What would reach other people at that level is paused first, so that
+    /// a change of leader in between sends nothing.
+    ///
+    /// # Errors
+    /// NotLeader, and those of [`Self::upgrade_changes`].
+    pub(crate) async fn raise_level(&self, level: u32) -> Result<()> {
+        let context = &self.context;
+        if context.catalog().level < SAFE_DEFAULTS_LEVEL && level >= SAFE_DEFAULTS_LEVEL {
+            self.prepare_new_meanings().await?;
+        }
+        self.take(Command::RaiseLevel { level }).await?;
+        tracing::info!(level, "raised the feature level");
+        Ok(())
+    }
+
+    async fn prepare_new_meanings(&self) -> Result<()> {
+        let changes = upgrade_review::review(&self.context).await?;
+        if changes.is_empty() {
+            return Ok(());
+        }
+        for change in &changes {
+            let kind = change.kind.name();
+            let cause = &change.cause.text;
+            tracing::warn!(kind, name = change.name, cause, "changed by the upgrade");
+        }
+        if self.context.catalog().level < RECORDS_LEVEL {
+            let level = RECORDS_LEVEL;
+            self.take(Command::RaiseLevel { level }).await?;
+        }
+        let record = upgrade_review::record(&changes);
+        self.take(Command::ChangeRecords(vec![record])).await?;
+        upgrade_review::pause(&self.context, &changes).await
     }
 }

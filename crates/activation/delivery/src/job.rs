@@ -10,7 +10,7 @@ use std::{
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use tagma_core::{Message, backoff::Backoff, message};
+use tagma_core::{Message, ToMessage, backoff::Backoff, message};
 use tokio::sync::Notify;
 
 use crate::{Engine, Result, ledger::LedgerSlot, link::ClickSlot};
@@ -84,7 +84,7 @@ pub(crate) async fn run(engine: Arc<Engine>, id: String, mut job: impl Job) {
                 tracing::warn!(delivery = id, %error, "a step of a delivery failed");
                 if error.is_permanent() {
                     // If this fails, the next step runs into the same problem and tries again.
-                    let _ = engine.pause_for(&id, &error).await;
+                    let _ = engine.pause_for(&id, &error.to_message()).await;
                 }
                 (
                     backoff(failures),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tagma_core::{
-    ErrorKind,
+    ErrorKind, Message,
     catalog::{Creator, Expected, JOURNEYS_LEVEL, RecordChange},
     message,
     time::MICROS_PER_SECOND,
@@ -142,6 +142,18 @@ impl Engine {
             }
         }
         self.campaign(name)
+    }
+
+    /// Pauses a campaign because of a problem that a user must look into.
+    pub async fn pause_campaign_for(&self, name: &str, problem: &Message) -> Result<()> {
+        let problem = problem.to_stored(self.host.feature_level());
+        for attempt in 1.. {
+            let changes = self.stage_campaign_action(name, Action::Pause, &problem)?;
+            if self.attempt_control(name, changes, attempt).await? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Commits a user's change. Returns false if it conflicted and should be staged again.

@@ -1,7 +1,7 @@
 //! Actions on a delivery. Each only changes the header; the delivery's task carries it out.
 
 use tagma_core::{
-    ToMessage,
+    Message,
     catalog::{Expected, RecordChange, copy_held},
     message,
 };
@@ -134,12 +134,12 @@ impl Engine {
     }
 
     /// Pauses a running delivery because of a problem that a user must fix.
-    pub(crate) async fn pause_for(&self, id: &str, problem: &Error) -> Result<()> {
+    pub async fn pause_for(&self, id: &str, problem: &Message) -> Result<()> {
         let _serial = self.changing.lock().await;
         let delivery = self.load_delivery(id)?;
         if delivery.header.is_running() {
             let header = Header {
-                paused: Some(problem.to_message().to_stored(self.host.feature_level())),
+                paused: Some(problem.to_stored(self.host.feature_level())),
                 ..delivery.header.clone()
             };
             self.host

@@ -220,6 +220,8 @@ pub struct RunnableDelivery {
     pub spec: DeliverySpec,
     /// `false`: it reads again only on request.
     pub is_active: bool,
+    /// Whether it is an active sync, or a send whose recipients are not fixed yet.
+    pub reads_audience_again: bool,
 }
 
 /// The deliveries among `records` that may still read their audience.
@@ -234,6 +236,7 @@ pub fn list_runnable<'a>(
             author: header.author,
             spec: header.spec,
             is_active,
+            reads_audience_again: is_active && (header.is_sync || !one.progress.is_frozen),
         })
     });
     Ok(runnable.collect())

@@ -49,7 +49,7 @@ pub(crate) async fn run(
         ClusterVerb::Drain(args) => drain::run(args, line, console).await,
         ClusterVerb::Remove(args) => remove::run(args, line, console).await,
         ClusterVerb::Replicate(args) => replicate::run(args, line, console).await,
-        ClusterVerb::Finalize(_) => finalize::run(line, console).await,
+        ClusterVerb::Finalize(args) => finalize::run(args, line, console).await,
         ClusterVerb::Verify(_) => integrity::verify(line, console).await,
         ClusterVerb::Repair(args) => integrity::repair(args, line, console).await,
         ClusterVerb::Recover(args) => recover::run(args, console).await,

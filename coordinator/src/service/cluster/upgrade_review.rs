@@ -1,0 +1,259 @@
+//! Finds the stored tags and segments whose results change at feature level 9, and pauses the
+//! campaigns and deliveries that read them. A user confirms the new meaning by resuming them.
+//!
+//! The review reads only definitions, so it can name one whose result is the same on today's data.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use tagma_core::{
+    Message, ToMessage,
+    catalog::{Catalog, DataObject, Expected, Lineage, RecordChange},
+    meanings::{MeaningChange, changes_of_expr, changes_of_tag, differs_by_zero},
+    message,
+    schema::TagDefinition,
+    segment::{Expr, parse},
+};
+use tagma_delivery::{
+    campaign::{self, CampaignState},
+    inputs::DeliveryInputs,
+    list_runnable,
+};
+use tagma_host::CatalogScope;
+use tagma_sql::analyse::summarize_tag;
+
+use crate::{
+    error::{Error, Result},
+    service::{Context, delivery::LeaderEngine},
+};
+
+/// The record with the changes of the last upgrade.
+const RECORD_KEY: &str = "upgrade/changes";
+
+/// A definition whose result changes, or a campaign or delivery that the upgrade pauses.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct UpgradeChange {
+    pub(crate) kind: ChangedKind,
+    /// The name, or the ID of a delivery.
+    pub(crate) name: String,
+    pub(crate) cause: Message,
+}
+
+/// What an upgrade can change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ChangedKind {
+    Tag,
+    Segment,
+    Campaign,
+    Delivery,
+}
+
+impl ChangedKind {
+    /// Its name in the API.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Tag => "tag",
+            Self::Segment => "segment",
+            Self::Campaign => "campaign",
+            Self::Delivery => "delivery",
+        }
+    }
+}
+
+/// What would change if the level rose now.
+pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
+    let catalog = context.catalog();
+    let lineage = context.lineage_of(&catalog).await;
+    let changed = ChangedDefinitions::find(&catalog, &lineage);
+    let mut changes = changed.list();
+    let mut add = |kind, name, inputs: DeliveryInputs| {
+        let mut exprs = inputs.0.iter().filter_map(|text| parse(text).ok());
+        let cause = exprs.find_map(|expr| changed.cause_of_expr(&expr, changed.zone));
+        changes.extend(cause.map(|cause| UpgradeChange { kind, name, cause }));
+    };
+    for stored in campaign::list(catalog.records.iter())? {
+        if matches!(stored.state, CampaignState::Running | CampaignState::Paused) {
+            let mut spec = stored.live_spec;
+            // A goal changes the report, but reaches no more people.
+            spec.goal = None;
+            let inputs = DeliveryInputs::of_campaign(&spec);
+            add(ChangedKind::Campaign, spec.name, inputs);
+        }
+    }
+    for mut delivery in list_runnable(catalog.records.iter())? {
+        if delivery.reads_audience_again {
+            delivery.spec.goal = None;
+            let inputs = DeliveryInputs::of_delivery(&delivery.spec);
+            add(ChangedKind::Delivery, delivery.id, inputs);
+        }
+    }
+    Ok(changes)
+}
+
+/// Pauses the campaigns and deliveries among `changes`. One that is paused keeps its reason.
+pub(super) async fn pause(context: &Context, changes: &[UpgradeChange]) -> Result<()> {
+    for change in changes {
+        let problem = message!(
+            "paused_by_upgrade",
+            "the upgrade can change whom it reaches, because {cause}: check its audience, and \
+             resume it",
+            cause = change.cause
+        );
+        match change.kind {
+            ChangedKind::Tag | ChangedKind::Segment => {}
+            ChangedKind::Campaign => {
+                let engine = LeaderEngine::get(context).await?;
+                if engine.campaign(&change.name)?.state == CampaignState::Running {
+                    engine.pause_campaign_for(&change.name, &problem).await?;
+                }
+            }
+            ChangedKind::Delivery => {
+                let engine = LeaderEngine::get(context).await?;
+                engine.pause_for(&change.name, &problem).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The change that keeps `changes` for [`stored`].
+pub(super) fn record(changes: &[UpgradeChange]) -> RecordChange {
+    let body = serde_json::to_string(changes).expect("the changes have no fallible field");
+    RecordChange::put(RECORD_KEY, Expected::Any, body)
+}
+
+/// The changes of the last upgrade.
+pub(super) fn stored(catalog: &Catalog) -> Result<Vec<UpgradeChange>> {
+    let Some(record) = catalog.records.get(RECORD_KEY) else {
+        return Ok(Vec::new());
+    };
+    serde_json::from_str(&record.body)
+        .map_err(|error| Error::wrap(tagma_core::ErrorKind::Corrupt, &error))
+}
+
+/// The tags and segments whose results change, directly or through what they read.
+struct ChangedDefinitions<'a> {
+    catalog: &'a Catalog,
+    lineage: &'a Lineage,
+    scope: CatalogScope<'a>,
+    /// The time zone of the cluster.
+    zone: &'a str,
+    causes: BTreeMap<DataObject, Message>,
+    /// The tags whose only change is 0 instead of no value. An expression that can tell these
+    /// apart has that change itself.
+    zero_counts: BTreeSet<DataObject>,
+}
+
+impl<'a> ChangedDefinitions<'a> {
+    fn find(catalog: &'a Catalog, lineage: &'a Lineage) -> Self {
+        let index = catalog.applied;
+        let zone = catalog.zone_at(index);
+        let mut found = Self {
+            catalog,
+            lineage,
+            scope: CatalogScope::new(catalog, index, zone),
+            zone,
+            causes: BTreeMap::new(),
+            zero_counts: BTreeSet::new(),
+        };
+        let tags = catalog.tag_names_at(index).into_iter();
+        let tags = Vec::from_iter(tags.filter_map(|name| catalog.tag_at(name.as_str(), index)));
+        let segments = catalog.segment_names_at(index).into_iter();
+        let segments = segments.filter_map(|name| catalog.segment_at(name.as_str(), index));
+        let segments = Vec::from_iter(segments);
+        for tag in &tags {
+            found.add_own_changes(tag);
+        }
+        loop {
+            let before = (found.causes.len(), found.zero_counts.len());
+            for tag in &tags {
+                found.add_changed_input(tag);
+            }
+            for segment in &segments {
+                let zone = segment.timezone.as_deref().unwrap_or(zone);
+                if let Some(cause) = found.cause_of_expr(&segment.expr, zone) {
+                    let object = DataObject::Segment(segment.name.clone());
+                    found.causes.insert(object, cause);
+                }
+            }
+            if before == (found.causes.len(), found.zero_counts.len()) {
+                return found;
+            }
+        }
+    }
+
+    fn add_own_changes(&mut self, tag: &TagDefinition) {
+        let object = DataObject::Tag(tag.name.clone());
+        let mut changes = changes_of_tag(tag, &summarize_tag(tag), &self.scope, self.zone);
+        if changes == BTreeSet::from([MeaningChange::ZeroCount]) {
+            self.zero_counts.insert(object.clone());
+        }
+        for rule in &tag.rules {
+            changes.extend(self.own_changes(&rule.expr, self.zone));
+        }
+        if let Some(cause) = describe(&changes) {
+            self.causes.insert(object, cause);
+        }
+    }
+
+    fn add_changed_input(&mut self, tag: &TagDefinition) {
+        let object = DataObject::Tag(tag.name.clone());
+        let mut inputs = self.lineage.tag_inputs(&tag.name);
+        inputs.remove(&object);
+        // Rules are expressions. What SQL does with a 0 is not known.
+        if !tag.rules.is_empty() {
+            inputs.retain(|input| !self.zero_counts.contains(input));
+        }
+        if let Some(cause) = self.changed_input(&inputs) {
+            self.zero_counts.remove(&object);
+            self.causes.entry(object).or_insert(cause);
+        }
+    }
+
+    fn cause_of_expr(&self, expr: &Expr, zone: &str) -> Option<Message> {
+        let inputs = &self.lineage.inputs_of(expr) - &self.zero_counts;
+        describe(&self.own_changes(expr, zone)).or_else(|| self.changed_input(&inputs))
+    }
+
+    fn own_changes(&self, expr: &Expr, zone: &str) -> BTreeSet<MeaningChange> {
+        let mut changes = changes_of_expr(expr, &self.scope, zone);
+        if differs_by_zero(expr, self.catalog, &self.scope, zone) {
+            changes.insert(MeaningChange::ZeroCount);
+        }
+        changes
+    }
+
+    fn changed_input(&self, inputs: &BTreeSet<DataObject>) -> Option<Message> {
+        let mut changed = inputs.iter().filter(|one| self.causes.contains_key(one));
+        let (kind, name) = changed.find_map(kind_and_name)?;
+        Some(message!(
+            "upgrade_changes_input",
+            "it reads {kind} `{name}`, whose result changes",
+            kind = kind.name(),
+            name
+        ))
+    }
+
+    fn list(&self) -> Vec<UpgradeChange> {
+        let changes = self.causes.iter().filter_map(|(object, cause)| {
+            let (kind, name) = kind_and_name(object)?;
+            let cause = cause.clone();
+            Some(UpgradeChange { kind, name, cause })
+        });
+        changes.collect()
+    }
+}
+
+fn kind_and_name(object: &DataObject) -> Option<(ChangedKind, String)> {
+    match object {
+        DataObject::Tag(name) => Some((ChangedKind::Tag, name.to_string())),
+        DataObject::Segment(name) => Some((ChangedKind::Segment, name.to_string())),
+        _ => None,
+    }
+}
+
+fn describe(changes: &BTreeSet<MeaningChange>) -> Option<Message> {
+    let causes = Vec::from_iter(changes.iter().map(ToMessage::to_message));
+    (!causes.is_empty()).then(|| Message::join(&causes, "; "))
+}
