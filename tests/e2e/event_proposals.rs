@@ -95,11 +95,19 @@ fn irregular_orders_do_not_inflate_the_totals() -> Result<()> {
     let server = Server::start()?;
     create(&server, "irregular", "--id buyer --time at")?;
     let proposed = run(&server, "event propose irregular")?;
-    assert_eq!(totals(&proposed), json!([3, 3, "123.00", "93.00"]));
+    assert_eq!(totals(&proposed), json!([3, 3, null, null]));
     let warnings = proposed["warnings"].to_string();
     for part in ["different currencies", "products are omitted"] {
         assert!(warnings.contains(part), "{warnings}");
     }
+    run(&server, "event propose irregular --save")?;
+    let sql = "SELECT currency, CAST(sum(amount) AS BIGINT) AS paid, \
+               CAST(sum(net_amount) AS BIGINT) AS net FROM purchase GROUP BY 1 ORDER BY 1";
+    let expected = json!([
+        {"currency": "EUR", "paid": 20, "net": 20},
+        {"currency": "USD", "paid": 103, "net": 73},
+    ]);
+    assert_eq!(server.client().ask(&["sql", sql])?["rows"], expected);
     Ok(())
 }
 
@@ -175,7 +183,7 @@ fn an_order_event_that_arrives_again_counts_once() -> Result<()> {
 }
 
 #[test]
-fn a_second_currency_is_reported_by_its_load_and_by_results() -> Result<()> {
+fn totals_across_currencies_are_rejected() -> Result<()> {
     let server = Server::start()?;
     let csv = |row: &str| format!("buyer,at,order_no,paid,currency\na,2026-03-01 10:00:00,{row}\n");
     let load = "load --table orders";
@@ -187,17 +195,22 @@ fn a_second_currency_is_reported_by_its_load_and_by_results() -> Result<()> {
         ("o3,3000.00,JPY", true),
         ("o3,19.00,USD", false),
     ] {
-        for response in [
-            run_on(&server, load, &format!("{row}.csv"), &csv(row))?,
-            run(&server, "events --metric purchase.sales")?,
-            server
-                .client()
-                .ask(&["sql", "SELECT sum(amount) FROM purchase"])?,
+        let loaded = run_on(&server, load, &format!("{row}.csv"), &csv(row))?;
+        assert_eq!(loaded["effect"].to_string().contains("sales"), !is_mixed);
+        run(&server, "events --metric purchase.orders")?;
+        run(&server, "events --metric purchase.sales --split currency")?;
+        for command in [
+            &["events", "--metric", "purchase.sales"][..],
+            &["sql", "SELECT sum(amount) FROM purchase"],
+            &["sql", "SELECT metric(purchase.sales) FROM purchase"],
         ] {
-            let warns = response["warnings"]
-                .to_string()
-                .contains("different currencies");
-            assert_eq!(warns, is_mixed, "{row}: {response}");
+            if is_mixed {
+                let error = server.client().refused(command)?.message;
+                assert!(error.contains("filter or group by `currency`"), "{error}");
+            } else {
+                let warnings = server.client().ask(command)?["warnings"].to_string();
+                assert!(!warnings.contains("currencies"), "{warnings}");
+            }
         }
     }
     Ok(())
@@ -245,20 +258,15 @@ fn a_purchase_is_confirmed_linked_classified_adopted_and_deleted() -> Result<()>
     for order in 0..10 {
         csv += &format!("P4,2026-04-01 10:00:00,F{order},已自提,10.00\n");
     }
-    let loaded = run_on(&server, "load --table pet_shop", "second.csv", &csv)?;
-    let warnings = loaded["warnings"].to_string();
-    for part in [
-        "unclassified status '已自提'",
-        "new value `已自提` in 10 rows",
-        "`spent`",
-    ] {
-        assert!(warnings.contains(part), "{warnings}");
-    }
+    let held = run_on(&server, "load --table pet_shop", "second.csv", &csv);
+    let held = format!("{:#?}", held.err());
+    assert!(held.contains("no class for the status '已自提'"), "{held}");
     assert_eq!(
         totals(&run(&server, "event show purchase")?),
         totals(&saved)
     );
     run(&server, "event classify purchase --counted 已自提")?;
+    run_on(&server, "load --table pet_shop", "second.csv", &csv)?;
     assert_eq!(
         totals(&run(&server, "event show purchase")?),
         json!([13, 3, "435.00", "335.00"])

@@ -53,8 +53,17 @@ fn omitted_columns(server: &Server) -> Result<()> {
     warns(&load(server, "orders", complete)?, &[])?;
     warns(&load(server, "orders", "member,id,status\nb,4,new\n")?, &[])?;
     let corrections = "member,id,status\na,1,shipped\nb,3,shipped\nb,4,paid\n";
-    let expected = "their columns: 2 of `amount`. To keep them, run `tagma load undo";
-    warns(&load(server, "orders", corrections)?, &[expected])?;
+    let held = format!("{:#?}", load(server, "orders", corrections).err());
+    ensure!(
+        held.contains("it lacks `amount`, and its rows would replace"),
+        "{held}"
+    );
+    assert_eq!(
+        server
+            .client()
+            .count("(SELECT sum(amount) FROM orders) = 30")?,
+        2
+    );
     warns(&load(server, "orders", "id,_deleted\n2,true\n")?, &[])
 }
 

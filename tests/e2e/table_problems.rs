@@ -81,7 +81,8 @@ fn an_overlap_is_reported_until_it_is_undone_or_settled() -> Result<()> {
     load(&server, 30..60, "card", &[])?;
     assert_eq!(kinds(&server)?, json!([]));
 
-    load(&server, 50..80, "card", &[])?;
+    assert!(load(&server, 50..80, "card", &[]).is_err());
+    load(&server, 50..80, "card", &["--append"])?;
     assert_eq!(kinds(&server)?, json!(["repeated_rows"]));
     let expected = "20 rows were received again, so they count twice";
     assert!(count_mentions(&server, expected)?);
@@ -89,7 +90,7 @@ fn an_overlap_is_reported_until_it_is_undone_or_settled() -> Result<()> {
     server.client().ask(&["load", "undo", &cause])?;
     assert!(!count_mentions(&server, "twice")?);
 
-    load(&server, 50..80, "card", &[])?;
+    load(&server, 50..80, "card", &["--append"])?;
     load(&server, 80..110, "card", &[])?;
     server.restart()?;
     assert!(count_mentions(&server, expected)?);

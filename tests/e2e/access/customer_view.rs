@@ -175,9 +175,12 @@ async fn upload_as_marketer(store: &Store) -> Result<()> {
 async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
-    admin.ask(&["apply", "-f", &store.file("shop.yaml", DEFINITIONS)?])?;
+    // An upload needs a class for each of its statuses.
+    let classified = DEFINITIONS.replace("[unpaid]", "[unpaid, lost]");
+    admin.ask(&["apply", "-f", &store.file("shop.yaml", &classified)?])?;
     admin.ask(&["load", &store.file("first.csv", FIRST)?, "--table", "lines"])?;
     upload_as_marketer(&store).await?;
+    admin.ask(&["apply", "-f", &store.file("shop.yaml", DEFINITIONS)?])?;
     admin.ask(&["count", "TRUE", "--linearizable"])?;
     let listed = admin.ask(&["table", "list"])?;
     assert_eq!(listed["tables"][0]["rows"], 8);
@@ -324,7 +327,7 @@ sources:
     status: {value: state, counted: [done], pending: [unpaid], refunded: [returned]}
     refunds: {column: back}
     lookups: [{table: products, on: {sku: code}}]
-    properties: {category: products.category}
+    properties: {category: products.category, currency: currency}
   - table: receipts
     where: cents > 0
     occurrence: receipt
@@ -411,7 +414,8 @@ m5,2026-03-01,1,900,weighed,1
         ("receipts", receipts.as_str()),
         ("returns", returns),
     ] {
-        admin.ask(&["load", &store.file("rows.csv", rows)?, "--table", table])?;
+        let file = store.file("rows.csv", rows)?;
+        admin.ask(&["load", &file, "--table", table, "--no-duplicate-check"])?;
     }
     admin.ask(&["count", "TRUE", "--linearizable"]).map(drop)
 }
@@ -422,7 +426,14 @@ fn by_person(session: &Session, values: &[&str], rest: &str) -> Result<BTreeMap<
         .iter()
         .map(|value| format!("coalesce(CAST({value} AS VARCHAR), '0')"));
     let text = Vec::from_iter(texts).join(" || ' ' || ");
-    let sql = format!("SELECT CAST(oneid AS VARCHAR) AS person, {text} AS line FROM {rest}");
+    // Like a summary, the query adds up the currencies of a purchase, so it must name them.
+    let currency = if rest.starts_with("purchase ") {
+        ", max(currency)"
+    } else {
+        ""
+    };
+    let sql =
+        format!("SELECT CAST(oneid AS VARCHAR) AS person, {text} AS line{currency} FROM {rest}");
     let result = session.ask(&["sql", &sql])?;
     let mut people = BTreeMap::<i64, Vec<String>>::new();
     for row in result["rows"].as_array().context("no rows")? {

@@ -92,7 +92,7 @@ fn load(store: &Store, rows: &[&str]) -> Result<()> {
     let file = store.file("lines.csv", &text)?;
     store
         .admin
-        .ask(&["load", &file, "--table", "lines"])
+        .ask(&["load", &file, "--table", "lines", "--no-duplicate-check"])
         .map(drop)
 }
 
@@ -153,10 +153,10 @@ fn check_notices(store: &Store) -> Result<()> {
     ] {
         let found = warnings(&store.admin, command)?;
         let is_reported =
-            found.contains("2 rows of `lines` (amount 907") && found.contains("'Paid'");
+            found.contains("2 rows of `lines` (amount 907") && found.contains("'picked'");
         assert!(is_reported, "{command:?}: {found}");
     }
-    assert!(!warnings(&store.admin, &["count", "TRUE"])?.contains("Paid"));
+    assert!(!warnings(&store.admin, &["count", "TRUE"])?.contains("picked"));
     let only_ann = "EXISTS (SELECT 1 FROM lines WHERE id = 1)";
     let scoped = store.session(&["--role", "engineer", "--scope", only_ann])?;
     let result = scoped.ask(&["sql", NET_SALES])?;
@@ -192,7 +192,11 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
 
     load(
         &store,
-        &["ann,5,4,Paid,7,0", "bob,6,5,Paid,900,0", "bob,7,6,paid,1,0"],
+        &[
+            "ann,5,4,picked,7,0",
+            "bob,6,5,picked,900,0",
+            "bob,7,6,paid,1,0",
+        ],
     )?;
     wait_for_one(&store, "orders = 2")?;
     check_notices(&store)?;
@@ -201,13 +205,13 @@ fn sql_and_tags_follow_an_event_and_report_its_unclassified_statuses() -> Result
     let error = admin.fails("invalid", &["apply", "-f", &broken])?;
     assert!(error.contains("would break tag `secret`"), "{error}");
 
-    let classified = store.file("event.yaml", &EVENT.replace("[paid]", "[paid, Paid]"))?;
+    let classified = store.file("event.yaml", &EVENT.replace("[paid]", "[paid, picked]"))?;
     admin.ask(&["apply", "-f", &classified])?;
     let bob = "spent = 941 AND orders = 3 AND big AND large_line AND place = 1 AND class = 'a'";
     wait_for_one(&store, &format!("{bob} AND frozen = 1"))?;
     let found = warnings(admin, &["count", "frozen = 1"])?;
     assert!(
-        found.contains("out of date") && !found.contains("Paid"),
+        found.contains("out of date") && !found.contains("picked"),
         "{found}"
     );
     let found = warnings(admin, &["sql", "SELECT max(frozen) FROM people"])?;
@@ -226,7 +230,7 @@ fn notices_report_the_excluded_lines_of_every_source_after_each_load() -> Result
             _ => "who,code,paid,sold,at",
         };
         let file = store.file("rows.csv", &format!("{header}\n{}\n", rows.join("\n")))?;
-        admin.ask(&["load", &file, "--table", table])?;
+        admin.ask(&["load", &file, "--table", table, "--no-duplicate-check"])?;
         let found = warnings(admin, &["count", "EXISTS (SELECT 1 FROM sale)"])?;
         let reported = found.matches("event `sale`").count();
         assert_eq!(reported, expected.len(), "{found}");

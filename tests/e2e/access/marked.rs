@@ -148,7 +148,8 @@ impl Shop {
         writeln!(orders, "{RAW_PHONE}0001,no date,mk1_tea,mk3_rejected")?;
         let (store, admin) = (&self.store, &self.store.admin);
         for (table, rows) in [("members", members), ("orders", orders)] {
-            admin.ask(&["load", &store.file("rows.csv", &rows)?, "--table", table])?;
+            let file = store.file("rows.csv", &rows)?;
+            admin.ask(&["load", &file, "--table", table, "--no-duplicate-check"])?;
         }
         let hashes = store.file("gym.csv", &hashes)?;
         admin.ask(&["partner", "import", "gym", &hashes, "--id", "phone"])?;

@@ -189,6 +189,39 @@ fn a_comparison_deletes_all_accounts_of_a_missing_person() -> Result<()> {
 }
 
 #[test]
+fn null_clears_an_attribute_also_after_its_table_is_applied_again() -> Result<()> {
+    Shop::with_each_database(&|shop| {
+        shop.execute(
+            "CREATE TABLE orders (id INT, customer VARCHAR(9), amount INT);
+             INSERT INTO orders VALUES (1, 'ann', 1), (2, 'bob', 2)",
+        )?;
+        let connector = shop.connector("orders", "cursor: id, query: orders");
+        let table = TABLE.replace(", at: timestamp", "");
+        let documents = format!("{table}kind: attributes\n{connector}");
+        shop.apply(&documents)?;
+        check(shop, &[], "1:1 2:2", 2)?;
+        shop.apply(&documents)?;
+        shop.execute("UPDATE orders SET id = 3, amount = NULL WHERE id = 1")?;
+        shop.run(&["orders"])?;
+        let found =
+            shop.lines("SELECT concat(id, ':', coalesce(amount, 0)) AS line FROM orders")?;
+        ensure!(found == ["2:2", "3:0"], "{found:?}");
+        Ok(())
+    })
+}
+
+#[test]
+fn a_new_connector_that_would_miss_late_rows_fails() -> Result<()> {
+    Shop::with_each_database(&|shop| {
+        shop.execute(SOURCE)?;
+        let connector = shop.connector("orders", "cursor: at, query: orders");
+        let table = TABLE.replace(", at: timestamp", "");
+        shop.apply(&format!("{table}kind: events\n{connector}"))?;
+        fails(shop, &["connector", "run", "orders"], "does not store `at`")
+    })
+}
+
+#[test]
 fn an_events_table_gets_late_rows_and_never_a_second_copy() -> Result<()> {
     Shop::with_each_database(&|shop| {
         shop.execute(SOURCE)?;

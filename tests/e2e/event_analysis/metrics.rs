@@ -63,7 +63,7 @@ a,1,2026-03-22 10:00:00,paid,t1,20.00,5.00
 b,2,2026-03-23 10:00:00,shipped,f1,30.00,
 b,2,2026-03-23 10:00:00,shipped,f2,10.00,
 c,3,2026-03-23 10:00:00,closed,f1,500.00,
-c,4,2026-03-23 11:00:00,Paid,f1,700.00,
+c,4,2026-03-23 11:00:00,picked,f1,700.00,
 c,5,2026-03-24 11:18:00,paid,unlisted,5.00,
 ";
 
@@ -114,7 +114,10 @@ fn check_metrics(client: &Client) -> Result<()> {
     assert_eq!(result["all"]["previous"]["total"]["value"], "80.00");
     let coverage = ["to", "shortened", "comparable"].map(|key| &result["coverage"][key]);
     assert_eq!(json!(coverage), json!(["2026-03-24", true, true]));
-    assert!(result["warnings"].to_string().contains("Paid"), "{result}");
+    assert!(
+        result["warnings"].to_string().contains("picked"),
+        "{result}"
+    );
     // A day without orders has no average.
     assert!(metrics[5]["all"]["current"]["points"][9]["value"].is_null());
     let food = result["groups"][0]["current"]["total"]["segment"].as_str();

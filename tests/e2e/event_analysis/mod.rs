@@ -49,7 +49,10 @@ fn write(server: &Server, name: &str, text: &str) -> Result<String> {
 
 fn load(server: &Server, table: &str, text: &str) -> Result<Value> {
     let file = write(server, &format!("{table}-{}.csv", text.len()), text)?;
-    server.client().ask(&["load", &file, "--table", table])
+    // Some rows have a status that is in no class.
+    server
+        .client()
+        .ask(&["load", &file, "--table", table, "--no-duplicate-check"])
 }
 
 fn list(value: &Value) -> Result<&[Value]> {

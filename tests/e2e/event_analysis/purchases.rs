@@ -23,7 +23,7 @@ const HISTORY: Range<i64> = 20_089 * MICROS_PER_DAY..20_179 * MICROS_PER_DAY;
 
 /// The last two are not classified.
 const STATUSES: [&str; 10] = [
-    "paid", "paid", "paid", "shipped", "shipped", "unpaid", "closed", "refunded", "Paid", "",
+    "paid", "paid", "paid", "shipped", "shipped", "unpaid", "closed", "refunded", "picked", "",
 ];
 
 /// Each source's table, and the table of its refund rows.

@@ -61,7 +61,9 @@ fn change(items: &Value, name: &str) -> Result<String> {
 fn guests_are_in_statuses_plans_and_estimates() -> Result<()> {
     let shop = start()?;
     shop.expect_warnings(&[])?;
-    shop.load_orders(",8,2025-03-14,picked_up,north,30\n")?;
+    let rows = format!("{ORDER_HEADER},8,2025-03-14,picked_up,north,30\n");
+    let file = shop.file("picked.csv", &rows)?;
+    shop.run(&format!("load {file} --table=orders --no-duplicate-check"))?;
     shop.expect_warnings(&["picked_up"])?;
     let shown = shop.run("event show purchase")?;
     expect_text(&shown["statuses"], "picked_up")?;

@@ -239,9 +239,12 @@ fn plain_messages_delete_and_keep_long_integers_and_attributes_follow_changes() 
     send(json!({"id": "1", "card": "a", "_deleted": true}));
     let key = Some("2".to_owned());
     broker.send(0, KafkaRecord { key, value: None });
-    let report = broker.stream(client, "--table=plain")?;
-    assert_eq!(report["rejected"], 1, "{report}");
-    assert_says(&report["warnings"], "a tombstone was skipped");
+    let report = broker.stream(client, "--table=plain --skip-tombstones")?;
+    assert_eq!(
+        [&report["rejected"], &report["skipped"]],
+        [1, 1],
+        "{report}"
+    );
     has_rows(
         client,
         "plain",

@@ -19,7 +19,7 @@ const TABLES: &str = "
 const FRAME: &str = "\0\0\0\0*";
 
 #[test]
-fn framed_json_is_read_and_tombstones_delete_only_if_that_is_turned_on() -> Result<()> {
+fn framed_json_is_read_and_tombstones_delete_unless_that_is_turned_off() -> Result<()> {
     let server = Server::start()?;
     declare(&server)?;
     let client = server.client();
@@ -43,10 +43,10 @@ fn framed_json_is_read_and_tombstones_delete_only_if_that_is_turned_on() -> Resu
         let sql = format!("SELECT id FROM {table} ORDER BY id");
         Ok(client.ask(&["sql", &sql])?["rows"].clone())
     };
-    let report = broker.stream(client, "--table=deleting --tombstones-delete")?;
+    let report = broker.stream(client, "--table=deleting")?;
     assert_eq!(report["rejected"], 1, "the binary key: {report}");
     assert_eq!(ids("deleting")?, json!([{"id": 3}, {"id": 4}]));
-    let report = broker.stream(client, "--table=keeping")?;
+    let report = broker.stream(client, "--table=keeping --skip-tombstones")?;
     assert_eq!(report["skipped"], 4, "{report}");
     assert_eq!(ids("keeping")?.as_array().map(Vec::len), Some(4));
     let error = broker.stream(client, "--table=visits --tombstones-delete")?;

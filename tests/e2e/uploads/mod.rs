@@ -11,4 +11,5 @@ mod next_file;
 mod overlaps;
 mod parents;
 mod replacements;
+mod statuses;
 mod tags;

@@ -1,4 +1,4 @@
-//! Exports that overlap: the proposed key, the report of repeated rows, and the conversion.
+//! Exports that overlap: the hold of repeated rows, and the conversion.
 
 use std::fs;
 
@@ -12,10 +12,10 @@ use super::{
 };
 
 const TOKEN: &str = "tagma-test-admin-token-0123456789abcdef";
-const NEW: &str = "--id customer --time paid_at --create";
+const NEW: &str = "--id customer --time paid_at --create --kind events";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rows_that_a_table_already_has_are_reported_with_the_remedy() -> Result<()> {
+async fn rows_that_a_table_already_has_hold_their_file() -> Result<()> {
     let directory = tempfile::tempdir()?;
     let path = directory.path().join("token");
     fs::write(&path, TOKEN)?;
@@ -39,14 +39,18 @@ async fn rows_that_a_table_already_has_are_reported_with_the_remedy() -> Result<
 
 fn check_key(shell: &Shell<'_>) -> Result<()> {
     let command = "tagma table convert orders --kind keyed --key order_id";
-    shell.says(&format!("load week1.csv --table orders {NEW}"), 0, command)?;
-    let found = &shell.json("load week2.csv --table orders")?["loads"][0]["duplicates"];
+    shell.notes(&format!("load week1.csv --table orders {NEW}"), 0)?;
+    shell.says("load week2.csv --table orders --dry-run", 1, command)?;
+    shell.says("load week2.csv --table orders", 1, command)?;
+    shell.says("load week1.csv --table orders", 0, "already loaded")?;
+    assert_eq!(shell.totals("orders")?, "600,6000");
+    let found = &shell.json("load week2.csv --table orders --append")?["loads"][0]["duplicates"];
     assert_eq!(
         (&found["rows"], &found["key"]),
         (&json!(235), &json!(["order_id"])),
         "{found}"
     );
-    assert_eq!(found["convert"], format!("{command} --key-scope table"));
+    assert_eq!(found["convert"], command);
     let apart = shell.notes("load week3.csv --table orders", 0)?;
     assert!(!apart.contains("already ha"), "{apart}");
     assert_eq!(shell.totals("orders")?, "1335,19700");
@@ -77,20 +81,20 @@ fn check_identical_rows(shell: &Shell<'_>) -> Result<()> {
         "whole.csv",
         &format!("{partial}c,2026-03-02,5\nc,2026-03-02,5\n"),
     )?;
-    let both = "load partial.csv whole.csv --table visits --id customer --time day --create";
-    let expected =
-        "`whole.csv`: table `visits` already had 3 of these 5 rows, with the same person";
-    shell.says(both, 0, expected)?;
+    let both =
+        "load partial.csv whole.csv --table visits --id customer --time day --create --kind events";
+    let expected = "`whole.csv` is held: table `visits` already has at least 3 of its rows";
+    shell.says(both, 1, expected)?;
+    assert_eq!(shell.totals("visits")?, "3,15");
+    shell.notes("load whole.csv --table visits --append", 0)?;
 
-    let created = shell.json("token create feed --role service")?;
+    let created = shell.json("token create feed --role service --deny count")?;
     let token = created["secret"].as_str();
     let service = Shell { token, ..*shell };
     shell.write("again.csv", "customer,day,amount\nb,2026-03-02,5\n")?;
     let load = &service.json("load again.csv --table visits")?["loads"][0];
-    assert_eq!(
-        load["duplicates_unchecked"],
-        "the check needs the `sql` permission"
-    );
+    let reason = load["duplicates_unchecked"].to_string();
+    assert!(reason.contains("needs the `count` permission"), "{load}");
     assert_eq!(
         (&load["rows"], &load["duplicates"]),
         (&json!(1), &json!(null))
@@ -139,9 +143,14 @@ async fn check_upload(shell: &Shell<'_>) -> Result<()> {
         files.preview(&id, None, None).await?.proposed_key,
         ["order_id"]
     );
-    let report = files.load(&id, table("uploaded")).await?;
+    files.start(&id, table("uploaded"), false).await?;
+    let failure = files.ended(&id).await?.failure.context("not held")?;
+    assert!(failure.message.contains("at least 234"), "{failure:?}");
+    let mut target = table("uploaded");
+    target.append = true;
+    let report = files.load(&id, target).await?;
     let found = report.duplicates.context("no duplicates")?;
-    assert_eq!((found.rows, found.estimated), (235, false));
+    assert_eq!((found.rows, found.estimated), (234, false));
 
     let keyless = "order_id,customer,paid_at,amount\n,c1,2026-04-01,1\n,c2,2026-04-01,1\n";
     shell.write("keyless.csv", keyless)?;
@@ -152,7 +161,8 @@ async fn check_upload(shell: &Shell<'_>) -> Result<()> {
         1,
         "1 key of table `uploaded` appears under several people",
     )?;
-    let remedy = found.convert_command.trim_start_matches("tagma ");
+    let command = found.convert_command.trim_start_matches("tagma ");
+    let remedy = &format!("{command} --key-scope table");
     shell.says(&format!("{remedy} --dry-run"), 0, "would have 1,002 rows")?;
     shell.says(remedy, 0, "1,237 rows before, 1,002 rows after")
 }

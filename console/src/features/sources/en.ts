@@ -364,7 +364,7 @@ export const en = {
   "nextFile.existing.range":
     "An existing table. The file replaces the rows of the dates that it covers.",
   "nextFile.append": "Only add rows",
-  "nextFile.appendHelp": 
+  "nextFile.appendHelp":
     "For a file that has only a part of the rows, or rows like earlier ones. Nothing is deleted.",
   "key.computed": "Not needed: a later file replaces the rows that it repeats.",
   "held.rangeTitle": "Replace these dates in {{table}}?",

@@ -197,7 +197,9 @@ test("a file needs no computed key, and can be added to a table whose files repl
   const mapping = mapped(file, { table: "orders", append: true }, { ...shop, tables: [table] });
   expect(missing(mapping)).toBeUndefined();
   expect(targetOf(mapping, shop).append).toBe(true);
-  expect(requested(file, { table: "orders", append: true }, shop).append).toBeUndefined();
+  expect(requested(file, { table: "orders", append: true }, shop).append).toBe(true);
+  const tables = [create(TableSchema, { ...table, nextFile: "" })];
+  expect(mapped(file, { table: "orders", append: true }, { ...shop, tables }).append).toBe(false);
   const parent = create(TableParentSchema, { table: "sales" });
   const lines = create(TableSchema, { ...table, nextFile: "changes", parent });
   const added = mapped(file, { table: "orders", append: true }, { ...shop, tables: [lines] });

@@ -340,7 +340,8 @@ export const zh: Translation<typeof en> = {
   "nextFile.existing.complete": "已有的数据表。文件是完整名单，其中没有的行会被删除。",
   "nextFile.existing.range": "已有的数据表。文件会替换表中相同日期的行。",
   "nextFile.append": "只追加，不删除",
-  "nextFile.appendHelp": "适用于只包含部分记录、或含有与已有记录相同的新记录的文件，表中已有的行都会保留。",
+  "nextFile.appendHelp":
+    "适用于只包含部分记录、或含有与已有记录相同的新记录的文件，表中已有的行都会保留。",
   "key.computed": "可以不指定：以后的文件会替换重复的行。",
   "held.rangeTitle": "替换 {{table}} 中这些日期的数据？",
   "effect.planned": "导入后的变化（预估）",

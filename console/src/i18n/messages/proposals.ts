@@ -5,10 +5,15 @@ export default {
   deletion_request_unknown: "OneID {oneid} 没有待处理的删除请求",
   empty_fields_keep_values:
     "“{columns}”中的空值不会清除已有的值。如需清除，请用完整文件替换整张表，或在命令行中使用 --null-clears",
-  event_mixes_currencies: "事件“{event}”把不同货币的金额直接相加，请只筛选一种货币，或先换算金额",
+  event_mixes_currencies: "事件“{event}”含有不同货币的金额，相加之前请只筛选一种货币，或先换算金额",
+  sum_across_currencies:
+    "事件“{event}”含有不同货币的金额，不能直接相加。请按“{property}”筛选或拆分，或先换算金额",
+  sum_without_currency:
+    "事件“{event}”含有不同货币的金额，不能直接相加。请把币种添加为属性并按其筛选或拆分，或先换算金额",
   event_lacks_status:
     "事件“{event}”尚未归类状态 {statuses}，这些行不会被计入。请先在业务事件中为来源“{source}”归类这些状态",
-  hidden_event_lacks_status: "有业务事件尚未归类文件中的某个状态，这些行不会被计入。请联系管理员导入",
+  hidden_event_lacks_status:
+    "有业务事件尚未归类文件中的某个状态，这些行不会被计入。请联系管理员导入",
   file_held: "文件“{file}”未导入：{reason}",
   file_omits_values:
     "文件缺少“{columns}”，导入后数据表“{table}”中对应行的已有值会变为空。请导入完整的行，或在命令行中用 --exclude {flags} 确认置空",

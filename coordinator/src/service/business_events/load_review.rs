@@ -153,7 +153,8 @@ async fn status_warnings(
             continue;
         }
         if notice.mixes_currencies {
-            warnings.push(EventWarning::MixedCurrencies(notice.event.clone()).to_message());
+            let warning = EventWarning::MixedCurrencies(notice.event.clone(), None);
+            warnings.push(warning.to_message());
         }
         if !notice.unclassified.is_empty() {
             warnings.push(message!(

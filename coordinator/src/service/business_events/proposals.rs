@@ -265,6 +265,13 @@ async fn edited(
     let engine = PreviewEngine { snapshot, derived };
     let mut figures = Box::pin(events::preview(&engine, scope, &event)).await?;
     let mixed = currency_warning(&snapshot.context, &snapshot.point, &event).await?;
+    if mixed.is_some() {
+        figures.amounts = None;
+        figures
+            .statuses
+            .iter_mut()
+            .for_each(|one| one.amount = None);
+    }
     figures.warnings.extend(mixed);
     let is_changed = named_event(catalog, &event.name).ok() != Some(&event);
     let described = DescribedEvent::new(catalog, event)?;

@@ -107,6 +107,7 @@ async fn notice(
         unclassified: of_class(UNCLASSIFIED),
         without_time: of_class(NO_TIME),
         mixes_currencies: mixed.is_some(),
+        currency_property: mixed.and_then(|_| currency_property(point, event)),
         order_problems: orders.problems,
         has_unchecked_orders: !orders.is_complete,
         table_problems: table_problems(point, &event.tables().into_iter().cloned().collect()),
@@ -193,8 +194,21 @@ pub(in crate::service) async fn currency_warning(
         return Ok(None);
     }
     Ok(Some(
-        EventWarning::MixedCurrencies(event.name.clone()).to_message(),
+        EventWarning::MixedCurrencies(event.name.clone(), None).to_message(),
     ))
+}
+
+/// The first property that is the column with a source's currency.
+fn currency_property(point: &ReadPoint, event: &BusinessEvent) -> Option<Name> {
+    event.sources.iter().find_map(|source| {
+        let table = point.catalog.table_at(source.table.as_str(), point.index)?;
+        let currency = column(currency_column(table, source)?);
+        let found = source
+            .properties
+            .iter()
+            .find(|(_, value)| *value == currency);
+        found.map(|(name, _)| name.clone())
+    })
 }
 
 /// The counted lines with their [`CURRENCY`]; `None` if no source has a currency to compare.

@@ -2,6 +2,7 @@
 
 pub(super) mod active_queries;
 mod ad_hoc_tables;
+mod currency_sums;
 pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;

@@ -108,6 +108,7 @@ mod tests {
             unclassified: Vec::new(),
             without_time: Vec::new(),
             mixes_currencies: true,
+            currency_property: None,
             order_problems: Vec::new(),
             has_unchecked_orders: false,
             table_problems: Vec::new(),
@@ -125,7 +126,7 @@ mod tests {
             EventWarning::Unconfirmed(name("draft")),
             EventWarning::Unchecked(name("draft")),
             EventWarning::Unchecked(name("purchase")),
-            EventWarning::MixedCurrencies(name("sale")),
+            EventWarning::MixedCurrencies(name("sale"), None),
         ];
         assert_eq!(warnings, expected.map(Warning::Event));
     }

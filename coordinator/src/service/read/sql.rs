@@ -28,6 +28,7 @@ pub(crate) use tagma_sql::{
 
 use super::{
     active_queries::admit,
+    currency_sums::check_sums,
     event_notices::event_warnings,
     global_sql::{SqlSnapshot, failed},
     point::{ReadPoint, ReadRequest},
@@ -138,7 +139,7 @@ impl SqlService {
         let tables = Vec::from_iter(summary.tables.iter().map(Name::as_str));
         self.context.caller.note("tables", tables.join(","));
         warnings.extend(answer.warnings.into_iter().map(Message::from));
-        for notice in self.notices(&point, &query.sql, &summary).await {
+        for notice in self.notices(&point, &query.sql, &summary).await? {
             if !warnings.contains(&notice) {
                 warnings.push(notice);
             }
@@ -176,7 +177,15 @@ impl SqlService {
 
     /// The warnings about lost rows, unparsed values, stale tags, and the events that a query or
     /// its tags read.
-    async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
+    ///
+    /// # Errors
+    /// Invalid for a sum across currencies.
+    async fn notices(
+        &self,
+        point: &ReadPoint,
+        sql: &str,
+        summary: &SqlSummary,
+    ) -> Result<Vec<Message>> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
             let view = point.catalog.event_view_at(table.as_str(), point.index);
@@ -190,6 +199,7 @@ impl SqlService {
             }
         }
         let mut warnings = event_warnings(&self.context, point, &events, &tags).await;
+        check_sums(point, sql, summary, !tags.is_empty(), &mut warnings)?;
         add_table_warnings(point, &summary.tables, &mut warnings);
         warnings.extend(point.stale_tags(&self.context, &tags).await);
         for name in &summary.tables {
@@ -204,7 +214,7 @@ impl SqlService {
         }
         let missing = point.catalog.missing_at(point.index);
         warnings.extend(missing.map(|(entry, shards)| Warning::MissingRows { entry, shards }));
-        warnings.iter().map(ToMessage::to_message).collect()
+        Ok(warnings.iter().map(ToMessage::to_message).collect())
     }
 
     /// Decides which state one SELECT is about, and tells the columns of its answer. Planning is

@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Diagnostic, LogIndex, Message, ToMessage, message, schema::Name, segment::Warning,
+    Diagnostic, LogIndex, Message, ToMessage,
+    business_event::{EventAggregate, EventMeasure, columns::AMOUNTS},
+    message,
+    schema::Name,
+    segment::Warning,
     sql_text::string_literal,
 };
 
@@ -22,6 +26,8 @@ pub struct EventNotice {
     pub without_time: Vec<ExcludedLines>,
     /// Whether the counted lines have several currencies.
     pub mixes_currencies: bool,
+    /// The property that has the currency of a line, if there is one.
+    pub currency_property: Option<Name>,
     /// The lines and refunds that do not fit their orders.
     pub order_problems: Vec<OrderProblem>,
     /// Whether the search for those is pending or has failed, so that they may be incomplete.
@@ -102,8 +108,8 @@ pub enum EventWarning {
     WithoutTime(Name, ExcludedLines),
     /// The search for excluded lines failed.
     Unchecked(Name),
-    /// Its amounts have several currencies.
-    MixedCurrencies(Name),
+    /// Its amounts have several currencies, which this property tells apart.
+    MixedCurrencies(Name, Option<Name>),
     /// These rows do not fit their orders.
     Order(Name, OrderProblem),
     /// The search for such rows is pending or has failed.
@@ -123,7 +129,8 @@ impl EventNotice {
         let event = || self.event.clone();
         let mut found = Vec::new();
         if self.mixes_currencies {
-            found.push(EventWarning::MixedCurrencies(event()));
+            let property = self.currency_property.clone();
+            found.push(EventWarning::MixedCurrencies(event(), property));
         }
         if !self.confirmed {
             found.push(EventWarning::Unconfirmed(event()));
@@ -315,10 +322,10 @@ impl ToMessage for EventWarning {
                     .with("rows", lines.rows)
                     .with_optional("amount", lines.amount.as_ref()),
             ),
-            Self::MixedCurrencies(event) => Message::new(
+            Self::MixedCurrencies(event, _) => Message::new(
                 format!(
-                    "event `{event}` adds up amounts in different currencies: select one currency \
-                     in its `where`, or convert its `amount`"
+                    "event `{event}` has amounts in different currencies: before adding them up, \
+                     select one currency or convert its `amount`"
                 ),
                 Diagnostic::new("event_mixes_currencies").with("event", event),
             ),

@@ -25,6 +25,7 @@ use crate::{
     service::{
         Context,
         read::{
+            event_notices::currency_warning,
             internal_sql::select_with_guests,
             point::{ReadPoint, ReadRequest},
         },
@@ -94,10 +95,10 @@ pub(in crate::service) async fn load_effect(
     };
     let point = ReadPoint::resolve(context, &read).await?;
     let schema = point.named_table(table.as_str())?;
-    match subject {
+    let mut figures = match subject {
         EffectSubject::Loads(loads) => {
             let producers = producers(&context.catalog(), table, &loads)?;
-            measure(context, &point, &schema, &producers).await
+            measure(context, &point, &schema, &producers).await?
         }
         EffectSubject::Rows { ipc, replaces } => {
             let deadline = Instant::now() + EFFECT_TIMEOUT;
@@ -106,9 +107,19 @@ pub(in crate::service) async fn load_effect(
             let estimating = estimate(context, &point, table, ipc, replaces, &mut figures);
             // Figures that are not estimated in time keep an unknown `after`.
             timeout_at(deadline, estimating).await.unwrap_or(Ok(()))?;
-            Ok(figures)
+            figures
+        }
+    };
+    for event in point.catalog.business_events_at(point.index) {
+        let is_sales =
+            |one: &LoadFigure| one.name == "sales" && one.event.as_ref() == Some(&event.name);
+        if figures.iter().any(is_sales)
+            && matches!(currency_warning(context, &point, event).await, Ok(Some(_)))
+        {
+            figures.retain(|one| !is_sales(one));
         }
     }
+    Ok(figures)
 }
 
 fn producers(catalog: &Catalog, table: &Name, loads: &[ProducerId]) -> Result<Vec<Producer>> {

@@ -101,6 +101,7 @@ pub async fn analyze(
     let tag = Vec::from_iter(query.split_tag.iter().map(ToString::to_string));
     point.add_tags(&mut read, &tag)?;
     let mut warnings = point.warnings(&read).await;
+    event_plan::check_totals(query, &metrics, &warnings)?;
     let zone = time::zone(point.zone()).map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut bound = point.bind_saved(&[&audience])?;
     let (mut plan, mut ranges, coverage) = plan(point, query, metrics, &mut bound, zone).await?;

@@ -5,11 +5,12 @@ use tagma_core::{
     business_event::{
         self, BuyerType, EventAggregate, EventMeasure as Measure, Lines, ResolvedMetric, columns,
     },
+    event_notice::check_currencies,
     insight::{BuyerFilter, EventFigure, EventMeasure, EventQuery, EventSpec, EventSplit},
     message,
     schema::{ColumnType, LineJoin, Name},
     segment::{
-        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, Scope,
+        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, Scope, Warning,
         bind_branches, bind_order_branches,
     },
     time::{self, TimeError, Zone, local_date, local_midnight},
@@ -118,6 +119,29 @@ pub fn check_sum(measure: &Measure, scope: &dyn Scope) -> std::result::Result<()
         event.check_sum(column)?;
     }
     Ok(())
+}
+
+/// Checks that a query sums amounts in several currencies only if it filters or splits by them.
+pub(super) fn check_totals(
+    query: &EventQuery,
+    metrics: &[ResolvedMetric],
+    warnings: &[Warning],
+) -> Result<()> {
+    let mut measures = Vec::from_iter(metrics.iter().flat_map(|own| own.measures.clone()));
+    let mut named = Vec::from_iter(&query.split_column);
+    if let Some(rows) = query.selected() {
+        named.extend(rows.filter.iter().flat_map(|filter| filter.columns()));
+        if metrics.is_empty() {
+            measures = measures_of(query, &rows.table);
+        }
+    }
+    let adds_up = |event: &Name, property: Option<&Name>| {
+        named.iter().all(|column| Some(&column.name) != property)
+            && measures
+                .iter()
+                .any(|measure| measure.adds_up(event, property))
+    };
+    check_currencies(warnings, &adds_up).map_err(invalid)
 }
 
 /// The operands of a query without metrics.
