@@ -64,7 +64,9 @@ impl ColumnEncoder<'_> {
     pub(super) fn encode(&self, values: &ColumnValues<'_>) -> Result<ColumnChunk> {
         match self.directly(values) {
             Some(chunk) => chunk.map(ColumnChunk::Direct),
-            None => self.generally(&values.to_array()).map(ColumnChunk::General),
+            None => self
+                .generally(&[&values.to_array()])
+                .map(ColumnChunk::General),
         }
     }
 
@@ -92,7 +94,8 @@ impl ColumnEncoder<'_> {
         Some(DirectChunk::integers(column, integers))
     }
 
-    fn generally(&self, array: &ArrayRef) -> Result<ArrowColumnChunk> {
+    /// Encodes consecutive parts of the column with Parquet's own encoders.
+    pub(super) fn generally(&self, parts: &[&ArrayRef]) -> Result<ArrowColumnChunk> {
         // Parquet creates the writers of all columns of a file together, and each is large.
         let root = Type::group_type_builder("column");
         let root = root
@@ -103,7 +106,9 @@ impl ColumnEncoder<'_> {
         let schema = Arc::new(Schema::new(vec![self.field.clone()]));
         let factory = ArrowRowGroupWriterFactory::new(&file, schema);
         let mut writer = factory.create_column_writers(0)?.swap_remove(0);
-        write_column(&mut writer, self.field, array)?;
+        for part in parts {
+            write_column(&mut writer, self.field, part)?;
+        }
         writer.close()
     }
 }

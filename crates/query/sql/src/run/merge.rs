@@ -231,6 +231,9 @@ impl RunMerger {
             let Some(batch) = self.pending.take() else {
                 break;
             };
+            if writer.estimated_bytes() + batch.get_array_memory_size() > capacity {
+                writer.encode_buffered()?;
+            }
             let free = capacity.saturating_sub(writer.estimated_bytes());
             let mut rows = rows_that_fit(&batch, free).max(usize::from(writer.is_empty()));
             self.was_full = rows == 0;

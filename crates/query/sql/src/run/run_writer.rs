@@ -84,6 +84,12 @@ impl<'a> RunWriter<'a> {
         self.sections.is_empty()
     }
 
+    /// Makes [`Self::estimated_bytes`] accurate, which is otherwise too high.
+    pub(super) fn encode_buffered(&mut self) -> Result<(), Error> {
+        let mut sections = self.sections.values_mut();
+        sections.try_for_each(SectionWriter::encode_buffered)
+    }
+
     /// Estimated size of the run so far, without its checksums.
     pub(super) fn estimated_bytes(&self) -> usize {
         let sections = self.sections.values();

@@ -22,6 +22,11 @@ use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 /// Approximate size of one column's entries in the footer and the page index.
 const COLUMN_METADATA_BYTES: usize = 512;
 
+/// The rows of a row group are buffered up to this many bytes per column, and then encoded one
+/// column at a time. Encoding them as they come needs a writer for every column at once, and that
+/// of an integer column reserves 1 MiB.
+const BUFFERED_COLUMN_BYTES: usize = 256 << 10;
+
 /// One row group that is encoded column by column.
 #[derive(Default)]
 pub(super) struct EncodedGroup {
@@ -36,8 +41,10 @@ pub(super) struct SectionWriter {
     file: SerializedFileWriter<Vec<u8>>,
     factory: ArrowRowGroupWriterFactory,
     schema: SchemaRef,
-    /// The columns of the row group that batches are added to; empty if it has no rows.
+    /// The columns of the row group that batches are added to; empty while its rows are `buffered`.
     open: Vec<ArrowColumnWriter>,
+    buffered: Vec<RecordBatch>,
+    buffered_bytes: usize,
     open_rows: usize,
     meta: SectionMeta,
     timeline: Option<TimelineWriter>,
@@ -72,6 +79,8 @@ impl SectionWriter {
             factory,
             schema,
             open: Vec::new(),
+            buffered: Vec::new(),
+            buffered_bytes: 0,
             open_rows: 0,
             meta,
             timeline: has_timeline(table).then(TimelineWriter::default),
@@ -131,28 +140,57 @@ impl SectionWriter {
     }
 
     fn write_to_open_group(&mut self, rows: &RecordBatch) -> Result<(), Error> {
-        if self.open.is_empty() {
-            let number = self.file.flushed_row_groups().len();
-            self.open = self.factory.create_column_writers(number)?;
-        }
-        let columns = self.schema.fields().iter().zip(rows.columns());
-        for (writer, (field, array)) in self.open.iter_mut().zip(columns) {
-            write_column(writer, field, array)?;
-        }
+        self.buffered.push(rows.clone());
+        self.buffered_bytes += rows.get_array_memory_size();
         self.open_rows += rows.num_rows();
+        let is_large = self.buffered_bytes > BUFFERED_COLUMN_BYTES * self.schema.fields().len();
+        if is_large || !self.open.is_empty() {
+            self.encode_buffered()?;
+        }
         if self.open_rows == ROW_GROUP_ROWS {
             self.close_open_group()?;
         }
         Ok(())
     }
 
+    /// Encodes the buffered rows, and the later ones of their row group as they come.
+    pub(super) fn encode_buffered(&mut self) -> Result<(), Error> {
+        for rows in self.take_buffered() {
+            if self.open.is_empty() {
+                let number = self.file.flushed_row_groups().len();
+                self.open = self.factory.create_column_writers(number)?;
+            }
+            let columns = self.schema.fields().iter().zip(rows.columns());
+            for (writer, (field, array)) in self.open.iter_mut().zip(columns) {
+                write_column(writer, field, array)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_buffered(&mut self) -> Vec<RecordBatch> {
+        self.buffered_bytes = 0;
+        std::mem::take(&mut self.buffered)
+    }
+
     fn close_open_group(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.open_rows) == 0 {
             return Ok(());
         }
-        let mut chunks = Vec::with_capacity(self.open.len());
+        let mut chunks = Vec::with_capacity(self.schema.fields().len());
         for writer in std::mem::take(&mut self.open) {
             chunks.push(ColumnChunk::General(writer.close()?));
+        }
+        let buffered = self.take_buffered();
+        for position in chunks.len()..self.schema.fields().len() {
+            let encoder = ColumnEncoder {
+                field: self.schema.field(position),
+                column: self.file.schema_descr().column(position),
+                properties: self.file.properties(),
+                is_key: false,
+            };
+            let parts = Vec::from_iter(buffered.iter().map(|rows| rows.column(position)));
+            chunks.push(ColumnChunk::General(encoder.generally(&parts)?));
         }
         self.write_group(chunks).map(drop)
     }
@@ -193,7 +231,7 @@ impl SectionWriter {
         Ok(())
     }
 
-    /// Estimated size of the section so far.
+    /// Estimated size of the section so far. Buffered rows count with their size in memory.
     pub(super) fn estimated_bytes(&self) -> usize {
         // Parquet's estimate omits each column's metadata, and the null bits of its open page.
         let null_bytes = self.open_rows.min(PAGE_ROWS) / 8;
@@ -202,7 +240,7 @@ impl SectionWriter {
         let open: usize = open.map(ArrowColumnWriter::get_estimated_total_bytes).sum();
         let timeline = self.timeline.as_ref();
         let timeline = timeline.map_or(0, TimelineWriter::estimated_bytes);
-        self.file.bytes_written() + open + omitted + timeline
+        self.file.bytes_written() + open + self.buffered_bytes + omitted + timeline
     }
 
     /// The bytes of the section and of its timeline index; their offsets are for the caller to set.
@@ -231,4 +269,40 @@ fn bounds_of(array: &dyn Array) -> Result<Option<Bounds>, Error> {
     let numbers: &PrimitiveArray<Int64Type> = numbers.as_primitive();
     let bounds = min(numbers).zip(max(numbers));
     Ok(bounds.map(|(min, max)| Bounds { min, max }))
+}
+
+#[cfg(test)]
+mod tests {
+    use arrow::array::new_null_array;
+    use tagma_core::schema::TableKind;
+
+    use super::*;
+    use crate::run::properties::writer_properties;
+    use crate::test_world::table;
+
+    #[test]
+    fn few_rows_need_no_writer_per_column_and_give_the_same_bytes() {
+        let table = table("t", TableKind::Attributes);
+        let schema = stored_schema(&table);
+        let numbers = arrow::array::Int64Array::from_iter_values(0..5_000);
+        let columns = schema.fields().iter().map(|field| {
+            let values = cast(&numbers, field.data_type());
+            values.unwrap_or_else(|_| new_null_array(field.data_type(), numbers.len()))
+        });
+        let rows = RecordBatch::try_new(Arc::clone(&schema), columns.collect()).expect("a batch");
+        let [buffered, streamed] = [false, true].map(|is_streamed| {
+            let properties = writer_properties(&table);
+            let mut writer = SectionWriter::new(&table, None, properties).expect("a writer");
+            for start in [0, 2_500] {
+                let half = rows.slice(start, 2_500);
+                writer.write(&table, &half).expect("written");
+                if is_streamed {
+                    writer.encode_buffered().expect("encoded");
+                }
+            }
+            assert_eq!(writer.open.is_empty(), !is_streamed);
+            writer.finish().expect("finished").0
+        });
+        assert!(buffered == streamed);
+    }
 }
