@@ -5,7 +5,7 @@ use std::time::Duration;
 use tagma_core::{
     AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::{Concept, Name, Sensitivity, TagRefresh, TagRule, UniqueText},
+    schema::{Concept, Sensitivity, TagRefresh, TagRule, UniqueText},
     sql_summary::SqlSummary,
 };
 use tagma_proto::{
@@ -251,8 +251,7 @@ async fn refresh_wait(
     since: i64,
 ) -> RefreshWait {
     let mut read = PlannedRead::of_texts(&request.expressions);
-    let tags = request.tags.iter().map(|tag| tag.to_lowercase());
-    read.tags = tags.filter_map(|tag| Name::new(&tag).ok()).collect();
+    read.add_tags(&request.tags);
     let coverage = if request.export {
         Coverage::AllRows
     } else {

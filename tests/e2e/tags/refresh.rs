@@ -1,7 +1,10 @@
 //! Tags follow loads, merges and undos, and stale tags say so.
 
+use std::time::UNIX_EPOCH;
+
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
+use tagma_core::time::print_timestamp;
 use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
@@ -194,6 +197,33 @@ fn sends_syncs_and_exports_cover_the_rows_before_them() -> Result<()> {
     let written = shop.client().ask(&["members", "tier = 'high'", &out])?;
     assert_eq!(written["count"], 4);
     Ok(())
+}
+
+#[test]
+fn the_message_of_a_journey_covers_the_row_that_started_it() -> Result<()> {
+    const JOURNEY: &str = "
+{table: visits, kind: events, time: at, identifiers: {phone: phone}, columns: {at: timestamp}}
+---
+{tag: seen, aggregate: {table: visits, function: count}}
+---
+{channel: box, kind: sandbox}
+---
+campaign: thanks
+start: {event: {table: visits}}
+steps: [{send: {channel: box, content: {text: 'Visit {{ seen }}'}}}]
+";
+    let shop = Shop::start(JOURNEY)?;
+    shop.client().ask(&["campaign", "start", "thanks"])?;
+    let now = print_timestamp(i64::try_from(UNIX_EPOCH.elapsed()?.as_micros())?);
+    let file = shop.server.folder().join("visits.csv");
+    std::fs::write(&file, format!("phone,at\na,{now}\n"))?;
+    let load = ["load", &file.to_string_lossy(), "--table", "visits"];
+    shop.client().ask(&load)?;
+    // Without a value, the message would be skipped.
+    wait_until("the message is sent", || {
+        let inbox = shop.client().ask(&["channel", "inbox", "box"])?.to_string();
+        Ok(inbox.contains("Visit 1").then_some(()).ok_or(inbox))
+    })
 }
 
 #[test]

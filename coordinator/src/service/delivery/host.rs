@@ -427,6 +427,13 @@ impl Host for ClusterHost {
         Ok(wait.is_pending().await)
     }
 
+    async fn awaits_loaded_rows(&self, tags: &[String], time: i64) -> bool {
+        let mut read = PlannedRead::default();
+        read.add_tags(tags);
+        let wait = RefreshWait::new(&self.context, &read, time, Coverage::LoadedRows).await;
+        wait.is_pending().await
+    }
+
     fn outcomes_table(&self) -> String {
         self.context.catalog().outcomes_table_name().to_string()
     }

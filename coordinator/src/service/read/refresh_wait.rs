@@ -25,9 +25,9 @@ use crate::{clock::now_micros, service::Context};
 /// A tag counts as awaited for this long after a check. Readers check at least every second.
 const AWAITED_MICROS: i64 = 3 * MICROS_PER_SECOND;
 
-/// The longest waits for [`Coverage::AllRows`] and [`Coverage::EndedChanges`].
+/// The longest waits for [`Coverage::AllRows`], and for any other.
 const ALL_ROWS_WAIT_MICROS: i64 = 2 * 3_600 * MICROS_PER_SECOND;
-const ENDED_CHANGES_WAIT_MICROS: i64 = 300 * MICROS_PER_SECOND;
+const SHORT_WAIT_MICROS: i64 = 300 * MICROS_PER_SECOND;
 
 /// The longest time between two checks of one reader.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -69,6 +69,11 @@ impl PlannedRead {
             exprs: exprs.iter().filter_map(|text| parse(text).ok()).collect(),
             tags: Vec::new(),
         }
+    }
+
+    pub(crate) fn add_tags(&mut self, names: &[String]) {
+        let names = names.iter().map(|name| Name::new(&name.to_lowercase()));
+        self.tags.extend(names.flatten());
     }
 
     /// Adds the tags and segments that a query may read. This compares words, because a tag too
@@ -130,8 +135,8 @@ impl RefreshWait {
         let limit = match self.coverage {
             Coverage::AllRows => ALL_ROWS_WAIT_MICROS,
             // No run starts on a full disk, and queries must still work.
-            Coverage::EndedChanges if self.context.room.check().is_err() => return false,
-            Coverage::EndedChanges => ENDED_CHANGES_WAIT_MICROS,
+            _ if self.context.room.check().is_err() => return false,
+            Coverage::LoadedRows | Coverage::EndedChanges => SHORT_WAIT_MICROS,
         };
         if self.tags.is_empty() || now_micros().saturating_sub(self.since) > limit {
             return false;

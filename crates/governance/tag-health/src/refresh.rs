@@ -51,6 +51,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_se
 pub enum Coverage {
     /// All rows that were there when it began, as a send or an export needs.
     AllRows,
+    /// All but those of a steady stream, under which each message of a journey would start a run.
+    LoadedRows,
     /// Only changes that have ended: not an unfinished load, or a steady stream.
     EndedChanges,
 }
@@ -109,13 +111,15 @@ impl Freshness<'_> {
         let loads = Loads::new(self.catalog, self.now);
         let mut waits = false;
         for &(&tag, status) in &behind {
-            if !is_strict && loads.is_loading(&self.graph.nodes[tag].tables) {
+            let is_loading = loads.is_loading(&self.graph.nodes[tag].tables);
+            if is_loading && coverage == Coverage::EndedChanges {
                 return Vec::new();
             }
             let is_covered =
                 (status.attempt).is_some_and(|run| (since..=self.now).contains(&run.as_of.0));
-            let is_steady =
-                loads.is_only_stream(status) && is_rate_limited(self.catalog, tag, self.now);
+            let is_steady = !is_loading
+                && loads.is_only_stream(status)
+                && is_rate_limited(self.catalog, tag, self.now);
             waits |= !is_covered && (is_strict || !is_steady);
         }
         let names = behind.into_iter().filter(|_| waits);

@@ -58,7 +58,7 @@ pub(crate) struct Sender {
     has_recovered: bool,
     /// Held from the start of a round until its results are committed. See [`Engine::drain`].
     sending: Option<tokio::sync::OwnedRwLockReadGuard<()>>,
-    /// When the audience was first due to be frozen.
+    /// Since when the audience, or the next round of a campaign's step, waits for its tags.
     freeze_due: Option<i64>,
     /// With the description that it was made from.
     composer: Option<(Arc<Composer>, DeliverySpec)>,
@@ -154,8 +154,20 @@ impl Sender {
         if let Err(until) = channel.allowance(now, 1) {
             return Ok(Next::Wait(until, rate_limited()));
         }
+        if header.step.is_some() && self.awaits_content(engine, &header, now).await {
+            return Ok(Next::Wait(now + MICROS_PER_SECOND / 2, Default::default()));
+        }
         let composer = self.composer(engine, id, &header, channel).await?;
         self.send_round(engine, id, &header, &composer).await
+    }
+
+    /// Whether a tag in the message of a step may still lack the row that led to the step.
+    async fn awaits_content(&mut self, engine: &Engine, header: &Header, now: i64) -> bool {
+        let tags = header.spec.tags();
+        let due = self.freeze_due.take().unwrap_or(now);
+        let waits = !tags.is_empty() && engine.host.awaits_loaded_rows(&tags, due).await;
+        self.freeze_due = waits.then_some(due);
+        waits
     }
 
     async fn send_round(

@@ -490,6 +490,10 @@ impl Host for Term {
         self.call(|state| Ok(state.people.is_refreshing)).await
     }
 
+    async fn awaits_loaded_rows(&self, _: &[String], _: i64) -> bool {
+        self.world.state.lock().people.is_refreshing
+    }
+
     fn outcomes_table(&self) -> String {
         "delivery_outcomes".to_owned()
     }
