@@ -21,6 +21,7 @@ use tagma_core::{
 use tagma_manual_tags::{Publisher, TagRunner};
 use tagma_tag_health::RefreshPlanner;
 use tokio::{
+    sync::OwnedRwLockWriteGuard,
     task::JoinSet,
     time::{Instant, timeout},
 };
@@ -204,7 +205,7 @@ impl TagRuns {
         if tags.is_empty() {
             return IDLE_INTERVAL;
         }
-        let Some(run) = self.start("live", Vec::from_iter(tags), slow).await else {
+        let Some(run) = self.start("live", Vec::from_iter(tags), None, slow).await else {
             return Duration::ZERO;
         };
         // No tag is at fault: a worker is missing, or the run was cancelled.
@@ -222,12 +223,12 @@ impl TagRuns {
         if slow.len() >= CONCURRENT_RUNS {
             return IDLE_INTERVAL;
         }
-        let tags = self.tags.next_refresh(planner).await;
-        if tags.is_empty() {
+        let Some((tags, guard)) = self.tags.next_refresh(planner).await else {
             let _idle = timeout(IDLE_INTERVAL, self.tags.awaited()).await;
             return Duration::ZERO;
-        }
-        if let Some(run) = self.start(TagService::REFRESH_REQUEST, tags, slow).await {
+        };
+        let started = self.start(TagService::REFRESH_REQUEST, tags, Some(guard), slow);
+        if let Some(run) = started.await {
             planner.ended(&self.context.catalog(), &run.tags, run.job, now_micros());
         }
         Duration::ZERO
@@ -239,10 +240,12 @@ impl TagRuns {
         &self,
         trigger: &'static str,
         tags: Vec<Name>,
+        opening: Option<OwnedRwLockWriteGuard<()>>,
         slow: &mut Vec<SlowRun>,
     ) -> Option<FinishedRun> {
         let catalog = self.context.catalog();
         let run = self.begin(trigger, &tags).await;
+        drop(opening);
         let job = run.as_ref().ok().map(|run| run.job);
         let warn_at = (tags.len() > 1).then(|| Instant::now() + SHARED_RUN_WARNING);
         let runs = self.clone();

@@ -43,7 +43,7 @@ const OPEN: [&str; 9] = [
 ];
 
 /// What answers any valid token.
-const FOR_EVERY_TOKEN: [&str; 8] = [
+const FOR_EVERY_TOKEN: [&str; 9] = [
     "AccessService/CreateToken",
     "AccessService/ListTokens",
     "AccessService/RevokeToken",
@@ -52,6 +52,7 @@ const FOR_EVERY_TOKEN: [&str; 8] = [
     "AuthService/WhoAmI",
     "ClusterService/Status",
     "ServerReflection/ServerReflectionInfo",
+    "TagService/AwaitRefresh",
 ];
 
 fn paths() -> Result<Vec<String>> {

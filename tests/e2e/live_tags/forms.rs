@@ -156,8 +156,8 @@ fn names(prefix: &str) -> Vec<String> {
     Vec::from(FORMS.map(|(name, _)| format!("{prefix}{name}")))
 }
 
-fn documents(prefix: &str, live: bool) -> String {
-    let documents = FORMS.map(|(name, keys)| format!("tag: @{name}\nlive: {live}\n{keys}\n"));
+fn documents(prefix: &str, timing: &str) -> String {
+    let documents = FORMS.map(|(name, keys)| format!("tag: @{name}\n{timing}\n{keys}\n"));
     documents.join("---\n").replace('@', prefix)
 }
 
@@ -167,7 +167,8 @@ fn every_form_follows_rows_and_the_clock() -> Result<()> {
     shop.order("ann,1,cream,100", 200)?;
     shop.order("bob,2,soap,600", 10)?;
     shop.load("members", "who,grade\nann,basic\ncat,basic\n")?;
-    let (live, run) = (documents("live_", true), documents("run_", false));
+    let live = documents("live_", "live: true");
+    let run = documents("run_", "refresh: manual");
     let all = [&live, &run, READERS].join("---\n");
     apply(&shop.server, "tags.yaml", &all)?;
     for tag in ["live_stage", "class"] {
@@ -245,6 +246,8 @@ fn a_new_version_of_an_input_is_followed(shop: &Shop) -> Result<()> {
     shop.server.client().ask(&["apply", "-f", &path])?;
     is_live(shop.server.client(), "gold")?;
     shop.load("members", "who,grade\ndan,gold\n")?;
+    assert_eq!(shop.count("gold")?, 1);
+    shop.ask("tag run run_grade")?;
     assert_eq!(shop.count("gold")?, 2);
     wait_until("the leader has run the reader", || {
         let tag = shop.tag("gold")?;

@@ -1,6 +1,6 @@
 //! Automatic refreshes: which tags are next, and how requested runs and reads wait for them.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use tagma_core::{
     LogIndex, Message, ToMessage,
@@ -9,7 +9,10 @@ use tagma_core::{
     segment::Warning,
 };
 use tagma_tag_health::{Coverage, RefreshPlanner};
-use tokio::time::timeout;
+use tokio::{
+    sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock},
+    time::{Instant, timeout_at},
+};
 
 use super::{TagService, active_runs::ActiveRuns, values::RunAnswer};
 use crate::{
@@ -23,27 +26,37 @@ use crate::{
 /// How long a requested run waits for a refresh of its tags, which may be a runaway.
 const REFRESH_END_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Held exclusively from the choice of a refresh until it is open, and shared by other runs while
+/// they open. A refresh therefore never starts beside a run of its tags.
+#[derive(Default)]
+struct OpeningLock(Arc<RwLock<()>>);
+
 impl TagService {
     /// The request ID of the runs that are automatic refreshes.
     pub(crate) const REFRESH_REQUEST: &str = "refresh";
 
-    /// The tags that are ready for a refresh.
-    pub(crate) async fn next_refresh(&self, planner: &mut RefreshPlanner) -> Vec<Name> {
+    /// The tags that are ready for a refresh, if any, and a guard to hold until their run is open.
+    pub(crate) async fn next_refresh(
+        &self,
+        planner: &mut RefreshPlanner,
+    ) -> Option<(Vec<Name>, OwnedRwLockWriteGuard<()>)> {
         let context = &self.context;
         let before = context.catalog();
         if before.tags.is_empty() {
-            return Vec::new();
+            return None;
         }
         let graph = tag_graph(context, &before).await;
+        let lock = Arc::clone(&context.state::<OpeningLock>().0);
+        let guard = lock.try_write_owned().ok()?;
         // Building the graph can take long, and a load may have started meanwhile.
         let catalog = context.catalog();
         if catalog.defined != before.defined {
-            return Vec::new();
+            return None;
         }
         let awaited = context.state::<AwaitedTags>();
         let tags = planner.next(&graph, &catalog, now_micros(), &awaited.current());
         awaited.serve(&tags);
-        tags
+        (!tags.is_empty()).then_some((tags, guard))
     }
 
     /// Returns when a reader starts to wait for a tag.
@@ -52,8 +65,18 @@ impl TagService {
     }
 
     /// Waits for the refreshes that compute one of `tags`. They read older rows, and would replace
-    /// the values of a requested run that ended first.
-    pub(super) async fn follow_refreshes(&self, tags: &[Name]) {
+    /// the values of a requested run that ended first. No other starts while the guard is held.
+    pub(super) async fn follow_refreshes(&self, tags: &[Name]) -> OwnedRwLockReadGuard<()> {
+        let deadline = Instant::now() + REFRESH_END_TIMEOUT;
+        // First without the lock, so that a slow refresh does not delay those of other tags.
+        self.refreshes_ended(tags, deadline).await;
+        let lock = Arc::clone(&self.context.state::<OpeningLock>().0);
+        let guard = lock.read_owned().await;
+        self.refreshes_ended(tags, deadline).await;
+        guard
+    }
+
+    async fn refreshes_ended(&self, tags: &[Name], deadline: Instant) {
         let runs = ActiveRuns::shared(&self.context);
         let is_refresh = |job: JobId| {
             let progress = runs.progress(job);
@@ -66,7 +89,7 @@ impl TagService {
         };
         let mut applied = self.context.raft.applied();
         let ended = applied.wait_for(|_| is_free(&self.context.catalog()));
-        drop(timeout(REFRESH_END_TIMEOUT, ended).await);
+        drop(timeout_at(deadline, ended).await);
     }
 
     /// Waits for the tags that refresh because they read those of a run that began at

@@ -111,7 +111,11 @@ impl TagService {
         let view = self.context.view().await;
         let tags = wanted(view.visible(), names)?;
         self.context.authorize_tags(view.visible(), &tags)?;
-        self.follow_refreshes(&tags).await;
+        let _opening = if request == Self::REFRESH_REQUEST {
+            None
+        } else {
+            Some(self.follow_refreshes(&tags).await)
+        };
         let as_of = requested_as_of.unwrap_or_else(|| AsOf(now_micros()));
         let command = Command::OpenJob {
             tags,
