@@ -25,7 +25,7 @@ sources:
   - table: sales
     occurrence: id
     properties: {store: store}
-    status: {value: status, counted: [paid, shipped], pending: [new], cancelled: [void]}
+    status: {value: status, counted: [paid, shipped], pending: [new, null], cancelled: [void]}
 ";
 
 /// Holds entries until their person has a row in `orders`.

@@ -112,6 +112,12 @@ fn keyed_rows(shop: &Shop) -> Result<()> {
     Ok(())
 }
 
+/// Loads orders, some of which the table has already.
+fn append_orders(shop: &Shop, csv: &str) -> Result<()> {
+    let file = shop.file("rows.csv", csv)?;
+    shop.run("load --append --table orders", &[&file]).map(drop)
+}
+
 fn appended_rows(shop: &Shop) -> Result<()> {
     let at = print_timestamp(now()?);
     let old = format!("member_no,amount,at\nM5,501,{at}\n");
@@ -119,11 +125,11 @@ fn appended_rows(shop: &Shop) -> Result<()> {
     shop.run("campaign start ordered", &[])?;
     shop.run("campaign pause ordered", &[])?;
     let rows = format!("{old}M6,502,2020-01-01T00:00:00Z\nM7,499,{at}\nM8,503,{at}\n");
-    shop.load("orders", &rows)?;
+    append_orders(shop, &rows)?;
     shop.run("campaign resume ordered", &[])?;
     expect_texts(shop, &["Order of 503"])?;
     undo_last_load(shop)?;
-    shop.load("orders", &format!("{rows}M9,504,{at}\n"))?;
+    append_orders(shop, &format!("{rows}M9,504,{at}\n"))?;
     expect_texts(shop, &["Order of 504"])?;
     assert_eq!(shop.run("campaign show ordered", &[])?["entered"], 3);
     Ok(())
@@ -141,7 +147,7 @@ fn timeless_rows(shop: &Shop) -> Result<()> {
     shop.apply(&later.replace("ordered", "later"))?;
     shop.run("campaign end ordered", &[])?;
     shop.run("campaign start later", &[])?;
-    shop.load("orders", &format!("{rows}M1,505,\nM1,506,\n"))?;
+    append_orders(shop, &format!("{rows}M1,505,\nM1,506,\n"))?;
     expect_texts(shop, &["Order of 506"])?;
     assert_eq!(shop.run("campaign show later", &[])?["entered"], 1);
     Ok(())
