@@ -275,10 +275,10 @@ impl Coordinator {
             shard_count: settings.shards.unwrap_or(SHARDS_DEFAULT),
             key_fingerprint: context.directory.key().fingerprint().to_string(),
             zone: settings.zone.clone(),
+            is_zone_chosen: settings.is_zone_chosen,
         };
-        let names_zone = settings.is_zone_requested && settings.zone != "UTC";
-        let creating = create_cluster(context.clone(), create, names_zone, stop.clone());
-        self.tasks.spawn(creating);
+        self.tasks
+            .spawn(create_cluster(context.clone(), create, stop.clone()));
         self.tasks
             .spawn(mark_as_leader(context.clone(), stop.clone()));
         self.tasks.spawn(sequencer.run(stop.clone()));
@@ -483,12 +483,7 @@ async fn found(context: &Context, create: &CreateCluster) -> Result<Applied> {
 }
 
 /// The leader of a new cluster says what it is; every node checks that its key is the cluster's.
-async fn create_cluster(
-    context: Context,
-    create: CreateCluster,
-    names_zone: bool,
-    stop: CancellationToken,
-) {
+async fn create_cluster(context: Context, create: CreateCluster, stop: CancellationToken) {
     let mut leadership = context.raft.leadership();
     let mut applied = context.raft.applied();
     loop {
@@ -498,7 +493,7 @@ async fn create_cluster(
                 error!("{error}");
                 std::process::exit(1);
             }
-            if names_zone && create.zone != cluster.zone {
+            if create.is_zone_chosen && create.zone != "UTC" && create.zone != cluster.zone {
                 warn!(
                     zone = cluster.zone,
                     "--timezone applies only to a new cluster: see `tagma cluster timezone`"

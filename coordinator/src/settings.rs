@@ -31,8 +31,8 @@ pub struct Settings {
     pub shards: Option<u16>,
     /// IANA name of a new cluster's zone.
     pub zone: String,
-    /// Whether the operator named `zone`, and so must learn that an existing cluster ignores it.
-    pub is_zone_requested: bool,
+    /// Whether the operator named `zone`, which is otherwise a default.
+    pub is_zone_chosen: bool,
     /// For how long an index stays readable.
     pub retention: Duration,
     /// For how long rows that went to no table are kept, above 0.
@@ -209,7 +209,7 @@ impl Settings {
             data,
             shards: None,
             zone: "UTC".to_owned(),
-            is_zone_requested: true,
+            is_zone_chosen: false,
             retention: Duration::from_secs(RETENTION_SECONDS_DEFAULT),
             letter_retention: Duration::from_secs(LETTER_RETENTION_SECONDS_DEFAULT),
             erasure_deadline: Duration::from_secs(15 * 86_400),

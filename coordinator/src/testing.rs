@@ -40,6 +40,7 @@ impl Alone {
             shard_count: 2,
             key_fingerprint: "test".to_owned(),
             zone: "UTC".to_owned(),
+            is_zone_chosen: false,
         }))
         .await;
         node

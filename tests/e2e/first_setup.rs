@@ -42,16 +42,21 @@ fn the_time_zone_is_chosen_before_the_first_table_and_outlives_the_flag() -> Res
 
 #[test]
 fn a_new_server_takes_the_zone_of_its_machine_and_quiet_hours_need_one() -> Result<()> {
-    for (machine, expected) in [("Asia/Shanghai", "Asia/Shanghai"), ("Etc/UTC", "UTC")] {
+    for (machine, flag, expected) in [
+        ("Asia/Shanghai", None, "Asia/Shanghai"),
+        ("Asia/Shanghai", Some("--timezone=UTC"), "UTC"),
+        ("Etc/UTC", None, "UTC"),
+    ] {
         let variables = vec![("TZ".to_owned(), machine.to_owned())];
-        let server = Server::start_configured(&["--shards", "1"], variables, None, |_| Ok(()))?;
+        let flags = Vec::from_iter(["--shards=1"].into_iter().chain(flag));
+        let server = Server::start_configured(&flags, variables, None, |_| Ok(()))?;
         assert_eq!(zone(server.client())?["timezone"], expected);
         let file = server.folder().join("night.yaml");
         let hours = json!({"from": "20:00", "to": "08:00"});
         let channel = json!({"channel": "night", "kind": "sandbox", "quiet_hours": hours});
         fs::write(&file, channel.to_string())?;
         let apply = ["apply", "-f", &file.display().to_string()];
-        if expected == "UTC" {
+        if machine == "Etc/UTC" {
             let refused = server.client().refused(&apply)?;
             assert!(refused.message.contains("need a time zone"), "{refused:?}");
             server.client().ask(&["cluster", "timezone", "UTC"])?;

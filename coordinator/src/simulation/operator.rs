@@ -35,6 +35,7 @@ async fn create(context: Context) -> Option<()> {
         shard_count: SHARDS,
         key_fingerprint: String::new(),
         zone: "UTC".to_owned(),
+        is_zone_chosen: false,
     };
     // It is refused where an earlier attempt was taken.
     let created = propose(&context.raft, Command::CreateCluster(create), None, None).await;

@@ -32,6 +32,9 @@ fn a_restricted_copy_hides_its_column_and_a_denied_export_withholds_sql() -> Res
     apply(TABLE)?;
     engineer.fails("invalid", &RANKS)?;
     engineer.ask(&["sql", "SELECT city FROM members"])?;
+    let deletion = store.file("gone.csv", "id,_deleted\nann,true\n")?;
+    let delete = ["load", &deletion, "--table", "members"];
+    engineer.fails("permission_denied", &delete)?;
     apply(&TAG.replace("restricted", "internal"))?;
     engineer.ask(&RANKS)?;
 

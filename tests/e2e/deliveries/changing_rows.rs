@@ -180,7 +180,8 @@ fn a_cancelled_status_ends_an_entry_on_its_table_unless_the_journey_asks_for_it(
     with_shop(|shop| {
         let at = now()?;
         let steps = |column| format!("steps: [{GATE}, {}]", send(column));
-        start(shop, "table: sales, where: line = 1, key: id", &steps("id"))?;
+        let placed = "table: sales, where: status <> 'new', key: id";
+        start(shop, placed, &steps("id"))?;
         let void = "table: sales, where: status = 'void', key: id";
         let sorry = steps("status");
         shop.apply(&format!(

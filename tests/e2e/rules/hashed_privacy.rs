@@ -121,8 +121,10 @@ fn digests_wait_for_a_confirmation(server: &Server) -> Result<()> {
         add(server, "orders", &[("", digest(5))])?,
         json!([0, 0, 1, 0])
     );
-    // The confirmation is needed only once.
-    apply(server, &format!("{FORMS}---{MARKETPLACE}")).map(drop)
+    // A document without the key keeps the confirmation.
+    let again = apply(server, FORMS)?;
+    ensure!(!again.to_string().contains("\"changed\""), "{again}");
+    Ok(())
 }
 
 fn junk_links_nobody(server: &Server) -> Result<()> {

@@ -14,6 +14,7 @@ fn entry() -> Entry {
         shard_count: 1,
         key_fingerprint: String::new(),
         zone: "UTC".into(),
+        is_zone_chosen: false,
     };
     Entry {
         stamp: 1,

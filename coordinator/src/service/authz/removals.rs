@@ -19,6 +19,7 @@ impl Context {
         let Some(schema) = catalog.table_at(table.as_str(), catalog.applied) else {
             return Ok(());
         };
+        let schema = catalog.with_raised_levels(schema);
         let columns = schema.columns.iter();
         let levels = columns.map(|column| schema.declared_sensitivity(&column.name));
         if levels

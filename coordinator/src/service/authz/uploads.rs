@@ -27,7 +27,8 @@ impl Context {
         // Identifier columns are hidden without `reveal`, but every file has them.
         let clearance = self.caller.label_limit().sensitivity;
         let whole = view.whole().table_at(name.as_str(), visible.applied);
-        let mut levels = whole.into_iter().flat_map(|schema| &schema.sensitivity);
+        let whole = whole.map(|schema| view.whole().with_raised_levels(schema));
+        let mut levels = whole.iter().flat_map(|schema| &schema.sensitivity);
         if levels.any(|(_, level)| *level > clearance) {
             let message = message!(
                 "upload_above_clearance",

@@ -169,7 +169,7 @@ impl CatalogService {
                 .await?,
         );
         warnings.extend(self.capture_warning(view.visible(), &documents).await);
-        warnings.extend(check_new_forms(context, &view, &documents)?);
+        warnings.extend(check_new_forms(context, &view, &mut documents)?);
         warnings.extend(sum_warnings(view.visible(), &documents));
         // Without authentication, a sensitivity hides nothing.
         if context.caller.principal().is_some() {

@@ -3,7 +3,7 @@
 use tagma_core::{
     ErrorKind, Message,
     access::Permission,
-    catalog::{ApplyDocuments, Catalog, Purpose},
+    catalog::{ApplyDocuments, Catalog, Purpose, SAFE_DEFAULTS_LEVEL},
     message,
     schema::{IdentifierType, Name, TableSchema},
 };
@@ -22,9 +22,10 @@ use crate::{
 pub(super) fn check_new_forms(
     context: &Context,
     view: &View,
-    documents: &ApplyDocuments,
+    documents: &mut ApplyDocuments,
 ) -> Result<Option<Message>> {
     let catalog = view.whole();
+    complete_confirmations(context, catalog, documents);
     let forms = catalog.new_hashed_forms(documents);
     let reresolves = !forms.is_empty() && catalog.people.created > 0;
     if reresolves {
@@ -51,6 +52,20 @@ pub(super) fn check_new_forms(
             names
         )
     }))
+}
+
+/// Confirms the new forms that no request precedes, and keeps the confirmations of known ones.
+fn complete_confirmations(context: &Context, catalog: &Catalog, documents: &mut ApplyDocuments) {
+    for form in &mut documents.identifiers {
+        let Some(hash_of) = &mut form.hash_of else {
+            continue;
+        };
+        let known = catalog.identifiers.get(&form.name);
+        hash_of.confirmed |= match known.and_then(|known| known.hash_of.as_ref()) {
+            Some(known) => known.confirmed,
+            None => catalog.level >= SAFE_DEFAULTS_LEVEL && !has_requests(context, catalog),
+        };
+    }
 }
 
 /// A hashed form that is not confirmed, and that gets its first table. If a type with tables

@@ -45,6 +45,7 @@ fn catalog(commands: Vec<Command>) -> Catalog {
         shard_count: 1,
         key_fingerprint: String::new(),
         zone: "UTC".to_owned(),
+        is_zone_chosen: false,
     });
     let mut catalog = Catalog::default();
     for (index, command) in (1..).zip([create].into_iter().chain(commands)) {

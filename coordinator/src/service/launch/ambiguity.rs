@@ -39,7 +39,7 @@ pub(crate) async fn reject_ambiguous(context: &Context, launch: Launch<'_>) -> R
 }
 
 /// Checks that a user has chosen the zone of a channel's quiet hours. UTC is what a cluster has
-/// without a choice, so it counts only if it was set after the cluster was created.
+/// without a choice, so it counts only if it was named by a flag or set later.
 ///
 /// # Errors
 /// Invalid.

@@ -195,6 +195,7 @@ async fn a_former_leaders_job_cannot_commit_even_if_its_node_leads_again() {
         shard_count: 1,
         key_fingerprint: String::new(),
         zone: "UTC".to_owned(),
+        is_zone_chosen: false,
     });
     let (first, _) = cluster.leader().await;
     let created = propose_accepted(&cluster.nodes[&first], create, None).await;

@@ -149,7 +149,7 @@ pub struct EventQuery {
     /// The condition under which [`Host::row_states`] reports a row as cancelled.
     pub cancel: Option<String>,
     /// If set, the statuses of business events take the place of an absent `cancel`, except in the
-    /// rows whose status one of these conditions asks for.
+    /// rows whose status one of these conditions names.
     pub expected: Option<Vec<String>>,
     /// Whether [`Host::events`] returns the matching rows that are in effect, instead of events.
     pub is_current: bool,

@@ -19,6 +19,7 @@ pub trait Host: tagma_host::Snapshot {
         let scope = self.names();
         let names = self.catalog().tables.keys();
         let tables = names.filter_map(|name| scope.table(name.as_str()));
+        let tables = tables.map(|table| self.catalog().with_raised_levels(&table));
         with_events(tables.collect(), &self.business_events())
     }
 

@@ -57,6 +57,7 @@ impl Node {
             shard_count: 1,
             key_fingerprint: "f".to_owned(),
             zone: "UTC".to_owned(),
+            is_zone_chosen: false,
         }));
         node
     }

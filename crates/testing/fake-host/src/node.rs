@@ -56,6 +56,7 @@ impl FakeNode {
             shard_count: 1,
             key_fingerprint: "f".to_owned(),
             zone: zone.to_owned(),
+            is_zone_chosen: false,
         };
         node.apply(Command::CreateCluster(create), None);
         node.catalog.applied = LogIndex::ZERO;

@@ -168,6 +168,7 @@ pub(super) fn create() -> Entry {
         shard_count: 4,
         key_fingerprint: String::new(),
         zone: "UTC".into(),
+        is_zone_chosen: false,
     };
     entry(Command::CreateCluster(create))
 }

@@ -3,15 +3,60 @@
 use super::{
     definition::StatusClass,
     expression::{is_not_true, parse_expression},
-    typed_source::TypedSource,
+    typed_source::{TypedSource, TypedStatuses},
 };
-use crate::{LogIndex, catalog::Catalog, schema::Name, segment::Scalar};
+use crate::{
+    LogIndex,
+    catalog::Catalog,
+    schema::Name,
+    segment::{CompareOp, Literal, Scalar},
+};
+
+const ENDED: [StatusClass; 2] = [StatusClass::Cancelled, StatusClass::Refunded];
+
+/// Whether a condition asks for a cancelled or refunded status by name. One that only fails to
+/// exclude it, such as `status <> 'draft'`, does not.
+fn names_ended(condition: &Scalar, status: &TypedStatuses) -> bool {
+    let own = &status.value.scalar;
+    let names = |value: &Scalar, literal: &Literal| {
+        let columns = value.columns();
+        let is_read = |name: &Name| columns.iter().any(|column| column.name == *name);
+        let mut listed = status.listed.iter();
+        own.columns().iter().any(|column| is_read(&column.name))
+            && listed.any(|(listed, class)| listed == literal && ENDED.contains(class))
+    };
+    match condition {
+        _ if condition == own => names(own, &Literal::Bool(true)),
+        Scalar::Not(inner) => **inner == *own && names(own, &Literal::Bool(false)),
+        Scalar::And(all) | Scalar::Or(all) => all.iter().any(|one| names_ended(one, status)),
+        Scalar::In {
+            value,
+            list,
+            negated: false,
+        } => list.iter().any(|literal| names(value, literal)),
+        Scalar::IsNull {
+            value,
+            negated: false,
+        } => names(value, &Literal::Null),
+        Scalar::Compare {
+            op: CompareOp::Eq,
+            left,
+            right,
+        } => match (&**left, &**right) {
+            (value, Scalar::Literal(literal)) | (Scalar::Literal(literal), value) => {
+                names(value, literal)
+            }
+            _ => false,
+        },
+        _ => false,
+    }
+}
 
 /// The condition that a row of `table` is cancelled or refunded: a source says so, and no other
 /// source still counts or awaits it. `None`: no source has such a status in the table's columns.
 ///
-/// `expected` are a reader's own conditions on the row. One that reads the status exempts the rows
-/// for which it holds, so that a reader who asks for cancelled rows gets them.
+/// `expected` are a reader's own conditions on the row. One that names a cancelled or refunded
+/// status exempts the rows for which it holds, so that a reader who asks for them gets them.
 pub fn cancellation(
     catalog: &Catalog,
     index: LogIndex,
@@ -23,7 +68,7 @@ pub fn cancellation(
     let sources = events.flat_map(|event| &event.sources);
     let mut ended = Vec::new();
     let mut exempt = Vec::new();
-    let mut status_columns = Vec::new();
+    let expected = Vec::from_iter(expected.iter().flat_map(|text| parse_expression(text)));
     for source in sources.filter(|source| source.table == *table) {
         let Ok(typed) = TypedSource::new(source, &scope) else {
             continue;
@@ -32,7 +77,6 @@ pub fn cancellation(
             continue;
         };
         let mut read = status.value.scalar.columns();
-        status_columns.extend(read.iter().map(|column| column.name.clone()));
         read.extend(typed.filter.iter().flat_map(Scalar::columns));
         // The columns of lookups are not in the row.
         if read.iter().any(|column| column.table.is_some()) {
@@ -43,17 +87,17 @@ pub fn cancellation(
             let tests = typed.filter.iter().cloned().chain([status.is_in(classes)]);
             is_listed.then(|| Scalar::And(tests.collect()))
         };
-        ended.extend(selected(&[StatusClass::Cancelled, StatusClass::Refunded]));
+        ended.extend(selected(&ENDED));
         exempt.extend(selected(&[StatusClass::Counted, StatusClass::Pending]));
+        exempt.extend(
+            expected
+                .iter()
+                .filter(|one| names_ended(one, status))
+                .cloned(),
+        );
     }
     if ended.is_empty() {
         return None;
-    }
-    for condition in expected.iter().flat_map(|text| parse_expression(text)) {
-        let columns = condition.columns();
-        if columns.iter().any(|one| status_columns.contains(&one.name)) {
-            exempt.push(condition);
-        }
     }
     let mut tests = vec![Scalar::Or(ended)];
     tests.extend(exempt.iter().map(is_not_true));

@@ -326,6 +326,9 @@ pub struct CreateCluster {
     pub key_fingerprint: String,
     /// IANA name of the default time zone.
     pub zone: String,
+    /// Whether the operator named the zone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_zone_chosen: bool,
 }
 
 /// One batch of rows: an object, and what it changes in the catalog.

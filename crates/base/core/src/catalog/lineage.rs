@@ -118,6 +118,25 @@ impl Catalog {
         }
         raised
     }
+
+    /// A table whose columns also have the levels that tags give them.
+    pub fn with_raised_levels(&self, table: &TableSchema) -> TableSchema {
+        let mut levels = BTreeMap::from_iter(table.sensitivity.iter().cloned());
+        let tags = self.tags.values();
+        for tag in tags.filter_map(|tag| tag.definitions.current()) {
+            for raised in self.columns_raised_by(tag) {
+                if let DataObject::Column(of, column) = raised
+                    && of == table.name
+                {
+                    let level = levels.entry(column).or_default();
+                    *level = tag.sensitivity.max(*level);
+                }
+            }
+        }
+        let mut raised = table.clone();
+        raised.sensitivity = levels.into_iter().collect();
+        raised
+    }
 }
 
 /// What a version's model has chosen to read, which no definition names.

@@ -233,7 +233,7 @@ pub struct Catalog {
     /// When rows arrived, also below the floor.
     #[serde(default, skip_serializing_if = "ArrivalTimes::is_empty")]
     pub arrival_times: ArrivalTimes,
-    /// The time zone before each entry that set it. Empty: it is still that of the first start.
+    /// The time zone before each entry that set it. Empty: no user has chosen one.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub earlier_zones: OrdMap<LogIndex, String>,
     /// The expired rows of the tables that have had a maximum age.

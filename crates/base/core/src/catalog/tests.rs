@@ -62,6 +62,7 @@ impl Log {
             shard_count: 2,
             key_fingerprint: "f".into(),
             zone: "UTC".into(),
+            is_zone_chosen: false,
         };
         assert_eq!(log.apply(Command::CreateCluster(create)), Outcome::Done);
         log

@@ -93,8 +93,8 @@ pub struct HashOf {
     pub identifier: Name,
     /// `None` unless the plain type has phone numbers: the normalized value is hashed.
     pub spelling: Option<PhoneSpelling>,
-    /// Whether a user has confirmed that digests may be loaded, although erasures, refusals and
-    /// static lists from before the declaration lack them.
+    /// Whether tables may use the form: no erasure, refusal or static list preceded its
+    /// declaration, or a user has confirmed it although those lack its digests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub confirmed: bool,
 }

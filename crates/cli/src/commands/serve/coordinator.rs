@@ -105,8 +105,11 @@ pub(crate) struct CoordinatorArgs {
     #[command(flatten)]
     shards: ShardArgs,
     /// Time zone of a new cluster; `tagma cluster timezone` changes it while no table exists
-    #[arg(long, value_name = "ZONE", default_value = "UTC", value_parser = parse_zone)]
-    timezone: String,
+    /// [default: UTC]
+    #[arg(long, value_name = "ZONE", value_parser = parse_zone,
+        long_help = "Time zone of a new cluster; `tagma cluster timezone` changes it while no \
+                     table exists\n\n[default: UTC]")]
+    timezone: Option<String>,
     /// File with the secret key used to hash identifiers, the same on all coordinators
     ///
     /// Create it once with `head -c 32 /dev/urandom > FILE && chmod 600 FILE`, and copy it to each
@@ -269,7 +272,8 @@ async fn start_coordinator(
         worker_timeout: args.worker_timeout,
         election_timeout: args.election_timeout,
         shards: args.shards.shards,
-        zone: args.timezone.clone(),
+        zone: args.timezone.as_deref().unwrap_or("UTC").to_owned(),
+        is_zone_chosen: args.timezone.is_some(),
         project_templates: Some(&BuiltInTemplates),
         connector: connector.clone(),
         ..Settings::single(data.path().to_owned(), args.advertise.clone())

@@ -189,7 +189,7 @@ async fn start_up(
     let mut settings = tagma_coordinator::Settings {
         shards: args.shards.shards,
         zone: zone.to_owned(),
-        is_zone_requested: args.timezone.is_some(),
+        is_zone_chosen: args.timezone.is_some(),
         project_templates: Some(&BuiltInTemplates),
         ..tagma_coordinator::Settings::single(data.path().join("coordinator"), url.clone())
     };

@@ -50,6 +50,7 @@ impl Leader {
             shard_count: 1,
             key_fingerprint: "f".to_owned(),
             zone: "Asia/Shanghai".to_owned(),
+            is_zone_chosen: false,
         }));
         let level = ANALYSIS_LEVEL;
         leader.apply(Command::RaiseLevel { level });

@@ -189,6 +189,7 @@ impl Shop {
                 shard_count: SHARDS,
                 key_fingerprint: "f".to_owned(),
                 zone: "UTC".to_owned(),
+                is_zone_chosen: false,
             }),
             Command::RaiseLevel {
                 level: RELATED_TABLES_LEVEL,

@@ -140,6 +140,7 @@ impl Cluster {
                 shard_count: 1,
                 key_fingerprint: "f".to_owned(),
                 zone: "Asia/Shanghai".to_owned(),
+                is_zone_chosen: false,
             }),
             Command::RaiseLevel {
                 level: PRIVACY_LEVEL,

@@ -150,6 +150,11 @@ impl Catalog {
             key_fingerprint: create.key_fingerprint.clone(),
             zone: create.zone.clone(),
         });
+        if create.is_zone_chosen {
+            // As after a change of the zone, although this one never applied to an entry.
+            self.earlier_zones
+                .insert(LogIndex::ZERO, create.zone.clone());
+        }
         self.people = PeopleCounters {
             created: 0,
             next_ordinal: std::iter::repeat_n(0, create.shard_count.into()).collect(),

@@ -33,6 +33,7 @@ impl Cluster {
             shard_count: shards,
             key_fingerprint: "f".into(),
             zone: "UTC".into(),
+            is_zone_chosen: false,
         }));
         Self {
             log,

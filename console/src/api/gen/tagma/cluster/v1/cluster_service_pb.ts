@@ -200,7 +200,7 @@ export type StatusResponse = Message<"tagma.cluster.v1.StatusResponse"> & {
   timezoneChangeable: boolean;
 
   /**
-   * True if `SetTimezone` has set `timezone`. False: it is that of the cluster's first start.
+   * True if `--timezone` or `SetTimezone` has set `timezone`. False: it is a default.
    *
    * @generated from field: bool timezone_chosen = 20;
    */
