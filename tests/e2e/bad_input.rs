@@ -134,7 +134,7 @@ fn wrong_row(server: &Server) -> Result<()> {
     }
     assert_eq!(client.count("TRUE")?, Expected::after(0).people() + 1);
     client.ask(&["tag", "run", "total"])?;
-    assert_eq!(client.count("total = 20.00 AND frequency IS NULL")?, 1);
+    assert_eq!(client.count("total = 20.00 AND frequency = 1")?, 1);
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tagma_core::{
     AsOf, LogIndex, Message, TagVersion,
     catalog::{self, FailureReason, JobId, Published, TagFailure},
-    schema::{Concept, Sensitivity, TagRefresh, TagRule, UniqueText},
+    schema::{Concept, Name, Sensitivity, TagRefresh, TagRule, UniqueText},
     sql_summary::SqlSummary,
 };
 use tagma_proto::{
@@ -222,8 +222,16 @@ impl TagService for Tags {
         if !wait.is_pending().await {
             return Ok(Response::new(awaited(&wait, since, false)));
         }
+        let is_export = request.get_ref().export;
         let here = |request| Self::await_refresh_here(&service, request);
-        self.forwarder.led(request, here).await
+        let led = self.forwarder.led(request, here);
+        if is_export {
+            return led.await;
+        }
+        // Without a leader nothing is refreshed, and the query returns a warning instead.
+        let response = timeout(3 * AWAIT_TIMEOUT, led).await.ok();
+        let response = response.and_then(Result::ok);
+        Ok(response.unwrap_or_else(|| Response::new(awaited(&wait, since, false))))
     }
 
     async fn rollback(
@@ -251,7 +259,11 @@ async fn refresh_wait(
     since: i64,
 ) -> RefreshWait {
     let mut read = PlannedRead::of_texts(&request.expressions);
-    read.add_tags(&request.tags);
+    let tags = request
+        .tags
+        .iter()
+        .map(|tag| Name::new(&tag.to_lowercase()));
+    read.tags.extend(tags.flatten());
     let coverage = if request.export {
         Coverage::AllRows
     } else {

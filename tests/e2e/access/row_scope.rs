@@ -228,7 +228,10 @@ fn check_side_channels(store: &Store) -> Result<()> {
     let earlier = ["count", recent, "--as-of", "2020-01-01T00:00:00Z"];
     assert_eq!(store.admin.ask(&earlier)?["count"], PEOPLE);
     assert_eq!(late.ask(&earlier)?["count"], 0);
-    let unpublished = store.file("vip.yaml", "tag: vip\nkind: int\nsource: members.age\n")?;
+    let unpublished = store.file(
+        "vip.yaml",
+        "{tag: vip, source: members.age, refresh: manual}",
+    )?;
     store.admin.ask(&["apply", "-f", &unpublished])?;
     let others = store.session(&["--role", "marketer", "--scope", "NOT vip > 0"])?;
     assert!(
@@ -323,12 +326,9 @@ identifier: member
         store.admin.ask(&["load", &file, "--table", "members"])
     };
     load("ann,north\nbo,north\n")?;
-    let scope = "--scope=store = 'north'";
-    let create = ["token", "create", "north", "--role=marketer", scope];
-    let created = store.admin.ask(&create)?;
-    let north = store.admin.with_token(created["secret"].as_str());
-    assert_eq!(north.count("TRUE")?, 2);
+    let north = store.session(&["--role=marketer", "--scope=store = 'north'"])?;
+    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 2);
     load("ann,north\nbo,south\n")?;
-    assert_eq!(north.count("TRUE")?, 1);
+    assert_eq!(north.ask(&["count", "TRUE"])?["count"], 1);
     Ok(())
 }

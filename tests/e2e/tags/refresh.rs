@@ -200,7 +200,7 @@ fn sends_syncs_and_exports_cover_the_rows_before_them() -> Result<()> {
 }
 
 #[test]
-fn the_message_of_a_journey_covers_the_row_that_started_it() -> Result<()> {
+fn a_journey_covers_the_row_that_started_it() -> Result<()> {
     const JOURNEY: &str = "
 {table: visits, kind: events, time: at, identifiers: {phone: phone}, columns: {at: timestamp}}
 ---
@@ -209,6 +209,7 @@ fn the_message_of_a_journey_covers_the_row_that_started_it() -> Result<()> {
 {channel: box, kind: sandbox}
 ---
 campaign: thanks
+audience: seen = 1
 start: {event: {table: visits}}
 steps: [{send: {channel: box, content: {text: 'Visit {{ seen }}'}}}]
 ";
@@ -219,7 +220,7 @@ steps: [{send: {channel: box, content: {text: 'Visit {{ seen }}'}}}]
     std::fs::write(&file, format!("phone,at\na,{now}\n"))?;
     let load = ["load", &file.to_string_lossy(), "--table", "visits"];
     shop.client().ask(&load)?;
-    // Without a value, the message would be skipped.
+    // Without a value, the person would not enter.
     wait_until("the message is sent", || {
         let inbox = shop.client().ask(&["channel", "inbox", "box"])?.to_string();
         Ok(inbox.contains("Visit 1").then_some(()).ok_or(inbox))

@@ -427,9 +427,8 @@ impl Host for ClusterHost {
         Ok(wait.is_pending().await)
     }
 
-    async fn awaits_loaded_rows(&self, tags: &[String], time: i64) -> bool {
-        let mut read = PlannedRead::default();
-        read.add_tags(tags);
+    async fn awaits_loaded_rows(&self, exprs: &[String], time: i64) -> bool {
+        let read = PlannedRead::of_texts(exprs);
         let wait = RefreshWait::new(&self.context, &read, time, Coverage::LoadedRows).await;
         wait.is_pending().await
     }

@@ -37,6 +37,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 pub(in crate::service) struct AwaitedTags {
     /// With the time of the last check, in Unix microseconds.
     tags: Mutex<BTreeMap<Name, i64>>,
+    /// The tags whose next refresh is delayed after an interruption.
+    pub(in crate::service) paused: Mutex<BTreeSet<Name>>,
     /// Wakes the scheduler.
     pub(in crate::service) added: Notify,
 }
@@ -69,11 +71,6 @@ impl PlannedRead {
             exprs: exprs.iter().filter_map(|text| parse(text).ok()).collect(),
             tags: Vec::new(),
         }
-    }
-
-    pub(crate) fn add_tags(&mut self, names: &[String]) {
-        let names = names.iter().map(|name| Name::new(&name.to_lowercase()));
-        self.tags.extend(names.flatten());
     }
 
     /// Adds the tags and segments that a query may read. This compares words, because a tag too
@@ -146,11 +143,16 @@ impl RefreshWait {
         let now = now_micros();
         let freshness = Freshness::new(&graph, &catalog, now, &mut self.tags.iter());
         let mut tags = freshness.awaited(self.since, self.coverage);
+        let awaited = self.context.state::<AwaitedTags>();
+        // A message must not leave with old values, but a query returns them with a warning.
+        let is_paused = |tag: &Name| awaited.paused.lock().contains(tag);
+        if self.coverage == Coverage::EndedChanges && tags.iter().any(is_paused) {
+            return false;
+        }
         let is_pending = !tags.is_empty();
         let running = catalog.jobs.values().flat_map(|job| &job.tags);
         let running = BTreeSet::from_iter(running.map(|tag| &tag.name));
         tags.retain(|tag| !running.contains(tag));
-        let awaited = self.context.state::<AwaitedTags>();
         for tag in tags {
             if awaited.tags.lock().insert(tag, now).is_none() {
                 awaited.added.notify_one();

@@ -56,6 +56,7 @@ impl TagService {
         let awaited = context.state::<AwaitedTags>();
         let tags = planner.next(&graph, &catalog, now_micros(), &awaited.current());
         awaited.serve(&tags);
+        *awaited.paused.lock() = planner.paused(now_micros());
         (!tags.is_empty()).then_some((tags, guard))
     }
 

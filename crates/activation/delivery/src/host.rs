@@ -556,8 +556,8 @@ pub trait Host: Send + Sync + 'static {
     /// A reader that must not act on stale values checks again until this is false.
     async fn awaits_refresh(&self, exprs: &[String], time: i64) -> Result<bool>;
 
-    /// As [`Self::awaits_refresh`] for tags, but not under a steady stream, and only for minutes.
-    async fn awaits_loaded_rows(&self, tags: &[String], time: i64) -> bool;
+    /// As [`Self::awaits_refresh`], but not under a steady stream, and only for minutes.
+    async fn awaits_loaded_rows(&self, exprs: &[String], time: i64) -> bool;
 
     /// Name of the built-in table of outcomes.
     fn outcomes_table(&self) -> String;

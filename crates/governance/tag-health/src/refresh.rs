@@ -144,7 +144,7 @@ impl Freshness<'_> {
 
 impl RefreshPlanner {
     /// The tags to run together now; none if nothing is ready. The `awaited` tags have no delay and
-    /// no rate limit, because a reader is waiting for them.
+    /// no rate limit, because a reader is waiting for them, but they rest like the others.
     pub fn next(
         &mut self,
         graph: &RefreshGraph,
@@ -177,6 +177,7 @@ impl RefreshPlanner {
             let is_loading = loads.is_loading(&node.tables) || loads.is_repairing;
             let quiet = (!is_loading).then_some(quiet);
             let is_settled = self.is_settled(catalog, tag, status, quiet, now);
+            let is_stream = !is_urgent && loads.is_only_stream(status);
             let is_blocked = node.tags.iter().any(|input| {
                 delayed.contains(input)
                     || freshness.tags.get(input).is_some_and(|one| one.is_running)
@@ -187,7 +188,7 @@ impl RefreshPlanner {
                 || is_blocked
                 || status.is_running
                 || retry.is_some_and(|retry| now < retry.not_before)
-                || (!is_urgent && self.is_paced(catalog, &loads, tag, status, now))
+                || (!follows && self.is_paced(catalog, tag, status, is_stream, now))
                 || (is_alone && !ready.is_empty())
             {
                 delayed.insert(tag);
@@ -198,10 +199,7 @@ impl RefreshPlanner {
                 break;
             }
         }
-        // Readers that wait all the time must not keep the other tags resting.
-        if let Some(&first) = ready.first()
-            && !ready.iter().any(|tag| awaited.contains(*tag))
-        {
+        if let Some(&first) = ready.first() {
             self.started.insert(Name::clone(first), now);
         }
         ready.into_iter().cloned().collect()
@@ -215,7 +213,11 @@ impl RefreshPlanner {
         let started = tags.first().and_then(|first| self.started.remove(first));
         // The hours of a cancelled runaway must not delay other tags.
         if let Some(started) = started.filter(|_| !matches!(end, Some(RunEnd::Cancelled))) {
-            self.rest_until = self.rest_until.max(now) + (now - started) * STREAM_REST;
+            let rest = (now - started) * STREAM_REST;
+            let longest = now + rest.max(STREAM_INTERVAL);
+            self.rest_until = longest
+                .min(self.rest_until.max(now) + rest)
+                .max(self.rest_until);
         }
         for tag in tags {
             self.waits.remove(tag);
@@ -245,6 +247,12 @@ impl RefreshPlanner {
         }
     }
 
+    /// The tags that pause after a refresh that was interrupted or cancelled.
+    pub fn paused(&self, now: i64) -> BTreeSet<Name> {
+        let paused = self.retries.iter().filter(|(_, one)| now < one.not_before);
+        paused.map(|(tag, _)| tag.clone()).collect()
+    }
+
     /// Drops the timers when the clock is set back, because they would last that much longer.
     fn follow_clock(&mut self, now: i64) {
         if now < self.last_call - MINUTE {
@@ -257,16 +265,18 @@ impl RefreshPlanner {
     fn is_paced(
         &self,
         catalog: &Catalog,
-        loads: &Loads<'_>,
         tag: &Name,
         status: &TagStatus,
+        is_stream: bool,
         now: i64,
     ) -> bool {
         let is_resting = now < self.rest_until;
-        if loads.is_only_stream(status) {
+        if is_stream {
             return is_resting || is_rate_limited(catalog, tag, now);
         }
-        is_resting && status.pending.definition.is_none() && is_rate_limited(catalog, tag, now)
+        is_resting
+            && status.pending.definition.is_none()
+            && recent_run_ages(catalog, tag, now).len() >= STREAM_BURST
     }
 
     /// Whether the tag's inputs have not changed for the time `quiet`, or it has waited long enough
@@ -343,13 +353,18 @@ fn has_error(catalog: &Catalog, tag: &Name) -> bool {
     failure.is_some_and(|failure| matches!(failure.reason, FailureReason::Error(_)))
 }
 
-fn is_rate_limited(catalog: &Catalog, tag: &Name, now: i64) -> bool {
+/// The ages of a tag's runs of the last hour.
+fn recent_run_ages(catalog: &Catalog, tag: &Name, now: i64) -> Vec<i64> {
     let Some(state) = catalog.tags.get(tag) else {
-        return false;
+        return Vec::new();
     };
     let versions = state.versions.iter().map(|version| version.as_of);
     let runs = versions.chain(state.failures.iter().map(|failure| failure.as_of));
     let ages = runs.map(|as_of| now - as_of.0);
-    let ages: Vec<i64> = ages.filter(|age| (0..HOUR).contains(age)).collect();
+    ages.filter(|age| (0..HOUR).contains(age)).collect()
+}
+
+fn is_rate_limited(catalog: &Catalog, tag: &Name, now: i64) -> bool {
+    let ages = recent_run_ages(catalog, tag, now);
     ages.len() >= STREAM_BURST && ages.iter().any(|age| *age < STREAM_INTERVAL)
 }

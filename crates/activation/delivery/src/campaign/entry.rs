@@ -159,6 +159,9 @@ impl Runner {
             self.idle_position = Some(position);
             return Ok(());
         }
+        if !entered.is_empty() && self.awaits_audience().await {
+            return Ok(());
+        }
         self.end_waits_of(&entered).await?;
         let entered = entered.into_iter().map(Newcomer::of).collect();
         let people = self.read_newcomers(entered, None, i64::MAX).await?;
@@ -174,6 +177,12 @@ impl Runner {
         }
         let changes = self.add_members(people).await?;
         self.commit(run, changes).await
+    }
+
+    /// Whether a tag of the audience may still lack the rows that have just been read.
+    pub(super) async fn awaits_audience(&mut self) -> bool {
+        let audience = self.run.spec.audience.as_slice();
+        self.audience_wait.check(&*self.engine.host, audience).await
     }
 
     /// Why the people who entered a segment after a position must be held, if they must.

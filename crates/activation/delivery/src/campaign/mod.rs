@@ -39,6 +39,7 @@ mod spec;
 pub(crate) mod state;
 mod step;
 mod step_rules;
+mod tag_wait;
 mod take;
 mod trial;
 mod version;

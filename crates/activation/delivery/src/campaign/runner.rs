@@ -27,6 +27,7 @@ use super::{
     pass_time::PassTime,
     roster::{MergedGroups, Roster},
     state::{Member, Phase, RUN_PREFIX, Run, run_key},
+    tag_wait::TagWait,
     version::version_label,
 };
 use crate::{
@@ -203,6 +204,8 @@ pub(super) struct Runner {
     pub(super) catch_up_time: PassTime<i64>,
     pub(super) events: EventState,
     pub(super) load_entries: LoadEntries,
+    pub(super) audience_wait: TagWait,
+    pub(super) steps_wait: TagWait,
     /// The revision of the document when it was last found to have no edit to adopt.
     pub(super) adopted: Option<LogIndex>,
     /// The content and the policy's limit for which the first audience needs no approval.
@@ -224,6 +227,8 @@ impl Runner {
             catch_up_time: PassTime::default(),
             events: EventState::default(),
             load_entries: LoadEntries::default(),
+            audience_wait: TagWait::default(),
+            steps_wait: TagWait::default(),
             adopted: None,
             counted_audience: None,
         }
@@ -309,6 +314,8 @@ impl Runner {
             return Ok(Some(events::POLL_INTERVAL));
         } else if self.run.position.is_some() {
             return Ok(Some(FOLLOW_DELAY));
+        } else if self.steps_wait.is_waiting() {
+            return Ok(Some(OUTCOME_DELAY));
         }
         let next = self
             .roster

@@ -25,6 +25,7 @@ use crate::{
     coupon::Supply,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
+    inputs::DeliveryInputs,
     isolation::{Isolation, Remainder},
     job::{Job, Next, rate_limited},
     ledger::{Entry, Ledger},
@@ -163,7 +164,7 @@ impl Sender {
 
     /// Whether a tag in the message of a step may still lack the row that led to the step.
     async fn awaits_content(&mut self, engine: &Engine, header: &Header, now: i64) -> bool {
-        let tags = header.spec.tags();
+        let DeliveryInputs(tags) = DeliveryInputs::new(Vec::new(), &header.spec.tags(), None);
         let due = self.freeze_due.take().unwrap_or(now);
         let waits = !tags.is_empty() && engine.host.awaits_loaded_rows(&tags, due).await;
         self.freeze_due = waits.then_some(due);

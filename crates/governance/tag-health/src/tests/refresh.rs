@@ -379,6 +379,7 @@ fn a_failing_tag_runs_alone_and_again_only_after_a_change() {
     leader.load("orders");
     let cancelled = leader.pass_with(500, Some(JobEnd::Cancelled));
     assert_eq!(cancelled, ["bad fine good", "bad", "fine", "good"]);
+    assert_eq!(leader.planner.paused(leader.now), [name("bad")].into());
     assert_eq!(leader.pass(200), ["bad"]);
 }
 
@@ -465,8 +466,15 @@ fn the_upgrade_starts_no_run_until_a_change_or_a_send() {
 
 #[test]
 fn a_steady_stream_keeps_tags_recent_in_a_fifth_of_the_time() {
-    const RUN_SECONDS: i64 = 60;
+    check_pacing(Leader::new(), 0);
+    // A sync that runs all the time gets the first six runs at once.
     let mut leader = Leader::new();
+    leader.awaited.insert(name("views"));
+    check_pacing(leader, 6);
+}
+
+fn check_pacing(mut leader: Leader, unpaced: usize) {
+    const RUN_SECONDS: i64 = 60;
     leader.upgrade();
     leader.define("views", "events", "");
     leader.define("tier", "views", "");
@@ -485,7 +493,7 @@ fn a_steady_stream_keeps_tags_recent_in_a_fifth_of_the_time() {
         }
     }
     assert!(starts.len() > 12, "{starts:?}");
-    for period in starts.windows(2).map(|pair| pair[1] - pair[0]) {
+    for period in starts[unpaced..].windows(2).map(|pair| pair[1] - pair[0]) {
         assert!(
             period >= 5 * RUN_SECONDS && period + RUN_SECONDS < 600,
             "{starts:?}"

@@ -72,6 +72,9 @@ impl Runner {
             self.idle_position = Some(position);
             return Ok(());
         }
+        if !rows.is_empty() && self.awaits_audience().await {
+            return Ok(());
+        }
         let arrivals = self.omit_known_rows(rows).await?.into_iter();
         let arrivals = Vec::from_iter(arrivals.filter_map(|row| newcomer(&*host, &query, &row)));
         self.end_waits_of(&oneids(&arrivals)).await?;
