@@ -101,7 +101,7 @@ const CORRECTED: &[(&str, &[(&str, f64)])] = &[(
 /// after its last tag run, of which the release did not warn.
 const ADDED_WARNING: (&str, &str) = (
     "tagma count \"city = 'Nowhere'\" --as-of 2026-03-10T00:00:00Z",
-    "tag `city` is out of date: run `tagma tag run`, or set `refresh: on_load`",
+    "tag `city` is out of date and is not being refreshed: see `tagma tag show city`",
 );
 
 /// The end of the history in a fixture. Later log indexes and clock readings depend on timing.

@@ -9,6 +9,7 @@ use tagma_tests::harness::wait_until;
 
 use super::comparison::{HistoryEnd, differences};
 use super::fixture::{Fixture, Origin, QUERY_RESPONSES, Response, describe_backup, files};
+use super::removals::{removals, unlisted};
 use super::script::ScriptRunner;
 
 /// The fixture is far below the default threshold.
@@ -76,6 +77,7 @@ fn check(runner: &mut ScriptRunner<'_>, recorded: &[Response], end: &HistoryEnd)
         let now = runner.run_step(&response.step)?;
         found.extend(differences(&response.step, &response.output, &now, end));
     }
+    let found = unlisted("json", found, &removals());
     ensure!(found.is_empty(), "{}", found.join("\n"));
     Ok(())
 }

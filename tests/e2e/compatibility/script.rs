@@ -188,8 +188,12 @@ impl<'a> ScriptRunner<'a> {
     /// The JSON output of a command, or its exit code and JSON error.
     fn tagma(&self, arguments: &[&str], input: Stdio) -> Result<Result<Value, Value>> {
         let token = self.server.client().token();
+        // The recorded values are those of the last tag run. A refresh would use the real date.
+        let may_refresh =
+            arguments.contains(&"--as-of") && !matches!(arguments, ["tag" | "segment", ..]);
         let output = Command::new(std::path::absolute(binary()?)?)
             .args(arguments)
+            .args(may_refresh.then_some("--no-wait"))
             .args(["--endpoint", self.server.client().endpoint()])
             .args(["--output", "json", "--request-timeout", "200s"])
             .env_remove("TAGMA_FAILPOINTS")

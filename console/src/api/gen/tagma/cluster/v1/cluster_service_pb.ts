@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/cluster/v1/cluster_service.proto.
  */
 export const file_tagma_cluster_v1_cluster_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSKRAQoVUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0EkcKCHJlcXVlc3RzGAEgAygLMjUudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QuUmVxdWVzdHNFbnRyeRovCg1SZXF1ZXN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiGAoWUmVwb3J0VGFnVXNhZ2VSZXNwb25zZSIPCg1TdGF0dXNSZXF1ZXN0IqYFCg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSGwoTdGltZXpvbmVfY2hhbmdlYWJsZRgTIAEoCBIXCg90aW1lem9uZV9jaG9zZW4YFCABKAgSKQoEam9icxgVIAMoCzIbLnRhZ21hLmNsdXN0ZXIudjEuTGVhZGVySm9iEh0KFXBlbmRpbmdfZmVhdHVyZV9sZXZlbBgeIAEoDRIPCgdpc19jb3B5GCggASgIEhYKDmxhY2tzX3JlZnVzYWxzGCkgASgIIrwBCglMZWFkZXJKb2ISDAoEbmFtZRgBIAEoCRIvCgVzdGF0ZRgCIAEoDjIgLnRhZ21hLmNsdXN0ZXIudjEuTGVhZGVySm9iU3RhdGUSIQoUbGFzdF9zdWNjZXNzX3VuaXhfdXMYAyABKANIAIgBARI0CgpsYXN0X2Vycm9yGAQgASgLMiAudGFnbWEuY2x1c3Rlci52MS5MZWFkZXJKb2JFcnJvckIXChVfbGFzdF9zdWNjZXNzX3VuaXhfdXMiQwoOTGVhZGVySm9iRXJyb3ISEgoKYXRfdW5peF91cxgBIAEoAxIMCgRraW5kGAIgASgJEg8KB21lc3NhZ2UYAyABKAkiGAoWRmluYWxpemVVcGdyYWRlUmVxdWVzdCIwChdGaW5hbGl6ZVVwZ3JhZGVSZXNwb25zZRIVCg1mZWF0dXJlX2xldmVsGAEgASgNIiYKElNldFRpbWV6b25lUmVxdWVzdBIQCgh0aW1lem9uZRgBIAEoCSIoChNTZXRUaW1lem9uZVJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCJbCgtDbHVzdGVyU2l6ZRIZCgxjb29yZGluYXRvcnMYASABKA1IAIgBARIUCgd3b3JrZXJzGAIgASgNSAGIAQFCDwoNX2Nvb3JkaW5hdG9yc0IKCghfd29ya2VycyJbCgxTY2FsZVJlcXVlc3QSKwoEc2l6ZRgBIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSEwoGc2hhcmRzGAIgASgNSACIAQFCCQoHX3NoYXJkcyKoAQoNU2NhbGVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSKwoEc2l6ZRgCIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSFwoPcGVuZGluZ19yZW1vdmFsGAMgASgJEhYKDnBlbmRpbmdfZ3Jvd3RoGAQgASgJEg4KBnNoYXJkcxgFIAEoDRIWCg5wZW5kaW5nX3NoYXJkcxgGIAEoDSIyChJEcmFpbldvcmtlclJlcXVlc3QSDgoGd29ya2VyGAEgASgJEgwKBHVuZG8YAiABKAgiUQoTRHJhaW5Xb3JrZXJSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSEwoLc2hhcmRzX2xlZnQYAiABKA0SEgoKaGFzX3Rha2VycxgDIAEoCCIlChNSZW1vdmVXb3JrZXJSZXF1ZXN0Eg4KBndvcmtlchgBIAEoCSIpChRSZW1vdmVXb3JrZXJSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiKAoVU2V0UmVwbGljYXRpb25SZXF1ZXN0Eg8KB2hvbGRlcnMYASABKA0iKwoWU2V0UmVwbGljYXRpb25SZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiPAoQU2tpcEVudHJ5UmVxdWVzdBIXCg9lbnRyeV9sb2dfaW5kZXgYASABKAQSDwoHc2V0dGxlZBgCIAEoCCI2ChFTa2lwRW50cnlSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQSDgoGc2hhcmRzGAIgAygNIksKFUFkZENvb3JkaW5hdG9yUmVxdWVzdBIPCgdhZGRyZXNzGAEgASgJEg8KB2xlYXJuZXIYAiABKAgSEAoIcmVwbGFjZXMYAyABKAQiJgoWQWRkQ29vcmRpbmF0b3JSZXNwb25zZRIMCgRub2RlGAEgASgEIigKGFJlbW92ZUNvb3JkaW5hdG9yUmVxdWVzdBIMCgRub2RlGAEgASgEIhsKGVJlbW92ZUNvb3JkaW5hdG9yUmVzcG9uc2UicgoNSWRlbnRpdHlSdWxlcxIOCgZtZXJnZWQYASABKAQSDQoFbGltaXQYAiABKAQSDgoGdW5pcXVlGAMgASgEEg0KBWd1YXJkGAQgASgEEhMKC3F1YXJhbnRpbmVkGAUgASgEEg4KBmJhcnJlZBgGIAEoBCKGAgoETm9kZRIKCgJpZBgBIAEoBBIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSDQoFYWxpdmUYBCABKAgSDAoEbmFtZRgFIAEoCRISCgptZW1iZXJzaGlwGAYgASgJEhEKCWxvZ19pbmRleBgHIAEoBBIaCg1mZWF0dXJlX2xldmVsGAggASgNSACIAQESDAoEem9uZRgJIAEoCRIQCghjYXBhY2l0eRgKIAEoDRIQCghkcmFpbmluZxgLIAEoCBIUCgdvcmRpbmFsGAwgASgNSAGIAQESDQoFZmF1bHQYDSABKAlCEAoOX2ZlYXR1cmVfbGV2ZWxCCgoIX29yZGluYWwiuwEKBVNoYXJkEg0KBXNoYXJkGAEgASgNEg0KBW93bmVyGAIgASgEEg0KBWVwb2NoGAMgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAQgASgEEhkKEWZsdXNoZWRfbG9nX2luZGV4GAUgASgEEg4KBnBlb3BsZRgGIAEoBBIPCgdzdG9wcGVkGAcgASgJEi4KB2hvbGRlcnMYCCADKAsyHS50YWdtYS5jbHVzdGVyLnYxLlNoYXJkSG9sZGVyIjgKC1NoYXJkSG9sZGVyEg4KBndvcmtlchgBIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgCIAEoBCJ6Cg9SZWdpc3RlclJlcXVlc3QSDAoEbmFtZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEgwKBHpvbmUYAyABKAkSEAoIY2FwYWNpdHkYBCABKA0SEQoJYXV0b19qb2luGAUgASgIEhUKDWZlYXR1cmVfbGV2ZWwYBiABKA0ibAoQUmVnaXN0ZXJSZXNwb25zZRIMCgRub2RlGAEgASgEEhIKCmNsdXN0ZXJfaWQYAiABKAkSNgoOcHJlbG9hZGVkX3RhZ3MYAyADKAsyHi50YWdtYS5jbHVzdGVyLnYxLlByZWxvYWRlZFRhZyIyCgxQcmVsb2FkZWRUYWcSDAoEbmFtZRgBIAEoCRIUCgxtYW5pZmVzdF9rZXkYAiABKAkikQIKEEhlYXJ0YmVhdFJlcXVlc3QSEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgEEi8KBnNoYXJkcxgDIAMoCzIfLnRhZ21hLmNsdXN0ZXIudjEuU2hhcmRQcm9ncmVzcxIPCgdhZGRyZXNzGAQgASgJEg8KB2xlYXZpbmcYBSABKAgSEQoJYXV0b19qb2luGAYgASgIEhUKDWZlYXR1cmVfbGV2ZWwYByABKA0SDwoHaGVhbHRoeRgIIAEoCBINCgVmYXVsdBgJIAEoCRIjChZjYWNoZV9wdXJnZWRfbG9nX2luZGV4GAogASgESACIAQFCGQoXX2NhY2hlX3B1cmdlZF9sb2dfaW5kZXgihQEKDVNoYXJkUHJvZ3Jlc3MSDQoFc2hhcmQYASABKA0SDQoFZXBvY2gYAiABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAyABKAQSEQoJaG90X2J5dGVzGAQgASgEEg8KB3N0b3BwZWQYBSABKAkSFwoPaG90X2J5dGVzX2xpbWl0GAYgASgEIq8DChFIZWFydGJlYXRSZXNwb25zZRIrCgVvd25lZBgBIAMoCzIcLnRhZ21hLmNsdXN0ZXIudjEuT3duZWRTaGFyZBIZChFhcHBsaWVkX2xvZ19pbmRleBgCIAEoBBIdChVvbGRlc3Rfa2VwdF9sb2dfaW5kZXgYAyABKAQSHgoRbGVhZGVyX3NpbGVuY2VfbXMYBCABKARIAIgBARIhChlleHBpcmVkX2xldHRlcnNfbG9nX2luZGV4GAUgASgEEhQKDGtlZXBfb2JqZWN0cxgGIAEoCBIUCgxjb29yZGluYXRvcnMYByADKAkSLgoIcmVwbGljYXMYCCADKAsyHC50YWdtYS5jbHVzdGVyLnYxLk93bmVkU2hhcmQSDgoGdGFrZXJzGAkgASgNEg8KB3JlbW92ZWQYCiABKAgSHwoXZmx1c2hfdGhyb3VnaF9sb2dfaW5kZXgYCyABKAQSIwobc29sZV9ob2xkZXJfc2luY2VfbG9nX2luZGV4GAwgASgEEhcKD3B1cmdlX2xvZ19pbmRleBgNIAEoBEIUChJfbGVhZGVyX3NpbGVuY2VfbXMiWwoKT3duZWRTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVlcG9jaBgCIAEoBBIUCgxtYW5pZmVzdF9rZXkYAyABKAkSGQoRZmx1c2hlZF9sb2dfaW5kZXgYBCABKAQiKAoSU3luY0FyY2hpdmVSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkiFQoTU3luY0FyY2hpdmVSZXNwb25zZSKZAQoVQ29tbWl0TWFuaWZlc3RSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDQoFc2hhcmQYAiABKA0SDQoFZXBvY2gYAyABKAQSEAoIYmFzZV9rZXkYBCABKAkSCwoDa2V5GAUgASgJEhQKDG9iamVjdF9ieXRlcxgGIAEoBBIZChFmbHVzaGVkX2xvZ19pbmRleBgHIAEoBCIrChZDb21taXRNYW5pZmVzdFJlc3BvbnNlEhEKCWxvZ19pbmRleBgBIAEoBCK+AQoLSm9pblJlcXVlc3QSEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgEEg8KB2FkZHJlc3MYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAYSFQoNZmVhdHVyZV9sZXZlbBgFIAEoDRIUCgdvcmRpbmFsGAYgASgNSACIAQESFQoNYXNzaWduZWRfbm9kZRgHIAEoBBIXCg9rZXlfZmluZ2VycHJpbnQYCCABKAlCCgoIX29yZGluYWwiUQoMSm9pblJlc3BvbnNlEgwKBG5vZGUYASABKAQSDgoGcmVhc29uGAIgASgJEg8KB3JlbW92ZWQYAyABKAgSEgoKbWF5X3Jlam9pbhgEIAEoCCq5AQoOTGVhZGVySm9iU3RhdGUSIAocTEVBREVSX0pPQl9TVEFURV9VTlNQRUNJRklFRBAAEhcKE0xFQURFUl9KT0JfU1RBVEVfT0sQARIcChhMRUFERVJfSk9CX1NUQVRFX0ZBSUxJTkcQAhIkCiBMRUFERVJfSk9CX1NUQVRFX0FXQUlUSU5HX1JFUExBWRADEigKJExFQURFUl9KT0JfU1RBVEVfQVdBSVRJTkdfRElTS19TUEFDRRAEMrQHCg5DbHVzdGVyU2VydmljZRJLCgZTdGF0dXMSHy50YWdtYS5jbHVzdGVyLnYxLlN0YXR1c1JlcXVlc3QaIC50YWdtYS5jbHVzdGVyLnYxLlN0YXR1c1Jlc3BvbnNlEmMKDkFkZENvb3JkaW5hdG9yEicudGFnbWEuY2x1c3Rlci52MS5BZGRDb29yZGluYXRvclJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkFkZENvb3JkaW5hdG9yUmVzcG9uc2USbAoRUmVtb3ZlQ29vcmRpbmF0b3ISKi50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZUNvb3JkaW5hdG9yUmVxdWVzdBorLnRhZ21hLmNsdXN0ZXIudjEuUmVtb3ZlQ29vcmRpbmF0b3JSZXNwb25zZRJaCgtEcmFpbldvcmtlchIkLnRhZ21hLmNsdXN0ZXIudjEuRHJhaW5Xb3JrZXJSZXF1ZXN0GiUudGFnbWEuY2x1c3Rlci52MS5EcmFpbldvcmtlclJlc3BvbnNlEl0KDFJlbW92ZVdvcmtlchIlLnRhZ21hLmNsdXN0ZXIudjEuUmVtb3ZlV29ya2VyUmVxdWVzdBomLnRhZ21hLmNsdXN0ZXIudjEuUmVtb3ZlV29ya2VyUmVzcG9uc2USYwoOU2V0UmVwbGljYXRpb24SJy50YWdtYS5jbHVzdGVyLnYxLlNldFJlcGxpY2F0aW9uUmVxdWVzdBooLnRhZ21hLmNsdXN0ZXIudjEuU2V0UmVwbGljYXRpb25SZXNwb25zZRJUCglTa2lwRW50cnkSIi50YWdtYS5jbHVzdGVyLnYxLlNraXBFbnRyeVJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLlNraXBFbnRyeVJlc3BvbnNlEkgKBVNjYWxlEh4udGFnbWEuY2x1c3Rlci52MS5TY2FsZVJlcXVlc3QaHy50YWdtYS5jbHVzdGVyLnYxLlNjYWxlUmVzcG9uc2USWgoLU2V0VGltZXpvbmUSJC50YWdtYS5jbHVzdGVyLnYxLlNldFRpbWV6b25lUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuU2V0VGltZXpvbmVSZXNwb25zZRJmCg9GaW5hbGl6ZVVwZ3JhZGUSKC50YWdtYS5jbHVzdGVyLnYxLkZpbmFsaXplVXBncmFkZVJlcXVlc3QaKS50YWdtYS5jbHVzdGVyLnYxLkZpbmFsaXplVXBncmFkZVJlc3BvbnNlMqcECg9SZWdpc3RyeVNlcnZpY2USUQoIUmVnaXN0ZXISIS50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVxdWVzdBoiLnRhZ21hLmNsdXN0ZXIudjEuUmVnaXN0ZXJSZXNwb25zZRJUCglIZWFydGJlYXQSIi50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlcXVlc3QaIy50YWdtYS5jbHVzdGVyLnYxLkhlYXJ0YmVhdFJlc3BvbnNlEmMKDkNvbW1pdE1hbmlmZXN0EicudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLkNvbW1pdE1hbmlmZXN0UmVzcG9uc2USWgoLU3luY0FyY2hpdmUSJC50YWdtYS5jbHVzdGVyLnYxLlN5bmNBcmNoaXZlUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuU3luY0FyY2hpdmVSZXNwb25zZRJFCgRKb2luEh0udGFnbWEuY2x1c3Rlci52MS5Kb2luUmVxdWVzdBoeLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlc3BvbnNlEmMKDlJlcG9ydFRhZ1VzYWdlEicudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLlJlcG9ydFRhZ1VzYWdlUmVzcG9uc2VCRAoUZGV2LnRhZ21hLmNsdXN0ZXIudjFQAVoqdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2NsdXN0ZXIvdjE7Y2x1c3RlcnYxYgZwcm90bzM");
+  fileDesc("CiZ0YWdtYS9jbHVzdGVyL3YxL2NsdXN0ZXJfc2VydmljZS5wcm90bxIQdGFnbWEuY2x1c3Rlci52MSKRAQoVUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0EkcKCHJlcXVlc3RzGAEgAygLMjUudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlcXVlc3QuUmVxdWVzdHNFbnRyeRovCg1SZXF1ZXN0c0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoBDoCOAEiGAoWUmVwb3J0VGFnVXNhZ2VSZXNwb25zZSIPCg1TdGF0dXNSZXF1ZXN0IqYFCg5TdGF0dXNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEhkKEWFwcGxpZWRfbG9nX2luZGV4GAIgASgEEhgKEHNlcnZlZF9sb2dfaW5kZXgYAyABKAQSFwoPZmxvb3JfbG9nX2luZGV4GAQgASgEEgwKBHRlcm0YBSABKAQSDgoGbGVhZGVyGAYgASgEEhYKDmxlYWRlcl9hZGRyZXNzGAcgASgJEgwKBG5vZGUYCCABKAQSJQoFbm9kZXMYCSADKAsyFi50YWdtYS5jbHVzdGVyLnYxLk5vZGUSJwoGc2hhcmRzGAogAygLMhcudGFnbWEuY2x1c3Rlci52MS5TaGFyZBIWCg5wZW9wbGVfY3JlYXRlZBgLIAEoBBIQCgh0aW1lem9uZRgMIAEoCRIWCg5wZW5kaW5nX21lcmdlcxgNIAEoBBI3Cg5pZGVudGl0eV9ydWxlcxgOIAEoCzIfLnRhZ21hLmNsdXN0ZXIudjEuSWRlbnRpdHlSdWxlcxIYChBwZW5kaW5nX3VubWVyZ2VzGA8gASgEEhUKDWZlYXR1cmVfbGV2ZWwYECABKA0SEwoLcmVwbGljYXRpb24YESABKA0SNAoNZGVjbGFyZWRfc2l6ZRgSIAEoCzIdLnRhZ21hLmNsdXN0ZXIudjEuQ2x1c3RlclNpemUSGwoTdGltZXpvbmVfY2hhbmdlYWJsZRgTIAEoCBIXCg90aW1lem9uZV9jaG9zZW4YFCABKAgSKQoEam9icxgVIAMoCzIbLnRhZ21hLmNsdXN0ZXIudjEuTGVhZGVySm9iEh0KFXBlbmRpbmdfZmVhdHVyZV9sZXZlbBgeIAEoDRIPCgdpc19jb3B5GCggASgIEhYKDmxhY2tzX3JlZnVzYWxzGCkgASgIIrwBCglMZWFkZXJKb2ISDAoEbmFtZRgBIAEoCRIvCgVzdGF0ZRgCIAEoDjIgLnRhZ21hLmNsdXN0ZXIudjEuTGVhZGVySm9iU3RhdGUSIQoUbGFzdF9zdWNjZXNzX3VuaXhfdXMYAyABKANIAIgBARI0CgpsYXN0X2Vycm9yGAQgASgLMiAudGFnbWEuY2x1c3Rlci52MS5MZWFkZXJKb2JFcnJvckIXChVfbGFzdF9zdWNjZXNzX3VuaXhfdXMiQwoOTGVhZGVySm9iRXJyb3ISEgoKYXRfdW5peF91cxgBIAEoAxIMCgRraW5kGAIgASgJEg8KB21lc3NhZ2UYAyABKAkiKQoWRmluYWxpemVVcGdyYWRlUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIImIKF0ZpbmFsaXplVXBncmFkZVJlc3BvbnNlEhUKDWZlYXR1cmVfbGV2ZWwYASABKA0SMAoHY2hhbmdlcxgCIAMoCzIfLnRhZ21hLmNsdXN0ZXIudjEuVXBncmFkZUNoYW5nZSI6Cg1VcGdyYWRlQ2hhbmdlEgwKBGtpbmQYASABKAkSDAoEbmFtZRgCIAEoCRINCgVjYXVzZRgDIAEoCSImChJTZXRUaW1lem9uZVJlcXVlc3QSEAoIdGltZXpvbmUYASABKAkiKAoTU2V0VGltZXpvbmVSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQiWwoLQ2x1c3RlclNpemUSGQoMY29vcmRpbmF0b3JzGAEgASgNSACIAQESFAoHd29ya2VycxgCIAEoDUgBiAEBQg8KDV9jb29yZGluYXRvcnNCCgoIX3dvcmtlcnMiWwoMU2NhbGVSZXF1ZXN0EisKBHNpemUYASABKAsyHS50YWdtYS5jbHVzdGVyLnYxLkNsdXN0ZXJTaXplEhMKBnNoYXJkcxgCIAEoDUgAiAEBQgkKB19zaGFyZHMiqAEKDVNjYWxlUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEisKBHNpemUYAiABKAsyHS50YWdtYS5jbHVzdGVyLnYxLkNsdXN0ZXJTaXplEhcKD3BlbmRpbmdfcmVtb3ZhbBgDIAEoCRIWCg5wZW5kaW5nX2dyb3d0aBgEIAEoCRIOCgZzaGFyZHMYBSABKA0SFgoOcGVuZGluZ19zaGFyZHMYBiABKA0iMgoSRHJhaW5Xb3JrZXJSZXF1ZXN0Eg4KBndvcmtlchgBIAEoCRIMCgR1bmRvGAIgASgIIlEKE0RyYWluV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEhMKC3NoYXJkc19sZWZ0GAIgASgNEhIKCmhhc190YWtlcnMYAyABKAgiJQoTUmVtb3ZlV29ya2VyUmVxdWVzdBIOCgZ3b3JrZXIYASABKAkiKQoUUmVtb3ZlV29ya2VyUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIigKFVNldFJlcGxpY2F0aW9uUmVxdWVzdBIPCgdob2xkZXJzGAEgASgNIisKFlNldFJlcGxpY2F0aW9uUmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEIjwKEFNraXBFbnRyeVJlcXVlc3QSFwoPZW50cnlfbG9nX2luZGV4GAEgASgEEg8KB3NldHRsZWQYAiABKAgiNgoRU2tpcEVudHJ5UmVzcG9uc2USEQoJbG9nX2luZGV4GAEgASgEEg4KBnNoYXJkcxgCIAMoDSJLChVBZGRDb29yZGluYXRvclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCRIPCgdsZWFybmVyGAIgASgIEhAKCHJlcGxhY2VzGAMgASgEIiYKFkFkZENvb3JkaW5hdG9yUmVzcG9uc2USDAoEbm9kZRgBIAEoBCIoChhSZW1vdmVDb29yZGluYXRvclJlcXVlc3QSDAoEbm9kZRgBIAEoBCIbChlSZW1vdmVDb29yZGluYXRvclJlc3BvbnNlInIKDUlkZW50aXR5UnVsZXMSDgoGbWVyZ2VkGAEgASgEEg0KBWxpbWl0GAIgASgEEg4KBnVuaXF1ZRgDIAEoBBINCgVndWFyZBgEIAEoBBITCgtxdWFyYW50aW5lZBgFIAEoBBIOCgZiYXJyZWQYBiABKAQihgIKBE5vZGUSCgoCaWQYASABKAQSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEg0KBWFsaXZlGAQgASgIEgwKBG5hbWUYBSABKAkSEgoKbWVtYmVyc2hpcBgGIAEoCRIRCglsb2dfaW5kZXgYByABKAQSGgoNZmVhdHVyZV9sZXZlbBgIIAEoDUgAiAEBEgwKBHpvbmUYCSABKAkSEAoIY2FwYWNpdHkYCiABKA0SEAoIZHJhaW5pbmcYCyABKAgSFAoHb3JkaW5hbBgMIAEoDUgBiAEBEg0KBWZhdWx0GA0gASgJQhAKDl9mZWF0dXJlX2xldmVsQgoKCF9vcmRpbmFsIrsBCgVTaGFyZBINCgVzaGFyZBgBIAEoDRINCgVvd25lchgCIAEoBBINCgVlcG9jaBgDIAEoBBIZChFhcHBsaWVkX2xvZ19pbmRleBgEIAEoBBIZChFmbHVzaGVkX2xvZ19pbmRleBgFIAEoBBIOCgZwZW9wbGUYBiABKAQSDwoHc3RvcHBlZBgHIAEoCRIuCgdob2xkZXJzGAggAygLMh0udGFnbWEuY2x1c3Rlci52MS5TaGFyZEhvbGRlciI4CgtTaGFyZEhvbGRlchIOCgZ3b3JrZXIYASABKAQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQiegoPUmVnaXN0ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgR6b25lGAMgASgJEhAKCGNhcGFjaXR5GAQgASgNEhEKCWF1dG9fam9pbhgFIAEoCBIVCg1mZWF0dXJlX2xldmVsGAYgASgNImwKEFJlZ2lzdGVyUmVzcG9uc2USDAoEbm9kZRgBIAEoBBISCgpjbHVzdGVyX2lkGAIgASgJEjYKDnByZWxvYWRlZF90YWdzGAMgAygLMh4udGFnbWEuY2x1c3Rlci52MS5QcmVsb2FkZWRUYWciMgoMUHJlbG9hZGVkVGFnEgwKBG5hbWUYASABKAkSFAoMbWFuaWZlc3Rfa2V5GAIgASgJIpECChBIZWFydGJlYXRSZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIvCgZzaGFyZHMYAyADKAsyHy50YWdtYS5jbHVzdGVyLnYxLlNoYXJkUHJvZ3Jlc3MSDwoHYWRkcmVzcxgEIAEoCRIPCgdsZWF2aW5nGAUgASgIEhEKCWF1dG9fam9pbhgGIAEoCBIVCg1mZWF0dXJlX2xldmVsGAcgASgNEg8KB2hlYWx0aHkYCCABKAgSDQoFZmF1bHQYCSABKAkSIwoWY2FjaGVfcHVyZ2VkX2xvZ19pbmRleBgKIAEoBEgAiAEBQhkKF19jYWNoZV9wdXJnZWRfbG9nX2luZGV4IoUBCg1TaGFyZFByb2dyZXNzEg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhkKEWFwcGxpZWRfbG9nX2luZGV4GAMgASgEEhEKCWhvdF9ieXRlcxgEIAEoBBIPCgdzdG9wcGVkGAUgASgJEhcKD2hvdF9ieXRlc19saW1pdBgGIAEoBCKvAwoRSGVhcnRiZWF0UmVzcG9uc2USKwoFb3duZWQYASADKAsyHC50YWdtYS5jbHVzdGVyLnYxLk93bmVkU2hhcmQSGQoRYXBwbGllZF9sb2dfaW5kZXgYAiABKAQSHQoVb2xkZXN0X2tlcHRfbG9nX2luZGV4GAMgASgEEh4KEWxlYWRlcl9zaWxlbmNlX21zGAQgASgESACIAQESIQoZZXhwaXJlZF9sZXR0ZXJzX2xvZ19pbmRleBgFIAEoBBIUCgxrZWVwX29iamVjdHMYBiABKAgSFAoMY29vcmRpbmF0b3JzGAcgAygJEi4KCHJlcGxpY2FzGAggAygLMhwudGFnbWEuY2x1c3Rlci52MS5Pd25lZFNoYXJkEg4KBnRha2VycxgJIAEoDRIPCgdyZW1vdmVkGAogASgIEh8KF2ZsdXNoX3Rocm91Z2hfbG9nX2luZGV4GAsgASgEEiMKG3NvbGVfaG9sZGVyX3NpbmNlX2xvZ19pbmRleBgMIAEoBBIXCg9wdXJnZV9sb2dfaW5kZXgYDSABKARCFAoSX2xlYWRlcl9zaWxlbmNlX21zIlsKCk93bmVkU2hhcmQSDQoFc2hhcmQYASABKA0SDQoFZXBvY2gYAiABKAQSFAoMbWFuaWZlc3Rfa2V5GAMgASgJEhkKEWZsdXNoZWRfbG9nX2luZGV4GAQgASgEIigKElN5bmNBcmNoaXZlUmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJIhUKE1N5bmNBcmNoaXZlUmVzcG9uc2UimQEKFUNvbW1pdE1hbmlmZXN0UmVxdWVzdBISCgpjbHVzdGVyX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNEg0KBWVwb2NoGAMgASgEEhAKCGJhc2Vfa2V5GAQgASgJEgsKA2tleRgFIAEoCRIUCgxvYmplY3RfYnl0ZXMYBiABKAQSGQoRZmx1c2hlZF9sb2dfaW5kZXgYByABKAQiKwoWQ29tbWl0TWFuaWZlc3RSZXNwb25zZRIRCglsb2dfaW5kZXgYASABKAQivgEKC0pvaW5SZXF1ZXN0EhIKCmNsdXN0ZXJfaWQYASABKAkSDAoEbm9kZRgCIAEoBBIPCgdhZGRyZXNzGAMgASgJEhMKC2luY2FybmF0aW9uGAQgASgGEhUKDWZlYXR1cmVfbGV2ZWwYBSABKA0SFAoHb3JkaW5hbBgGIAEoDUgAiAEBEhUKDWFzc2lnbmVkX25vZGUYByABKAQSFwoPa2V5X2ZpbmdlcnByaW50GAggASgJQgoKCF9vcmRpbmFsIlEKDEpvaW5SZXNwb25zZRIMCgRub2RlGAEgASgEEg4KBnJlYXNvbhgCIAEoCRIPCgdyZW1vdmVkGAMgASgIEhIKCm1heV9yZWpvaW4YBCABKAgquQEKDkxlYWRlckpvYlN0YXRlEiAKHExFQURFUl9KT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNMRUFERVJfSk9CX1NUQVRFX09LEAESHAoYTEVBREVSX0pPQl9TVEFURV9GQUlMSU5HEAISJAogTEVBREVSX0pPQl9TVEFURV9BV0FJVElOR19SRVBMQVkQAxIoCiRMRUFERVJfSk9CX1NUQVRFX0FXQUlUSU5HX0RJU0tfU1BBQ0UQBDK0BwoOQ2x1c3RlclNlcnZpY2USSwoGU3RhdHVzEh8udGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXF1ZXN0GiAudGFnbWEuY2x1c3Rlci52MS5TdGF0dXNSZXNwb25zZRJjCg5BZGRDb29yZGluYXRvchInLnRhZ21hLmNsdXN0ZXIudjEuQWRkQ29vcmRpbmF0b3JSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5BZGRDb29yZGluYXRvclJlc3BvbnNlEmwKEVJlbW92ZUNvb3JkaW5hdG9yEioudGFnbWEuY2x1c3Rlci52MS5SZW1vdmVDb29yZGluYXRvclJlcXVlc3QaKy50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZUNvb3JkaW5hdG9yUmVzcG9uc2USWgoLRHJhaW5Xb3JrZXISJC50YWdtYS5jbHVzdGVyLnYxLkRyYWluV29ya2VyUmVxdWVzdBolLnRhZ21hLmNsdXN0ZXIudjEuRHJhaW5Xb3JrZXJSZXNwb25zZRJdCgxSZW1vdmVXb3JrZXISJS50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlcXVlc3QaJi50YWdtYS5jbHVzdGVyLnYxLlJlbW92ZVdvcmtlclJlc3BvbnNlEmMKDlNldFJlcGxpY2F0aW9uEicudGFnbWEuY2x1c3Rlci52MS5TZXRSZXBsaWNhdGlvblJlcXVlc3QaKC50YWdtYS5jbHVzdGVyLnYxLlNldFJlcGxpY2F0aW9uUmVzcG9uc2USVAoJU2tpcEVudHJ5EiIudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXF1ZXN0GiMudGFnbWEuY2x1c3Rlci52MS5Ta2lwRW50cnlSZXNwb25zZRJICgVTY2FsZRIeLnRhZ21hLmNsdXN0ZXIudjEuU2NhbGVSZXF1ZXN0Gh8udGFnbWEuY2x1c3Rlci52MS5TY2FsZVJlc3BvbnNlEloKC1NldFRpbWV6b25lEiQudGFnbWEuY2x1c3Rlci52MS5TZXRUaW1lem9uZVJlcXVlc3QaJS50YWdtYS5jbHVzdGVyLnYxLlNldFRpbWV6b25lUmVzcG9uc2USZgoPRmluYWxpemVVcGdyYWRlEigudGFnbWEuY2x1c3Rlci52MS5GaW5hbGl6ZVVwZ3JhZGVSZXF1ZXN0GikudGFnbWEuY2x1c3Rlci52MS5GaW5hbGl6ZVVwZ3JhZGVSZXNwb25zZTKnBAoPUmVnaXN0cnlTZXJ2aWNlElEKCFJlZ2lzdGVyEiEudGFnbWEuY2x1c3Rlci52MS5SZWdpc3RlclJlcXVlc3QaIi50YWdtYS5jbHVzdGVyLnYxLlJlZ2lzdGVyUmVzcG9uc2USVAoJSGVhcnRiZWF0EiIudGFnbWEuY2x1c3Rlci52MS5IZWFydGJlYXRSZXF1ZXN0GiMudGFnbWEuY2x1c3Rlci52MS5IZWFydGJlYXRSZXNwb25zZRJjCg5Db21taXRNYW5pZmVzdBInLnRhZ21hLmNsdXN0ZXIudjEuQ29tbWl0TWFuaWZlc3RSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5Db21taXRNYW5pZmVzdFJlc3BvbnNlEloKC1N5bmNBcmNoaXZlEiQudGFnbWEuY2x1c3Rlci52MS5TeW5jQXJjaGl2ZVJlcXVlc3QaJS50YWdtYS5jbHVzdGVyLnYxLlN5bmNBcmNoaXZlUmVzcG9uc2USRQoESm9pbhIdLnRhZ21hLmNsdXN0ZXIudjEuSm9pblJlcXVlc3QaHi50YWdtYS5jbHVzdGVyLnYxLkpvaW5SZXNwb25zZRJjCg5SZXBvcnRUYWdVc2FnZRInLnRhZ21hLmNsdXN0ZXIudjEuUmVwb3J0VGFnVXNhZ2VSZXF1ZXN0GigudGFnbWEuY2x1c3Rlci52MS5SZXBvcnRUYWdVc2FnZVJlc3BvbnNlQkQKFGRldi50YWdtYS5jbHVzdGVyLnYxUAFaKnRhZ21hLmRldi9wcm90by90YWdtYS9jbHVzdGVyL3YxO2NsdXN0ZXJ2MWIGcHJvdG8z");
 
 /**
  * @generated from message tagma.cluster.v1.ReportTagUsageRequest
@@ -325,6 +325,12 @@ export const LeaderJobErrorSchema: GenMessage<LeaderJobError> = /*@__PURE__*/
  * @generated from message tagma.cluster.v1.FinalizeUpgradeRequest
  */
 export type FinalizeUpgradeRequest = Message<"tagma.cluster.v1.FinalizeUpgradeRequest"> & {
+  /**
+   * If true, nothing changes, and the response only lists `changes`.
+   *
+   * @generated from field: bool dry_run = 1;
+   */
+  dryRun: boolean;
 };
 
 /**
@@ -344,6 +350,13 @@ export type FinalizeUpgradeResponse = Message<"tagma.cluster.v1.FinalizeUpgradeR
    * @generated from field: uint32 feature_level = 1;
    */
   featureLevel: number;
+
+  /**
+   * What the upgrade changes. Once the level has risen, the list of that time.
+   *
+   * @generated from field: repeated tagma.cluster.v1.UpgradeChange changes = 2;
+   */
+  changes: UpgradeChange[];
 };
 
 /**
@@ -352,6 +365,42 @@ export type FinalizeUpgradeResponse = Message<"tagma.cluster.v1.FinalizeUpgradeR
  */
 export const FinalizeUpgradeResponseSchema: GenMessage<FinalizeUpgradeResponse> = /*@__PURE__*/
   messageDesc(file_tagma_cluster_v1_cluster_service, 7);
+
+/**
+ * A definition whose result changes with the feature level, or a running campaign or delivery that
+ * reads one. The upgrade pauses these campaigns and deliveries until a user resumes them.
+ *
+ * @generated from message tagma.cluster.v1.UpgradeChange
+ */
+export type UpgradeChange = Message<"tagma.cluster.v1.UpgradeChange"> & {
+  /**
+   * `tag`, `segment`, `campaign` or `delivery`.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * Its name, or the ID of a delivery. Empty: the caller may not see all data.
+   *
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * Why it changes, in English. Empty if `name` is.
+   *
+   * @generated from field: string cause = 3;
+   */
+  cause: string;
+};
+
+/**
+ * Describes the message tagma.cluster.v1.UpgradeChange.
+ * Use `create(UpgradeChangeSchema)` to create a new message.
+ */
+export const UpgradeChangeSchema: GenMessage<UpgradeChange> = /*@__PURE__*/
+  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
 
 /**
  * @generated from message tagma.cluster.v1.SetTimezoneRequest
@@ -370,7 +419,7 @@ export type SetTimezoneRequest = Message<"tagma.cluster.v1.SetTimezoneRequest"> 
  * Use `create(SetTimezoneRequestSchema)` to create a new message.
  */
 export const SetTimezoneRequestSchema: GenMessage<SetTimezoneRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 8);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
 
 /**
  * @generated from message tagma.cluster.v1.SetTimezoneResponse
@@ -389,7 +438,7 @@ export type SetTimezoneResponse = Message<"tagma.cluster.v1.SetTimezoneResponse"
  * Use `create(SetTimezoneResponseSchema)` to create a new message.
  */
 export const SetTimezoneResponseSchema: GenMessage<SetTimezoneResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 9);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
 
 /**
  * The number of nodes of each role that a cluster should have.
@@ -417,7 +466,7 @@ export type ClusterSize = Message<"tagma.cluster.v1.ClusterSize"> & {
  * Use `create(ClusterSizeSchema)` to create a new message.
  */
 export const ClusterSizeSchema: GenMessage<ClusterSize> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 10);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleRequest
@@ -444,7 +493,7 @@ export type ScaleRequest = Message<"tagma.cluster.v1.ScaleRequest"> & {
  * Use `create(ScaleRequestSchema)` to create a new message.
  */
 export const ScaleRequestSchema: GenMessage<ScaleRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 11);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
 
 /**
  * @generated from message tagma.cluster.v1.ScaleResponse
@@ -500,7 +549,7 @@ export type ScaleResponse = Message<"tagma.cluster.v1.ScaleResponse"> & {
  * Use `create(ScaleResponseSchema)` to create a new message.
  */
 export const ScaleResponseSchema: GenMessage<ScaleResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 12);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerRequest
@@ -527,7 +576,7 @@ export type DrainWorkerRequest = Message<"tagma.cluster.v1.DrainWorkerRequest"> 
  * Use `create(DrainWorkerRequestSchema)` to create a new message.
  */
 export const DrainWorkerRequestSchema: GenMessage<DrainWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 13);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
 
 /**
  * @generated from message tagma.cluster.v1.DrainWorkerResponse
@@ -561,7 +610,7 @@ export type DrainWorkerResponse = Message<"tagma.cluster.v1.DrainWorkerResponse"
  * Use `create(DrainWorkerResponseSchema)` to create a new message.
  */
 export const DrainWorkerResponseSchema: GenMessage<DrainWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 14);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerRequest
@@ -580,7 +629,7 @@ export type RemoveWorkerRequest = Message<"tagma.cluster.v1.RemoveWorkerRequest"
  * Use `create(RemoveWorkerRequestSchema)` to create a new message.
  */
 export const RemoveWorkerRequestSchema: GenMessage<RemoveWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 15);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveWorkerResponse
@@ -599,7 +648,7 @@ export type RemoveWorkerResponse = Message<"tagma.cluster.v1.RemoveWorkerRespons
  * Use `create(RemoveWorkerResponseSchema)` to create a new message.
  */
 export const RemoveWorkerResponseSchema: GenMessage<RemoveWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 16);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationRequest
@@ -618,7 +667,7 @@ export type SetReplicationRequest = Message<"tagma.cluster.v1.SetReplicationRequ
  * Use `create(SetReplicationRequestSchema)` to create a new message.
  */
 export const SetReplicationRequestSchema: GenMessage<SetReplicationRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 17);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
 
 /**
  * @generated from message tagma.cluster.v1.SetReplicationResponse
@@ -637,7 +686,7 @@ export type SetReplicationResponse = Message<"tagma.cluster.v1.SetReplicationRes
  * Use `create(SetReplicationResponseSchema)` to create a new message.
  */
 export const SetReplicationResponseSchema: GenMessage<SetReplicationResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 18);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryRequest
@@ -664,7 +713,7 @@ export type SkipEntryRequest = Message<"tagma.cluster.v1.SkipEntryRequest"> & {
  * Use `create(SkipEntryRequestSchema)` to create a new message.
  */
 export const SkipEntryRequestSchema: GenMessage<SkipEntryRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 19);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
 
 /**
  * @generated from message tagma.cluster.v1.SkipEntryResponse
@@ -690,7 +739,7 @@ export type SkipEntryResponse = Message<"tagma.cluster.v1.SkipEntryResponse"> & 
  * Use `create(SkipEntryResponseSchema)` to create a new message.
  */
 export const SkipEntryResponseSchema: GenMessage<SkipEntryResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 20);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorRequest
@@ -725,7 +774,7 @@ export type AddCoordinatorRequest = Message<"tagma.cluster.v1.AddCoordinatorRequ
  * Use `create(AddCoordinatorRequestSchema)` to create a new message.
  */
 export const AddCoordinatorRequestSchema: GenMessage<AddCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 21);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
 
 /**
  * @generated from message tagma.cluster.v1.AddCoordinatorResponse
@@ -744,7 +793,7 @@ export type AddCoordinatorResponse = Message<"tagma.cluster.v1.AddCoordinatorRes
  * Use `create(AddCoordinatorResponseSchema)` to create a new message.
  */
 export const AddCoordinatorResponseSchema: GenMessage<AddCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 22);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorRequest
@@ -763,7 +812,7 @@ export type RemoveCoordinatorRequest = Message<"tagma.cluster.v1.RemoveCoordinat
  * Use `create(RemoveCoordinatorRequestSchema)` to create a new message.
  */
 export const RemoveCoordinatorRequestSchema: GenMessage<RemoveCoordinatorRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 23);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
 
 /**
  * @generated from message tagma.cluster.v1.RemoveCoordinatorResponse
@@ -776,7 +825,7 @@ export type RemoveCoordinatorResponse = Message<"tagma.cluster.v1.RemoveCoordina
  * Use `create(RemoveCoordinatorResponseSchema)` to create a new message.
  */
 export const RemoveCoordinatorResponseSchema: GenMessage<RemoveCoordinatorResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 24);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
 
 /**
  * Counters of how often each identity rule has been triggered.
@@ -834,7 +883,7 @@ export type IdentityRules = Message<"tagma.cluster.v1.IdentityRules"> & {
  * Use `create(IdentityRulesSchema)` to create a new message.
  */
 export const IdentityRulesSchema: GenMessage<IdentityRules> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 25);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
 
 /**
  * A coordinator or worker process.
@@ -946,7 +995,7 @@ export type Node = Message<"tagma.cluster.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 26);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
 
 /**
  * The state of a shard.
@@ -1017,7 +1066,7 @@ export type Shard = Message<"tagma.cluster.v1.Shard"> & {
  * Use `create(ShardSchema)` to create a new message.
  */
 export const ShardSchema: GenMessage<Shard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 27);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
 
 /**
  * A worker that serves a shard, as its owner or as a replica.
@@ -1046,7 +1095,7 @@ export type ShardHolder = Message<"tagma.cluster.v1.ShardHolder"> & {
  * Use `create(ShardHolderSchema)` to create a new message.
  */
 export const ShardHolderSchema: GenMessage<ShardHolder> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 28);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterRequest
@@ -1100,7 +1149,7 @@ export type RegisterRequest = Message<"tagma.cluster.v1.RegisterRequest"> & {
  * Use `create(RegisterRequestSchema)` to create a new message.
  */
 export const RegisterRequestSchema: GenMessage<RegisterRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 29);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
 
 /**
  * @generated from message tagma.cluster.v1.RegisterResponse
@@ -1134,7 +1183,7 @@ export type RegisterResponse = Message<"tagma.cluster.v1.RegisterResponse"> & {
  * Use `create(RegisterResponseSchema)` to create a new message.
  */
 export const RegisterResponseSchema: GenMessage<RegisterResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 30);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 31);
 
 /**
  * A tag version that a starting worker loads ahead.
@@ -1162,7 +1211,7 @@ export type PreloadedTag = Message<"tagma.cluster.v1.PreloadedTag"> & {
  * Use `create(PreloadedTagSchema)` to create a new message.
  */
 export const PreloadedTagSchema: GenMessage<PreloadedTag> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 31);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 32);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatRequest
@@ -1245,7 +1294,7 @@ export type HeartbeatRequest = Message<"tagma.cluster.v1.HeartbeatRequest"> & {
  * Use `create(HeartbeatRequestSchema)` to create a new message.
  */
 export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 32);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 33);
 
 /**
  * The state of a shard on one worker.
@@ -1301,7 +1350,7 @@ export type ShardProgress = Message<"tagma.cluster.v1.ShardProgress"> & {
  * Use `create(ShardProgressSchema)` to create a new message.
  */
 export const ShardProgressSchema: GenMessage<ShardProgress> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 33);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 34);
 
 /**
  * @generated from message tagma.cluster.v1.HeartbeatResponse
@@ -1411,7 +1460,7 @@ export type HeartbeatResponse = Message<"tagma.cluster.v1.HeartbeatResponse"> & 
  * Use `create(HeartbeatResponseSchema)` to create a new message.
  */
 export const HeartbeatResponseSchema: GenMessage<HeartbeatResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 34);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 35);
 
 /**
  * A shard assigned to a worker, as its owner or as a replica.
@@ -1453,7 +1502,7 @@ export type OwnedShard = Message<"tagma.cluster.v1.OwnedShard"> & {
  * Use `create(OwnedShardSchema)` to create a new message.
  */
 export const OwnedShardSchema: GenMessage<OwnedShard> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 35);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 36);
 
 /**
  * @generated from message tagma.cluster.v1.SyncArchiveRequest
@@ -1472,7 +1521,7 @@ export type SyncArchiveRequest = Message<"tagma.cluster.v1.SyncArchiveRequest"> 
  * Use `create(SyncArchiveRequestSchema)` to create a new message.
  */
 export const SyncArchiveRequestSchema: GenMessage<SyncArchiveRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 36);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 37);
 
 /**
  * @generated from message tagma.cluster.v1.SyncArchiveResponse
@@ -1485,7 +1534,7 @@ export type SyncArchiveResponse = Message<"tagma.cluster.v1.SyncArchiveResponse"
  * Use `create(SyncArchiveResponseSchema)` to create a new message.
  */
 export const SyncArchiveResponseSchema: GenMessage<SyncArchiveResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 37);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 38);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestRequest
@@ -1547,7 +1596,7 @@ export type CommitManifestRequest = Message<"tagma.cluster.v1.CommitManifestRequ
  * Use `create(CommitManifestRequestSchema)` to create a new message.
  */
 export const CommitManifestRequestSchema: GenMessage<CommitManifestRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 38);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 39);
 
 /**
  * @generated from message tagma.cluster.v1.CommitManifestResponse
@@ -1566,7 +1615,7 @@ export type CommitManifestResponse = Message<"tagma.cluster.v1.CommitManifestRes
  * Use `create(CommitManifestResponseSchema)` to create a new message.
  */
 export const CommitManifestResponseSchema: GenMessage<CommitManifestResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 39);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 40);
 
 /**
  * @generated from message tagma.cluster.v1.JoinRequest
@@ -1635,7 +1684,7 @@ export type JoinRequest = Message<"tagma.cluster.v1.JoinRequest"> & {
  * Use `create(JoinRequestSchema)` to create a new message.
  */
 export const JoinRequestSchema: GenMessage<JoinRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 40);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 41);
 
 /**
  * @generated from message tagma.cluster.v1.JoinResponse
@@ -1676,7 +1725,7 @@ export type JoinResponse = Message<"tagma.cluster.v1.JoinResponse"> & {
  * Use `create(JoinResponseSchema)` to create a new message.
  */
 export const JoinResponseSchema: GenMessage<JoinResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_cluster_v1_cluster_service, 41);
+  messageDesc(file_tagma_cluster_v1_cluster_service, 42);
 
 /**
  * The state of a background job of the leader.
