@@ -104,7 +104,9 @@ fn a_change_of_an_event_is_checked_planned_and_governed() -> Result<()> {
     let store = Store::empty(&[])?;
     let admin = &store.admin;
     apply(&store, &[TABLES, EVENT, READERS].join("---\n"))?;
-    admin.ask(&["load", &store.file("l.csv", ROWS)?, "--table", "lines"])?;
+    // The status `sent` gets its class only in the change below.
+    let rows = store.file("l.csv", ROWS)?;
+    admin.ask(&["load", &rows, "--table", "lines", "--no-duplicate-check"])?;
     let orders = "SELECT net_amount AS n FROM purchase_occurrences ORDER BY ts";
     assert_eq!(
         admin.ask(&["sql", orders])?["rows"],
