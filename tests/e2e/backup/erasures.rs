@@ -23,6 +23,9 @@ fn load(client: &Client, folder: &Path, name: &str, rows: &str) -> Result<Value>
     let mut arguments = vec!["load", &path, "--table", "orders"];
     if name == "first" {
         arguments.extend(["--create", "--id", "email", "--time", "paid_at"]);
+    } else {
+        // A dump is loaded again under another name.
+        arguments.push("--append");
     }
     client.load_even_if_rejected(&arguments)
 }

@@ -44,7 +44,10 @@ fn order(shop: &Shop, orders: &[(std::ops::Range<u32>, &str, u32)]) -> Result<()
             writeln!(rows, "M{n},{n},b,{day},{state},100,{returned}")?;
         }
     }
-    shop.load("lines", &rows).map(drop)
+    // One status is in no class.
+    let file = shop.file("rows.csv", &rows)?;
+    shop.run("load --table lines --no-duplicate-check", &[&file])
+        .map(drop)
 }
 
 #[test]
