@@ -23,17 +23,19 @@ pub(super) fn add_note(
 fn expired_before(table: &TableSchema, quality: Option<&LoadQuality>) -> Option<String> {
     let (max_age, time, quality) = (table.max_age?, table.time.as_ref()?, quality?);
     let mut columns = quality.profile.as_ref()?.columns.iter();
-    let earliest = columns
-        .find(|one| one.name == time.as_str())?
-        .min
-        .as_ref()?;
+    let column = columns.find(|one| one.name == time.as_str())?;
     // The log's time stays ahead after a wrong clock is corrected, but the cutoff does not.
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
     let now_us = i64::try_from(now.as_micros()).ok()?;
     let cutoff = print_timestamp(quality.finished_unix_us.min(now_us) - max_age.micros());
     // Printed dates and instants have the order of their values.
     let day = cutoff.split('T').next()?;
-    (earliest.as_str() < day).then(|| day.to_owned())
+    let has_expired = match &column.min {
+        Some(earliest) => earliest.as_str() < day,
+        // The server removes a minimum that has expired.
+        None => column.distinct > 0,
+    };
+    has_expired.then(|| day.to_owned())
 }
 
 /// The note about the rows before `day`.
