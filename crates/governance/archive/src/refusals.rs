@@ -24,10 +24,11 @@ use crate::{
 };
 
 /// The starts of the keys of the records that hold this state.
-const RECORDS: [&str; 10] = [
+const RECORDS: [&str; 11] = [
     "account-opt-outs/",
     "consent-column/",
     "consent-record/",
+    "consent-statements/",
     "consent-unbound/",
     "consent/",
     "privacy/erasure/",

@@ -233,6 +233,8 @@ impl RecordChange {
             Some(("consent-column", _)) => super::BUSINESS_EVENTS_LEVEL,
             // Older versions neither apply these refusals nor remove erased people from them.
             Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
+            // Older versions neither read these nor remove erased people from them.
+            Some(("consent-statements" | "reply", _)) => super::SAFE_DEFAULTS_LEVEL,
             // Older versions would keep these after their table is deleted.
             Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
             // Older versions would not create the outcomes table.
