@@ -86,6 +86,7 @@ async fn list_columns(
             column: column.column.into(),
             state: state.to_owned(),
             medium: column.medium.name().to_owned(),
+            topic: column.topic,
             agrees: column.agrees.into_iter().collect(),
             blank_agrees: column.blank_agrees,
             latest_row: column.latest_row,
@@ -114,6 +115,7 @@ async fn set_column(
         column: name(&given.column)?,
         is_ignored: given.state == "ignored",
         medium,
+        topic: given.topic,
         agrees: given
             .agrees
             .iter()

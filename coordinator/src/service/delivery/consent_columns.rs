@@ -91,6 +91,7 @@ pub(crate) async fn list_consent_columns(
                 column,
                 is_ignored: false,
                 medium: proposal.medium,
+                topic: String::new(),
                 agrees: [].into(),
                 blank_agrees: proposal.is_opt_out,
                 latest_row: false,

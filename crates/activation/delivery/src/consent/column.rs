@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     Message, Value,
-    catalog::{Catalog, Expected, RecordChange},
+    catalog::{Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     message,
     schema::Name,
 };
 
-use super::{Choice, Medium, RECORD_PREFIX};
+use super::{Choice, Medium, RECORD_PREFIX, unbound_columns};
 use crate::{Engine, Error, Host, Result, channel::CONSENT_PREFIX};
 
 const PREFIX: &str = "consent-column/";
@@ -32,6 +32,9 @@ pub struct ConsentColumn {
     pub is_ignored: bool,
     /// What it covers.
     pub medium: Medium,
+    /// The topic that it covers. Empty: all marketing of the medium.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub topic: String,
     /// The values that agree, trimmed and in lower case. All others refuse.
     pub agrees: BTreeSet<String>,
     /// Whether a person without a value may get marketing.
@@ -133,6 +136,24 @@ pub fn may_have_refusals(catalog: &Catalog) -> bool {
 }
 
 impl Engine {
+    /// Invalid while a column that may be consent to `medium` is neither bound nor ignored.
+    #[tagma_macros::boxed]
+    pub async fn check_consent_columns(&self, medium: Medium) -> Result<()> {
+        let undecided = unbound_columns(&self.host.node().catalog())?;
+        let found = undecided.iter().find(|one| one.2.medium.covers(medium));
+        let Some((table, column, _)) = found else {
+            return Ok(());
+        };
+        Err(Error::invalid(message!(
+            "consent_undecided",
+            "marketing is held because `{table}.{column}` may record consent: run `tagma consent \
+             bind {table}.{column} --agrees VALUE`, or `tagma consent unbind {table}.{column} \
+             --ignore` if it does not",
+            table,
+            column
+        )))
+    }
+
     /// Stores a decision about a column. `replaces`: whether it may replace an earlier one.
     #[tagma_macros::boxed]
     pub async fn set_consent_column(&self, column: &ConsentColumn, replaces: bool) -> Result<()> {
@@ -145,6 +166,9 @@ impl Engine {
                 "consent_values",
                 "choose the values that agree to marketing: 1 to 100, each of at most 200 bytes"
             )));
+        }
+        if !column.topic.is_empty() {
+            Error::require_level("topic", SAFE_DEFAULTS_LEVEL, self.host.feature_level())?;
         }
         let key = format!("{PREFIX}{}", column.scope());
         let expected = if replaces {

@@ -209,6 +209,7 @@ mod tests {
             column: name,
             is_ignored: false,
             medium: Medium::All,
+            topic: String::new(),
             agrees: ["yes".to_owned()].into(),
             blank_agrees: false,
             latest_row,

@@ -33,6 +33,7 @@ async fn bind(cluster: &Cluster, agrees: &[&str]) {
         column: Name::new("marketing").unwrap(),
         is_ignored: false,
         medium: Medium::All,
+        topic: String::new(),
         agrees: agrees.iter().map(|value| (*value).to_owned()).collect(),
         blank_agrees: true,
         latest_row: false,

@@ -122,6 +122,7 @@ async fn refuse_contact(cluster: &Cluster, medium: Medium) {
         column: Name::new("marketing").unwrap(),
         is_ignored: false,
         medium,
+        topic: String::new(),
         agrees: ["yes".to_owned()].into(),
         blank_agrees: true,
         latest_row: false,

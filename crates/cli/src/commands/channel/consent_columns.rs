@@ -27,6 +27,9 @@ pub(crate) struct BindArgs {
     #[arg(long = "for", default_value = "all",
         value_parser = ["all", "email", "sms", "call", "wechat", "push"])]
     medium: String,
+    /// Topic that the column covers [default: all marketing of that kind]
+    #[arg(long, value_name = "NAME")]
+    topic: Option<String>,
     /// Let each account's newest row count [default: only a row with a later time or version ends
     /// a refusal]
     #[arg(long)]
@@ -71,6 +74,7 @@ fn to_json(column: &ConsentColumn) -> Value {
         "column": column.column,
         "state": column.state,
         "medium": column.medium,
+        "topic": column.topic,
         "agrees": column.agrees,
         "blank": blank_text(column),
         "latest_row": column.latest_row,
@@ -113,6 +117,7 @@ pub(super) async fn bind(
     let column = ConsentColumn {
         state: "bound".to_owned(),
         medium: args.medium.clone(),
+        topic: args.topic.clone().unwrap_or_default(),
         agrees: args.agrees.clone(),
         blank_agrees: args.blank == "agrees",
         latest_row: args.latest_row,
