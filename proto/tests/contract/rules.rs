@@ -49,6 +49,7 @@ fn only_logins_callbacks_and_links_need_no_credentials() {
         "SidebarService/GetSidebar",
         "SidebarService/LoginWithWecom",
         "CallbackService/Receive",
+        "CallbackService/GetUnsubscription",
         "CallbackService/Unsubscribe",
         "LinkService/ResolveLink",
         "LinkService/RecordClick",

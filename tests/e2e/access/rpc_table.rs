@@ -30,7 +30,7 @@ Backup | backup manage_policy | | AcceptRestoreRisk PromoteCluster
 BusinessEvent | browse | ListBusinessEvents ProposeConversions ReviewLoad |
 BusinessEvent | browse count | PreviewBusinessEvent ProposeBusinessEvent |
 BusinessEvent | define | | DeleteBusinessEvent DeleteMetric
-Callback | | | Receive Unsubscribe
+Callback | | | Receive GetUnsubscription Unsubscribe
 Campaign | deliver | ListCampaigns GetCampaign | SaveCampaign ControlCampaign DeleteCampaign
 Campaign | deliver lookup | TestCampaign |
 Catalog | browse | ListTables ListIdentifierTypes ListSegments | Apply

@@ -30,8 +30,9 @@ const FLIGHT: [&str; 10] = [
 ];
 
 /// What answers without credentials.
-const OPEN: [&str; 9] = [
+const OPEN: [&str; 10] = [
     "AuthService/Login",
+    "CallbackService/GetUnsubscription",
     "CallbackService/Receive",
     "CallbackService/Unsubscribe",
     "FlightService/Handshake",

@@ -407,7 +407,7 @@ class Client(
         """Starts a send or a sync, which then runs in the cluster.
 
         `keys` are the other keys of a delivery (docs/reference/deliveries.md),
-        such as `content`, `purpose`, `holdout`
+        such as `content`, `purpose`, `topic`, `holdout`
         and `goal`. A call with the `request_id` of an earlier one returns the earlier delivery.
         Warnings of the launch check are issued as `UserWarning`.
         """
@@ -438,12 +438,21 @@ class Client(
             time.sleep(POLL_INTERVAL)
 
     def set_consent(
-        self, channel: str, status: str, addresses: Iterable[str], override_refusals: bool = False
+        self,
+        channel: str,
+        status: str,
+        addresses: Iterable[str],
+        override_refusals: bool = False,
+        *,
+        reason: str = "",
+        topic: str = "",
     ) -> channels.SetConsentResponse:
         """Records `opted_in` or `opted_out` for addresses; counts `recorded` and `unusable`.
 
+        It covers the channel's medium on every channel, or only `topic` on that medium.
         Several opt-ins are a list, which skips the addresses that have opted out, and counts them
-        as `skipped`, unless `override_refusals`.
+        as `skipped`, unless `override_refusals`, which needs a `reason` and `manage_policy`.
+        `unusable_positions` has the indices of the addresses that the channel cannot use.
         """
         pending = [addresses] if isinstance(addresses, str) else list(addresses)
         total = channels.SetConsentResponse()
@@ -455,11 +464,14 @@ class Client(
                 addresses=part,
                 source="import" if len(pending) > 1 else "api",
                 override_refusals=override_refusals,
+                reason=reason,
+                topic=topic,
             )
             counts = self.call(ChannelServiceStub, "SetConsent", request)
             total.recorded += counts.recorded
             total.unusable += counts.unusable
             total.skipped += counts.skipped
+            total.unusable_positions.extend(start + at for at in counts.unusable_positions)
         return total
 
     def consent(self, channel: str, address: str) -> str:

@@ -33,6 +33,14 @@ pub(super) async fn receive(
     })
 }
 
+pub(super) async fn get_unsubscription(
+    context: &Context,
+    _request: pb::GetUnsubscriptionRequest,
+) -> Result<pb::GetUnsubscriptionResponse> {
+    LeaderEngine::get(context).await.map_err(for_public)?;
+    Ok(pb::GetUnsubscriptionResponse::default())
+}
+
 pub(super) async fn unsubscribe(
     context: &Context,
     request: pb::UnsubscribeRequest,

@@ -102,5 +102,6 @@ served_by_leader! { TaskService;
 
 served_by_leader! { CallbackService;
     receive(pb::ReceiveRequest) => callbacks::receive;
+    get_unsubscription(pb::GetUnsubscriptionRequest) => callbacks::get_unsubscription;
     unsubscribe(pb::UnsubscribeRequest) => callbacks::unsubscribe;
 }

@@ -34,6 +34,7 @@ mod server;
 mod settings;
 mod sign_in;
 mod site;
+mod unsubscribe;
 
 pub use tagma_auth::{OidcClient, OidcClientSettings};
 

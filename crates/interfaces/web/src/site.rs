@@ -17,6 +17,7 @@ use crate::{
     response::{self, Response},
     settings::Settings,
     sign_in::{Browser, Cookies},
+    unsubscribe,
 };
 
 /// Everything that the HTTP port serves.
@@ -57,12 +58,11 @@ impl Site {
         }
         // So can the unsubscribe page. Its token is the only authentication.
         if let Some(token) = head.uri.path().strip_prefix("/unsubscribe/") {
+            let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
             if is_get {
-                return Ok(callbacks::confirmation_page());
+                return Ok(unsubscribe::ask(&backend, token).await);
             } else if head.method == Method::POST {
-                let backend = Backend::new(self.routes.clone(), &head.headers, peer)?;
-                let all_channels = head.uri.query() == Some("all");
-                return Ok(callbacks::unsubscribe(&backend, token, all_channels).await);
+                return Ok(unsubscribe::confirm(&backend, token, head.uri.query()).await);
             }
         }
         let host = check_host(&head.headers, &self.settings)?;

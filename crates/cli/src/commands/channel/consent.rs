@@ -4,26 +4,27 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tagma_client::{Connection, Failure, Progress, thousands};
 use tagma_core::schema::Name;
 use tagma_load::{IdColumn, IdentifierFile, parse_column};
-use tagma_proto::pb::delivery::v1::{
-    ConsentStatement, GetConsentRequest, ListPersonConsentRequest, SetConsentRequest,
-};
+use tagma_proto::pb::delivery::v1::SetConsentRequest;
 
-use super::consent_columns::{self, BindArgs, UnbindArgs};
+use super::{
+    consent_columns::{self, BindArgs, UnbindArgs},
+    consent_show::{self, ShowArgs},
+};
 use crate::{
     args::{parse_person, resolve_person},
     commands::load::files::{FileFormat, TextArgs},
     console::Console,
-    output::{Grid, Instant, quantity},
+    output::quantity,
 };
 
 /// The most addresses that `SetConsent` accepts.
 const ADDRESSES_PER_CALL: usize = 100_000;
 
-/// Enforce consent columns, and record the opt-ins and opt-outs of a channel's addresses
+/// Enforce consent columns, and record opt-ins and opt-outs
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConsentVerb {
     Set(SetArgs),
@@ -40,6 +41,8 @@ pub(crate) enum ConsentVerb {
 ///
 ///     tagma consent set sms opted_out 13800138000 13800138001
 ///     tagma consent set mail opted_in --person member_no:10042
+///
+/// It covers every channel of the same medium, including those that are added later.
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
 pub(crate) struct SetArgs {
@@ -68,9 +71,12 @@ pub(crate) struct LoadArgs {
     /// Column that holds the addresses
     #[arg(long, value_name = "COLUMN", value_parser = parse_column)]
     column: Name,
-    /// Also opt in the addresses that have opted out
-    #[arg(long)]
+    /// Also opt in the addresses that have opted out; needs the manage_policy permission
+    #[arg(long, requires = "reason")]
     override_refusals: bool,
+    /// Why the refusals no longer apply, for their history
+    #[arg(long, value_name = "TEXT", requires = "override_refusals")]
+    reason: Option<String>,
     /// File format [default: detected from name and content]
     #[arg(long)]
     format: Option<FileFormat>,
@@ -114,20 +120,6 @@ pub(crate) struct LiftArgs {
     reason: Option<String>,
 }
 
-/// Print the consent of an address or a person (opted_in, opted_out or none), and its history
-#[derive(Debug, clap::Args)]
-pub(crate) struct ShowArgs {
-    /// Channel name [default: all channels and bound columns]
-    #[arg(required_unless_present = "person")]
-    channel: Option<String>,
-    /// Address, such as a phone number
-    #[arg(required_unless_present = "person", conflicts_with = "person")]
-    address: Option<String>,
-    /// Person whose address is meant: TYPE:VALUE or oneid:N
-    #[arg(long, value_name = "P", value_parser = parse_person)]
-    person: Option<String>,
-}
-
 #[derive(Debug, clap::Args)]
 struct ConsentArgs {
     /// Channel name
@@ -135,6 +127,9 @@ struct ConsentArgs {
     /// Consent to record
     #[arg(value_parser = ["opted_in", "opted_out"])]
     status: String,
+    /// Topic that it is limited to [default: all topics]
+    #[arg(long, value_name = "TEXT")]
+    topic: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -169,6 +164,7 @@ pub(crate) async fn run(
             let request = SetConsentRequest {
                 source: "import".to_owned(),
                 override_refusals: args.override_refusals,
+                reason: args.reason.clone().unwrap_or_default(),
                 ..SetConsentRequest::default()
             };
             record(&args.consent, &addresses, request, connection, console).await
@@ -176,7 +172,7 @@ pub(crate) async fn run(
         ConsentVerb::Columns => consent_columns::list(connection, console).await,
         ConsentVerb::Bind(args) => consent_columns::bind(args, connection, console).await,
         ConsentVerb::Unbind(args) => consent_columns::unbind(args, connection, console).await,
-        ConsentVerb::Show(args) => show(args, connection, console).await,
+        ConsentVerb::Show(args) => consent_show::show(args, connection, console).await,
         ConsentVerb::Lift(args) => lift(args, connection, console).await,
     }
 }
@@ -276,6 +272,7 @@ async fn record(
         let request = SetConsentRequest {
             channel: consent.channel.clone(),
             status: consent.status.clone(),
+            topic: consent.topic.clone().unwrap_or_default(),
             addresses: chunk.to_vec(),
             oneids: std::mem::take(&mut request.oneids),
             ..request.clone()
@@ -301,7 +298,7 @@ async fn record(
     ));
     if answer.skipped > 0 {
         console.note(&format!(
-            "skipped {} opted out; --override-refusals opts them in too",
+            "skipped {} opted out; --override-refusals --reason TEXT opts them in too",
             quantity(answer.skipped, "address that has", "addresses that have")
         ));
     }
@@ -340,163 +337,4 @@ pub(crate) async fn read_column(
     }
     let batches = found.identifiers.into_iter();
     Ok(batches.flat_map(|batch| batch.values).collect())
-}
-
-async fn show(
-    args: &ShowArgs,
-    connection: &Connection,
-    console: &mut Console,
-) -> Result<(), Failure> {
-    let oneid = match &args.person {
-        Some(person) => resolve_person(person, connection).await?,
-        None => 0,
-    };
-    let Some(channel) = &args.channel else {
-        return show_person(oneid, connection, console).await;
-    };
-    let request = GetConsentRequest {
-        channel: channel.clone(),
-        address: args.address.clone().unwrap_or_default(),
-        oneid,
-    };
-    let response = connection.get_consent(request).await?;
-    let mut json = json!({"channel": args.channel, "status": response.status});
-    if let Some(Instant(time)) = response.suppressed_unix_us.map(Instant::new) {
-        console.note(&format!(
-            "suppressed after a {} at {time}: `tagma consent lift` ends that",
-            response.suppression
-        ));
-        json["suppression"] = response.suppression.into();
-        json["suppressed_at"] = time.into();
-    }
-    if !response.history.is_empty() {
-        json["history"] = response.history.iter().map(statement_json).collect();
-    }
-    if console.json(&json)? {
-        return Ok(());
-    }
-    // Scripts read the one word on standard output.
-    for statement in &response.history {
-        let cells = statement_cells(statement);
-        console.note(cells.join("  ").trim_end());
-    }
-    if oneid != 0 {
-        // The status covers only the channel. The caller may lack the permissions for the rest.
-        let request = ListPersonConsentRequest { oneid };
-        let found = connection.list_person_consent(request).await;
-        let columns = found.into_iter().flat_map(|one| one.marketing);
-        for one in columns.filter(|one| one.status == "opted_out") {
-            let medium = medium_text(&one.medium);
-            console.note(&format!("refuses marketing ({medium}) in a consent column"));
-        }
-    }
-    console.line(&response.status)
-}
-
-async fn show_person(
-    oneid: i64,
-    connection: &Connection,
-    console: &mut Console,
-) -> Result<(), Failure> {
-    let request = ListPersonConsentRequest { oneid };
-    let found = connection.list_person_consent(request).await?;
-    let marketing = found.marketing.iter();
-    let marketing = marketing.map(|one| json!({"medium": one.medium, "status": one.status}));
-    let channels = found.channels.iter();
-    let channels = channels.map(|one| json!({"channel": one.channel, "status": one.status}));
-    let json = json!({
-        "marketing": Vec::from_iter(marketing),
-        "channels": Vec::from_iter(channels),
-        "history": Vec::from_iter(found.history.iter().map(statement_json)),
-    });
-    if console.json(&json)? {
-        return Ok(());
-    }
-    for one in &found.marketing {
-        let medium = medium_text(&one.medium);
-        console.line(&format!("marketing ({medium}): {}", one.status))?;
-    }
-    for one in &found.channels {
-        console.line(&format!("channel {}: {}", one.channel, one.status))?;
-    }
-    if found.history.is_empty() {
-        console.note("no refusal has ever been recorded");
-        return Ok(());
-    }
-    let mut grid = Grid::new(&[
-        "recorded", "choice", "source", "in", "covers", "account", "note",
-    ]);
-    for statement in &found.history {
-        grid.row(statement_cells(statement));
-    }
-    console.grid(&grid)
-}
-
-fn medium_text(medium: &str) -> &str {
-    if medium == "all" { "all media" } else { medium }
-}
-
-fn statement_cells(one: &ConsentStatement) -> [String; 7] {
-    let by = format!("by {}", one.author);
-    let lacks_origin = one.recorded_unix_us.is_none() && one.source == "unknown";
-    let notes = [
-        (one.refuses, "in effect"),
-        (lacks_origin, "its time and source were not recorded"),
-        (one.undone, "its load was undone"),
-        (one.unordered, "not known to be later than the refusal"),
-        (!one.author.is_empty(), by.as_str()),
-        (!one.reason.is_empty(), one.reason.as_str()),
-    ];
-    let notes = notes.into_iter().filter(|note| note.0).map(|note| note.1);
-    let recorded = one.recorded_unix_us.map(|time| Instant::new(time).0);
-    [
-        recorded.unwrap_or_else(|| "unknown".to_owned()),
-        one.choice.clone(),
-        one.source.clone(),
-        format!("{}{}", one.channel, one.column),
-        format!("{} ({})", one.purpose, medium_text(&one.medium)),
-        one.account.chars().take(8).collect(),
-        Vec::from_iter(notes).join("; "),
-    ]
-}
-
-fn statement_json(one: &ConsentStatement) -> Value {
-    let time = |micros: Option<i64>| micros.map(|micros| Instant::new(micros).0);
-    json!({
-        "recorded_at": time(one.recorded_unix_us),
-        "stated_at": time(one.stated_unix_us),
-        "choice": one.choice,
-        "refuses": one.refuses,
-        "source": one.source,
-        "medium": one.medium,
-        "purpose": one.purpose,
-        "channel": one.channel,
-        "column": one.column,
-        "account": one.account,
-        "author": one.author,
-        "reason": one.reason,
-        "undone": one.undone,
-        "unordered": one.unordered,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_statement_without_time_and_source_has_a_note() {
-        let mut statement = ConsentStatement {
-            choice: "agreed".to_owned(),
-            source: "unknown".to_owned(),
-            ..ConsentStatement::default()
-        };
-        let [.., note] = statement_cells(&statement);
-        assert_eq!(note, "its time and source were not recorded");
-
-        statement.source = "staff".to_owned();
-        statement.recorded_unix_us = Some(1);
-        let [.., note] = statement_cells(&statement);
-        assert_eq!(note, "");
-    }
 }

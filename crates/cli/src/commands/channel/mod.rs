@@ -2,6 +2,7 @@
 
 mod consent;
 mod consent_columns;
+mod consent_show;
 mod contacts;
 mod inbox;
 mod list;

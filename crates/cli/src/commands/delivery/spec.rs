@@ -44,6 +44,10 @@ pub(super) struct SpecArgs {
     /// permission [default: as marketing]
     #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
     purpose: Option<String>,
+    /// Topic, such as offers, which a customer can leave without leaving the others [default: none,
+    /// so people who have left any topic are omitted]
+    #[arg(long, value_name = "TEXT")]
+    topic: Option<String>,
     /// For a send: short for --purpose service, as for a reminder
     #[arg(long)]
     service: bool,
@@ -78,6 +82,7 @@ impl SpecArgs {
             ("channel", &self.channel),
             ("title", &self.title),
             ("purpose", &self.purpose),
+            ("topic", &self.topic),
             ("layer", &self.layer),
             ("send_at", &self.send_at),
             ("expires", &self.expires),
