@@ -44,7 +44,9 @@ async fn check(
             let spec = CampaignSpec::parse_stored(&campaign.json)?;
             check_launch(context, Launch::Campaign(&spec)).await?
         }
-        None => return Err(Error::new(ErrorKind::Invalid, "`subject` is required")),
+        Some(Subject::ControlGroupPercent(_)) | None => {
+            return Err(Error::new(ErrorKind::Invalid, "`subject` is required"));
+        }
     };
     let checks = checklist.topics.into_iter().map(|(topic, found)| {
         let (warnings, warning_details) = tagma_proto::messages_to_wire(&found);
@@ -52,11 +54,13 @@ async fn check(
             topic: topic.to_owned(),
             warnings,
             warning_details,
+            unset: false,
         }
     });
     Ok(pb::CheckLaunchResponse {
         checks: checks.collect(),
         strict: checklist.is_strict,
+        ..pb::CheckLaunchResponse::default()
     })
 }
 

@@ -87,18 +87,17 @@ impl Engine {
         Ok(self.control_group()?.filter(|_| is_marketing))
     }
 
-    /// The group for whom a step assigns no task and sets no tag. A step without a purpose is
-    /// marketing, unless the campaign looks after people: it has an alert or another purpose.
+    /// The group for whom a step assigns no task and sets no tag. Setting a tag is marketing,
+    /// unless the campaign looks after people: it has an alert or another purpose.
     pub fn control_group_for_step(
         &self,
         spec: &CampaignSpec,
         step: &Step,
     ) -> Result<Option<ControlGroup>> {
         let has_alert = spec.steps.iter().any(|one| one.alert.is_some());
-        let is_marketing = match step.task.as_ref().map(|task| task.purpose) {
-            Some(Some(purpose)) => purpose.is_marketing(),
-            None if step.set_tag.is_none() => false,
-            _ => !has_alert && !spec.has_service_messages(),
+        let is_marketing = match &step.task {
+            Some(task) => spec.task_purpose(task).is_marketing(),
+            None => step.set_tag.is_some() && !has_alert && !spec.has_service_messages(),
         };
         if !is_marketing {
             return Ok(None);

@@ -30,6 +30,7 @@ impl LaunchArgs {
     ) -> Result<bool, Failure> {
         let request = CheckLaunchRequest {
             subject: Some(subject),
+            with_actions: false,
         };
         let checked = match connection.check_launch(request).await {
             Ok(checked) => checked,

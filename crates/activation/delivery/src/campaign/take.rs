@@ -8,7 +8,7 @@ use tagma_core::{
 };
 
 use super::{
-    CampaignSpec, SetTag, Step, WaitFor, WaitUntil,
+    CampaignSpec, SetTag, Step, TaskSpec, WaitFor, WaitUntil,
     batches::{Batches, Silence},
     dates::{due_time, end_of_wait},
     events,
@@ -54,6 +54,22 @@ impl Step {
 }
 
 impl CampaignSpec {
+    /// The purpose of a task: marketing, unless it states another. It is internal work instead if
+    /// the campaign alerts staff and markets nothing. Such a task is assigned for everyone, but
+    /// does not reveal the number of a person who refuses marketing.
+    pub fn task_purpose(&self, task: &TaskSpec) -> DeliveryPurpose {
+        let sends = self.steps.iter().filter(|step| step.send.is_some());
+        let mut messages = sends.flat_map(Step::messages);
+        let markets = messages.any(|one| !one.service && one.purpose.is_none())
+            || self.purposes().any(DeliveryPurpose::is_marketing);
+        let has_alert = self.steps.iter().any(|step| step.alert.is_some());
+        task.purpose.unwrap_or(if has_alert && !markets {
+            DeliveryPurpose::Operations
+        } else {
+            DeliveryPurpose::Marketing
+        })
+    }
+
     /// The change that a step makes at `time`. Everything that the campaign reads can decide who
     /// gets the value.
     pub(super) fn tag_change(&self, step: &SetTag, time: i64) -> TagChange {
@@ -411,7 +427,7 @@ impl<'a> Walk<'a> {
 
 impl Engine {
     /// The people for whom a step assigns no task and sets no tag, each with the reason.
-    pub(super) async fn omitted_at_step(
+    pub(crate) async fn omitted_at_step(
         &self,
         spec: &CampaignSpec,
         step: &Step,
@@ -422,7 +438,8 @@ impl Engine {
             let members = people.iter().filter(|one| group.contains(**one));
             omitted.extend(members.map(|one| (*one, reason::CONTROL_GROUP)));
         }
-        if step.task.as_ref().and_then(|task| task.purpose) == Some(DeliveryPurpose::Marketing) {
+        let task = step.task.as_ref();
+        if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
             let refusing = self.refusing(Medium::Call, people).await?;
             omitted.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
         }

@@ -46,7 +46,10 @@ pub struct ExportDefinition {
     pub aliases: bool,
     /// Whether people who refuse sharing are omitted.
     pub third_party: bool,
-    /// What the files are for. `None`: not stated, so that no refusal of contact applies.
+    /// Whether the files stay inside the business, so that marketing may include those people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub internal: bool,
+    /// What the files are for. `None`: marketing if they have contact details.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<DeliveryPurpose>,
     /// The number of complete snapshots that are retained.
@@ -116,6 +119,11 @@ pub(super) fn export(fields: &mut Fields<'_>) -> Option<ExportDefinition> {
     let (tags, segments) = (selection(fields, "tags"), selection(fields, "segments"));
     let identifiers = names(fields, "identifiers");
     let (aliases, third_party) = (flag(fields, "aliases"), flag(fields, "third_party"));
+    let internal = flag(fields, "internal");
+    if internal && third_party {
+        let problem = "an export cannot be both `internal` and for a `third_party`";
+        fields.fault(fields.first_line(), problem, "remove one of the two keys");
+    }
     let purposes = DeliveryPurpose::ALL.map(|one| (one.name(), one));
     let purpose = fields.choice("purpose", &purposes);
     let keep = fields.count("keep", 1, KEEP_MAX).unwrap_or(KEEP_DEFAULT);
@@ -133,6 +141,7 @@ pub(super) fn export(fields: &mut Fields<'_>) -> Option<ExportDefinition> {
         identifiers,
         aliases,
         third_party,
+        internal,
         purpose,
         keep,
         max_age: max_age?,
@@ -262,7 +271,7 @@ impl ExportDestination {
 
 impl ExportDefinition {
     /// The keys of its document, beginning with the name.
-    fn keys(&self) -> [(&'static str, Option<Node>); 12] {
+    fn keys(&self) -> [(&'static str, Option<Node>); 13] {
         let Self {
             name,
             schedule,
@@ -273,6 +282,7 @@ impl ExportDefinition {
             identifiers,
             aliases,
             third_party,
+            internal,
             purpose,
             keep,
             max_age,
@@ -288,6 +298,7 @@ impl ExportDefinition {
             // Always written, so that the document has contents even if all its lists are empty.
             ("aliases", Some(Node::Flag(*aliases))),
             ("third_party", if_set(*third_party)),
+            ("internal", if_set(*internal)),
             ("purpose", text(purpose.map(DeliveryPurpose::name))),
             ("keep", Some(Node::Number(*keep))),
             ("max_age", Some(Node::Text(max_age.to_string()))),

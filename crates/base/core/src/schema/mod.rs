@@ -48,7 +48,7 @@ pub use self::name::{InvalidName, Name};
 pub use self::next_file::{NextFile, ROW_KEY_COLUMN, similar_tables};
 pub use self::outcome_filter::OutcomeFilter;
 pub use self::pattern::ValuePattern;
-pub use self::personal_data::{looks_like_free_text, looks_sensitive};
+pub use self::personal_data::{looks_like_contact, looks_like_free_text, looks_sensitive};
 pub use self::related::{ARRIVAL, Guests, PARENT_TIME, Parent, ParentLink};
 pub use self::table::{
     CLEAR_COLUMN, Column, ColumnType, DELETED_COLUMN, DateOrder, DecimalMark, HIDDEN_COLUMNS,

@@ -7,10 +7,10 @@ const SENSITIVE_WORDS: &str = "身份证 证件号 护照 银行卡 住址 病�
     national_id passport ssn iban bank_account salary income diagnosis diagnoses allergy allergies \
     address_line";
 
-/// Words that do so only at the end: `phone_model` and `email_consent` hold no contact details.
-const SENSITIVE_ENDINGS: &str = "地址 电话 电话号码 手机 手机号 手机号码 联系方式 邮箱 微信号 收入 \
-    address street phone telephone tel mobile phone_no phone_number phonenumber mobile_no \
-    mobile_number email e_mail";
+/// Endings of columns with contact details. `phone_model` and `email_consent` hold none.
+const CONTACT_ENDINGS: &str = "地址 住址 电话 电话号码 手机 手机号 手机号码 联系方式 邮箱 微信号 \
+    address address_line street phone telephone tel mobile phone_no phone_number phonenumber \
+    mobile_no mobile_number email e_mail";
 
 /// Endings of columns with a person's name, or with what a person has written.
 const FREE_TEXT_ENDINGS: &str = "姓名 名字 昵称 用户名 会员名 客户名称 会员名称 收货人 收件人 联系人 \
@@ -77,13 +77,22 @@ fn is_phone(value: &str) -> bool {
 /// `example` is one of its values, or empty.
 pub fn looks_sensitive(name: &str, example: &str) -> bool {
     let is_personal = has_word(name, SENSITIVE_WORDS, |name, word| name.contains(word))
-        || has_ending(name, SENSITIVE_ENDINGS)
+        || has_ending(name, CONTACT_ENDINGS)
+        || has_ending(name, "收入")
         || is_email(example)
         || (is_phone(example) && !has_ending(name, SERIAL_ENDINGS));
-    is_personal
-        && !has_word(name, BUSINESS_BEGINNINGS, |name, word| {
-            name.starts_with(word)
-        })
+    is_personal && !is_of_business(name)
+}
+
+/// Whether a name suggests people's phone numbers, or their postal or e-mail addresses.
+pub fn looks_like_contact(name: &str) -> bool {
+    has_ending(name, CONTACT_ENDINGS) && !is_of_business(name)
+}
+
+fn is_of_business(name: &str) -> bool {
+    has_word(name, BUSINESS_BEGINNINGS, |name, word| {
+        name.starts_with(word)
+    })
 }
 
 /// Whether a text column's name suggests people's names, or text that a person has written.

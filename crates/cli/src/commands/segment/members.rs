@@ -116,6 +116,7 @@ pub(crate) async fn run(
             audience: args.expr.clone(),
             purpose: request.purpose.clone(),
             third_party: request.third_party,
+            ..PlannedExport::default()
         });
         args.launch.confirm(subject, connection, console).await?;
     }
