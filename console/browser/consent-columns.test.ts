@@ -59,6 +59,7 @@ test.each(languages)("a list keeps an opt-out, which a reason lifts (%s)", async
   await page.getByText(t("skipped", { count: 1 })).waitFor();
   expect((await channels.getConsent(person)).status).toBe("opted_out");
   await button(t("override")).click();
+  await page.getByLabel(t("override.reason")).fill("signed the form again");
   await dialog(t("override"))
     .getByRole("button", { name: t("override") })
     .click();

@@ -17,7 +17,7 @@ import { useRef, useState } from "react";
 import { call, useRpc, write } from "@/api";
 import { type Channel, ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { useSession } from "@/api/session";
-import { LiftButton } from "@/features/consent-record/LiftButton";
+import { LiftButton, REASON_LENGTH_MAX } from "@/features/consent-record/LiftButton";
 import { useT as useRecordT } from "@/features/consent-record/texts";
 import { Problem } from "@/features/deliveries/Badges";
 import { useChannels, useKinds } from "@/features/deliveries/queries";
@@ -38,12 +38,16 @@ const ADDRESSES_PER_CALL = 20_000;
 
 type Status = (typeof STATUSES)[number];
 
+function needsOptIn(channel: Channel) {
+  const document: ChannelDocument = JSON.parse(channel.json);
+  return document.require_opt_in;
+}
+
 function ConsentBadge({ status, channel }: { status: string; channel: Channel }) {
   const t = useT();
-  const document: ChannelDocument = JSON.parse(channel.json);
   if (status === "opted_in") return <Badge color="green">{t("consent.opted_in")}</Badge>;
   if (status === "opted_out") return <Badge color="red">{t("consent.opted_out")}</Badge>;
-  return document.require_opt_in ? (
+  return needsOptIn(channel) ? (
     <Badge color="yellow">{t("consent.needed")}</Badge>
   ) : (
     <Badge color="gray">{t("consent.none")}</Badge>
@@ -147,6 +151,7 @@ interface ConsentList {
   source: "staff" | "import";
   addresses: string[];
   overrideRefusals?: boolean;
+  reason?: string;
 }
 
 type RecordedList = Awaited<ReturnType<typeof recordList>>;
@@ -170,26 +175,46 @@ interface SkippedProps {
 
 function SkippedRefusals({ result, onOverridden }: SkippedProps) {
   const t = useRecordT();
-  const [asked, setAsked] = useState(false);
+  const { can } = useSession();
+  const [reason, setReason] = useState<string>();
   const skipped = t("skipped", { count: result.skipped });
+  async function override() {
+    const list = { ...result.list, overrideRefusals: true, reason: reason?.trim() };
+    onOverridden(await recordList(list));
+  }
   return (
     <Group gap="xs" justify="space-between">
       <Text role="status">{skipped}</Text>
-      <Button variant="default" onClick={() => setAsked(true)}>
-        {t("override")}
-      </Button>
-      <ConfirmDialog
-        opened={asked}
-        danger
-        title={t("override")}
-        confirmLabel={t("override")}
-        onClose={() => setAsked(false)}
-        onConfirm={async () =>
-          onOverridden(await recordList({ ...result.list, overrideRefusals: true }))
-        }
-      >
-        {skipped} {t("override.ask")}
-      </ConfirmDialog>
+      {can("manage_policy") && (
+        <Button variant="default" onClick={() => setReason("")}>
+          {t("override")}
+        </Button>
+      )}
+      {reason !== undefined && (
+        <ConfirmDialog
+          opened
+          danger
+          title={t("override")}
+          confirmLabel={t("override")}
+          disabled={!reason.trim()}
+          input={reason}
+          onClose={() => setReason(undefined)}
+          onConfirm={override}
+        >
+          <Stack gap="xs">
+            <Text>
+              {skipped} {t("override.ask")}
+            </Text>
+            <TextInput
+              data-autofocus
+              label={t("override.reason")}
+              maxLength={REASON_LENGTH_MAX}
+              value={reason}
+              onChange={({ target }) => setReason(target.value)}
+            />
+          </Stack>
+        </ConfirmDialog>
+      )}
     </Group>
   );
 }
@@ -299,10 +324,13 @@ function PersonStatus({ channel, oneid }: { channel: Channel; oneid: bigint }) {
       {({ status, suppression }) => (
         <Group gap="xs" wrap="nowrap">
           <Group flex={1}>
-            <ConsentBadge status={status} channel={channel} />
+            {/* Only what stops this channel: the state of its medium is in the summary. */}
+            {(status === "opted_out" || (status === "none" && needsOptIn(channel))) && (
+              <ConsentBadge status={status} channel={channel} />
+            )}
             <Suppression cause={suppression} request={{ channel: channel.name, oneids: [oneid] }} />
           </Group>
-          {STATUSES.filter((each) => each !== status).map((each) => (
+          {STATUSES.map((each) => (
             <Button key={each} variant="subtle" size="compact-sm" onClick={() => setAsked(each)}>
               {t(`record.${each}`)}
             </Button>

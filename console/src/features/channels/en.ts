@@ -113,7 +113,7 @@ export const en = {
   status: "Status",
   consent: "Consent",
   "consent.title": "Consent on {{title}}",
-  "consent.note": "Consent belongs to this person’s current addresses on each channel.",
+  "consent.note": "What you record for a channel covers every channel of its medium, such as SMS.",
   "consent.opted_in": "Opted in",
   "consent.opted_out": "Opted out",
   "consent.none": "Nothing recorded",
@@ -142,5 +142,5 @@ export const en = {
   "ask.opted_in":
     "An opt-in replaces an earlier opt-out. Record it only with the person’s agreement.",
   "ask.opted_out":
-    "This channel will send them no more marketing, including messages that are still waiting.",
+    "No channel of this medium will send them more marketing, including messages that are still waiting.",
 };

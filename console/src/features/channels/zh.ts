@@ -111,7 +111,7 @@ export const zh: Translation<typeof en> = {
   status: "状态",
   consent: "授权与退订",
   "consent.title": "授权与退订 · {{title}}",
-  "consent.note": "授权与退订按该客户在各渠道的当前联系方式记录。",
+  "consent.note": "在一个渠道上登记的授权或退订，对同一触达方式（如短信）的所有渠道生效。",
   "consent.opted_in": "已授权",
   "consent.opted_out": "已退订",
   "consent.none": "未登记",
@@ -133,5 +133,5 @@ export const zh: Translation<typeof en> = {
   "record.opted_in": "登记授权",
   "record.opted_out": "登记退订",
   "ask.opted_in": "授权会覆盖此前的退订，请确认已征得客户同意。",
-  "ask.opted_out": "该渠道将不再向其发送营销信息，包括尚未发出的消息。",
+  "ask.opted_out": "同一触达方式的所有渠道将不再向其发送营销信息，包括尚未发出的消息。",
 };

@@ -56,8 +56,10 @@ function Statements({ oneid, consent }: { oneid: bigint; consent: ListPersonCons
   const names = useStatementNames(history, channels);
   const stated = ({ statedUnixUs }: ConsentStatement) =>
     statedUnixUs !== undefined && t("time.stated", { time: f.time(statedUnixUs) });
-  const purpose = ({ choice, purpose }: ConsentStatement) =>
-    choice === "refused" ? t(purpose === "all" ? "purpose.all" : "purpose.marketing") : "–";
+  const purpose = ({ choice, purpose, topic }: ConsentStatement) => {
+    if (topic) return t("purpose.topic", { topic });
+    return choice === "refused" ? t(purpose === "all" ? "purpose.all" : "purpose.marketing") : "–";
+  };
   const columns: Column<ConsentStatement>[] = [
     { key: "choice", header: t("choice"), cell: (one) => <Choice statement={one} /> },
     {

@@ -14,7 +14,7 @@ import { liftedOn, sourceKey } from "./statements";
 import { useT } from "./texts";
 
 /** The server allows 500 bytes, and a Chinese character has three. */
-const REASON_LENGTH_MAX = 160;
+export const REASON_LENGTH_MAX = 160;
 
 interface Props {
   /** An empty `channel` means the bound columns. */

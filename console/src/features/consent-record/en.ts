@@ -1,7 +1,7 @@
 // English texts of the record of consent.
 export const en = {
   title: "Consent history",
-  note: "A refusal holds until the same account or address agrees later, or it is lifted as a mistake.",
+  note: "A refusal holds until the customer agrees later, or it is lifted as a mistake.",
   empty: "No refusal has been recorded",
   unordered:
     "An agreement is not known to be later than the refusal, so the refusal holds. To end it, load an agreement with a later time.",
@@ -28,8 +28,9 @@ export const en = {
   "time.stated": "In the data: {{time}}",
   medium: "Medium",
   "medium.all": "All",
-  purpose: "Blocks",
+  purpose: "Covers",
   "purpose.marketing": "Marketing",
+  "purpose.topic": "The topic “{{topic}}”",
   "purpose.all": "Marketing and service messages",
   account: "Account or address",
   "account.column": "Account {{number}}",
@@ -49,6 +50,7 @@ export const en = {
   skipped_one: "{{count}} address was skipped, because it had opted out.",
   skipped_other: "{{count}} addresses were skipped, because they had opted out.",
   override: "Override the opt-outs",
+  "override.reason": "How have they agreed since?",
   "override.ask":
     "They will get marketing again, even if they unsubscribed themselves. Continue only if each of them has agreed since opting out.",
 };

@@ -1,5 +1,8 @@
 // How the statements of the record of consent are named, and which of them one lift covers.
-import type { ConsentStatement } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
+import type {
+  ConsentStatement,
+  MarketingConsent,
+} from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 
 const CHOICES = ["refused", "agreed", "lifted"] as const;
 const SOURCES = ["column", "link", "reply", "complaint", "staff", "api", "import"] as const;
@@ -14,6 +17,20 @@ export const sourceKey = ({ source }: ConsentStatement) =>
 
 export const isLiftable = ({ refuses, source }: ConsentStatement) =>
   refuses && !FIRST_HAND.includes(source);
+
+/** The refusals of a topic or of one channel, where the rest of the medium is open. */
+export function narrowerRefusals(
+  marketing: readonly MarketingConsent[],
+  history: readonly ConsentStatement[],
+) {
+  const closed = marketing.filter(({ status }) => status === "opted_out");
+  return history.filter(
+    (one) =>
+      one.refuses &&
+      (one.topic || one.channel) &&
+      !closed.some(({ medium }) => medium === "all" || medium === one.medium),
+  );
+}
 
 /** The refusals that a lift on a channel ends. Without a channel: those of all bound columns. */
 export const liftedOn = (history: readonly ConsentStatement[], channel: string) =>

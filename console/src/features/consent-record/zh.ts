@@ -4,7 +4,7 @@ import type { en } from "./en";
 
 export const zh: Translation<typeof en> = {
   title: "授权记录",
-  note: "拒绝会一直有效，直到同一账户或联系方式此后再次同意，或因误录而被解除。",
+  note: "拒绝会一直有效，直到客户此后再次同意，或因误录而被解除。",
   empty: "没有拒绝记录",
   unordered: "无法确定同意是否晚于拒绝，因此拒绝仍然有效。如需恢复，请导入时间更晚的同意记录。",
   choice: "意愿",
@@ -30,8 +30,9 @@ export const zh: Translation<typeof en> = {
   "time.stated": "数据中的时间：{{time}}",
   medium: "触达方式",
   "medium.all": "全部",
-  purpose: "拦截范围",
+  purpose: "适用内容",
   "purpose.marketing": "营销信息",
+  "purpose.topic": "“{{topic}}”主题",
   "purpose.all": "营销信息和服务通知",
   account: "账户或联系方式",
   "account.column": "账户 {{number}}",
@@ -47,6 +48,7 @@ export const zh: Translation<typeof en> = {
   "import.ask": "已退订的联系方式会被跳过，保持退订。",
   skipped_other: "{{count}} 个联系方式此前已退订，已跳过。",
   override: "覆盖退订",
+  "override.reason": "覆盖原因",
   "override.ask":
     "即使是客户本人退订的，也会再次收到营销信息。请确认每位客户都在退订之后重新同意过。",
 };

@@ -24,12 +24,20 @@ export type Purpose = (typeof PURPOSES)[number];
 export const purposeOf = ({ purpose, service }: Message): Purpose =>
   purpose ?? (service ? "service" : "marketing");
 
+/** The keys that change with the purpose. Only marketing has a topic. */
+export const forPurpose = ({ topic }: Message, purpose: Purpose | undefined) => ({
+  purpose,
+  service: undefined,
+  topic: (purpose ?? "marketing") === "marketing" ? topic : undefined,
+});
+
 export interface Message {
   expires?: string;
   channel: string;
   purpose?: Purpose;
   /** Short for the purpose `service`. */
   service?: boolean;
+  topic?: string;
   content?: Content;
   variants?: Variant[];
 }
@@ -78,7 +86,10 @@ const content = shape({});
 const variant = shape({ name: text }, { layer: text, weight: number, content });
 const goal = shape({ table: text }, { where: text, value: text, within: text });
 
-export const isMessage = shape({ channel: text }, { content, variants: listOf(variant) });
+export const isMessage = shape(
+  { channel: text },
+  { content, topic: text, variants: listOf(variant) },
+);
 export const SHARED_KEYS = { title: text, audience: text, layer: text, holdout: number, goal };
 export const isDelivery: Check = (value) =>
   isMessage(value) &&

@@ -16,7 +16,13 @@ import { useRead } from "@/api";
 import { InsightService } from "@/api/gen/tagma/insight/v1/insight_service_pb";
 import { useSession } from "@/api/session";
 import { useChannel } from "@/features/deliveries/queries";
-import { DEFAULT_WEIGHT, type Message, purposeOf, type Variant } from "@/features/deliveries/spec";
+import {
+  DEFAULT_WEIGHT,
+  forPurpose,
+  type Message,
+  purposeOf,
+  type Variant,
+} from "@/features/deliveries/spec";
 import { LibraryButtons } from "@/features/saved-messages/LibraryButtons";
 import { useTagValues } from "@/features/tags/values";
 import { useFormat } from "@/i18n/format";
@@ -25,6 +31,7 @@ import { Fields } from "./Fields";
 import { MessageKindContext } from "./InsertButtons";
 import { PurposeInput } from "./PurposeInput";
 import { TagInput } from "./TagInput";
+import { TopicInput } from "./TopicInput";
 import { useT } from "./texts";
 
 const LAYERS_MAX = 100;
@@ -135,8 +142,13 @@ export function MessageEditor<M extends Message>(props: Props<M>) {
           <PurposeInput
             of="send"
             value={purposeOf(value)}
-            onChange={(purpose) => onChange({ ...value, purpose, service: undefined })}
+            onChange={(purpose) => onChange({ ...value, ...forPurpose(value, purpose) })}
           />
+        </Box>
+      )}
+      {kind && !toStaff && purposeOf(value) === "marketing" && (
+        <Box mt="sm">
+          <TopicInput value={value.topic} onChange={(topic) => onChange({ ...value, topic })} />
         </Box>
       )}
     </MessageKindContext>

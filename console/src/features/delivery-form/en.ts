@@ -18,6 +18,11 @@ export const en = {
     "Without a purpose, people who refuse marketing and the control group are omitted.",
   "purpose.note.none.task": "Without a purpose, the control group may get no task.",
   "purpose.note.none.export": "Without a purpose, people who refuse marketing are included.",
+  topic: "Topic",
+  "topic.example": "For example, Offers",
+  "topic.note":
+    "Customers see it when they unsubscribe, and can leave only this topic. Spell it the same in every message.",
+  "topic.note.none": "Without a topic, customers who have left any topic are omitted.",
   expires: "Do not send it late",
   "expires.after": "Expires after",
   "preview.request": "HTTP request",

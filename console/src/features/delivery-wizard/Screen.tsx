@@ -30,6 +30,7 @@ import {
   DEFAULT_HOLDOUT,
   DEFAULT_WINDOW,
   type DeliverySpec,
+  forPurpose,
   type Goal,
   isDelivery,
   isSpan,
@@ -47,6 +48,7 @@ import { LayerInput, MessageEditor } from "@/features/delivery-form/MessageEdito
 import { Preview } from "@/features/delivery-form/Preview";
 import { PurposeInput } from "@/features/delivery-form/PurposeInput";
 import { SpanInput } from "@/features/delivery-form/SpanInput";
+import { TopicInput } from "@/features/delivery-form/TopicInput";
 import { useDraft } from "@/features/delivery-form/useDraft";
 import { StaleTags } from "@/features/tags/StaleTags";
 import { useCommon } from "@/i18n";
@@ -86,7 +88,14 @@ function SetStep({ spec, set, checked }: PartProps) {
         value={spec.set ?? ""}
         onChange={({ target }) => set({ set: target.value })}
       />
-      <PurposeInput of="sync" value={spec.purpose} onChange={(purpose) => set({ purpose })} />
+      <PurposeInput
+        of="sync"
+        value={spec.purpose}
+        onChange={(purpose) => set(forPurpose(spec, purpose))}
+      />
+      {purposeOf(spec) === "marketing" && (
+        <TopicInput value={spec.topic} onChange={(topic) => set({ topic })} />
+      )}
       {kind?.syncsTags && (
         <MultiSelect
           label={t("set.tags")}

@@ -1,10 +1,11 @@
-// What a person has agreed to or refused: in their own data, on channels, and for purposes.
+// Whether a person gets marketing, as one state for each medium, and the purposes they refuse.
 import { Badge, Group, Text } from "@mantine/core";
 import { useRpc } from "@/api";
 import { ChannelService } from "@/api/gen/tagma/delivery/v1/channel_service_pb";
 import { PurposeService } from "@/api/gen/tagma/privacy/v1/purpose_service_pb";
 import { mediumKey } from "@/features/consent-columns/columns";
 import { useT as useConsentT } from "@/features/consent-columns/texts";
+import { narrowerRefusals } from "@/features/consent-record/statements";
 import { inOneLanguage } from "@/i18n/title";
 import { useT } from "./texts";
 
@@ -17,18 +18,18 @@ export function ConsentBadges({ oneid }: { oneid: bigint }) {
   const purposes = useRpc(PurposeService.method.getRefusals, { person });
 
   const badges: { text: string; color: string }[] = [];
-  for (const { medium, status } of channels.data?.marketing ?? []) {
+  const { marketing = [], history = [], channels: titles = [] } = channels.data ?? {};
+  for (const { medium, status } of marketing) {
     const known = status === "opted_in" || status === "opted_out" ? status : "unknown";
-    const key = known === "opted_out" ? "refused" : known;
-    badges.push({
-      text: t(`consent.${key}`, { name: consentT(mediumKey(medium)) }),
-      color: COLORS[known],
-    });
-  }
-  for (const { channel, title, status } of channels.data?.channels ?? []) {
-    const known = status === "opted_in" || status === "opted_out" ? status : "unknown";
-    const name = inOneLanguage(title) || channel;
+    const name = consentT(mediumKey(medium));
     badges.push({ text: t(`consent.${known}`, { name }), color: COLORS[known] });
+  }
+  for (const { medium, topic, channel } of narrowerRefusals(marketing, history)) {
+    const title = inOneLanguage(titles.find((one) => one.channel === channel)?.title ?? "");
+    const text = topic
+      ? t("consent.topic", { name: consentT(mediumKey(medium)), topic })
+      : t("consent.opted_out", { name: title || channel });
+    if (!badges.some((badge) => badge.text === text)) badges.push({ text, color: "red" });
   }
   for (const { purpose, refused } of purposes.data?.purposes ?? []) {
     const text = t(purpose === "sharing" ? "consent.sharing" : "consent.personalization");

@@ -17,6 +17,7 @@ import { matches } from "@/ui/pinyin";
 import { SearchInput } from "@/ui/SearchInput";
 import { Warnings } from "@/ui/Warnings";
 import { useSummarizedTags } from "./KeyFigures";
+import { CONSENT_TABLE } from "./outcomes";
 import { ProfileAside } from "./ProfileAside";
 import { ProfileSectionCard } from "./ProfileSectionCard";
 import classes from "./person.module.css";
@@ -50,7 +51,9 @@ function Sections({ profile, search, showEmpty, omitted }: { profile: ProfileRes
   const purchases =
     useBusinessEvents().data?.events.filter(({ kind }) => kind === "purchase") ?? [];
   const orderTables = purchases.flatMap(({ sources }) => sources.map(({ table }) => table));
-  const tables = profile.tables.filter(({ name }) => !orderTables.includes(name));
+  const tables = profile.tables.filter(
+    ({ name }) => name !== CONSENT_TABLE && !orderTables.includes(name),
+  );
   const sections = profile.template
     ? templateSections(profile.template, { ...profile, tags: others, tables }).filter(
         (section) => section.tags.length + section.tables.length > 0 || section.segments,

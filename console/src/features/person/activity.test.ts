@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { TimelineEntrySchema } from "@/api/gen/tagma/profile/v1/profile_service_pb";
 import { shownMonths } from "./months";
-import { OUTCOMES_TABLE, withoutBookkeeping } from "./outcomes";
+import { CONSENT_TABLE, OUTCOMES_TABLE, withoutBookkeeping } from "./outcomes";
 
 test("the chart ends today, unless it would be empty", () => {
   const ends = (months: string[]) => [months[0], months.at(-1), months.length];
@@ -36,4 +36,9 @@ test("each message appears once, and a journey's internal steps do not", () => {
     "accepted a",
     "entered",
   ]);
+});
+
+test("the activity omits the raw rows of consent", () => {
+  const entries = [CONSENT_TABLE, "orders"].map((table) => create(TimelineEntrySchema, { table }));
+  expect(withoutBookkeeping(entries).map(({ table }) => table)).toEqual(["orders"]);
 });

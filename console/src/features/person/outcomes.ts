@@ -3,6 +3,8 @@ import type { TimelineEntry } from "@/api/gen/tagma/profile/v1/profile_service_p
 import { valueIn } from "./rows";
 
 export const OUTCOMES_TABLE = "delivery_outcomes";
+/** Its rows are for audiences and SQL. The Consent tab shows them in words. */
+export const CONSENT_TABLE = "consent_history";
 
 const MESSAGE_STATES = [
   "accepted",
@@ -26,11 +28,11 @@ const SHOWN = [
 
 export const shownOutcome = (event: string | undefined) => SHOWN.find((one) => one === event);
 
-/** Omits a journey's internal steps, and all but the newest state of each message. */
+/** Omits rows of consent, a journey's internal steps, and all but each message's newest state. */
 export function withoutBookkeeping(newestFirst: TimelineEntry[]): TimelineEntry[] {
   const messages = new Set<string>();
   return newestFirst.filter(({ table, event, row }) => {
-    if (table !== OUTCOMES_TABLE) return true;
+    if (table !== OUTCOMES_TABLE) return table !== CONSENT_TABLE;
     const delivery = valueIn(row?.values ?? [], "delivery");
     if (!delivery || !MESSAGE_STATES.some((state) => state === event))
       return Boolean(shownOutcome(event));
