@@ -74,6 +74,8 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.entries_ignore_their_rows",
     // The coupon code of a message with an unknown outcome is given to another person.
     "bug.reuses_unknown_coupons",
+    // An opt-out covers only the channel on which it was made.
+    "bug.opt_outs_stay_on_their_channel",
     // An erasure leaves the person's dead letters in the shards' runs.
     "bug.keeps_erased_dead_letters",
     // A child row is copied to its parent although another row has outranked it.
