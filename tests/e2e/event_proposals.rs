@@ -182,6 +182,17 @@ fn an_order_event_that_arrives_again_counts_once() -> Result<()> {
     Ok(())
 }
 
+const CURRENCY_TAGS: &str = "
+{tag: spent, kind: 'decimal(18,2)', refresh: manual,
+  sql: 'SELECT oneid, sum(amount) AS value FROM purchase GROUP BY oneid'}
+---
+{tag: dollars, kind: 'decimal(18,2)', refresh: manual,
+  sql: \"SELECT oneid, sum(amount) AS value FROM purchase WHERE currency = 'USD' GROUP BY oneid\"}
+---
+{tag: is_large, kind: bool, refresh: manual,
+  rules: [{when: '(SELECT sum(amount) FROM purchase) > 100', value: true}]}
+";
+
 #[test]
 fn totals_across_currencies_are_rejected() -> Result<()> {
     let server = Server::start()?;
@@ -189,27 +200,47 @@ fn totals_across_currencies_are_rejected() -> Result<()> {
     let load = "load --table orders";
     let first = format!("{load} --id buyer --time at --create --kind keyed --key order_no");
     run_on(&server, &first, "first.csv", &csv("o1,10.00,USD"))?;
+    run_on(&server, load, "case.csv", &csv("o0,0.00,usd"))?;
     run(&server, "event propose --confirm")?;
+    run_on(&server, "apply -f", "tags.yaml", CURRENCY_TAGS)?;
+    let client = server.client();
     for (row, is_mixed) in [
-        ("o2,20.00,usd", false),
+        ("o2,20.00,USD", false),
         ("o3,3000.00,JPY", true),
         ("o3,19.00,USD", false),
     ] {
         let loaded = run_on(&server, load, &format!("{row}.csv"), &csv(row))?;
         assert_eq!(loaded["effect"].to_string().contains("sales"), !is_mixed);
         run(&server, "events --metric purchase.orders")?;
-        run(&server, "events --metric purchase.sales --split currency")?;
+        run(&server, "tag run dollars")?;
+        for tag in ["spent", "is_large"] {
+            assert_eq!(run(&server, &format!("tag run {tag}")).is_err(), is_mixed);
+        }
+        let dollars = "(SELECT sum(amount) FROM purchase WHERE currency = 'USD') BETWEEN 30 AND 49";
+        assert_eq!(client.count(dollars)?, 1);
+        let split = "events --metric purchase.sales --split currency --from 2026-03-01 \
+                     --to 2026-03-01";
+        let split = run(&server, split)?;
+        let total = |series: &Value| series["current"]["total"]["value"].clone();
+        assert_eq!(total(&split["all"]).is_null(), is_mixed);
+        assert!(total(&split["groups"][0]).is_string(), "{split}");
+        let listed = "sum(amount) FROM purchase WHERE currency IN ('USD', 'JPY')";
+        let having = "SELECT oneid FROM purchase GROUP BY oneid HAVING sum(amount) > 1";
+        let renamed = "SELECT sum(a) FROM (SELECT amount AS a FROM purchase)";
         for command in [
             &["events", "--metric", "purchase.sales"][..],
-            &["sql", "SELECT sum(amount) FROM purchase"],
+            &["count", "(SELECT metric(purchase.sales) FROM purchase) > 1"],
+            &["count", &format!("(SELECT {listed}) > 1")],
+            &["sql", &format!("SELECT {listed}")],
             &["sql", "SELECT metric(purchase.sales) FROM purchase"],
+            &["sql", having],
+            &["sql", renamed],
         ] {
             if is_mixed {
-                let error = server.client().refused(command)?.message;
-                assert!(error.contains("filter or group by `currency`"), "{error}");
+                let error = client.refused(command)?.message;
+                assert!(error.contains("select one `currency`"), "{error}");
             } else {
-                let warnings = server.client().ask(command)?["warnings"].to_string();
-                assert!(!warnings.contains("currencies"), "{warnings}");
+                client.ask(command)?;
             }
         }
     }

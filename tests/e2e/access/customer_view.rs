@@ -49,10 +49,11 @@ ann,2026-01-15T10:00:00Z,S,sample,done,0,0,USD
 ann,2026-03-10T10:00:00Z,B,food,unpaid,60.00,0,USD
 ann,2026-03-11T10:00:00Z,C,beds,unpaid,900.00,0,USD
 bob,2026-03-12T10:00:00Z,D,beds,done,7.00,0,USD
+bob,2026-03-13T10:00:00Z,F,food,done,9.00,0,EUR
 ";
 
 const NEXT: &[u8] = b"member,at,number,category,state,paid,back,currency
-ann,2026-03-10T10:00:00Z,B,food,done,60.00,10.00,EUR
+ann,2026-03-10T10:00:00Z,B,food,done,60.00,10.00,usd
 ann,2026-03-20T10:00:00Z,E,toys,lost,5.00,0,USD
 ";
 
@@ -183,8 +184,8 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
     admin.ask(&["apply", "-f", &store.file("shop.yaml", DEFINITIONS)?])?;
     admin.ask(&["count", "TRUE", "--linearizable"])?;
     let listed = admin.ask(&["table", "list"])?;
-    assert_eq!(listed["tables"][0]["rows"], 8);
-    assert_eq!(listed["tables"][0]["rows_in_effect"], 7);
+    assert_eq!(listed["tables"][0]["rows"], 9);
+    assert_eq!(listed["tables"][0]["rows_in_effect"], 8);
 
     let scope = "EXISTS (SELECT 1 FROM lines WHERE category = 'toys')";
     let cleared = store.session(&[
@@ -212,9 +213,12 @@ async fn staff_see_the_orders_that_a_marketer_has_uploaded() -> Result<()> {
         [ann.amount, ann.refund, ann.net_amount],
         ["190.50", "10.00", "180.50"]
     );
-    assert!(ann.mixes_currencies);
+    assert!(!ann.mixes_currencies);
     let unscoped = store.session(&["--role", "staff", "--clearance", "sensitive"])?;
-    assert!(!summary(&unscoped, "member:bob").await?.mixes_currencies);
+    let bob = summary(&unscoped, "member:bob").await?;
+    assert!(bob.mixes_currencies && bob.months.is_empty(), "{bob:?}");
+    assert_eq!(bob.net_amount, "");
+    assert_eq!(groups(&bob.favourites), ["beds=", "food="]);
     // 2026-03-10T10:00:00Z
     assert_eq!(ann.last_unix_us, Some(1_773_136_800_000_000));
     assert_eq!(groups(&ann.months), ["2026-01=130.50", "2026-03=50.00"]);
@@ -426,7 +430,7 @@ fn by_person(session: &Session, values: &[&str], rest: &str) -> Result<BTreeMap<
         .iter()
         .map(|value| format!("coalesce(CAST({value} AS VARCHAR), '0')"));
     let text = Vec::from_iter(texts).join(" || ' ' || ");
-    // Like a summary, the query adds up the currencies of a purchase, so it must name them.
+    // The amounts of a purchase can be read only with their currency.
     let currency = if rest.starts_with("purchase ") {
         ", max(currency)"
     } else {
@@ -478,6 +482,10 @@ fn compare_with_views(session: &Session, people: &[(i64, &PersonEventSummary)]) 
         let last = found.last_unix_us.unwrap_or(0);
         let span = format!("{} {first} {last}", found.occurrences);
         assert_eq!(span, totals(&spans), "{found:?}");
+        if found.mixes_currencies {
+            assert_eq!([&found.amount, &found.refund, &found.net_amount], [""; 3]);
+            continue;
+        }
         let amounts = format!("{} {} {}", found.amount, found.refund, found.net_amount);
         assert_eq!(amounts, totals(&sums), "{found:?}");
         assert_eq!(described(&found.months), rows(&months), "{found:?}");

@@ -86,8 +86,7 @@ export const en = {
     "{{count}} order line is left out: its status is not classified, or it has no time.",
   "summary.excluded_other":
     "{{count}} order lines are left out: their status is not classified, or they have no time.",
-  "summary.currencies":
-    "This customer paid in several currencies. The amounts are added up without conversion.",
+  "summary.currencies": "This customer paid in several currencies, so there is no total.",
   "summary.months": "Spend by month",
   "summary.range": "{{from}} to {{to}}, after refunds",
   "summary.favourites": "Favourites",

@@ -83,7 +83,7 @@ export const zh: Translation<typeof en> = {
   "summary.used": "常做项目",
   "summary.usedBy": "全部消耗，按{{property}}统计",
   "summary.excluded_other": "有 {{count}} 条订单明细的状态尚未归类或缺少时间，未计入。",
-  "summary.currencies": "该客户使用了多种货币，以下金额未经换算直接相加。",
+  "summary.currencies": "该客户使用了多种货币，因此没有消费合计。",
   "summary.months": "每月消费",
   "summary.range": "{{from}} 至 {{to}}，已扣除退款",
   "summary.favourites": "购买偏好",

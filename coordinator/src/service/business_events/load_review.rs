@@ -6,7 +6,6 @@ use tagma_core::{
     LogIndex, Message, ToMessage,
     access::Permission,
     catalog::{Catalog, ProducerId},
-    event_notice::EventWarning,
     message,
     schema::{CLEAR_COLUMN, DELETED_COLUMN, Name, TableKind, TableSchema},
     sql_text::{count_in, quoted},
@@ -151,10 +150,6 @@ async fn status_warnings(
         if context.caller.allows(Permission::Count) {
             warnings.extend(notice.warnings().iter().map(ToMessage::to_message));
             continue;
-        }
-        if notice.mixes_currencies {
-            let warning = EventWarning::MixedCurrencies(notice.event.clone(), None);
-            warnings.push(warning.to_message());
         }
         if !notice.unclassified.is_empty() {
             warnings.push(message!(

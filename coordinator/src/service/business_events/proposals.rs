@@ -19,7 +19,8 @@ use crate::{
         Context,
         host::NodeSnapshot,
         read::{
-            event_notices::currency_warning,
+            currencies::explain_mixed,
+            event_notices::mixes_currencies,
             internal_sql::{select_over, select_with_guests},
             point::ReadRequest,
         },
@@ -264,15 +265,16 @@ async fn edited(
     let derived = event.derived_tables(&scope).unwrap_or_default();
     let engine = PreviewEngine { snapshot, derived };
     let mut figures = Box::pin(events::preview(&engine, scope, &event)).await?;
-    let mixed = currency_warning(&snapshot.context, &snapshot.point, &event).await?;
-    if mixed.is_some() {
+    if mixes_currencies(&snapshot.context, &snapshot.point, &event).await? {
+        figures
+            .warnings
+            .push(explain_mixed(&snapshot.point, &event));
         figures.amounts = None;
         figures
             .statuses
             .iter_mut()
             .for_each(|one| one.amount = None);
     }
-    figures.warnings.extend(mixed);
     let is_changed = named_event(catalog, &event.name).ok() != Some(&event);
     let described = DescribedEvent::new(catalog, event)?;
     // A draft can declare any column as its status, whose values the response shows.

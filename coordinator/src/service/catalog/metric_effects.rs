@@ -19,7 +19,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{internal_sql::select_over, point::ReadPoint},
+        read::{event_notices::mixes_currencies, internal_sql::select_over, point::ReadPoint},
         staging::derived_tables::is_named_in,
     },
 };
@@ -134,6 +134,11 @@ impl Totals<'_> {
         let mut values = Vec::new();
         for measure in &metric.measures {
             let event = &metric.events[&measure.event];
+            if measure.amount_read(None).is_some()
+                && mixes_currencies(self.context, point, event).await?
+            {
+                return Ok(Value::Null);
+            }
             let invalid = |error: BindError| Error::new(error.kind(), error.to_message());
             let sql = measure.total_sql(event, &scope).map_err(invalid)?;
             let mut derived = event.derived_tables(&scope).map_err(invalid)?;

@@ -17,8 +17,9 @@ use futures::{
 use tagma_core::{
     ToMessage,
     business_event::{
-        Branch, BusinessEvent, EventRead, EventSource, EventView, Lines, Refunds,
-        columns::{AMOUNT, IS_REFUND, NET_AMOUNT, OCCURRENCE, REFUND, SOURCE, TS},
+        AmountRead, Branch, BusinessEvent, EventRead, EventSource, EventView, Lines, Refunds,
+        column,
+        columns::{AMOUNT, IS_REFUND, NET_AMOUNT, OCCURRENCE, ORDER_AMOUNT, REFUND, SOURCE, TS},
         expand,
     },
     catalog::Catalog,
@@ -37,7 +38,13 @@ use super::{
 };
 use crate::{
     error::Result,
-    service::{Context, read::event_notices::event_notices},
+    service::{
+        Context,
+        read::{
+            currencies::{check_amounts, mixed_amounts},
+            event_notices::event_notices,
+        },
+    },
 };
 
 /// A dated line has the time of its midnight, and a day can have more than 24 hours.
@@ -79,8 +86,7 @@ pub(crate) async fn goal_notices(
 /// Whether a goal has amounts that the caller may see.
 pub(crate) async fn goal_has_revenue(context: &Context, goal: &Goal) -> Result<bool> {
     let reader = PeopleReader::latest(context.clone()).await?;
-    let event = reader.business_event(&goal.table);
-    Ok(goal.value.is_some() || event.is_some_and(BusinessEvent::has_amount))
+    Ok(reader.goal_has_amounts(goal).await? || goal.value.is_some())
 }
 
 impl PeopleReader {
@@ -90,7 +96,40 @@ impl PeopleReader {
         catalog.business_event_at(&name.to_lowercase(), self.point.index)
     }
 
-    /// As [`Self::goal_rows`].
+    /// Whether the lines of a goal have amounts that the caller may see, all in one currency.
+    ///
+    /// # Errors
+    /// Invalid if the goal's own `value` is an amount in several currencies.
+    pub(super) async fn goal_has_amounts(&self, goal: &Goal) -> Result<bool> {
+        let Some(event) = self.business_event(&goal.table) else {
+            return Ok(false);
+        };
+        let own = self.goal_amounts(event, goal, goal.value.as_deref())?;
+        check_amounts(&self.context, &self.point, own.as_slice()).await?;
+        Ok(event.has_amount() && !self.goal_mixes_currencies(event, goal).await?)
+    }
+
+    async fn goal_mixes_currencies(&self, event: &BusinessEvent, goal: &Goal) -> Result<bool> {
+        let read = self.goal_amounts(event, goal, Some(AMOUNT))?;
+        let mixed = mixed_amounts(&self.context, &self.point, read.as_slice()).await?;
+        Ok(mixed.is_some())
+    }
+
+    /// The read that sums a column over the lines of a goal, if that is an amount.
+    fn goal_amounts(
+        &self,
+        event: &BusinessEvent,
+        goal: &Goal,
+        summed: Option<&str>,
+    ) -> Result<Option<AmountRead>> {
+        let selection = self.goal_selection(&event.name, goal)?;
+        let filter = selection.filtered().map_err(invalid)?.filter;
+        let summed = summed.and_then(|name| Name::new(name).ok());
+        Ok(summed
+            .and_then(|name| AmountRead::of_value(&event.name, &column(&name), filter.as_ref())))
+    }
+
+    /// As [`Self::goal_rows`]. Lines in several currencies have no amounts.
     pub(super) async fn event_goal_rows(
         &self,
         event: &BusinessEvent,
@@ -99,7 +138,9 @@ impl PeopleReader {
         until: i64,
     ) -> Result<BoxStream<'static, Result<Vec<GoalRow>>>> {
         let changed = Arc::new(GoalTimes::read(self, goal, from..until).await?);
-        let queries = self.source_queries(event, goal, changed.span.start, changed.span.end)?;
+        let is_mixed = self.goal_mixes_currencies(event, goal).await?;
+        let span = &changed.span;
+        let queries = self.source_queries(event, goal, span.start, span.end, is_mixed)?;
         let mut tables = Vec::new();
         for name in event.tables() {
             let mut table = self.point.named_table(name.as_str())?;
@@ -133,6 +174,7 @@ impl PeopleReader {
         goal: &Goal,
         from: i64,
         until: i64,
+        is_mixed: bool,
     ) -> Result<Vec<SourceQuery>> {
         let scope = self.point.catalog.event_scope(self.point.index);
         let unbound = |error: BindError| invalid(error.to_message());
@@ -151,9 +193,10 @@ impl PeopleReader {
             value: match value_column.as_ref().map(Name::as_str) {
                 None | Some(NET_AMOUNT) => "_paid - _refunded".to_owned(),
                 Some(REFUND) => "_refunded".to_owned(),
+                Some(AMOUNT | ORDER_AMOUNT) if is_mixed => "0".to_owned(),
                 Some(_) => format!("CASE WHEN NOT {IS_REFUND} THEN {value} END"),
             },
-            has_amount: event.has_amount(),
+            has_amount: event.has_amount() && !is_mixed,
             from: print_timestamp(from - DATE_MARGIN),
             until: print_timestamp(until),
         };

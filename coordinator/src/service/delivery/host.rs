@@ -285,9 +285,7 @@ impl Host for ClusterHost {
 
     async fn goal_has_amounts(&self, author: &str, goal: &Goal) -> Result<bool> {
         let reader = self.reader(author).await?;
-        Ok(reader
-            .business_event(&goal.table)
-            .is_some_and(|event| event.has_amount()))
+        Ok(reader.goal_has_amounts(goal).await?)
     }
 
     async fn entered(

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use tagma_core::{
-    Value,
+    Message, Value,
     access::Label,
+    business_event::AmountRead,
     catalog::Lineage,
     insight::{Tally, TallySpec},
     schema::{Name, TableSchema},
@@ -19,6 +20,7 @@ use crate::{
     service::{
         host::NodeSnapshot,
         read::{
+            currencies,
             internal_sql::{select, select_with_guests},
             selections,
         },
@@ -49,6 +51,10 @@ impl tagma_insight::Snapshot for NodeSnapshot {
 
     async fn warnings(&self, bound: &Bound) -> Vec<Warning> {
         self.point.warnings(&self.context, bound).await
+    }
+
+    async fn mixed_amounts(&self, reads: &[AmountRead]) -> Result<Option<Message>> {
+        currencies::mixed_amounts(&self.context, &self.point, reads).await
     }
 
     fn label_limit(&self) -> Label {

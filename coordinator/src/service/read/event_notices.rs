@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use futures::FutureExt;
 use tagma_cache::WeightedCache;
 use tagma_core::{
-    ErrorKind, LogIndex, Message, RowSeq, ToMessage, Value,
+    ErrorKind, LogIndex, RowSeq, ToMessage, Value,
     business_event::{
         Branch, BusinessEvent, EventRead, Expansion, Grain, Lines, NO_TIME, UNCLASSIFIED, column,
         expand,
@@ -21,10 +21,10 @@ use tagma_core::{
     segment::Warning,
     sql_text::count_in,
 };
-use tagma_mapping::events::currency_column;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{
+    currencies::stored_currency,
     excluded_lines::{groups_sql, narrowed, needed_columns, needs_merge},
     freshness::tag_graph,
     global_sql::SqlSnapshot,
@@ -93,25 +93,32 @@ async fn notice(
     event: &BusinessEvent,
 ) -> Result<EventNotice> {
     let groups = excluded_groups(context, point, event).await?;
-    let mixed = currency_warning(context, point, event).await?;
     let name = &event.name;
     let version = point
         .catalog
         .business_event_version(name.as_str(), point.index);
     let orders = order_problems(context, point, event).await?;
     let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));
-    Ok(EventNotice {
+    let mut notice = EventNotice {
         event: name.clone(),
         version: version.unwrap_or_default(),
         confirmed: event.confirmed,
         unclassified: of_class(UNCLASSIFIED),
         without_time: of_class(NO_TIME),
-        mixes_currencies: mixed.is_some(),
-        currency_property: mixed.and_then(|_| currency_property(point, event)),
         order_problems: orders.problems,
         has_unchecked_orders: !orders.is_complete,
         table_problems: table_problems(point, &event.tables().into_iter().cloned().collect()),
-    })
+    };
+    let lines = notice
+        .unclassified
+        .iter_mut()
+        .chain(&mut notice.without_time);
+    let mut amounts = Vec::from_iter(lines.map(|lines| &mut lines.amount));
+    amounts.extend(notice.order_problems.iter_mut().map(|one| &mut one.amount));
+    if !amounts.is_empty() && mixes_currencies(context, point, event).await? {
+        amounts.into_iter().for_each(|amount| *amount = None);
+    }
+    Ok(notice)
 }
 
 /// Statuses and times are those of stored rows. Orders are joined only for the amounts of the
@@ -170,18 +177,18 @@ pub(in crate::service) async fn event_warnings(
     warnings
 }
 
-/// Warns if the counted lines of an event, which need not be saved, have several currencies.
+/// Whether the counted lines of an event, which need not be saved, have several currencies.
 ///
 /// # Errors
 /// Those of the workers.
 #[tagma_macros::boxed]
-pub(in crate::service) async fn currency_warning(
+pub(in crate::service) async fn mixes_currencies(
     context: &Context,
     point: &ReadPoint,
     event: &BusinessEvent,
-) -> Result<Option<Message>> {
+) -> Result<bool> {
     let Some(lines) = currency_lines(point, event)? else {
-        return Ok(None);
+        return Ok(false);
     };
     let search = Search {
         context: context.clone(),
@@ -190,25 +197,7 @@ pub(in crate::service) async fn currency_warning(
         lines,
         finds_currencies: true,
     };
-    if search.is_clean(&search.in_row_scope().await?) {
-        return Ok(None);
-    }
-    Ok(Some(
-        EventWarning::MixedCurrencies(event.name.clone(), None).to_message(),
-    ))
-}
-
-/// The first property that is the column with a source's currency.
-fn currency_property(point: &ReadPoint, event: &BusinessEvent) -> Option<Name> {
-    event.sources.iter().find_map(|source| {
-        let table = point.catalog.table_at(source.table.as_str(), point.index)?;
-        let currency = column(currency_column(table, source)?);
-        let found = source
-            .properties
-            .iter()
-            .find(|(_, value)| *value == currency);
-        found.map(|(name, _)| name.clone())
-    })
+    Ok(!search.is_clean(&search.in_row_scope().await?))
 }
 
 /// The counted lines with their [`CURRENCY`]; `None` if no source has a currency to compare.
@@ -216,8 +205,7 @@ fn currency_lines(point: &ReadPoint, event: &BusinessEvent) -> Result<Option<Exp
     let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
     let mut extended: Option<BusinessEvent> = None;
     for (position, source) in event.sources.iter().enumerate() {
-        let table = point.catalog.table_at(source.table.as_str(), point.index);
-        if let Some(name) = table.and_then(|table| currency_column(table, source)) {
+        if let Some(name) = stored_currency(point, source) {
             let copy = extended.get_or_insert_with(|| stored_form(event, &scope));
             let property = Name::new(CURRENCY).expect("a valid name");
             copy.sources[position]

@@ -2,7 +2,7 @@
 
 pub(super) mod active_queries;
 mod ad_hoc_tables;
-mod currency_sums;
+pub(super) mod currencies;
 pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;

@@ -107,10 +107,8 @@ mod tests {
             confirmed: true,
             unclassified: Vec::new(),
             without_time: Vec::new(),
-            mixes_currencies: true,
-            currency_property: None,
             order_problems: Vec::new(),
-            has_unchecked_orders: false,
+            has_unchecked_orders: true,
             table_problems: Vec::new(),
         };
         let cached = PendingNotices {
@@ -126,7 +124,7 @@ mod tests {
             EventWarning::Unconfirmed(name("draft")),
             EventWarning::Unchecked(name("draft")),
             EventWarning::Unchecked(name("purchase")),
-            EventWarning::MixedCurrencies(name("sale"), None),
+            EventWarning::OrdersUnchecked(name("sale")),
         ];
         assert_eq!(warnings, expected.map(Warning::Event));
     }

@@ -15,6 +15,7 @@ use tagma_core::{
 };
 
 use super::{
+    currencies::check_amounts,
     point::{ReadPoint, shard_plan},
     refusals::{excluding, refusing_set},
 };
@@ -29,7 +30,7 @@ use crate::{
 /// the place of every selection, the inner ones decided first, and equal ones once.
 ///
 /// # Errors
-/// Those of finding the people of lists, and of counting.
+/// Invalid for amounts that mix currencies; those of finding the people of lists, and of counting.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn question(
     context: &Context,
@@ -158,6 +159,7 @@ pub(in crate::service) async fn resolved(
     bound: &Bound,
     named: &[HeldPeople],
 ) -> Result<(Bound, Vec<HeldPeople>)> {
+    check_amounts(context, point, &bound.rows.amounts).await?;
     let mut held = named.to_vec();
     let mut bound = bound.clone();
     if let Some(within) = bound.within.take() {

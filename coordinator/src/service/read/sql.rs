@@ -28,7 +28,7 @@ pub(crate) use tagma_sql::{
 
 use super::{
     active_queries::admit,
-    currency_sums::check_sums,
+    currencies::{amounts_in_sql, check_amounts},
     event_notices::event_warnings,
     global_sql::{SqlSnapshot, failed},
     point::{ReadPoint, ReadRequest},
@@ -139,7 +139,8 @@ impl SqlService {
         let tables = Vec::from_iter(summary.tables.iter().map(Name::as_str));
         self.context.caller.note("tables", tables.join(","));
         warnings.extend(answer.warnings.into_iter().map(Message::from));
-        for notice in self.notices(&point, &query.sql, &summary).await? {
+        check_amounts(&self.context, &point, &amounts_in_sql(&point, &summary)).await?;
+        for notice in self.notices(&point, &query.sql, &summary).await {
             if !warnings.contains(&notice) {
                 warnings.push(notice);
             }
@@ -177,15 +178,7 @@ impl SqlService {
 
     /// The warnings about lost rows, unparsed values, stale tags, and the events that a query or
     /// its tags read.
-    ///
-    /// # Errors
-    /// Invalid for a sum across currencies.
-    async fn notices(
-        &self,
-        point: &ReadPoint,
-        sql: &str,
-        summary: &SqlSummary,
-    ) -> Result<Vec<Message>> {
+    async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
             let view = point.catalog.event_view_at(table.as_str(), point.index);
@@ -199,7 +192,6 @@ impl SqlService {
             }
         }
         let mut warnings = event_warnings(&self.context, point, &events, &tags).await;
-        check_sums(point, sql, summary, !tags.is_empty(), &mut warnings)?;
         add_table_warnings(point, &summary.tables, &mut warnings);
         warnings.extend(point.stale_tags(&self.context, &tags).await);
         for name in &summary.tables {
@@ -214,7 +206,7 @@ impl SqlService {
         }
         let missing = point.catalog.missing_at(point.index);
         warnings.extend(missing.map(|(entry, shards)| Warning::MissingRows { entry, shards }));
-        Ok(warnings.iter().map(ToMessage::to_message).collect())
+        warnings.iter().map(ToMessage::to_message).collect()
     }
 
     /// Decides which state one SELECT is about, and tells the columns of its answer. Planning is

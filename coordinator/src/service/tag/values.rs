@@ -42,7 +42,12 @@ use crate::{
     query::{CatalogScope, RunTagsCall},
     service::{
         authz::View,
-        read::{global_sql::SqlSnapshot, point::ReadPoint, selections},
+        read::{
+            currencies::{amounts_in_tag, mixed_amounts},
+            global_sql::SqlSnapshot,
+            point::ReadPoint,
+            selections,
+        },
         staging::{order_sums::rejected_sum, tag_rules::rule_plans},
     },
 };
@@ -250,8 +255,17 @@ impl TagService {
     ) -> Result<BTreeMap<Name, FailureReason>> {
         let (computed, mut failed) = (&prepared.spec.tags, prepared.untrained.clone());
         let mut manifests = ManifestReader::new(&self.context.store);
+        let system = self.context.acting_for(Arc::default());
+        let view = View::hiding(Arc::clone(&run.catalog), Arc::default());
+        let point = ReadPoint::at(&system, &view, (run.index, run.as_of), &prepared.spec.zone);
         for (tag, entry) in computed.iter().zip(&manifest.tags) {
-            if let Some(problem) = rejected_sum(&run.catalog, run.index, tag) {
+            let mut amounts = amounts_in_tag(&point, tag);
+            let rules = prepared.spec.rules.iter().find(|plan| plan.tag == tag.name);
+            if let Some(plan) = rules {
+                amounts.extend_from_slice(&plan.conditions.rows.amounts);
+            }
+            let mixed = mixed_amounts(&system, &point, &amounts).await?;
+            if let Some(problem) = mixed.or_else(|| rejected_sum(&run.catalog, run.index, tag)) {
                 let reason = FailureReason::Error(problem.to_stored(run.catalog.level));
                 failed.insert(tag.name.clone(), reason);
             }

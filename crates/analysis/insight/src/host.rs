@@ -5,8 +5,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use tagma_core::{
-    AsOf, LogIndex, Value,
+    AsOf, LogIndex, Message, Value,
     access::Label,
+    business_event::AmountRead,
     catalog::Lineage,
     insight::{TagCounts, Tally, TallySpec},
     schema::{Name, TableSchema},
@@ -65,6 +66,9 @@ pub trait Snapshot: tagma_host::Snapshot {
 
     /// The warnings of binding, and those about lost rows, deprecated tags and business events.
     async fn warnings(&self, bound: &Bound) -> Vec<Warning>;
+
+    /// Why one of `reads` would mix currencies, if any would.
+    async fn mixed_amounts(&self, reads: &[AmountRead]) -> Result<Option<Message>>;
 
     /// The highest label of the data that the caller may see.
     fn label_limit(&self) -> Label;

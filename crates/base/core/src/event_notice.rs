@@ -3,11 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Diagnostic, LogIndex, Message, ToMessage,
-    business_event::{EventAggregate, EventMeasure, columns::AMOUNTS},
-    message,
-    schema::Name,
-    segment::Warning,
+    Diagnostic, LogIndex, Message, ToMessage, message, schema::Name, segment::Warning,
     sql_text::string_literal,
 };
 
@@ -24,10 +20,6 @@ pub struct EventNotice {
     pub unclassified: Vec<ExcludedLines>,
     /// The lines that would count but have no time.
     pub without_time: Vec<ExcludedLines>,
-    /// Whether the counted lines have several currencies.
-    pub mixes_currencies: bool,
-    /// The property that has the currency of a line, if there is one.
-    pub currency_property: Option<Name>,
     /// The lines and refunds that do not fit their orders.
     pub order_problems: Vec<OrderProblem>,
     /// Whether the search for those is pending or has failed, so that they may be incomplete.
@@ -108,8 +100,6 @@ pub enum EventWarning {
     WithoutTime(Name, ExcludedLines),
     /// The search for excluded lines failed.
     Unchecked(Name),
-    /// Its amounts have several currencies, which this property tells apart.
-    MixedCurrencies(Name, Option<Name>),
     /// These rows do not fit their orders.
     Order(Name, OrderProblem),
     /// The search for such rows is pending or has failed.
@@ -128,10 +118,6 @@ impl EventNotice {
     pub fn warnings(&self) -> Vec<Warning> {
         let event = || self.event.clone();
         let mut found = Vec::new();
-        if self.mixes_currencies {
-            let property = self.currency_property.clone();
-            found.push(EventWarning::MixedCurrencies(event(), property));
-        }
         if !self.confirmed {
             found.push(EventWarning::Unconfirmed(event()));
         }
@@ -151,51 +137,6 @@ impl EventNotice {
             found.push(EventWarning::Table(Box::new(problem.clone())));
         }
         found.into_iter().map(Warning::Event).collect()
-    }
-}
-
-/// Checks that a total does not add up several currencies. `warnings` are those of its query.
-/// `adds_up` is whether it sums amounts of an event without selecting or grouping by a property.
-///
-/// # Errors
-/// The event, and how to get a total for each currency.
-pub fn check_currencies(
-    warnings: &[Warning],
-    adds_up: &dyn Fn(&Name, Option<&Name>) -> bool,
-) -> Result<(), Message> {
-    for warning in warnings {
-        if let Warning::Event(EventWarning::MixedCurrencies(event, property)) = warning
-            && adds_up(event, property.as_ref())
-        {
-            return Err(match property {
-                Some(property) => message!(
-                    "sum_across_currencies",
-                    "event `{event}` has amounts in different currencies, which cannot be added \
-                     up: filter or group by `{property}`, or convert the event's `amount`",
-                    event,
-                    property
-                ),
-                None => message!(
-                    "sum_without_currency",
-                    "event `{event}` has amounts in different currencies, which cannot be added \
-                     up: add the currency to its `properties` and filter or group by that, or \
-                     convert its `amount`",
-                    event
-                ),
-            });
-        }
-    }
-    Ok(())
-}
-
-impl EventMeasure {
-    /// Whether it sums amounts of `event`, and its own filter does not read `property`.
-    pub fn adds_up(&self, event: &Name, property: Option<&Name>) -> bool {
-        let mut filtered = self.filter.iter().flat_map(|filter| filter.columns());
-        let is_amount = |name: &Name| AMOUNTS.contains(&name.as_str());
-        self.event == *event
-            && matches!(&self.aggregate, EventAggregate::Sum(name) if is_amount(name))
-            && filtered.all(|column| Some(&column.name) != property)
     }
 }
 
@@ -321,13 +262,6 @@ impl ToMessage for EventWarning {
                     .with("source", &lines.source)
                     .with("rows", lines.rows)
                     .with_optional("amount", lines.amount.as_ref()),
-            ),
-            Self::MixedCurrencies(event, _) => Message::new(
-                format!(
-                    "event `{event}` has amounts in different currencies: before adding them up, \
-                     select one currency or convert its `amount`"
-                ),
-                Diagnostic::new("event_mixes_currencies").with("event", event),
             ),
             Self::Order(event, problem) => problem.message(event),
             Self::Table(problem) => problem.message.clone(),

@@ -60,6 +60,10 @@ pub struct SqlSummary {
     pub columns: BTreeSet<Name>,
     /// Those of `columns` that it does not only filter, join, group or sort by.
     pub selected_columns: BTreeSet<Name>,
+    /// Those of `columns` whose values it sums or averages.
+    pub summed_columns: BTreeSet<Name>,
+    /// Those of `columns` that it does not only name in conditions that allow several values.
+    pub key_columns: BTreeSet<Name>,
     /// Whether it may read columns that it does not name, as `*` and `NATURAL JOIN` do.
     pub reads_unnamed_columns: bool,
     /// Those of `tables` that it reads somewhere without `WHERE NOT is_refund`.

@@ -33,6 +33,7 @@ use crate::{
         },
         read::{
             active_queries::admit,
+            currencies::{amounts_in_tag, check_amounts},
             event_notices::event_warnings,
             global_sql::{SqlSnapshot, failed},
             point::{ReadPoint, ReadRequest},
@@ -187,6 +188,7 @@ async fn check(
         return Err(rejection(&wrong));
     }
     let mut warnings = staged.check_tag(sql, tag).await?;
+    check_amounts(context, point, &amounts_in_tag(point, tag)).await?;
     let mut events = tag.events.clone();
     for expr in point.catalog.all_conditions(tag, point.index) {
         events.extend(expr.tables().into_iter().cloned());

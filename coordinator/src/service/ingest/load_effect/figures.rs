@@ -25,7 +25,7 @@ use crate::{
     service::{
         Context,
         read::{
-            event_notices::currency_warning,
+            event_notices::mixes_currencies,
             internal_sql::select_with_guests,
             point::{ReadPoint, ReadRequest},
         },
@@ -114,7 +114,7 @@ pub(in crate::service) async fn load_effect(
         let is_sales =
             |one: &LoadFigure| one.name == "sales" && one.event.as_ref() == Some(&event.name);
         if figures.iter().any(is_sales)
-            && matches!(currency_warning(context, &point, event).await, Ok(Some(_)))
+            && matches!(mixes_currencies(context, &point, event).await, Ok(true))
         {
             figures.retain(|one| !is_sales(one));
         }

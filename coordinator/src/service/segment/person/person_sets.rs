@@ -68,6 +68,8 @@ impl PersonSetQuery {
             });
         }
         let mut bound = point.bind_saved(&asked)?;
+        // A serving read does not wait for the search of an event's currencies.
+        bound.rows.amounts.clear();
         let slots = point.add_slots(&mut bound, tags);
         let slots = slots.into_iter().map(|slot| slot as usize).collect();
         let mut question = selections::question(context, point, &bound).await;

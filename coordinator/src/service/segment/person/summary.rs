@@ -200,7 +200,8 @@ async fn event_summary(reader: &EventReader<'_>, event: &BusinessEvent) -> Resul
         summary.last_us = time_in(&row, 2);
     }
     if !has_all_favourites && let Some(property) = &summary.favourite_property {
-        summary.favourites = favourites_in_sql(reader, event, property).await?;
+        let has_amount = !summary.amount.is_empty();
+        summary.favourites = favourites_in_sql(reader, event, property, has_amount).await?;
     }
     Ok(summary)
 }
@@ -210,11 +211,12 @@ async fn favourites_in_sql(
     reader: &EventReader<'_>,
     event: &BusinessEvent,
     property: &Name,
+    has_amount: bool,
 ) -> Result<Vec<SpendGroup>> {
     let value = quoted(property);
     let mut results = format!("{value}, count(CASE WHEN NOT is_refund THEN 1 END)");
     let mut order = "ORDER BY 2 DESC, 1";
-    if event.has_amount() {
+    if has_amount {
         results.push_str(", sum(net_amount)");
         order = "HAVING sum(net_amount) > 0 OR sum(refund) = 0 ORDER BY 3 DESC, 2 DESC, 1";
     }

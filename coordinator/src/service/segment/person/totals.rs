@@ -127,8 +127,16 @@ impl Totals {
     }
 
     /// The totals, without the fields that describe the event.
-    pub(super) fn into_summary(self) -> EventSummary {
-        let has_amount = self.has_amount;
+    /// A person with several currencies gets no amounts.
+    pub(super) fn into_summary(mut self) -> EventSummary {
+        let has_amount = self.has_amount && !self.mixes_currencies;
+        if self.mixes_currencies {
+            self.months.clear();
+            for sums in self.favourites.values_mut() {
+                sums.net_amount = Decimal::ZERO;
+                sums.refund = Decimal::ZERO;
+            }
+        }
         let printed = |sum: Decimal| {
             if has_amount {
                 sum.to_string()

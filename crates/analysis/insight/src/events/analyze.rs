@@ -101,10 +101,12 @@ pub async fn analyze(
     let tag = Vec::from_iter(query.split_tag.iter().map(ToString::to_string));
     point.add_tags(&mut read, &tag)?;
     let mut warnings = point.warnings(&read).await;
-    event_plan::check_totals(query, &metrics, &warnings)?;
     let zone = time::zone(point.zone()).map_err(|error| Error::wrap(error.kind(), &error))?;
     let mut bound = point.bind_saved(&[&audience])?;
     let (mut plan, mut ranges, coverage) = plan(point, query, metrics, &mut bound, zone).await?;
+    for output in &mut plan.outputs {
+        output.mixes_currencies = mixes_currencies(point, query, output.metric.as_ref()).await?;
+    }
     if audience != Expr::All || bound.within.is_some() {
         warnings.extend(keep_only_people(&mut plan.passes));
     }
@@ -172,6 +174,27 @@ pub async fn analyze(
         as_of: point.as_of(),
         warnings,
     })
+}
+
+/// Whether only the split keeps the currencies of a metric, or of the query's measure, apart.
+///
+/// # Errors
+/// Invalid if not even the split does.
+async fn mixes_currencies(
+    point: &dyn Snapshot,
+    query: &EventQuery,
+    metric: Option<&ResolvedMetric>,
+) -> Result<bool> {
+    let mut reads = event_plan::amount_reads(query, metric);
+    if point.mixed_amounts(&reads).await?.is_none() {
+        return Ok(false);
+    }
+    for read in &mut reads {
+        let split = query.split_column.as_ref();
+        read.keys.extend(split.map(|column| column.name.clone()));
+    }
+    let problem = point.mixed_amounts(&reads).await?;
+    problem.map_or(Ok(true), |problem| Err(invalid(problem)))
 }
 
 /// Plans a checked query, and adds the tag of a split to `audience`.

@@ -3,14 +3,14 @@
 use tagma_core::{
     Message, Value, ValueType,
     business_event::{
-        self, BuyerType, EventAggregate, EventMeasure as Measure, Lines, ResolvedMetric, columns,
+        self, AmountRead, BuyerType, EventAggregate, EventMeasure as Measure, Lines,
+        ResolvedMetric, columns,
     },
-    event_notice::check_currencies,
     insight::{BuyerFilter, EventFigure, EventMeasure, EventQuery, EventSpec, EventSplit},
     message,
     schema::{ColumnType, LineJoin, Name},
     segment::{
-        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, Scope, Warning,
+        BoundBranch, ColumnRef, Node, NodeKind, RowColumn, RowSource, Rows, Scalar, Scope,
         bind_branches, bind_order_branches,
     },
     time::{self, TimeError, Zone, local_date, local_midnight},
@@ -100,6 +100,7 @@ pub(super) fn plan(
     };
     let outputs = wanted.into_iter().map(|(measures, metric)| Output {
         metric,
+        mixes_currencies: false,
         operands: measures.iter().map(operand).collect(),
     });
     Ok(Plan {
@@ -121,27 +122,16 @@ pub fn check_sum(measure: &Measure, scope: &dyn Scope) -> std::result::Result<()
     Ok(())
 }
 
-/// Checks that a query sums amounts in several currencies only if it filters or splits by them.
-pub(super) fn check_totals(
-    query: &EventQuery,
-    metrics: &[ResolvedMetric],
-    warnings: &[Warning],
-) -> Result<()> {
-    let mut measures = Vec::from_iter(metrics.iter().flat_map(|own| own.measures.clone()));
-    let mut named = Vec::from_iter(&query.split_column);
-    if let Some(rows) = query.selected() {
-        named.extend(rows.filter.iter().flat_map(|filter| filter.columns()));
-        if metrics.is_empty() {
-            measures = measures_of(query, &rows.table);
-        }
-    }
-    let adds_up = |event: &Name, property: Option<&Name>| {
-        named.iter().all(|column| Some(&column.name) != property)
-            && measures
-                .iter()
-                .any(|measure| measure.adds_up(event, property))
+/// The amounts that a metric of the query sums, or else its measure, apart from any split.
+pub(super) fn amount_reads(query: &EventQuery, metric: Option<&ResolvedMetric>) -> Vec<AmountRead> {
+    let rows = query.selected();
+    let measures = match metric {
+        Some(metric) => metric.measures.clone(),
+        None => rows.map_or_else(Vec::new, |rows| measures_of(query, &rows.table)),
     };
-    check_currencies(warnings, &adds_up).map_err(invalid)
+    let filter = rows.and_then(|rows| rows.filter.as_ref());
+    let reads = measures.iter().filter_map(|one| one.amount_read(filter));
+    reads.collect()
 }
 
 /// The operands of a query without metrics.

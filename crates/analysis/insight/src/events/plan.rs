@@ -59,6 +59,8 @@ pub(super) fn omit_guests(spec: &mut EventSpec) -> bool {
 /// One result. Without a metric, it is its only operand, or the average from a sum and a count.
 pub(super) struct Output {
     pub(super) metric: Option<ResolvedMetric>,
+    /// Whether only the series of one value of the split has a single currency.
+    pub(super) mixes_currencies: bool,
     /// Each with the number of its pass.
     pub(super) operands: Vec<(usize, Operand)>,
 }

@@ -40,8 +40,8 @@ pub struct Values {
 /// The result of a series in one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Point {
-    /// The measure as a decimal number; `None` for an average of no values, a division by zero, or
-    /// a period after the end of a shortened range.
+    /// The measure as a decimal number; `None` for an average of no values, a division by zero, a
+    /// sum across currencies, or a period after the end of a shortened range.
     pub value: Option<String>,
     /// The number of rows.
     pub rows: u64,
@@ -162,7 +162,12 @@ impl SeriesBuilder<'_> {
         let width = periods + self.ranges.len();
         let operands = output.operands.iter();
         let cells = Vec::from_iter(operands.map(|(pass, _)| self.tallies[*pass].series(&kind)));
-        let point = |at: usize| output.point(&cells, width, at);
+        let has_value = !output.mixes_currencies || matches!(kind, SeriesKind::Value(_));
+        let point = |at: usize| {
+            let Point { value, rows } = output.point(&cells, width, at)?;
+            let value = value.filter(|_| has_value);
+            Ok::<_, Error>(Point { value, rows })
+        };
         let mut ranges = Vec::new();
         let mut start = 0;
         for (number, range) in self.ranges.iter().enumerate() {

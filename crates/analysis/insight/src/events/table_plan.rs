@@ -114,6 +114,7 @@ impl TableRows<'_> {
             }],
             outputs: vec![Output {
                 metric: None,
+                mixes_currencies: false,
                 operands,
             }],
         })

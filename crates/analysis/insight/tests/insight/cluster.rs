@@ -12,8 +12,9 @@ use std::{
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use tagma_core::{
-    OneId, ShardId, TagVersion, Value,
+    Message, OneId, ShardId, TagVersion, Value,
     access::Label,
+    business_event::AmountRead,
     catalog::{Lineage, PeopleList},
     insight::{GroupTally, TagTally, Tally, TallySpec, cells, lookalike::Scores},
     schema::{Name, TableSchema},
@@ -145,6 +146,10 @@ impl Snapshot for Cluster {
 
     async fn warnings(&self, bound: &Bound) -> Vec<Warning> {
         bound.warnings.clone()
+    }
+
+    async fn mixed_amounts(&self, _: &[AmountRead]) -> Result<Option<Message>> {
+        Ok(None)
     }
 
     fn label_limit(&self) -> Label {

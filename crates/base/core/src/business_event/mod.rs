@@ -3,6 +3,7 @@
 //! [`expand`] is the only interpreter of a definition. Row plans and SQL consume its [`Expansion`],
 //! and know nothing of statuses or refunds.
 
+mod amount_read;
 mod branch_builder;
 mod built_in_metrics;
 mod cancellation;
@@ -23,6 +24,7 @@ mod typed_lines;
 mod typed_source;
 mod view;
 
+pub use self::amount_read::AmountRead;
 pub use self::cancellation::cancellation;
 pub use self::check::DefinitionError;
 pub use self::definition::{

@@ -12,6 +12,7 @@ use super::{
     timeline::{FunnelRule, PathRule, SequencePattern},
 };
 use crate::{
+    business_event::AmountRead,
     schema::{Column, ColumnType, Name, TableSchema},
     value::{Value, ValueType},
 };
@@ -26,6 +27,9 @@ pub struct RowPlan {
     /// The business events that were expanded, except those that only a row scope reads.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub events: BTreeSet<Name>,
+    /// The amounts of those events that are aggregated. Only the coordinator needs them.
+    #[serde(skip)]
+    pub amounts: Vec<AmountRead>,
 }
 
 /// The rows of a table, each with its partner in a reference table if there is a JOIN.

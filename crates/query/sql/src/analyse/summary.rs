@@ -74,6 +74,8 @@ struct Collector {
     criteria: BTreeSet<usize>,
     /// For each enclosing query and expression, whether it is part of such an expression.
     in_criterion: Vec<bool>,
+    /// For each enclosing query and expression, whether it is in a criterion with alternatives.
+    in_choice: Vec<bool>,
     /// The addresses of the table names whose `SELECT` excludes refund lines.
     without_refunds: BTreeSet<usize>,
     /// For each enclosing query and expression, whether its operands are added up.
@@ -115,6 +117,7 @@ impl Collector {
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr),
             Step::Leave(Node::Expr(_) | Node::Query(_)) => {
                 self.in_criterion.pop();
+                self.in_choice.pop();
                 self.in_sum.pop();
             }
             Step::Leave(Node::Select(_)) => self.is_reduced |= self.reductions.pop() == Some(true),
@@ -124,6 +127,7 @@ impl Collector {
 
     fn enter_query(&mut self, query: &Query) {
         self.in_criterion.push(false);
+        self.in_choice.push(false);
         self.in_sum.push(false);
         if let Some(order) = &query.order_by
             && let OrderByKind::Expressions(keys) = &order.kind
@@ -173,6 +177,9 @@ impl Collector {
         self.in_criterion.push(in_criterion);
         let is_summed = !is_criterion && self.in_sum.last() == Some(&true);
         self.in_sum.push(sums_operands(expr, is_summed));
+        let is_choice = in_criterion && allows_several_values(expr);
+        let in_choice = !is_summed && (is_choice || self.in_choice.last() == Some(&true));
+        self.in_choice.push(in_choice);
         self.summary.time = self.summary.time.join(time_use(expr));
         self.summary
             .strings
@@ -190,6 +197,12 @@ impl Collector {
                 if let Some(reduces) = self.reductions.last_mut() {
                     *reduces = false;
                 }
+            }
+            if is_summed {
+                self.summary.summed_columns.insert(name.clone());
+            }
+            if !in_choice {
+                self.summary.key_columns.insert(name.clone());
             }
             if !in_criterion {
                 self.summary.selected_columns.insert(name.clone());
@@ -259,9 +272,10 @@ impl Collector {
     }
 
     fn add_columns(&mut self, names: &[ObjectName]) {
-        self.summary
-            .columns
-            .extend(names.iter().filter_map(last_name));
+        for name in names.iter().filter_map(last_name) {
+            self.summary.key_columns.insert(name.clone());
+            self.summary.columns.insert(name);
+        }
     }
 
     fn mark(&mut self, criteria: &[Expr]) {
@@ -276,6 +290,23 @@ impl Collector {
     fn mark_window(&mut self, window: &WindowSpec) {
         self.mark(&window.partition_by);
         self.mark_order(&window.order_by);
+    }
+}
+
+/// Whether a condition can hold for different values of its operands' columns.
+fn allows_several_values(condition: &Expr) -> bool {
+    use BinaryOperator::{And, Eq};
+    match condition {
+        Expr::BinaryOp { op, .. } => !matches!(op, And | Eq),
+        Expr::InList { list, negated, .. } => *negated || list.len() > 1,
+        Expr::UnaryOp { .. }
+        | Expr::IsNotNull(_)
+        | Expr::IsDistinctFrom(..)
+        | Expr::InSubquery { .. }
+        | Expr::Between { .. }
+        | Expr::Like { .. }
+        | Expr::ILike { .. } => true,
+        _ => false,
     }
 }
 

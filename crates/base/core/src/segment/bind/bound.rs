@@ -163,6 +163,7 @@ pub fn bind_within(
     // Warnings about the row scope would disclose its definition.
     let warnings = std::mem::take(&mut binder.warnings);
     let events = std::mem::take(&mut binder.rows.plan.events);
+    let amounts = std::mem::take(&mut binder.rows.plan.amounts);
     let mut within = None;
     if let Some(row_scope) = row_scope {
         binder.scope = row_scope.names;
@@ -177,6 +178,7 @@ pub fn bind_within(
         );
     }
     binder.rows.plan.events = events;
+    binder.rows.plan.amounts = amounts;
     let (tags, rows) = binder.into_inputs();
     Ok(Bound {
         predicates,

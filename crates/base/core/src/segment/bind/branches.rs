@@ -103,6 +103,7 @@ fn bind_read(
                 sources: vec![plan.sources[branch.source].clone()],
                 queries: vec![RowQuery { source: 0, ..query }],
                 events: plan.events.clone(),
+                amounts: Vec::new(),
             },
             time,
             values,

@@ -10,7 +10,9 @@ use super::{
     set::Binder,
 };
 use crate::{
-    business_event::{Branch, BusinessEvent, EventRead, Grain, Lines, columns, expand_in_zone},
+    business_event::{
+        AmountRead, Branch, BusinessEvent, EventRead, Grain, Lines, columns, expand_in_zone,
+    },
     meanings::MeaningChange,
     schema::{Column, Name},
     segment::{
@@ -118,6 +120,13 @@ impl Binder<'_> {
         call: &Scalar,
         by_occurrence: bool,
     ) -> Result<Vec<RowQuery>, BindError> {
+        if let Scalar::Subquery(query) = call
+            && let Some(value) = &query.argument
+            && query.aggregate != Aggregate::Count
+        {
+            let amounts = AmountRead::of_value(&event.name, value, rows.filter.as_ref());
+            self.rows.plan.amounts.extend(amounts);
+        }
         let mut parts = Vec::new();
         let read = EventRead {
             grain: grain(call, by_occurrence),
