@@ -28,7 +28,9 @@ test.each(languages)("held people enter only when they are admitted (%s)", async
   await expect.poll(async () => (await campaign())?.heldEntries?.people).toBe(people);
   expect((await campaign())?.entered).toBe(0n);
 
-  const tab = await open({ language, path: paths.campaign(name) });
+  const tab = await open({ language, path: paths.overview() });
+  const waiting = tab.page.getByRole("listitem").filter({ hasText: t("held") });
+  await waiting.getByRole("link", { name }).click();
   const admit = { name: t("action.admit"), exact: true };
   await tab.page.getByText(t("held.volume")).waitFor();
   expect((await campaign())?.problemDetail?.id).toBe("entries_held");

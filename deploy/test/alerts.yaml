@@ -300,6 +300,16 @@ tests:
       - expr: *firing
         eval_time: 70m
         exp_samples: [{labels: '{alertname="TagmaDeliveryStopped",tagma_cluster="bad"}', value: 1}]
+  - name: TagmaEntriesHeld
+    interval: 1m
+    input_series:
+      - {series: 'tagma_campaign_held_entries{tagma_cluster="bad",pod="a"}', values: 70x20}
+      - {series: 'tagma_campaign_held_entries{tagma_cluster="bad",pod="b"}', values: 0x20}
+      - {series: 'tagma_campaign_held_entries{tagma_cluster="good",pod="a"}', values: 70x10 0x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="TagmaEntriesHeld",tagma_cluster="bad"}', value: 1}]
   - name: TagmaErasureOverdue
     interval: 1m
     input_series:

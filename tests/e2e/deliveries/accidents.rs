@@ -58,7 +58,9 @@ fn backfills(shop: &Shop) -> Result<()> {
 
     // Without a version, only its size gives a backfill away.
     start(shop, "ordered", "{event: {table: orders}}")?;
-    shop.load("orders", &rows("amount,at", 0..200, "1,"))?;
+    let loaded = shop.load("orders", &rows("amount,at", 0..200, "1,"))?;
+    let warning = "campaign `ordered` holds the entries of 200 people";
+    assert!(loaded.to_string().contains(warning), "{loaded}");
     let held = progress(shop, "ordered", 0, 200)?;
     assert_eq!(held["held_entries"]["cause"], "bulk");
     shop.run("campaign discard ordered", &[])?;
@@ -75,13 +77,17 @@ fn backfills(shop: &Shop) -> Result<()> {
     shop.wait_for_messages(481)?;
     assert_eq!(shop.take_addresses().len(), 481);
 
-    // A new campaign has no traffic yet, but its table has had files of 200 and 80 rows.
+    // A new campaign has no traffic yet, but its table has had 300 rows a day.
     shop.run("campaign end ordered", &[])?;
+    for days in [2, 3] {
+        let day = print_timestamp(now()? - days * MICROS_PER_DAY);
+        shop.load("orders", &rows("amount,at", 0..300, &format!("1,{day}")))?;
+    }
     start(shop, "weekly", "{event: {table: orders}}")?;
     shop.order(&Vec::from_iter(700..820), 1)?;
     progress(shop, "weekly", 120, 0)?;
-    shop.order(&Vec::from_iter(1_000..1_400), 1)?;
-    progress(shop, "weekly", 120, 400).map(drop)
+    shop.order(&Vec::from_iter(1_000..1_950), 1)?;
+    progress(shop, "weekly", 120, 950).map(drop)
 }
 
 fn corrected_files(shop: &Shop) -> Result<()> {

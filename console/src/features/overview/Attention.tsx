@@ -1,8 +1,9 @@
-// Tables, tags and loads that need a look, the most urgent first.
+// Campaigns, tables, tags and loads that need a look, the most urgent first.
 import { Badge, Group, Text } from "@mantine/core";
 import { CircleCheck } from "lucide-react";
 import { useRpc } from "@/api";
 import { useTables } from "@/api/catalog";
+import { CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
 import {
   type ListQualityResponse,
   type LoadQuality,
@@ -20,6 +21,7 @@ import { useT } from "./texts";
 
 const SHOWN = 6;
 const COLORS = {
+  held: "red",
   problem: "red",
   failing: "red",
   drift: "yellow",
@@ -32,6 +34,7 @@ function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }
   const { loads, problems, proposedSensitive } = quality;
   const [t, f, tables] = [useT(), useFormat(), useTables().data?.tables];
   const { can } = useSession();
+  const campaigns = useRpc(CampaignService.method.listCampaigns, can("deliver") ? {} : undefined);
   const ofTag = (kind: keyof typeof COLORS, tag: Tag, detail: string) => ({
     kind,
     name: f.name(tag),
@@ -54,6 +57,16 @@ function Issues({ tags, quality }: { tags: Tag[]; quality: ListQualityResponse }
   const kept = ({ newest }: Tag) =>
     newest ? t("failing.kept", { version: newest.version }) : t("failing.none");
   const issues = [
+    ...(campaigns.data?.campaigns ?? []).flatMap(({ name, title, heldEntries }) =>
+      heldEntries
+        ? {
+            kind: "held" as const,
+            name: title || name,
+            to: paths.campaign(name),
+            detail: t("held.detail", { count: heldEntries.people }),
+          }
+        : [],
+    ),
     ...[...new Set(problems.map(({ table }) => table))].map((table) =>
       ofLoad("problem", { table }, problems.filter((one) => one.table === table).length),
     ),

@@ -24,6 +24,8 @@ export const zh: Translation<typeof en> = {
   "sources.loaded": "最近导入",
   attention: "待处理",
   "attention.none": "没有待处理的事项",
+  held: "进入待确认",
+  "held.detail_other": "{{count}} 位客户等待放行",
   failing: "计算失败",
   "failing.kept": "版本 {{version}} 继续生效",
   "failing.none": "还没有取值",

@@ -5,6 +5,10 @@ export default {
   campaign_not_ended: "请先结束活动“{name}”，再删除它{state:omit}",
   entries_missed: "活动停止期间进入人群“{segment}”的客户已无法追溯，没有进入活动",
   campaign_restored: "集群已从备份恢复，继续运行可能重复执行此后的步骤。请核实后再继续，或结束活动",
+  load_entries_held:
+    "活动“{name}”拦截了 {people:number} 位客户的异常进入，暂不向他们发送：请核实后放行或丢弃",
+  load_entries_held_unseen:
+    "读取数据表“{table}”的一个活动拦截了异常进入的客户，暂不向他们发送：请联系活动负责人放行或丢弃",
   entries_held: "有 {people:number} 位客户被拦截，请核实后放行或丢弃{cause:omit}",
   held_count_changed:
     "活动“{name}”现在拦截了 {people:number} 人，而不是 {checked:number} 人，请重新核实",

@@ -22,7 +22,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        delivery::column_warnings,
+        delivery::{column_warnings, held_entry_warnings},
         host::NodeSnapshot,
         ingest::table_check::{check_loads, list_problems},
         read::{
@@ -72,11 +72,15 @@ pub(crate) async fn review_load(
         Box::pin(status_warnings(context, &events, &read)),
     );
     let table_check = timeout(CHECK_TIMEOUT, check_loads(context, table, loads));
-    let (statuses, table_check) = tokio::join!(statuses, table_check);
+    let whole = context.catalog();
+    let loaded = loads.iter().filter_map(|id| whole.producers.get(id));
+    let rows: u64 = loaded.map(|load| load.rows).sum();
+    let held = Box::pin(held_entry_warnings(context, name, &events, rows));
+    let (statuses, table_check, held) = tokio::join!(statuses, table_check, held);
     if !matches!(table_check, Ok(Ok(()))) {
         tracing::info!(table = %name, "the check of a load is left to the periodic check");
     }
-    let mut warnings = Vec::new();
+    let mut warnings = held.unwrap_or_default();
     let mut checks = vec![statuses];
     if !removes_values && table.kind == TableKind::Attributes && context.caller.sees_statistics() {
         let kept = Box::pin(kept_value_warnings(context, &catalog, table, loads, &read));

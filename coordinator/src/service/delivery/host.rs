@@ -27,8 +27,7 @@ use super::{
     erased::erased_people,
     events::{new_events, old_events},
     input_changes::{
-        RecentLoads, failed_tag, input_change, input_definitions, load_of_rows, rows_by_keyed_load,
-        segment_definitions,
+        RecentLoads, failed_tag, input_change, input_definitions, load_of_rows, segment_definitions,
     },
     outcomes::{OutcomeWriter, read_outcomes},
     people::PeopleReader,
@@ -373,10 +372,6 @@ impl Host for ClusterHost {
 
     fn load_of_rows(&self, arrivals: &[i64]) -> Option<LoadShare> {
         load_of_rows(&self.context.catalog(), arrivals)
-    }
-
-    fn rows_by_keyed_load(&self, load: u64, since: i64, arrivals: &[i64]) -> BTreeMap<u64, u64> {
-        rows_by_keyed_load(&self.context.catalog(), load, since, arrivals)
     }
 
     async fn load_of_members(

@@ -7,7 +7,7 @@ use std::{
 };
 
 use tagma_core::{
-    AsOf, LogIndex,
+    AsOf, LogIndex, RowSeq,
     catalog::{Catalog, DataObject, Producer, ProducerId, Published, TagState},
     schema::{Name, TableKind, TagDefinition},
     segment::{Expr, lists, references},
@@ -72,6 +72,8 @@ fn replaced_version(
 pub(super) struct RecentLoads {
     catalog: Arc<Catalog>,
     loads: Vec<(ProducerId, Producer)>,
+    /// The members at the position reflect the rows up to this index.
+    since: LogIndex,
 }
 
 impl RecentLoads {
@@ -98,6 +100,7 @@ impl RecentLoads {
         Self {
             catalog: Arc::clone(catalog),
             loads: loads.map(|(id, one)| (*id, one.clone())).collect(),
+            since,
         }
     }
 
@@ -109,11 +112,14 @@ impl RecentLoads {
             // A row of a reference table can concern any number of people.
             let is_reference = table.kind == TableKind::Reference;
             let rows = if is_reference { u64::MAX } else { one.rows };
+            // A night can have several files, such as one for each store.
+            let first = one.first_index.min(LogIndex(self.since.0 + 1));
             Some(LoadShare {
                 load: id.0,
                 entries: entries.min(rows),
                 rows,
-                is_usual: false,
+                table: table.name.to_string(),
+                first_arrival: RowSeq::new(first, 0)?.0,
             })
         });
         shares.max_by_key(|share| share.entries)
@@ -155,18 +161,16 @@ pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadSh
     arrivals.sort_unstable();
     let shares = catalog.producers.iter().filter_map(|(id, one)| {
         let entries = count_rows(one, &arrivals)?;
-        (entries > 0).then_some(LoadShare {
+        let table = &one.load.as_ref()?.table;
+        (entries > 0).then(|| LoadShare {
             load: id.0,
             entries,
             rows: one.rows,
-            is_usual: has_usual_size(catalog, one),
+            table: table.to_string(),
+            first_arrival: arrivals[0],
         })
     });
-    let shares = Vec::from_iter(shares);
-    let mut largest = *shares.iter().max_by_key(|share| share.entries)?;
-    // A backfill can come in several files, each as large as those before it.
-    largest.is_usual &= shares.len() == 1;
-    Some(largest)
+    shares.max_by_key(|share| share.entries)
 }
 
 /// How many of the ascending `arrivals` are a load's. `None`: its rows are not known.
@@ -175,60 +179,6 @@ fn count_rows(producer: &Producer, arrivals: &[i64]) -> Option<u64> {
     let ranges = producer.load.as_ref()?.rows_at.as_ref()?.iter();
     let counts = ranges.map(|&(start, end)| before(end) - before(start));
     Some(counts.sum::<u64>())
-}
-
-/// Whether `other` is an earlier load of the table of `producer`, and shows what is usual there.
-fn is_comparable(other: &Producer, producer: &Producer) -> bool {
-    let (Some(load), Some(own)) = (&other.load, &producer.load) else {
-        return false;
-    };
-    let is_earlier = other.rows > 0 && other.last_index < producer.first_index;
-    is_earlier && load.table == own.table && load.undone.is_none() && load.folded.is_empty()
-}
-
-/// As [`tagma_delivery::Host::rows_by_keyed_load`].
-pub(super) fn rows_by_keyed_load(
-    catalog: &Catalog,
-    load: u64,
-    since: i64,
-    arrivals: &[i64],
-) -> BTreeMap<u64, u64> {
-    let own = catalog.producers.get(&ProducerId(load));
-    let Some(own) = own.filter(|one| table_kind(catalog, one) == Some(TableKind::Keyed)) else {
-        return BTreeMap::new();
-    };
-    let mut arrivals = arrivals.to_vec();
-    arrivals.sort_unstable();
-    let counts = catalog.producers.iter().filter_map(|(id, one)| {
-        let time = catalog.arrival_time(one.first_index);
-        let is_recent = time.is_some_and(|time| time.0 >= since);
-        if id.0 != load && !(is_recent && is_comparable(one, own)) {
-            return None;
-        }
-        Some((id.0, count_rows(one, &arrivals)?))
-    });
-    counts.collect()
-}
-
-fn table_kind(catalog: &Catalog, producer: &Producer) -> Option<TableKind> {
-    let name = producer.load.as_ref()?.table.as_str();
-    Some(catalog.table_at(name, catalog.applied)?.kind)
-}
-
-/// Whether a load has at most three times the median rows of two or more earlier ones of its table.
-///
-/// Only in a table of events is every row new. Elsewhere, a complete export has its usual size
-/// however many of its rows have changed.
-fn has_usual_size(catalog: &Catalog, producer: &Producer) -> bool {
-    if table_kind(catalog, producer) != Some(TableKind::Events) {
-        return false;
-    }
-    let loads = catalog.producers.values();
-    let earlier = loads.filter(|one| is_comparable(one, producer));
-    let mut sizes = Vec::from_iter(earlier.map(|one| one.rows));
-    sizes.sort_unstable();
-    // The lower median, because the first load is often the whole history.
-    sizes.len() >= 2 && producer.rows <= 3 * sizes[(sizes.len() - 1) / 2]
 }
 
 /// The expression and the time zone of each saved segment that `expr` names, directly or through
@@ -337,7 +287,7 @@ fn tags<'a>(
 }
 
 /// A tag with `source` reads only a column, and not the table's rows.
-fn reads_table(inputs: &BTreeSet<DataObject>, table: &Name) -> bool {
+pub(super) fn reads_table(inputs: &BTreeSet<DataObject>, table: &Name) -> bool {
     inputs.iter().any(|input| match input {
         DataObject::Rows(name) | DataObject::Column(name, _) => name == table,
         _ => false,

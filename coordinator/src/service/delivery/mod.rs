@@ -15,6 +15,7 @@ pub(crate) mod erasure;
 mod event_goals;
 mod events;
 mod goals;
+mod held_entries;
 mod host;
 pub(super) mod input_changes;
 mod leader_engine;
@@ -39,6 +40,7 @@ pub(crate) use self::consent_columns::{
 pub(in crate::service) use self::consent_refusals::record_refusals;
 pub(crate) use self::consent_refusals::{Lifted, lift_refusals};
 pub(crate) use self::event_goals::{goal_has_revenue, goal_notices};
+pub(in crate::service) use self::held_entries::held_entry_warnings;
 pub(crate) use self::host::ClusterHost;
 pub(crate) use self::leader_engine::LeaderEngine;
 pub(crate) use self::links::resolve_link;

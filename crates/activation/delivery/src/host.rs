@@ -230,7 +230,7 @@ pub struct InputChange {
 }
 
 /// The part of a batch of entries that one load has caused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoadShare {
     /// ID of the load.
     pub load: u64,
@@ -238,8 +238,10 @@ pub struct LoadShare {
     pub entries: u64,
     /// The maximum number of entries that the load can cause in all batches.
     pub rows: u64,
-    /// Whether it has added no more rows than is usual for its table, and is the batch's only load.
-    pub is_usual: bool,
+    /// The load's table.
+    pub table: String,
+    /// The [`EventRow::arrival`] from which that table's rows belong to the batch.
+    pub first_arrival: i64,
 }
 
 /// A person who was in a segment just before a load was undone.
@@ -505,12 +507,6 @@ pub trait Host: Send + Sync + 'static {
     /// The load that has the most of the rows with these arrivals.
     fn load_of_rows(&self, _arrivals: &[i64]) -> Option<LoadShare> {
         None
-    }
-
-    /// For a load of a keyed table, and for the table's earlier loads from `_since` on that are not
-    /// undone: how many of `_arrivals` each has, also if none. Empty for any other table.
-    fn rows_by_keyed_load(&self, _load: u64, _since: i64, _arrivals: &[i64]) -> BTreeMap<u64, u64> {
-        BTreeMap::new()
     }
 
     /// The largest load that can have caused `_entries` new members of an expression after a

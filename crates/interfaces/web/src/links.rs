@@ -27,8 +27,8 @@ use crate::{
 const RESOLVE: &str = "tagma.delivery.v1.LinkService/ResolveLink";
 const RECORD: &str = "tagma.delivery.v1.LinkService/RecordClick";
 
-/// How long a redirect waits for its click to be stored.
-const REDIRECT_DELAY_MAX: Duration = Duration::from_secs(1);
+/// How long a redirect waits for its click to be stored. One of several links takes seconds.
+const REDIRECT_DELAY_MAX: Duration = Duration::from_millis(100);
 /// How long a click is retried after that, as during a change of leader.
 const RECORD_TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY_DELAY: Duration = Duration::from_secs(1);

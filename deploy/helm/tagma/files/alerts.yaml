@@ -219,6 +219,14 @@ groups:
         annotations:
           summary: "{{ $value }} deliveries are {{ $labels.state }} and wait for a user."
           runbook: docs/operate/runbook.md#tagmadeliverystopped
+      - alert: TagmaEntriesHeld
+        expr: |
+          max by (tagma_cluster) (tagma_campaign_held_entries) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Campaigns hold {{ $value }} entries, which wait for a user."
+          runbook: docs/operate/runbook.md#tagmaentriesheld
       - alert: TagmaErasureOverdue
         expr: |
           max by (tagma_cluster) (tagma_erasure_overdue_seconds) > 0

@@ -9,6 +9,7 @@ use std::{
 
 use futures::TryStreamExt;
 use tagma_core::{ErrorKind, OneId, Value, catalog::Expected, message};
+use tokio::time::Instant;
 
 use super::{
     Start,
@@ -16,10 +17,11 @@ use super::{
     events::Tie,
     runner::{Changes, Runner},
     state::{Member, Run},
+    usual_days::NewRows,
     waves::{Batch, HeldEntry, SMALL_BATCH_MAX, held_key},
 };
 use crate::{
-    Field, LoadShare, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record,
+    EventQuery, Field, Person, READ_PEOPLE_MAX, Result, WaveCause, codec::delete_record,
     inputs::DeliveryInputs,
 };
 
@@ -58,7 +60,7 @@ pub(super) fn oneids(people: &[Newcomer]) -> Vec<OneId> {
 /// The pause between checks of whether the audience's tags have been refreshed.
 const REFRESH_POLL: Duration = Duration::from_millis(500);
 
-fn members_of(segment: &str) -> String {
+pub(super) fn members_of(segment: &str) -> String {
     format!("segment('{segment}')")
 }
 
@@ -68,15 +70,22 @@ impl Runner {
         if let Some(wave) = self.run.waves.held.as_ref().filter(|wave| wave.is_admitted) {
             self.enter_held(wave.since).await?;
         }
+        let started = Instant::now();
         if let Start::Enters(segment) = self.run.spec.start.clone() {
-            self.enter_from_segment(&segment).await
+            self.enter_from_segment(&segment).await?;
         } else if self.run.spec.event_start().is_some() {
-            self.enter_from_events().await
+            if self.events.next_start_poll.is_some_and(|at| started < at) {
+                return Ok(());
+            }
+            self.enter_from_events().await?;
         } else if self.run.next_start.is_some_and(|time| time <= self.now()) {
-            self.enter_audience().await
-        } else {
-            Ok(())
+            self.enter_audience().await?;
         }
+        if !self.audience_wait.is_waiting() {
+            let mut read_at = self.engine.campaigns.entries_read_at.lock();
+            read_at.insert(self.run.spec.name.clone(), started);
+        }
+        Ok(())
     }
 
     async fn enter_audience(&mut self) -> Result<()> {
@@ -132,8 +141,7 @@ impl Runner {
             change,
             population: Some(population),
         };
-        let share = self.load_share(audience, after, &batch).await?;
-        let cause = self.judge_with_load(&batch, share).await?;
+        let cause = self.judge_members(audience, after, &batch).await?;
         if let Some(cause) = cause.filter(|_| !people.is_empty()) {
             return self.hold(run, &people, cause).await;
         }
@@ -210,22 +218,30 @@ impl Runner {
                 |sum: u64, page: Vec<Person>| std::future::ready(Ok(sum + page.len() as u64));
             batch.population = Some(pages.try_fold(0, count).await?);
         }
-        let share = self.load_share(&members, after, &batch).await?;
-        self.judge_with_load(&batch, share).await
+        self.judge_members(&members, after, &batch).await
     }
 
-    /// The load that can have made a batch match `expr` after a position.
-    async fn load_share(
-        &self,
+    /// Judges a batch that has come to match `expr` after a position, with the load that can have
+    /// caused that.
+    async fn judge_members(
+        &mut self,
         expr: &str,
         after: Option<&str>,
         batch: &Batch,
-    ) -> Result<Option<LoadShare>> {
-        let Some(after) = after.filter(|_| batch.people > SMALL_BATCH_MAX) else {
-            return Ok(None);
-        };
-        let host = &self.engine.host;
-        host.load_of_members(expr, after, batch.people).await
+    ) -> Result<Option<WaveCause>> {
+        let mut share = None;
+        if let Some(after) = after.filter(|_| batch.people > SMALL_BATCH_MAX) {
+            let host = &self.engine.host;
+            share = host.load_of_members(expr, after, batch.people).await?;
+        }
+        let rows = share.as_ref().map(|share| NewRows {
+            query: EventQuery {
+                table: share.table.clone(),
+                ..EventQuery::default()
+            },
+            first_arrival: share.first_arrival,
+        });
+        self.judge_with_load(batch, share.as_ref(), rows).await
     }
 
     /// Lets in the people of an admitted wave who still qualify, and have not entered `since`.

@@ -22,6 +22,7 @@ mod erase;
 mod events;
 mod explanation;
 mod graph;
+mod held_notice;
 mod holdout;
 mod info;
 mod items;
@@ -42,6 +43,7 @@ mod step_rules;
 mod tag_wait;
 mod take;
 mod trial;
+mod usual_days;
 mod version;
 mod waves;
 

@@ -23,6 +23,7 @@ use super::{
     bulk::LoadEntries,
     entry_index::EntryIndex,
     events::{self, EventState},
+    held_notice::HeldGauge,
     journal::{Journal, unchanged},
     pass_time::PassTime,
     roster::{MergedGroups, Roster},
@@ -59,6 +60,8 @@ pub(crate) struct Shared {
     pub(crate) report: Mutex<()>,
     /// By name: held during a turn of the campaign, and while erased members are replaced.
     pub(super) turns: parking_lot::Mutex<HashMap<String, Arc<Mutex<()>>>>,
+    /// By name: the campaign has judged the entries that were due at this time.
+    pub(super) entries_read_at: parking_lot::Mutex<HashMap<String, Instant>>,
 }
 
 impl Shared {
@@ -72,11 +75,16 @@ impl Shared {
 pub(crate) async fn run(engine: Arc<Engine>) {
     let mut tasks = JoinSet::new();
     let mut runners: HashMap<String, AbortHandle> = HashMap::new();
+    let gauge = HeldGauge;
     loop {
         while tasks.try_join_next().is_some() {}
         runners.retain(|_, task| !task.is_finished());
+        let mut held = 0;
         for (key, record) in engine.host.records(RUN_PREFIX) {
-            match from_record::<Run>(&record) {
+            let run = from_record::<Run>(&record);
+            let wave = run.as_ref().ok().and_then(|run| run.waves.undecided());
+            held += wave.map_or(0, |wave| wave.people);
+            match run {
                 Ok(run) if run.state == CampaignState::Running => {
                     runners
                         .entry(run.id.clone())
@@ -90,6 +98,7 @@ pub(crate) async fn run(engine: Arc<Engine>) {
                 Err(error) => tracing::error!(key, %error, "cannot run a campaign"),
             }
         }
+        gauge.set(held);
         // A timeout is the usual result.
         let _ = timeout(POLL_INTERVAL, engine.campaigns.changed.notified()).await;
     }
@@ -204,6 +213,8 @@ pub(super) struct Runner {
     pub(super) catch_up_time: PassTime<i64>,
     pub(super) events: EventState,
     pub(super) load_entries: LoadEntries,
+    /// The members before this index count as usual traffic, because their rows were ordinary.
+    pub(super) ordinary_members: usize,
     pub(super) audience_wait: TagWait,
     pub(super) steps_wait: TagWait,
     /// The revision of the document when it was last found to have no edit to adopt.
@@ -227,6 +238,7 @@ impl Runner {
             catch_up_time: PassTime::default(),
             events: EventState::default(),
             load_entries: LoadEntries::default(),
+            ordinary_members: 0,
             audience_wait: TagWait::default(),
             steps_wait: TagWait::default(),
             adopted: None,

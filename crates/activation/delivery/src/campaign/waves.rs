@@ -1,7 +1,7 @@
 //! Unusual waves of entries: recognizing one, holding its people, and a user's decision on them.
 //!
 //! Each batch of entries is judged alone, so ordinary entries continue while a wave is held. What
-//! is usual follows from the members' entry times.
+//! is usual follows from the members' entry times, and from the rows' own times (`usual_days`).
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -27,13 +27,13 @@ use crate::{
     spec::Span,
 };
 
-const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
+pub(super) const HOUR: i64 = 3_600 * MICROS_PER_SECOND;
 /// How far back the usual traffic is taken from, so that it includes a monthly peak.
 pub(super) const HISTORY: i64 = 35 * MICROS_PER_DAY;
 /// An hour may have this many times the entries of the busiest usual hour.
 pub(super) const USUAL_FACTOR: u64 = 3;
 /// The lowest limit per hour, and that of a campaign with less than `LEARNING_TIME` of history.
-const LIMIT_MIN: u64 = 200;
+pub(super) const LIMIT_MIN: u64 = 200;
 const LEARNING_LIMIT_MIN: u64 = 1_000;
 const LEARNING_TIME: i64 = 7 * MICROS_PER_DAY;
 /// A batch up to this size is not a wave, unless there are very many of them.
@@ -234,7 +234,8 @@ impl Runner {
     fn traffic(&self) -> Traffic {
         let (waves, spec, now) = (&self.run.waves, &self.run.spec, self.now());
         let (hours, this_hour) = (&self.roster.entries_by_hour, hour_of(now));
-        let unaccepted = self.roster.members().len().saturating_sub(waves.accepted) as u64;
+        let accepted = waves.accepted.max(self.ordinary_members);
+        let unaccepted = self.roster.members().len().saturating_sub(accepted) as u64;
         let current = hours.get(&this_hour).map_or(0, |&all| all.min(unaccepted));
         let usual = hours.iter().filter_map(|(&hour, &all)| {
             let entries = if hour == this_hour {

@@ -7,6 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
+use super::visits::Visits;
 use crate::{Engine, Host, OutcomeRow, Result, codec, delivery::header_key, storage::RecordWriter};
 
 pub(crate) fn key(delivery: &str) -> String {
@@ -19,6 +20,7 @@ pub(crate) struct ClickSlot {
     log: Arc<Mutex<Option<ClickLog>>>,
     /// The rows of clicks that wait for the lock, by position. They share the next commit.
     pub(super) queue: parking_lot::Mutex<BTreeMap<u32, OutcomeRow>>,
+    pub(super) visits: Visits,
 }
 
 /// The positions, as they are once the prepared write is confirmed.

@@ -20,17 +20,21 @@ pub const CLICKED: &str = "clicked";
 
 /// Security gateways open links as a message arrives, and often pose as browsers.
 const SCANNER_PERIOD: i64 = 5 * MICROS_PER_SECOND;
+/// A person does not open this many links in one visit, nor both of a message's two.
+const SCANNER_LINKS: usize = 3;
 
 impl Engine {
     /// Records a click on the link with this token. Returns whether it counted: only the first
     /// click of a message does, and not within 5 s of its sending, unless that was simulated.
+    /// Nor does a gateway that opens several links, so a message that can have several delays the
+    /// call by some seconds.
     ///
     /// # Errors
     /// `NotFound` if the token is invalid, or its delivery has expired.
     #[tagma_macros::boxed]
-    pub async fn record_click(&self, token: &str) -> Result<bool> {
+    pub async fn record_click(&self, text: &str) -> Result<bool> {
         let now = self.host.now();
-        let (target, token) = targets::verify(&*self.host, token)?;
+        let (target, token) = targets::verify(&*self.host, text)?;
         let header = match self.load_delivery(&target.delivery) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
             other => other?.header,
@@ -38,6 +42,16 @@ impl Engine {
         let mut sent_before = self.superseded_at(&target).unwrap_or(i64::MAX);
         if !header.simulated {
             sent_before = sent_before.min(now - SCANNER_PERIOD + 1);
+        }
+        let urls = header.spec.inputs().links.len();
+        // With parameters, one URL can give a message many links.
+        if urls > 1 || token.digest.is_some() || !token.parameters.is_empty() {
+            let handle = self.handle(&target.delivery);
+            let visits = &handle.clicks.visits;
+            let links = urls / header.spec.variants.len().max(1);
+            if visits.links_opened(token.position, text).await >= links.clamp(2, SCANNER_LINKS) {
+                return Ok(false);
+            }
         }
         self.count_click(&target.delivery, token.position, sent_before)
             .await

@@ -12,6 +12,7 @@ mod clicks;
 mod parameters;
 mod targets;
 mod token;
+mod visits;
 
 pub(crate) use self::click_log::{ClickSlot, key as clicks_key};
 pub use self::clicks::CLICKED;

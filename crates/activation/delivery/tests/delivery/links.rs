@@ -1,6 +1,6 @@
 //! Tracked links: where they lead, and which clicks count.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use futures::future::join_all;
 use serde_json::{Value as Json, json};
@@ -95,6 +95,50 @@ async fn only_the_first_click_of_a_message_counts_and_not_a_scanners() {
         let error = cluster.engine().record_click(wrong).await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::NotFound);
     }
+}
+
+/// The tokens of the only message, which has these links.
+async fn send_links(cluster: &Cluster, links: &[&str]) -> Vec<String> {
+    let links = Vec::from_iter(links.iter().map(|link| format!("{{{{ link({link}) }}}}")));
+    let id = cluster.deliver(text(&links.concat())).await;
+    cluster.finished(&id).await;
+    sleep(SETTLE).await;
+    let message = cluster.service().received[0].1.content.clone();
+    let tokens = message.text("text").split("http://127.0.0.1/l/").skip(1);
+    tokens.map(str::to_owned).collect()
+}
+
+/// Opens one link per second, without waiting for the responses.
+async fn open_in_turn(cluster: &Cluster, tokens: &[String]) {
+    let opened = (0_u64..).zip(tokens).map(|(second, token)| async move {
+        sleep(Duration::from_secs(second)).await;
+        click(cluster, token).await
+    });
+    join_all(opened).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_gateway_that_opens_every_link_is_no_click_and_hides_none() {
+    let pages = ["a", "b", "c", "d", "e"].map(|page| format!("'https://shop.test/{page}'"));
+    let pages = Vec::from_iter(pages.iter().map(String::as_str));
+    let products = ["'https://shop.test/', id=1", "'https://shop.test/', id=2"];
+    // The links of the message, and how many of them a person then opens together.
+    for (links, opened) in [(&pages[..2], 1), (&pages[..], 2), (&products[..], 1)] {
+        let cluster = cluster_of(0, 1).await;
+        let tokens = send_links(&cluster, links).await;
+        open_in_turn(&cluster, &tokens).await;
+        assert!(clickers(&cluster).await.is_empty(), "{links:?}");
+        open_in_turn(&cluster, &tokens[..opened]).await;
+        assert_eq!(clickers(&cluster).await, [oneid(0)], "{links:?}");
+    }
+
+    // A double click on a message's only link is a person's, and is not delayed.
+    let cluster = cluster_of(0, 1).await;
+    let token = send_links(&cluster, &pages[..1]).await.remove(0);
+    let before = cluster.now();
+    join_all([click(&cluster, &token), click(&cluster, &token)]).await;
+    assert!(cluster.now() - before < 1_000_000);
+    assert_eq!(clickers(&cluster).await, [oneid(0)]);
 }
 
 #[tokio::test(start_paused = true)]

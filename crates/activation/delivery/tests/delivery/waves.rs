@@ -3,8 +3,8 @@
 use std::{ops::Range, time::Duration};
 
 use serde_json::{Value as Json, json};
-use tagma_core::{ErrorKind, Value};
-use tagma_delivery::{InputChange, WaveCause, campaign::CampaignState};
+use tagma_core::{ErrorKind, Value, time::MICROS_PER_DAY};
+use tagma_delivery::{InputChange, LoadShare, WaveCause, campaign::CampaignState};
 use tokio::time::sleep;
 
 use crate::{
@@ -131,7 +131,7 @@ async fn a_load_is_held_if_it_is_large_for_the_business_and_live_events_are_not(
     start(&cluster, keys).await;
     let mut next = 0;
     let mut batch = async |load: Option<u64>, people: u32| {
-        cluster.people().load = load;
+        cluster.people().load = load.map(|load| load_of_orders(load, 0, people));
         next += people;
         arrive(&cluster, next - people..next).await;
         state(&cluster)
@@ -152,38 +152,105 @@ async fn a_load_is_held_if_it_is_large_for_the_business_and_live_events_are_not(
     assert_eq!(batch(Some(4), 300).await, (1_150, None));
 }
 
-/// Loads a keyed table in which the rows of these people have changed.
-fn load_export(cluster: &Cluster, numbers: Range<u32>) {
+fn load_of_orders(load: u64, first_arrival: usize, entries: u32) -> LoadShare {
+    LoadShare {
+        load,
+        entries: entries.into(),
+        rows: u64::MAX,
+        table: "orders".to_owned(),
+        first_arrival: first_arrival as i64,
+    }
+}
+
+/// A file with the same number of orders on each of some days.
+#[derive(Debug, Clone)]
+struct Orders {
+    days_ago: Range<i64>,
+    per_day: u32,
+    /// The number of hours over which a day's orders are spread.
+    hours: i64,
+}
+
+fn orders(days_ago: Range<i64>, per_day: u32, hours: i64) -> Orders {
+    Orders {
+        days_ago,
+        per_day,
+        hours,
+    }
+}
+
+/// Loads the orders, each of another person. Returns the numbers of those people.
+fn load_orders(cluster: &Cluster, file: &Orders) -> Range<u32> {
     let now = cluster.now();
     let mut people = cluster.people();
-    let first = people.keyed_loads.last().map_or(0, |rows| rows.end);
-    let end = first + i64::from(numbers.end - numbers.start);
-    for number in numbers {
-        people.add_event(number, "orders", now, json!({}));
+    let first = people.events.len();
+    for days_ago in file.days_ago.clone() {
+        for order in 0..i64::from(file.per_day) {
+            let age = days_ago * MICROS_PER_DAY + order % file.hours * MICROS_PER_DAY / 24;
+            let number = people.events.len() as u32;
+            people.add([number]);
+            people.add_event(number, "orders", now - age, json!({}));
+        }
     }
-    people.keyed_loads.push(first..end);
+    let numbers = first as u32..people.events.len() as u32;
+    people.load = Some(load_of_orders(
+        first as u64 + 1,
+        first,
+        numbers.len() as u32,
+    ));
+    numbers
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_campaign_compares_an_export_with_the_changes_in_earlier_ones() {
-    let held = |people: u64| (0, Some((people, WaveCause::Bulk)));
-    // The first export has the whole history, and is not enough to say what is usual.
-    for (weeks, changed, expected) in [
-        (2, 150, (150, None)),
-        (2, 400, held(400)),
-        (1, 150, held(150)),
-    ] {
-        let cluster = cluster_of(0, 2_000).await;
-        for numbers in [0..1_000, 1_000..1_120].into_iter().take(weeks) {
-            load_export(&cluster, numbers);
-            cluster.skip(7 * DAY).await;
+async fn a_new_campaign_judges_a_load_by_the_times_of_its_rows() {
+    let month = || orders(8..38, 70, 8);
+    let none = || orders(0..0, 0, 1);
+    let cases = [
+        ("a night", month(), orders(0..1, 70, 1), false),
+        ("a weekend", month(), orders(1..4, 90, 8), false),
+        ("a week", month(), orders(1..8, 200, 1), false),
+        ("a sale", month(), orders(0..1, 400, 8), false),
+        (
+            "a young shop",
+            orders(1..3, 60, 1),
+            orders(0..1, 150, 1),
+            false,
+        ),
+        ("a first day", none(), orders(0..1, 150, 8), false),
+        ("the time of an export", month(), orders(0..1, 400, 1), true),
+        ("a larger shop", month(), orders(0..1, 500, 8), true),
+        ("history", month(), orders(0..30, 30, 8), true),
+        ("older history", month(), orders(20..30, 30, 8), true),
+        (
+            "a first file without times",
+            none(),
+            orders(0..1, 150, 1),
+            true,
+        ),
+        (
+            "a second one",
+            orders(1..2, 900, 1),
+            orders(0..1, 150, 1),
+            true,
+        ),
+    ];
+    let on_order = json!({"event": {"table": "orders", "max_age": "30d"}});
+    for (name, history, file, is_held) in cases {
+        for trigger in [on_order.clone(), json!({"enters": "s"})] {
+            let cluster = cluster_of(0, 0).await;
+            load_orders(&cluster, &history);
+            let keys = json!({"start": trigger, "steps": [{"condition": "true"}]});
+            start(&cluster, keys).await;
+            let buyers = load_orders(&cluster, &file);
+            let people = buyers.len() as u64;
+            join(&cluster, buyers);
+            let engine = cluster.engine();
+            engine.await_entries(&engine.open_campaigns(), people).await;
+            let (entered, held) = state(&cluster);
+            let held = held.map_or(0, |held| held.0);
+            let expected = if is_held { (0, people) } else { (people, 0) };
+            assert_eq!((entered, held), expected, "{name}, {trigger}");
         }
-        let on_order = json!({"event": {"table": "orders"}});
-        let keys = json!({"start": on_order, "steps": [{"condition": "true"}]});
-        start(&cluster, keys).await;
-        load_export(&cluster, 1_500..1_500 + changed);
-        sleep(SETTLE).await;
-        assert_eq!(state(&cluster), expected, "{weeks} weeks, {changed} rows");
     }
 }
 

@@ -18,6 +18,7 @@ use crate::{
         items::Items,
         runner::Runner,
         state::Run,
+        usual_days::NewRows,
         waves::{Batch, HeldEntry, SMALL_BATCH_MAX},
     },
     spec::Span,
@@ -44,9 +45,6 @@ impl Runner {
     /// Lets in the people of the rows that have arrived since the campaign's position.
     pub(in crate::campaign) async fn enter_from_events(&mut self) -> Result<()> {
         let (host, started) = (self.engine.host.clone(), Instant::now());
-        if self.events.next_start_poll.is_some_and(|at| started < at) {
-            return Ok(());
-        }
         let max_age = self.run.spec.event_start().and_then(|start| start.max_age);
         let query = EventQuery {
             since: Some(self.now() - max_age.map_or(MAX_AGE_DEFAULT, Span::micros)),
@@ -75,6 +73,7 @@ impl Runner {
         if !rows.is_empty() && self.awaits_audience().await {
             return Ok(());
         }
+        let first_arrival = rows.iter().map(|row| row.arrival).min();
         let arrivals = self.omit_known_rows(rows).await?.into_iter();
         let arrivals = Vec::from_iter(arrivals.filter_map(|row| newcomer(&*host, &query, &row)));
         self.end_waits_of(&oneids(&arrivals)).await?;
@@ -94,7 +93,11 @@ impl Runner {
             let rows = people.iter().filter_map(|one| one.tie.row.as_ref());
             share = host.load_of_rows(&Vec::from_iter(rows.map(|row| row.arrival)));
         }
-        let cause = self.judge_with_load(&batch, share).await?;
+        let new = first_arrival.map(|first_arrival| NewRows {
+            query,
+            first_arrival,
+        });
+        let cause = self.judge_with_load(&batch, share.as_ref(), new).await?;
         if let Some(cause) = cause.filter(|_| !people.is_empty()) {
             return self.hold(run, &people, cause).await;
         }

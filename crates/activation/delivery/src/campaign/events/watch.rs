@@ -39,7 +39,7 @@ const REVIEW_FACTOR: u32 = 50;
 /// What a campaign's runner keeps in memory about events.
 #[derive(Debug, Default)]
 pub(in crate::campaign) struct EventState {
-    pub(super) next_start_poll: Option<Instant>,
+    pub(in crate::campaign) next_start_poll: Option<Instant>,
     next_wait_poll: Option<Instant>,
     next_review: Option<Instant>,
     review_time: PassTime<Duration>,

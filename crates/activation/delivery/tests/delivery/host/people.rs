@@ -49,10 +49,8 @@ pub(crate) struct People {
     pub(crate) goal_is_dated: bool,
     /// The change of every expression's inputs, until it is reset.
     pub(crate) input_change: Option<InputChange>,
-    /// The load that causes every new member of an expression, until it is reset.
-    pub(crate) load: Option<u64>,
-    /// For each load of a keyed table: the arrivals of its changed rows.
-    pub(crate) keyed_loads: Vec<std::ops::Range<i64>>,
+    /// The load that causes every entry, until it is reset.
+    pub(crate) load: Option<tagma_delivery::LoadShare>,
     /// The OneIDs that an undo has removed, by the person who has their identifiers now.
     pub(crate) removed: BTreeMap<OneId, Vec<OneId>>,
     /// When every table last got rows, while that is overdue.

@@ -428,37 +428,12 @@ impl Host for Term {
     }
 
     fn load_of_rows(&self, _: &[i64]) -> Option<LoadShare> {
-        let loads = self.world.state.lock().people.keyed_loads.clone();
-        loads.last().map(|rows| LoadShare {
-            load: loads.len() as u64,
-            entries: rows.end.abs_diff(rows.start),
-            rows: u64::MAX,
-            is_usual: false,
-        })
-    }
-
-    fn rows_by_keyed_load(
-        &self,
-        _: u64,
-        _: i64,
-        arrivals: &[i64],
-    ) -> std::collections::BTreeMap<u64, u64> {
-        let loads = self.world.state.lock().people.keyed_loads.clone();
-        let counts = (1_u64..).zip(loads).map(|(load, rows)| {
-            let own = arrivals.iter().filter(|&arrival| rows.contains(arrival));
-            (load, own.count() as u64)
-        });
-        counts.collect()
+        self.world.state.lock().people.load.clone()
     }
 
     async fn load_of_members(&self, _: &str, _: &str, entries: u64) -> Result<Option<LoadShare>> {
-        let load = self.world.state.lock().people.load;
-        Ok(load.map(|load| LoadShare {
-            is_usual: false,
-            load,
-            entries,
-            rows: u64::MAX,
-        }))
+        let load = self.world.state.lock().people.load.clone();
+        Ok(load.map(|load| LoadShare { entries, ..load }))
     }
 
     async fn silent_since(&self, _: &str) -> Result<Option<i64>> {
