@@ -26,9 +26,15 @@ pub(super) fn start(flags: &[&str], said: Said) -> Result<Server> {
 /// The definitions of the undone loads' tests with these rules, as a file.
 fn write(folder: &Path, said: Said) -> Result<String> {
     let mut text = DEFINITIONS.to_owned();
-    for (name, line) in TYPES.iter().zip(said).filter(|(_, line)| !line.is_empty()) {
+    for (name, line) in TYPES.iter().zip(said) {
         let head = format!("identifier: {name}\n");
-        text = text.replace(&head, &format!("{head}{line}\n"));
+        // A document without `unique` keeps the stored value.
+        let unique = if line.contains("unique") {
+            ""
+        } else {
+            "unique: false\n"
+        };
+        text = text.replace(&head, &format!("{head}{unique}{line}\n"));
     }
     let path = folder.join("rules.yaml");
     fs::write(&path, text)?;

@@ -83,7 +83,7 @@ fn load(server: &Server, people: u64) -> Result<()> {
     fs::write(&file, text)?;
     let file = file.to_string_lossy();
     let load = [
-        "load", &file, "--table", "visits", "--id", "crm_id", "--create",
+        "load", &file, "--table", "visits", "--id", "crm_id", "--create", "--append",
     ];
     server.client().ask(&load).map(drop)
 }

@@ -1,7 +1,7 @@
 //! The keys that a range table has for some dates, or a child table for some parents, in pages; and
 //! the times of the rows that a file of changes would replace.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::{
     array::RecordBatch,
@@ -279,7 +279,8 @@ fn field(name: &str, column: &Column) -> Field {
 fn has_values(table: &TableSchema, names: &[Name], lists: &[Vec<String>]) -> String {
     let columns = names.iter().filter_map(|name| table.column(name.as_str()));
     let conditions = columns.zip(lists).map(|(column, values)| {
-        let values = Vec::from_iter(values.iter().map(|value| literal(column, value)));
+        let distinct = BTreeSet::from_iter(values).into_iter();
+        let values = Vec::from_iter(distinct.map(|value| literal(column, value)));
         format!("\"{}\" IN ({})", column.name, values.join(", "))
     });
     Vec::from_iter(conditions).join(" AND ")
@@ -300,6 +301,8 @@ fn literal(column: &Column, value: &str) -> String {
     let text = string_literal(value);
     let sql_type = match column.column_type {
         ColumnType::Text => return text,
+        // A full list of casts exceeds the limit on the tokens of a query.
+        ColumnType::Int if value.parse::<i64>().is_ok() => return value.to_owned(),
         ColumnType::Bool => "BOOLEAN".to_owned(),
         ColumnType::Int => "BIGINT".to_owned(),
         ColumnType::Float => "DOUBLE".to_owned(),
@@ -319,6 +322,20 @@ mod tests {
     use tagma_core::document::{Document, parse_documents};
 
     use super::*;
+
+    #[test]
+    fn lists_of_keys_take_few_tokens() {
+        let text = "table: till\nkind: keyed\nkey: [day, receipt]\nidentifiers: {id: id}\n\
+                    columns: {day: date, receipt: int}\n";
+        let documents = parse_documents(text, "a.yaml").expect("valid");
+        let [Document::Table(table)] = documents.as_slice() else {
+            panic!("{documents:?}");
+        };
+        let lists = [["2026-01-05", "2026-01-05"], ["7", "8"]];
+        let lists = lists.map(|values| values.map(str::to_owned).to_vec());
+        let expected = "\"day\" IN (CAST('2026-01-05' AS DATE)) AND \"receipt\" IN (7, 8)";
+        assert_eq!(has_values(table, &table.key, &lists), expected);
+    }
 
     #[test]
     fn a_range_covers_whole_local_days_of_its_scope() {

@@ -38,8 +38,8 @@ use crate::{
 const CHECKED_KEYS: u64 = 2_000_000;
 /// Likewise, for the keys of a file that are compared with the stored rows.
 const COMPARED_KEYS: u64 = 10_000;
-/// The maximum of `ListRangeKeys`.
-const KEYS_PER_REQUEST: usize = 2_000;
+/// The server's query has a limit on its tokens, of which a value can take twelve.
+const VALUES_PER_REQUEST: usize = 800;
 
 /// The last row with a key.
 struct SeenRow {
@@ -271,7 +271,8 @@ impl Run<'_> {
         uses: &FileKeyUses,
         found: &mut KeyUse,
     ) -> Result<(), Failure> {
-        for keys in std::mem::take(&mut found.sampled).chunks(KEYS_PER_REQUEST) {
+        let keys_per_request = VALUES_PER_REQUEST / table.key.len().max(1);
+        for keys in std::mem::take(&mut found.sampled).chunks(keys_per_request) {
             let lists = (0..table.key.len()).map(|position| ParentValues {
                 values: keys
                     .iter()

@@ -37,7 +37,12 @@ fn of_table(table: &Table) -> String {
         (true, [key, version, ..]) => format!("key: [{}]\nversion: {}\n", key.name, version.name),
         _ => String::new(),
     };
-    format!("table: {name}\nkind: {kind}\n{of_people}{key}columns:\n  at: timestamp\n{columns}")
+    // The oracle's keys are per person, which is not the default for a key named `id`.
+    let is_keyed = table.kind.has_key() && table.kind.is_of_people();
+    let scope = if is_keyed { "key_scope: person\n" } else { "" };
+    format!(
+        "table: {name}\nkind: {kind}\n{of_people}{key}{scope}columns:\n  at: timestamp\n{columns}"
+    )
 }
 
 /// Tags.
