@@ -90,6 +90,7 @@ impl ExportService for Exports {
                 content_type,
                 data,
                 log_index,
+                omitted: head.omitted.take(),
             }
         });
         Ok(Response::new(parts.boxed()))

@@ -58,7 +58,7 @@ impl Lists {
     ) -> Result<FreezeSegmentResponse, Status> {
         let (read, id) = (read_request(request.at), request_id(request.request_id));
         let expression = written(request.expression)?;
-        let warnings = enforce_audience_check(&service.context, &expression, None, true)
+        let warnings = enforce_audience_check(&service.context, &expression, true)
             .await
             .map_err(status)?;
         let frozen = service.freeze(expression, &read, &request.name, id);

@@ -165,18 +165,17 @@ impl SegmentService for Segments {
         let service = self.service.of(&request)?;
         let context = &service.context;
         let asked = request.get_ref();
-        let usage = ExportUse::requested(context, &asked.purpose, asked.third_party);
-        let usage = usage.map_err(status)?;
+        let usage =
+            ExportUse::requested(context, &asked.purpose, asked.third_party, asked.internal);
+        let mut usage = usage.map_err(status)?;
+        if !asked.for_display {
+            let columns = usage.with_columns(context, &asked.with, &asked.identifiers);
+            usage = columns.await.map_err(status)?;
+        } else if asked.limit == 0 {
+            return Err(invalid("`for_display` needs a `limit`"));
+        }
         if usage.needs_leader()
             && let Some(leader) = self.forwarder.target(&request)?
-        {
-            return members_from_leader(leader, request).await;
-        }
-        // Without a leader, the export still runs, and reports that its check has failed.
-        let is_whole = asked.limit == 0 && asked.after_oneid == 0;
-        if is_whole
-            && usage.counts_refusals(context, asked.with_warnings)
-            && let Ok(Some(leader)) = self.forwarder.target(&request)
         {
             return members_from_leader(leader, request).await;
         }
@@ -185,10 +184,14 @@ impl SegmentService for Segments {
             0 => None,
             raw => Some(OneId::try_from(raw).map_err(invalid)?),
         };
+        let expr = written(request.expression)?;
+        let audience = expr.clone().read().map_err(status)?;
+        let mut read = read_request(request.at);
+        let omitted = usage.omitted(context, &audience, &mut read).await;
         let query = MembersQuery {
-            omitted: usage.omitted(context).await.map_err(status)?,
-            expr: written(request.expression)?,
-            read: read_request(request.at),
+            omitted: omitted.map_err(status)?,
+            expr,
+            read,
             with: request.with,
             identifiers: request.identifiers,
             after,
@@ -200,7 +203,7 @@ impl SegmentService for Segments {
         // A page is not an export, and one that resumes has been checked.
         if query.limit.is_none() && query.after.is_none() {
             let wanted = request.with_warnings;
-            let checked = enforce_audience_check(context, &query.expr, Some(usage), wanted).await;
+            let checked = enforce_audience_check(context, &query.expr, wanted).await;
             warnings = checked.map_err(status)?;
         }
         let found = service.members(query).await.map_err(status)?;

@@ -31,7 +31,7 @@ from tagma.delivery.v1 import delivery_service_pb2 as deliveries
 from tagma.delivery.v1.channel_service_pb2_grpc import ChannelServiceStub
 from tagma.delivery.v1.delivery_service_pb2_grpc import DeliveryServiceStub
 from tagma.errors import TagmaError
-from tagma.exports import ExportMethods, await_refresh, check_omitted
+from tagma.exports import ExportMethods, await_refresh, check_omitted, report_omitted
 from tagma.identity.v1 import identity_service_pb2 as identity
 from tagma.identity.v1.identity_service_pb2_grpc import IdentityServiceStub
 from tagma.insight.v1 import insight_service_pb2 as insight
@@ -225,15 +225,18 @@ class Client(
         at: ReadAt | None = None,
         purpose: str = "",
         third_party: bool = False,
+        internal: bool = False,
     ) -> pd.DataFrame:
         """Who: `oneid`, ascending, then a column for each tag and each type of identifiers.
 
         Comes as a stream; one that breaks off is gone on with, at the same index.
-        `purpose` and `third_party` omit people as in `export_members`. Unless `at` has a log
-        index, it first waits for the refresh of its tags.
+        It omits people as `export_members` does, and `attrs["omitted"]` has their number, if any.
+        Unless `at` has a log index, it first waits for the refresh of its tags.
         """
         request = segment.MembersRequest(at=at, identifiers=identifiers, packed=True, **_said(expr))
         request.purpose, request.third_party = purpose, third_party
+        request.internal = internal
+        omitted = 0
         getattr(request, "with").extend(with_tags)
         await_refresh(self._line, request)
         attempts, tables = Attempts(self._line, self._line.timeout), []
@@ -241,6 +244,7 @@ class Client(
             try:
                 for part in self._line.messages(SegmentServiceStub, "Members", request):
                     check_omitted(request, part)
+                    omitted = part.omitted
                     attempts.progress()
                     request.at.log_index = part.log_index
                     request.at.as_of_unix_us = part.as_of_unix_us
@@ -252,7 +256,11 @@ class Client(
                 break
             except TagmaError as error:
                 attempts.wait_after(error)
-        return _with_state(frames.frame(tables), request.at)
+        report_omitted(request, omitted)
+        table = _with_state(frames.frame(tables), request.at)
+        if omitted:
+            table.attrs["omitted"] = omitted
+        return table
 
     def sql(
         self,

@@ -46,12 +46,20 @@ class Exported:
     path: Path
     log_index: int
     """The log index at which the data was read."""
+    omitted: int = 0
+    """The number of members who are not in the file, for a refusal or the control group."""
 
 
 def check_omitted(request: MembersRequest, part: MembersResponse) -> None:
     """Fails if an older server has ignored `purpose` or `third_party`."""
     if (request.purpose or request.third_party) and not part.HasField("omitted"):
         raise ValueError("this server is too old for `purpose` and `third_party`: upgrade it")
+
+
+def report_omitted(request: MembersRequest, omitted: int) -> None:
+    """Says how many members are missing from a list that states no purpose."""
+    if omitted and not request.purpose and not request.third_party:
+        warn([f"a list with contact details is marketing, so it omits {omitted} of the members"])
 
 
 def await_refresh(line: Line, request: MembersRequest | QueryRequest) -> None:
@@ -93,6 +101,7 @@ class ExportMethods(ClientBase):
         at: ReadAt | None = None,
         purpose: str = "",
         third_party: bool = False,
+        internal: bool = False,
         overwrite: bool = False,
     ) -> Exported:
         """Writes the columns of `members` to a .parquet, .csv or .xlsx file.
@@ -102,7 +111,8 @@ class ExportMethods(ClientBase):
 
         `purpose="marketing"` omits the people who refuse it, and the control group; "service"
         omits those who refuse all messages, and "operations" no one. `third_party` omits the
-        people who refuse sharing.
+        people who refuse sharing. A file with phone numbers or addresses is marketing unless it has
+        another purpose, and then omits those people too, unless it is `internal`.
         """
         request = MembersRequest(
             at=at, identifiers=names("identifiers", identifiers), **expression_field(expr)
@@ -110,26 +120,36 @@ class ExportMethods(ClientBase):
         getattr(request, "with").extend(names("with_tags", with_tags))
         request.with_warnings = True
         request.purpose, request.third_party = purpose, third_party
+        request.internal = internal
         if purpose or third_party:
             # A spreadsheet's stream does not say whether they were applied.
             probe = MembersRequest(expr="FALSE", limit=1, purpose=purpose, third_party=third_party)
             for part in self._line.messages(SegmentServiceStub, "Members", probe):
                 check_omitted(probe, part)
         await_refresh(self._line, request)
+        omitted = 0
+
+        def read_head(part: MembersResponse | export.ExportMembersResponse) -> None:
+            nonlocal omitted
+            warn(part.warnings)
+            if part.HasField("omitted"):
+                omitted = part.omitted
 
         def batches() -> Iterator[tuple[int, bytes]]:
             for part in self._line.messages(SegmentServiceStub, "Members", request):
-                warn(part.warnings)
+                read_head(part)
                 yield part.log_index, part.members_ipc
 
         def write(file: BinaryIO, spreadsheet: export.ExportFile | None) -> int:
             if spreadsheet is None:
                 return _write_parquet(file, batches())
             whole = export.ExportMembersRequest(members=request, file=spreadsheet)
-            return self._copy(file, "ExportMembers", whole)
+            return self._copy(file, "ExportMembers", whole, read_head)
 
         repeat = is_retryable(SegmentServiceStub, "Members", request)
-        return self._export(Path(path), write, overwrite, repeat=repeat)
+        exported = self._export(Path(path), write, overwrite, repeat=repeat)
+        report_omitted(request, omitted)
+        return dataclasses.replace(exported, omitted=omitted)
 
     def export_sql(
         self,
@@ -156,7 +176,7 @@ class ExportMethods(ClientBase):
             if spreadsheet is None:
                 return _write_parquet(file, batches())
             whole = export.ExportQueryRequest(query=request, file=spreadsheet)
-            return self._copy(file, "ExportQuery", whole)
+            return self._copy(file, "ExportQuery", whole, lambda part: warn(part.warnings))
 
         repeat = is_retryable(SqlServiceStub, "Query", request)
         return self._export(Path(path), write, overwrite, repeat=repeat)
@@ -196,11 +216,13 @@ class ExportMethods(ClientBase):
                 continue
             raise TagmaError(f"export `{name}`: {problem}", ErrorDetail(kind="conflict"))
 
-    def _copy(self, file: BinaryIO, method: str, request: Any) -> int:
+    def _copy(
+        self, file: BinaryIO, method: str, request: Any, read_head: Callable[[Any], None]
+    ) -> int:
         """Copies a file that the server writes, and returns its log index."""
         log_index = 0
         for part in self._line.messages(ExportServiceStub, method, request, SILENCE_MAX):
-            warn(getattr(part, "warnings", ()))
+            read_head(part)
             file.write(part.data)
             log_index = max(log_index, part.log_index)
         return log_index

@@ -21,14 +21,6 @@ export default {
   service_with_purpose: "service 是 purpose: service 的简写，两者只需填写一个",
   purpose_needs_upgrade: "请先完成并确认升级，再指定用途",
   medium_not_applicable: "此渠道的触达方式固定为 {medium}，不能修改",
-  sync_without_purpose:
-    "此同步未指定用途，因此排除了 {refusing:number} 名拒绝营销的客户和 {control:number} 名对照组客户。请将用途设为“营销”；如需包含这些客户，请设为“内部业务”",
-  task_without_purpose:
-    "有任务未指定用途，因此全局对照组（{percent}% 的客户）不会生成该任务。请将用途设为“营销”；如需包含这些客户，请设为“服务”",
-  export_includes_refusers:
-    "其中 {people:number} 人拒绝营销。将用途设为“营销”即可排除；如另有用途，请指定该用途",
-  export_includes_unshared:
-    "其中 {people:number} 人拒绝共享数据。如提供给第三方，请标记为第三方导出；否则请指定用途",
   unknown_delivery_purpose:
     "用途必须是 marketing（营销）、service（服务）或 operations（内部业务）",
   because_unreachable: "此人已取消关注，或已删除该员工",

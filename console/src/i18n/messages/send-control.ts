@@ -30,8 +30,6 @@ export default {
   sendgrid_key_invalid: "sendgrid_key 必须是 SendGrid 显示的 Base64 验证公钥",
   why_not_in_audience: "未进入活动，目前不满足条件：{condition}",
   why_matches_exit: "目前满足退出条件",
-  launch_control_group:
-    "其中 {people:number} 人属于全局对照组。如用于营销，请在条件中加上 AND NOT {condition}",
   launch_silent_source:
     "数据表“{table}”已有 {hours:number} 小时没有新数据，与平时不符，请检查数据来源",
   consent_no_value_agrees:

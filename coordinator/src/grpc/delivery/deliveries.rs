@@ -1,7 +1,9 @@
 //! DeliveryService, except for reports.
 
 use tagma_core::{OneId, access::Permission};
-use tagma_delivery::{Action, DeliveryView, OutcomeCount, TestSend, spec::DeliverySpec};
+use tagma_delivery::{
+    Action, DeliveryPlan, DeliveryView, OutcomeCount, TestSend, spec::DeliverySpec,
+};
 use tagma_proto::pb::delivery::v1 as pb;
 
 use super::{approvals, channels::mode, leader::person};
@@ -26,20 +28,35 @@ pub(super) async fn plan_delivery(
     refuse_deprecated_in_delivery(context, &spec).await?;
     reject_ambiguous(context, Launch::Delivery(&spec)).await?;
     let plan = engine.plan_delivery(&context.author(), &spec).await?;
+    plan_with_suggestions(context, &spec, plan).await
+}
+
+/// The dry run of a send or a sync, with the settings that are worth adding.
+pub(super) async fn plan_with_suggestions(
+    context: &Context,
+    spec: &DeliverySpec,
+    plan: DeliveryPlan,
+) -> Result<pb::PlanDeliveryResponse> {
+    let engine = LeaderEngine::get(context).await?;
+    let author = context.author();
+    let mut suggestions = engine.delay_suggestions(&author, spec).await?;
+    let limits = engine.limit_suggestions(&author, spec, plan.audience);
+    suggestions.extend(limits.await?);
+    let (suggestions, suggestion_details) = tagma_proto::messages_to_wire(&suggestions);
+    Ok(pb::PlanDeliveryResponse {
+        suggestions,
+        suggestion_details,
+        ..plan_to_wire(plan)
+    })
+}
+
+pub(super) fn plan_to_wire(plan: DeliveryPlan) -> pb::PlanDeliveryResponse {
     let coupons = plan.coupons.into_iter().map(|need| pb::CouponNeed {
         pool: need.pool,
         needed: need.needed,
         available: need.available,
     });
-    let author = context.author();
-    let mut suggestions = engine.delay_suggestions(&author, &spec).await?;
-    let limits = engine.limit_suggestions(&author, &spec, plan.audience);
-    suggestions.extend(limits.await?);
-    suggestions.extend(engine.callback_suggestion(&spec));
-    let (suggestions, suggestion_details) = tagma_proto::messages_to_wire(&suggestions);
-    Ok(pb::PlanDeliveryResponse {
-        suggestions,
-        suggestion_details,
+    pb::PlanDeliveryResponse {
         coupons: coupons.collect(),
         audience: plan.audience,
         removed: plan.removed.into_iter().map(outcome_count).collect(),
@@ -49,7 +66,8 @@ pub(super) async fn plan_delivery(
         send_unix_us: plan.send_at,
         needs_approval: plan.needs_approval,
         simulated: plan.simulated,
-    })
+        ..pb::PlanDeliveryResponse::default()
+    }
 }
 
 pub(super) async fn preview_message(

@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use tagma_core::{
     ErrorKind, Message, ToMessage,
     access::Permission,
-    catalog::Purpose,
     message,
+    outbound::Medium,
     schema::Name,
     segment::{Expr, ExpressionInput, Warning, parse, print},
 };
 use tagma_delivery::{
-    ControlGroup, DELIVERY_POLICY_KEY, DeliveryPolicy, Engine,
-    campaign::{CampaignSpec, Start, Step},
+    DELIVERY_POLICY_KEY, DeliveryPolicy, Engine,
+    campaign::{CampaignSpec, Start},
+    consent::ConsentColumn,
     inputs::DeliveryInputs,
     spec::{DeliverySpec, Goal},
 };
@@ -20,27 +21,24 @@ use tagma_delivery::{
 use super::{
     ambiguity::reject_ambiguous,
     audience::{counted, late_sources, placeholder_date, recurring_dates},
-    omissions::{ExportUse, refusing_marketing},
+    empty_inputs::reject_empty_inputs,
+    omissions::ExportUse,
 };
 use crate::{
     error::{Error, Result},
-    lists::ListPeople,
     service::{
         Context,
         delivery::{
             LeaderEngine, consent_warnings, input_changes::Dependencies, program::purchase_goal,
         },
-        read::{
-            point::{ReadPoint, ReadRequest},
-            refusals::{count_among, refusing_set},
-        },
+        read::point::{ReadPoint, ReadRequest},
     },
 };
 
 /// What is about to use an audience.
 #[derive(Clone, Copy)]
 pub(crate) enum Launch<'a> {
-    /// A freeze of this expression, or an export by an older client.
+    /// A freeze of this expression, or an export whose use does not matter.
     Audience(&'a str),
     Export(&'a str, ExportUse),
     Delivery(&'a DeliverySpec),
@@ -48,13 +46,16 @@ pub(crate) enum Launch<'a> {
 }
 
 /// The result of the check.
+#[derive(Default)]
 pub(crate) struct Checklist {
     /// Each topic that applies, with its warnings.
     pub(crate) topics: Vec<(&'static str, Vec<Message>)>,
-    /// Whether the policy makes them errors.
+    /// The topics that have nothing to check, because nothing is set.
+    pub(crate) unset: BTreeSet<&'static str>,
+    /// Whether the policy makes warnings errors.
     pub(crate) is_strict: bool,
     /// Advice, which no policy makes an error.
-    suggestions: Vec<Message>,
+    pub(super) suggestions: Vec<Message>,
 }
 
 struct Checker<'a> {
@@ -62,6 +63,7 @@ struct Checker<'a> {
     point: ReadPoint,
     waits_for_tags: bool,
     topics: Vec<(&'static str, Vec<Message>)>,
+    unset: BTreeSet<&'static str>,
     suggestions: Vec<Message>,
 }
 
@@ -81,36 +83,31 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
         point: ReadPoint::resolve(context, &read).await?,
         waits_for_tags: !matches!(launch, Launch::Audience(_) | Launch::Export(..)),
         topics: vec![("audience", Vec::new()), ("tags", Vec::new())],
+        unset: BTreeSet::new(),
         suggestions: Vec::new(),
     };
     match launch {
-        Launch::Audience(expr) => {
+        Launch::Audience(expr) | Launch::Export(expr, _) => {
             checker
                 .inputs(DeliveryInputs(vec![expr.to_owned()]), BTreeSet::new())
                 .await?;
-            checker.control_group(expr).await?;
-        }
-        Launch::Export(expr, usage) => {
-            let inputs = DeliveryInputs(vec![expr.to_owned()]);
-            checker.inputs(inputs, BTreeSet::new()).await?;
-            if usage.purpose.is_none() {
-                checker.control_group(expr).await?;
-                checker.refusals(expr, usage).await?;
-            }
         }
         Launch::Delivery(spec) => {
             let people = checker
                 .inputs(DeliveryInputs::of_delivery(spec), BTreeSet::new())
                 .await?;
-            checker.goal(spec.goal.as_ref(), spec.holdout).await?;
+            if spec.set.is_none() {
+                checker.goal(spec.goal.as_ref(), spec.holdout).await?;
+            }
             checker
-                .message(&*LeaderEngine::get(context).await?, spec, people)
+                .message(&*LeaderEngine::get(context).await?, spec, people, false)
                 .await?;
         }
         Launch::Campaign(spec) => checker.campaign(spec).await?,
     }
     Ok(Checklist {
         topics: checker.topics,
+        unset: checker.unset,
         is_strict: is_strict(context)?,
         suggestions: checker.suggestions,
     })
@@ -119,13 +116,13 @@ pub(crate) async fn check_launch(context: &Context, launch: Launch<'_>) -> Resul
 /// The warnings of a launch that is about to happen, followed by suggestions.
 ///
 /// # Errors
-/// Those of [`reject_ambiguous`]. Under a strict policy, also Invalid if there are warnings, and
+/// Those of [`reject_unworkable`]. Under a strict policy, also Invalid if there are warnings, and
 /// those of [`check_launch`].
 pub(crate) async fn enforce_launch_check(
     context: &Context,
     launch: Launch<'_>,
 ) -> Result<Vec<Message>> {
-    reject_ambiguous(context, launch).await?;
+    reject_unworkable(context, launch).await?;
     let is_strict = is_strict(context)?;
     // The warnings say how many people have a value.
     let may_count = context.caller.allows(Permission::Count);
@@ -168,29 +165,28 @@ pub(crate) async fn enforce_launch_check(
 pub(crate) async fn enforce_audience_check(
     context: &Context,
     audience: &ExpressionInput,
-    export: Option<ExportUse>,
     wants_warnings: bool,
 ) -> Result<Vec<Message>> {
     if !wants_warnings && !is_strict(context)? {
         return Ok(Vec::new());
     }
     let text = print(&audience.clone().read()?);
-    let launch = export.map_or(Launch::Audience(&text), |one| Launch::Export(&text, one));
-    enforce_launch_check(context, launch).await
+    enforce_launch_check(context, Launch::Audience(&text)).await
 }
 
-/// The warning of an export without a purpose, if it has people who refuse marketing.
-pub(in crate::service) fn refusers_warning(people: u64) -> Option<Message> {
-    let warning = message!(
-        "export_includes_refusers",
-        "{people} of these people refuse marketing: omit them with the purpose marketing \
-         (`--purpose`, or the key `purpose`), or state another one",
-        people
-    );
-    (people > 0).then_some(warning)
+/// Rejects what no policy allows: a launch that would depend on a guess, or could not work.
+///
+/// # Errors
+/// Invalid.
+pub(super) async fn reject_unworkable(context: &Context, launch: Launch<'_>) -> Result<()> {
+    reject_ambiguous(context, launch).await?;
+    if let Launch::Campaign(spec) = launch {
+        reject_empty_inputs(context, spec).await?;
+    }
+    Ok(())
 }
 
-pub(super) fn is_strict(context: &Context) -> Result<bool> {
+fn is_strict(context: &Context) -> Result<bool> {
     Ok(DeliveryPolicy::of(context.catalog().records.get(DELIVERY_POLICY_KEY))?.strict)
 }
 
@@ -208,6 +204,21 @@ impl Checker<'_> {
                 known.push(warning);
             }
         }
+    }
+
+    fn add_unset(&mut self, topic: &'static str) {
+        self.add(topic, None);
+        self.unset.insert(topic);
+    }
+
+    /// Notes that marketing goes out in a medium, which is unset if no column has consent for it.
+    fn marketing(&mut self, medium: Medium) -> Result<()> {
+        self.add("consent", None);
+        let columns = ConsentColumn::bound(&self.context.catalog())?;
+        if !columns.iter().any(|column| column.medium.covers(medium)) {
+            self.add_unset("consent");
+        }
+        Ok(())
     }
 
     fn suggest(&mut self, found: impl IntoIterator<Item = Message>) {
@@ -236,23 +247,16 @@ impl Checker<'_> {
         self.goal(spec.goal.as_ref(), spec.holdout).await?;
         let engine = LeaderEngine::get(self.context).await?;
         for step in &spec.steps {
-            let is_unstated = step.task.as_ref().is_some_and(|one| one.purpose.is_none());
-            if is_unstated && let Some(group) = engine.control_group_for_step(spec, step)? {
-                let warning = message!(
-                    "task_without_purpose",
-                    "a task has no purpose, so the global control group ({percent}% of people) \
-                     gets none: give it the `purpose` marketing, or service to include them",
-                    percent = group.percent
-                );
-                self.add("consent", Some(warning));
+            let task = step.task.as_ref();
+            if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
+                self.marketing(Medium::Call)?;
             }
-        }
-        for message in Vec::from_iter(spec.steps.iter().flat_map(Step::messages)) {
-            let mut delivery = spec.delivery(message);
-            delivery.audience = spec.audience.clone().unwrap_or_else(|| "TRUE".to_owned());
-            self.message(&engine, &delivery, people).await?;
-            // A single send has it only in its plan, so that a daily script does not repeat it.
-            self.suggest(engine.callback_suggestion(&delivery));
+            for message in Vec::from_iter(step.messages()) {
+                let mut delivery = spec.delivery(message);
+                delivery.audience = spec.audience.clone().unwrap_or_else(|| "TRUE".to_owned());
+                self.message(&engine, &delivery, people, step.alert.is_some())
+                    .await?;
+            }
         }
         Ok(())
     }
@@ -299,67 +303,16 @@ impl Checker<'_> {
         Ok(audience.unwrap_or(0))
     }
 
-    /// An export need not be for marketing, so it keeps the control group unless the user omits it.
-    async fn control_group(&mut self, audience: &str) -> Result<()> {
-        let Some(group) = ControlGroup::of(&self.context.catalog())? else {
-            return Ok(());
-        };
-        let condition = group.expr();
-        // The line break ends a trailing comment.
-        let both = ExpressionInput::Text(format!("({audience}\n) AND {condition}")).read()?;
-        let (people, _) = counted(self.context, &self.point, &both).await?;
-        let warning = message!(
-            "launch_control_group",
-            "{people} of these people are in the global control group: for marketing, add \
-             `AND NOT {condition}`",
-            people,
-            condition
-        );
-        self.add("audience", (people > 0).then_some(warning));
-        Ok(())
-    }
-
-    /// Counts the people in an export who refuse what it may be for.
-    async fn refusals(&mut self, audience: &str, usage: ExportUse) -> Result<()> {
-        let context = self.context;
-        // The numbers can come from data above the caller's clearance.
-        if !context.caller.allows(Permission::ListMembers) {
-            return Ok(());
-        }
-        let point = &self.point;
-        let expr = ExpressionInput::Text(audience.to_owned()).read()?;
-        let set = point.bind_saved(&[&expr])?;
-        let refusers = ListPeople::of(refusing_marketing(context, &expr).await?);
-        let people = count_among(context, point, &set, &[], &refusers).await?;
-        let mut found = Vec::from_iter(refusers_warning(people));
-        if !usage.third_party
-            && let Some(unshared) = refusing_set(context, Purpose::Sharing).await?
-        {
-            let people = count_among(context, point, &set, &[], &unshared).await?;
-            let warning = message!(
-                "export_includes_unshared",
-                "{people} of these people refuse sharing: for a partner, omit them with \
-                 `--third-party`, or else state the export's purpose",
-                people
-            );
-            found.extend((people > 0).then_some(warning));
-        }
-        self.add("consent", found);
-        Ok(())
-    }
-
     async fn goal(&mut self, goal: Option<&Goal>, holdout: Option<f64>) -> Result<()> {
         let Some(goal) = goal else {
-            if holdout.is_some_and(|percent| percent > 0.0)
-                && purchase_goal(self.context).await.is_none()
-            {
-                self.add(
-                    "goal",
-                    Some(message!(
-                        "launch_no_goal",
-                        "the hold-out group measures nothing without a goal"
-                    )),
+            if purchase_goal(self.context).await.is_none() {
+                self.add_unset("goal");
+                let warning = message!(
+                    "launch_no_goal",
+                    "the hold-out group measures nothing without a goal"
                 );
+                let has_holdout = holdout.is_some_and(|percent| percent > 0.0);
+                self.add("goal", has_holdout.then_some(warning));
             }
             return Ok(());
         };
@@ -377,10 +330,22 @@ impl Checker<'_> {
         Ok(())
     }
 
-    async fn message(&mut self, engine: &Engine, spec: &DeliverySpec, people: u64) -> Result<()> {
+    async fn message(
+        &mut self,
+        engine: &Engine,
+        spec: &DeliverySpec,
+        people: u64,
+        is_alert: bool,
+    ) -> Result<()> {
         let channel = engine.channel_view(&spec.channel)?.document;
+        let is_for_staff = is_alert || channel.kind_info()?.addresses_staff();
+        if spec.purpose().is_marketing() && !is_for_staff && !channel.require_opt_in {
+            self.marketing(channel.medium())?;
+        }
         let consent = consent_warnings(self.context, &[spec]).await;
-        self.add("consent", consent);
+        if !consent.is_empty() {
+            self.add("consent", consent);
+        }
         self.add("audience", engine.check_restored_caps(&channel)?);
         for pool in spec.inputs().coupons {
             let codes = engine.coupon_pool(&pool)?.counts.available;

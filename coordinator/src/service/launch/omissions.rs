@@ -1,29 +1,27 @@
 //! Whom an export omits for its purpose. Only the leader has the record of consent, by which sends
 //! are judged too.
 
-use std::sync::Arc;
-
 use tagma_core::{
-    ErrorKind,
-    catalog::{Catalog, Purpose},
+    ErrorKind, Message, OneId,
+    catalog::Purpose,
     id::PeopleList,
     message,
     outbound::DeliveryPurpose,
     segment::{Expr, ExpressionInput},
-    sql_text::quoted,
 };
 use tagma_delivery::{ControlGroup, consent::may_have_refusals};
 
-use super::check::is_strict;
+use super::contact_details::has_contact_details;
 use crate::{
     error::{Error, Result},
     keys::blocking,
+    lists::ListPeople,
     service::{
         Context,
         delivery::LeaderEngine,
         read::{
             point::{ReadPoint, ReadRequest},
-            refusals::{matching, refusing, with_merged},
+            refusals::{count_among, matching, refusing, with_merged},
         },
     },
 };
@@ -35,14 +33,22 @@ pub(crate) struct ExportUse {
     pub(crate) purpose: Option<DeliveryPurpose>,
     /// Whether a partner gets it.
     pub(crate) third_party: bool,
+    /// Whether it stays inside the business.
+    pub(crate) internal: bool,
 }
 
 impl ExportUse {
     /// The use that a request states, if the caller may state it. An empty `purpose` is none.
     ///
     /// # Errors
-    /// Invalid for an unknown purpose; those of [`Context::authorize_purposes`].
-    pub(crate) fn requested(context: &Context, purpose: &str, third_party: bool) -> Result<Self> {
+    /// Invalid for an unknown purpose or a contradiction; those of
+    /// [`Context::authorize_purposes`].
+    pub(crate) fn requested(
+        context: &Context,
+        purpose: &str,
+        third_party: bool,
+        internal: bool,
+    ) -> Result<Self> {
         let named = DeliveryPurpose::named(purpose);
         if named.is_none() && !purpose.is_empty() {
             let message = message!(
@@ -51,14 +57,45 @@ impl ExportUse {
             );
             return Err(Error::new(ErrorKind::Invalid, message));
         }
+        if third_party && internal {
+            let message = message!(
+                "export_internal_and_shared",
+                "an export is either internal or for a third party: state only one of them"
+            );
+            return Err(Error::new(ErrorKind::Invalid, message));
+        }
         context.authorize_purposes(named)?;
         if third_party {
             context.caller.note("third_party", true);
+        } else if internal {
+            context.caller.note("internal", true);
         }
         Ok(Self {
             purpose: named,
             third_party,
+            internal,
         })
+    }
+
+    /// The use of an export with these columns. With contact details it is marketing unless it
+    /// states another purpose, and such marketing may reach a partner unless it is internal.
+    ///
+    /// # Errors
+    /// Corrupt for the record of a channel.
+    #[tagma_macros::boxed]
+    pub(crate) async fn with_columns(
+        mut self,
+        context: &Context,
+        tags: &[String],
+        identifiers: &[String],
+    ) -> Result<Self> {
+        if self.purpose.is_none_or(DeliveryPurpose::is_marketing)
+            && has_contact_details(context, tags, identifiers).await?
+        {
+            self.purpose = Some(DeliveryPurpose::Marketing);
+            self.third_party = !self.internal;
+        }
+        Ok(self)
     }
 
     /// Whether refusals of messages apply, so that only the leader can call [`Self::omitted`].
@@ -69,103 +106,93 @@ impl ExportUse {
         )
     }
 
-    /// Whether the export's check counts the people who refuse, which only the leader can do.
-    pub(crate) fn counts_refusals(self, context: &Context, wants_warnings: bool) -> bool {
-        self.purpose.is_none()
-            && may_have_refusals(&context.catalog())
-            && (wants_warnings || is_strict(context).unwrap_or(true))
-    }
-
-    /// The people to omit now, whatever the caller may see. `None`: no use is stated.
+    /// The people to omit from an audience, by the refusals that hold now. `None`: the export has
+    /// no purpose and is for no partner. `read` is fixed to the state that was examined.
     ///
     /// # Errors
-    /// NotLeader; those of reading. The export must then fail.
+    /// NotLeader; Invalid while consent is undecided; those of reading. The export must then fail.
     #[tagma_macros::boxed]
-    pub(crate) async fn omitted(self, context: &Context) -> Result<Option<PeopleList>> {
-        let catalog = context.catalog();
-        let mut conditions = Vec::new();
-        match self.purpose {
-            Some(DeliveryPurpose::Marketing) => {
-                // The table also has the opt-outs of channels that can no longer be read.
-                conditions.extend(recorded(&catalog, "refuses"));
-                conditions.extend(ControlGroup::of(&catalog)?.map(|group| group.expr()));
-            }
-            Some(DeliveryPurpose::Service) => {
-                conditions.extend(recorded(&catalog, "refuses AND purpose = 'all'"));
-            }
-            None if !self.third_party => return Ok(None),
-            Some(DeliveryPurpose::Operations) | None => {}
+    pub(crate) async fn omitted(
+        self,
+        context: &Context,
+        audience: &Expr,
+        read: &mut ReadRequest,
+    ) -> Result<Option<PeopleList>> {
+        if self.purpose.is_none() && !self.third_party {
+            return Ok(None);
         }
-        let mut people = matching_any(context, &conditions).await?;
+        let mut people = Vec::new();
         if self.needs_leader() {
-            let is_marketing = self.purpose == Some(DeliveryPurpose::Marketing);
-            let skipped = skipped_by_sends(context, &Expr::All, is_marketing).await?;
-            people = PeopleList::new(people.iter().chain(skipped.iter()));
+            let point = ReadPoint::resolve(context, read).await?;
+            *read = ReadRequest {
+                index: Some(point.index),
+                as_of: Some(point.as_of),
+                zone: read.zone.take(),
+                ..ReadRequest::default()
+            };
+            people = self.uncontactable(context, &point, audience).await?;
         }
         if self.third_party {
-            let unshared = refusing(context, Purpose::Sharing, None).await?;
-            people = PeopleList::new(people.iter().chain(unshared.iter()));
+            people.extend(refusing(context, Purpose::Sharing, None).await?.iter());
         }
-        Ok(Some(people))
+        Ok(Some(PeopleList::new(people)))
     }
-}
 
-/// The people of an audience who refuse marketing in any medium, whatever the caller may see.
-///
-/// # Errors
-/// NotLeader; Invalid if a bound column no longer exists; those of reading.
-pub(in crate::service) async fn refusing_marketing(
-    context: &Context,
-    audience: &Expr,
-) -> Result<PeopleList> {
-    if !may_have_refusals(&context.catalog()) {
-        return Ok(PeopleList::default());
+    /// The people of an audience who refuse, and for marketing those in the control group.
+    async fn uncontactable(
+        self,
+        context: &Context,
+        point: &ReadPoint,
+        audience: &Expr,
+    ) -> Result<Vec<OneId>> {
+        let engine = LeaderEngine::get(context).await?;
+        let catalog = context.catalog();
+        let is_marketing = self.purpose == Some(DeliveryPurpose::Marketing);
+        let group = ControlGroup::of(&catalog)?.filter(|_| is_marketing);
+        let mut members = Vec::new();
+        if group.is_some() || may_have_refusals(&catalog) {
+            members = matching(context, point, audience, None).await?;
+        }
+        let in_group = |one: &OneId| group.as_ref().is_some_and(|group| group.contains(*one));
+        let mut people = Vec::from_iter(members.iter().copied().filter(in_group));
+        // A member of an earlier state may since have been merged with a person who refuses.
+        context.directory.reached_soon(point.index).await?;
+        let map = context.directory.snapshot();
+        let current = blocking(move || {
+            let survivors = Vec::from_iter(members.iter().map(|one| map.forest().root(*one)));
+            Ok(PeopleList::new(members.into_iter().chain(survivors)))
+        });
+        let current = current.await?;
+        let refusers = engine.refusing_anywhere(current.as_slice(), is_marketing);
+        let refusers = refusers.await?;
+        let map = context.directory.snapshot();
+        let refusers = blocking(move || Ok(with_merged(map.forest(), &refusers))).await?;
+        people.extend(refusers.iter());
+        Ok(people)
     }
-    skipped_by_sends(context, audience, true).await
-}
 
-/// The people of an audience whom a send would skip as refusing, with their aliases. The record has
-/// only hashes of addresses and accounts, so those of all its people are compared with it.
-#[tagma_macros::boxed]
-async fn skipped_by_sends(
-    context: &Context,
-    audience: &Expr,
-    is_marketing: bool,
-) -> Result<PeopleList> {
-    let engine = LeaderEngine::get(context).await?;
-    let context = &context.acting_for(Arc::default());
-    let read = ReadRequest {
-        at_least: Some(context.catalog().applied),
-        ..ReadRequest::default()
-    };
-    let point = ReadPoint::resolve(context, &read).await?;
-    let all = matching(context, &point, audience, None).await?;
-    let people = engine.refusing_anywhere(&all, is_marketing).await?;
-    let map = context.directory.snapshot();
-    blocking(move || Ok(with_merged(map.forest(), &people))).await
-}
-
-/// The people who match any of the conditions now, with their aliases.
-#[tagma_macros::boxed]
-async fn matching_any(context: &Context, conditions: &[String]) -> Result<PeopleList> {
-    if conditions.is_empty() {
-        return Ok(PeopleList::default());
+    /// The line of a summary that says how many people of an audience the export omits.
+    ///
+    /// # Errors
+    /// As [`Self::omitted`].
+    pub(super) async fn omission(
+        self,
+        context: &Context,
+        audience: &str,
+    ) -> Result<Option<Message>> {
+        let expr = ExpressionInput::Text(audience.to_owned()).read()?;
+        let mut read = ReadRequest::default();
+        let Some(omitted) = self.omitted(context, &expr, &mut read).await? else {
+            return Ok(None);
+        };
+        let point = ReadPoint::resolve(context, &read).await?;
+        let set = point.bind_saved(&[&expr])?;
+        let people = count_among(context, &point, &set, &[], &ListPeople::of(omitted)).await?;
+        let line = message!(
+            "launch_export_omits",
+            "the file omits {people} people for a refusal or the control group",
+            people
+        );
+        Ok((people > 0).then_some(line))
     }
-    let context = &context.acting_for(Arc::default());
-    let read = ReadRequest {
-        at_least: Some(context.catalog().applied),
-        ..ReadRequest::default()
-    };
-    let point = ReadPoint::resolve(context, &read).await?;
-    let expr = ExpressionInput::Text(conditions.join(" OR ")).read()?;
-    let people = matching(context, &point, &expr, None).await?;
-    context.directory.reached_soon(point.index).await?;
-    let map = context.directory.snapshot();
-    blocking(move || Ok(with_merged(map.forest(), &people))).await
-}
-
-/// The condition that the record of consent has such a row; `None` if there is no record yet.
-fn recorded(catalog: &Catalog, filter: &str) -> Option<String> {
-    let table = quoted(&catalog.consent_table()?.name);
-    Some(format!("EXISTS (SELECT 1 FROM {table} WHERE {filter})"))
 }

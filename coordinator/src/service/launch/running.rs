@@ -1,4 +1,5 @@
-//! The warnings of a campaign or a delivery after its launch: its tags can become stale later.
+//! The warnings of a campaign or a delivery after its launch: its tags can become stale, and a new
+//! control group changes its sets.
 
 use tagma_core::{
     Message, ToMessage, message,
@@ -8,10 +9,13 @@ use tagma_delivery::{
     DeliveryState, DeliveryView,
     campaign::{CampaignInfo, CampaignState},
     inputs::DeliveryInputs,
-    reason,
 };
 
-use crate::service::{Context, read::freshness::stale_inputs};
+use super::Checklist;
+use crate::{
+    error::Result,
+    service::{Context, delivery::LeaderEngine, read::freshness::stale_inputs},
+};
 
 /// A warning for each stale tag of a campaign that has not ended.
 pub(crate) async fn campaign_warnings(context: &Context, campaign: &CampaignInfo) -> Vec<Warning> {
@@ -21,35 +25,51 @@ pub(crate) async fn campaign_warnings(context: &Context, campaign: &CampaignInfo
     warnings(context, DeliveryInputs::of_campaign(&campaign.live_spec)).await
 }
 
-/// A warning for each stale tag of a delivery that may still read it, and for a sync that omits
-/// people without having a purpose. A completed sync can run again.
+/// A warning for each stale tag of a delivery that may still read it. A completed sync can run
+/// again.
 pub(crate) async fn delivery_warnings(context: &Context, delivery: &DeliveryView) -> Vec<Message> {
     let stale = match delivery.state {
         DeliveryState::Cancelled => return Vec::new(),
         DeliveryState::Completed if delivery.sync.is_none() => return Vec::new(),
         _ => warnings(context, DeliveryInputs::of_delivery(&delivery.spec)).await,
     };
-    let stale = stale.iter().map(ToMessage::to_message);
-    stale.chain(omission_warning(delivery)).collect()
+    stale.iter().map(ToMessage::to_message).collect()
 }
 
-fn omission_warning(sync: &DeliveryView) -> Option<Message> {
-    let count = |reasons: &[&str]| -> u64 {
-        let omitted = sync.omitted.iter();
-        let omitted = omitted.filter(|(own, _)| reasons.contains(&own.as_str()));
-        omitted.map(|(_, people)| people).sum()
-    };
-    let refusing = count(&[reason::NO_CONSENT, reason::OPTED_OUT]);
-    let control = count(&[reason::CONTROL_GROUP]);
-    let warning = message!(
-        "sync_without_purpose",
-        "this sync has no purpose, so it omits {refusing} people who refuse marketing and \
-         {control} in the control group: give it the `purpose` marketing, or operations to \
-         include them",
-        refusing,
-        control
-    );
-    (sync.spec.purpose.is_none() && refusing + control > 0).then_some(warning)
+/// What drawing a control group of `percent` would delete from the sets of running syncs.
+///
+/// # Errors
+/// NotLeader; Invalid for the share.
+pub(crate) async fn check_control_group(context: &Context, percent: f64) -> Result<Checklist> {
+    let engine = LeaderEngine::get(context).await?;
+    let access = context.delivery_access().await;
+    let mut found = Vec::new();
+    let mut hidden = 0;
+    for (sync, people) in engine.control_group_removals(percent)? {
+        if !access.sees_delivery(&engine, &sync) {
+            hidden += 1;
+            continue;
+        }
+        found.push(message!(
+            "control_group_leaves_set",
+            "the control group gets no marketing, so about {people} people will be deleted from \
+             set `{set}` on channel `{channel}`",
+            people,
+            set = sync.spec.set.as_deref().unwrap_or_default(),
+            channel = sync.spec.channel
+        ));
+    }
+    if hidden > 0 {
+        found.push(message!(
+            "control_group_leaves_hidden_sets",
+            "the control group will also be deleted from {sets} sets that you may not see",
+            sets = hidden
+        ));
+    }
+    Ok(Checklist {
+        topics: vec![("syncs", found)],
+        ..Checklist::default()
+    })
 }
 
 async fn warnings(context: &Context, inputs: DeliveryInputs) -> Vec<Warning> {

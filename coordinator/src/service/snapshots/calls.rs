@@ -20,7 +20,6 @@ use crate::{
         Context,
         authz::View,
         host::NodeHost,
-        launch::refusers_warning,
         read::{freshness::stale_inputs, refresh_wait::PlannedRead},
     },
 };
@@ -37,22 +36,14 @@ impl VisibleExports {
         !self.view.hides(&DataObject::Segment(name.clone()))
     }
 
-    /// A warning for each stale tag that a snapshot of `export` would read now, and for the
-    /// refusals in its newest one.
+    /// A warning for each stale tag that a snapshot of `export` would read now.
     pub(crate) async fn warnings(&self, context: &Context, export: &Export) -> Vec<Message> {
         let Some(definition) = export.definition() else {
             return Vec::new();
         };
         let read = planned_read(definition, self.view.visible());
         let stale = stale_inputs(context, &read.exprs, &read.tags).await;
-        let newest = export.state.complete().next();
-        let newest = newest.filter(|_| definition.purpose.is_none());
-        let refusers = newest.and_then(|one| refusers_warning(one.refusing_people));
-        stale
-            .iter()
-            .map(ToMessage::to_message)
-            .chain(refusers)
-            .collect()
+        stale.iter().map(ToMessage::to_message).collect()
     }
 
     /// The message of a failure, unless it names something that the caller may not see.

@@ -22,15 +22,11 @@ use tagma_tag_health::TagHealthState;
 
 use crate::{
     error::{Error, Result},
-    lists::ListPeople,
     service::{
         Context,
         authn::{AuditTrail, Caller, Identity},
-        launch::{ExportUse, refusing_marketing},
-        read::{
-            point::{ReadPoint, ReadRequest},
-            refusals::count_among,
-        },
+        launch::ExportUse,
+        read::point::{ReadPoint, ReadRequest},
         segment::queries::{MembersQuery, SegmentService},
         tag::purge::has_values_of_former_holders,
     },
@@ -199,14 +195,18 @@ impl ExportSource {
         })
     }
 
+    fn read(&self) -> ReadRequest {
+        ReadRequest {
+            index: Some(self.contents.index),
+            as_of: Some(self.contents.as_of),
+            ..ReadRequest::default()
+        }
+    }
+
     async fn batches(&self, expr: Expr, with: Vec<String>, types: &[Name]) -> Result<Batches> {
         let query = MembersQuery {
             expr: ExpressionInput::Tree(expr),
-            read: ReadRequest {
-                index: Some(self.contents.index),
-                as_of: Some(self.contents.as_of),
-                ..ReadRequest::default()
-            },
+            read: self.read(),
             with,
             identifiers: types.iter().map(Name::to_string).collect(),
             after: None,
@@ -268,15 +268,14 @@ impl Source for ExportSource {
         let usage = ExportUse {
             purpose: definition.purpose,
             third_party: definition.third_party,
+            internal: definition.internal,
         };
-        Ok(usage.omitted(&self.context).await?.unwrap_or_default())
-    }
-
-    async fn count_refusing(&self) -> Result<u64> {
-        let people = ListPeople::of(refusing_marketing(&self.context, &Expr::All).await?);
-        let point = ReadPoint::resolve(&self.context, &ReadRequest::default()).await?;
-        let all = point.bind_saved(&[&Expr::All])?;
-        count_among(&self.context, &point, &all, &[], &people).await
+        let tags = Vec::from_iter(self.contents.tags.iter().map(|tag| tag.name.to_string()));
+        let types = Vec::from_iter(definition.identifiers.iter().map(Name::to_string));
+        let usage = usage.with_columns(&self.context, &tags, &types).await?;
+        let mut read = self.read();
+        let omitted = usage.omitted(&self.context, &Expr::All, &mut read).await?;
+        Ok(omitted.unwrap_or_default())
     }
 
     fn check_access(&self) -> Result<()> {

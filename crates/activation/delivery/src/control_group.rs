@@ -13,7 +13,7 @@ use tagma_core::{
 };
 
 use crate::{
-    Engine, Error, Result,
+    DeliveryState, DeliveryView, Engine, Error, Result,
     campaign::{CampaignSpec, Step},
     codec,
     spec::DeliverySpec,
@@ -72,6 +72,17 @@ pub fn bucket_expr(seed: u32, thousandths: Range<u32>) -> String {
     format!("({})", buckets.join(" OR "))
 }
 
+/// The share of a group, rounded up to 0.1.
+fn rounded_share(percent: f64) -> Result<f64> {
+    if !(0.0..=50.0).contains(&percent) {
+        return Err(Error::invalid(message!(
+            "control_group_size",
+            "the control group must be from 0 to 50 percent of all people"
+        )));
+    }
+    Ok((percent * 10.0 - 1e-9).ceil() / 10.0)
+}
+
 impl Engine {
     pub(crate) fn control_group(&self) -> Result<Option<ControlGroup>> {
         ControlGroup::of(&self.host.node().catalog())
@@ -105,17 +116,30 @@ impl Engine {
         self.control_group()
     }
 
+    /// The repeating syncs from whose sets [`Self::set_control_group`] would remove people, each
+    /// with the expected number.
+    pub fn control_group_removals(&self, percent: f64) -> Result<Vec<(DeliveryView, u64)>> {
+        let percent = rounded_share(percent)?;
+        let mut removals = Vec::new();
+        if self.control_group()?.map_or(0.0, |group| group.percent) == percent {
+            return Ok(removals);
+        }
+        for view in self.list_deliveries("", 0)? {
+            let members = view.sync.as_ref().map_or(0, |progress| progress.members);
+            let people = (members as f64 * percent / 100.0).ceil() as u64;
+            let is_running = view.spec.every.is_some() && view.state != DeliveryState::Cancelled;
+            if people > 0 && is_running && view.spec.purpose().is_marketing() {
+                removals.push((view, people));
+            }
+        }
+        Ok(removals)
+    }
+
     /// Draws a new group unless the current one has this size, rounded up to 0.1. 0 ends it.
     #[tagma_macros::boxed]
     pub async fn set_control_group(&self, percent: f64) -> Result<()> {
-        if !(0.0..=50.0).contains(&percent) {
-            return Err(Error::invalid(message!(
-                "control_group_size",
-                "the control group must be from 0 to 50 percent of all people"
-            )));
-        }
+        let percent = rounded_share(percent)?;
         self.require_level(BUSINESS_EVENTS_LEVEL, "a control group")?;
-        let percent = (percent * 10.0 - 1e-9).ceil() / 10.0;
         let _serial = self.changing.lock().await;
         if self.control_group()?.map_or(0.0, |group| group.percent) == percent {
             return Ok(());

@@ -84,7 +84,8 @@ impl DeliveryInputs {
     }
 }
 
-fn quoted(name: &str) -> String {
+/// A name as a quoted identifier of an expression.
+pub fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 

@@ -57,11 +57,8 @@ pub trait Source: Send + Sync {
     /// (person, alias) for all aliases, ascending. It includes people whom the author may not see.
     async fn aliases(&self) -> Result<Vec<(OneId, OneId)>>;
 
-    /// The people whom the export's `purpose` and `third_party` omit.
+    /// The people whom the export omits for a refusal or the control group.
     async fn omitted(&self) -> Result<PeopleList>;
-
-    /// How many of the people refuse marketing.
-    async fn count_refusing(&self) -> Result<u64>;
 
     /// Checks that the author still has the grant with which the reading began.
     fn check_access(&self) -> Result<()>;

@@ -5,9 +5,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use tagma_core::{
-    ErrorKind, LogIndex, catalog::Command, id::PeopleList, message, time::MICROS_PER_SECOND,
-};
+use tagma_core::{ErrorKind, LogIndex, catalog::Command, message, time::MICROS_PER_SECOND};
 use tagma_store::crash_point;
 use tokio::{
     sync::Semaphore,
@@ -259,7 +257,6 @@ impl Job {
             manifest: None,
             people: 0,
             omitted_people: 0,
-            refusing_people: 0,
             bytes: 0,
             skipped_segments: Vec::new(),
         };
@@ -274,16 +271,12 @@ impl Job {
             expires_at: host.now() + PIN_MICROS,
         };
         host.commit(pin).await?;
-        let mut omitted = PeopleList::default();
-        if definition.third_party || definition.purpose.is_some() {
-            omitted = source.omitted().await?;
-        }
         let writer = SnapshotWriter {
             definition,
             source,
             files: files.as_ref(),
             directory: &format!("{}/{}", self.name, snapshot.id),
-            omitted,
+            omitted: source.omitted().await?,
             check: &|| {
                 self.check_wanted(export, Some(contents.index))?;
                 source.check_access()
@@ -380,7 +373,6 @@ fn complete(snapshot: &mut Snapshot) {
         snapshot.phase = Phase::Complete;
         snapshot.people = manifest.people();
         snapshot.omitted_people = manifest.omitted_people;
-        snapshot.refusing_people = manifest.refusing_people;
         snapshot.bytes = manifest.parts().map(|part| part.bytes).sum();
         snapshot.skipped_segments = manifest.skipped_segments.into_keys().collect();
     }

@@ -68,9 +68,6 @@ pub(crate) struct Manifest {
     pub(crate) purpose: Option<DeliveryPurpose>,
     #[serde(default)]
     pub(crate) omitted_people: u64,
-    /// Counted only without a purpose.
-    #[serde(default)]
-    pub(crate) refusing_people: u64,
     pub(crate) tags: Vec<ExportedTag>,
     /// The number of members of each segment.
     pub(crate) segments: BTreeMap<Name, u64>,

@@ -102,9 +102,6 @@ pub struct Snapshot {
     /// The number of people whom it omits, once it is complete.
     #[serde(default)]
     pub omitted_people: u64,
-    /// Without a purpose: the number of people who refuse marketing, once it is complete.
-    #[serde(default)]
-    pub refusing_people: u64,
     /// The size of its Parquet files, once it is complete.
     pub bytes: u64,
     /// The segments that could not be evaluated.

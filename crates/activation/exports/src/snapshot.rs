@@ -55,20 +55,11 @@ impl SnapshotWriter<'_> {
             third_party: definition.third_party,
             purpose: definition.purpose,
             omitted_people: 0,
-            refusing_people: 0,
             tags: contents.tags.clone(),
             segments: BTreeMap::new(),
             skipped_segments: BTreeMap::new(),
             datasets: BTreeMap::new(),
         };
-        if definition.purpose.is_none() {
-            // The count only gives a warning, so its failure must not stop the export.
-            let refusing = self.source.count_refusing().await;
-            manifest.refusing_people = refusing.unwrap_or_else(|error| {
-                tracing::warn!(%error, "cannot count the people who refuse marketing");
-                0
-            });
-        }
         self.write_people(&mut manifest).await?;
         if definition.segments != ExportedNames::Listed(Vec::new()) {
             self.write_segments(&mut manifest).await?;

@@ -1,11 +1,14 @@
 //! Dry runs: how many people each rule would remove, and when the delivery would end.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::Arc,
+};
 
 use futures::TryStreamExt;
 use tagma_channels::Mode;
 use tagma_core::{
-    OneId,
+    OneId, Value,
     time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
@@ -14,8 +17,14 @@ use super::{
     gate::{Earlier, Gate, refusal_veto},
 };
 use crate::{
-    DeliveryPlan, Engine, Outcome, OutcomeCount, Result, channel::OpenChannel, coupon::CouponNeed,
-    reason, spec::DeliverySpec, storage::AddressHash, sync,
+    DeliveryPlan, Engine, Field, Outcome, OutcomeCount, Result,
+    campaign::{CampaignSpec, Step},
+    channel::OpenChannel,
+    coupon::CouponNeed,
+    is_held_out, reason,
+    spec::DeliverySpec,
+    storage::AddressHash,
+    sync,
 };
 
 /// The speed that is assumed where no rate limit is lower.
@@ -54,6 +63,62 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn plan_delivery(&self, author: &str, spec: &DeliverySpec) -> Result<DeliveryPlan> {
         let channel = self.check_delivery(author, spec).await?;
+        self.plan_on(author, spec, channel).await
+    }
+
+    /// As [`Self::plan_delivery`], for the message of a campaign's step. It has no times and no
+    /// approval of its own.
+    #[tagma_macros::boxed]
+    pub async fn plan_message(&self, author: &str, spec: &DeliverySpec) -> Result<DeliveryPlan> {
+        let plan = self.plan_on(author, spec, self.check_spec(spec)?).await?;
+        Ok(DeliveryPlan {
+            needs_approval: false,
+            ends_at: None,
+            coupons: Vec::new(),
+            ..plan
+        })
+    }
+
+    /// The dry run of a task or an alert that all of `audience` reach, and the number of tasks by
+    /// owner. The empty owner has those without one.
+    #[tagma_macros::boxed]
+    pub async fn plan_for_staff(
+        &self,
+        author: &str,
+        spec: &CampaignSpec,
+        step: &Step,
+        audience: &str,
+    ) -> Result<(DeliveryPlan, BTreeMap<String, u64>)> {
+        let task = step.task.as_ref();
+        let fields = Vec::from_iter(task.map(|task| Field::Tag(task.assignee.clone())));
+        let holdout = task.and(spec.holdout).unwrap_or(0.0);
+        let mut tally = Tally::default();
+        let mut owners = BTreeMap::new();
+        let mut pages = self.host.scan(author, audience, &fields).await?;
+        while let Some(people) = pages.try_next().await? {
+            let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
+            let omitted = self.omitted_at_step(spec, step, &oneids).await?;
+            for person in people {
+                if let Some(&reason) = omitted.get(&person.oneid) {
+                    *tally.skipped(reason) += 1;
+                } else if is_held_out("", person.oneid, holdout) {
+                    *tally.removed.entry((Outcome::HeldOut, "")).or_default() += 1;
+                } else {
+                    let owner = person.values.first().filter(|value| !value.is_null());
+                    let owner = owner.map(Value::to_text).unwrap_or_default();
+                    *owners.entry(owner).or_default() += 1;
+                }
+            }
+        }
+        Ok((plan_of(tally.removed, owners.values().sum()), owners))
+    }
+
+    async fn plan_on(
+        &self,
+        author: &str,
+        spec: &DeliverySpec,
+        channel: Arc<OpenChannel>,
+    ) -> Result<DeliveryPlan> {
         let (mut tally, send_at) = (Tally::default(), self.send_time(spec)?);
         if channel.kind.mode == Mode::Sync {
             let mut addresses = HashSet::new();
@@ -82,32 +147,18 @@ impl Engine {
                 needed,
             });
         }
-        let mut removed = Vec::from_iter(tally.removed);
-        let order = |own: &str| reason::RULES.iter().position(|rule| *rule == own);
-        removed.sort_by_key(|((outcome, reason), _)| (*outcome, order(reason)));
-        let removed = removed
-            .into_iter()
-            .map(|((outcome, reason), people)| OutcomeCount {
-                outcome,
-                reason: reason.to_owned(),
-                people,
-                expr: String::new(),
-            });
-        let removed = Vec::from_iter(removed);
-        let audience = recipients + removed.iter().map(|count| count.people).sum::<u64>();
+        let plan = plan_of(tally.removed, recipients);
         let limit = self.unapproved_limit(author, "")?;
-        let is_large = limit.is_some_and(|limit| audience > limit);
+        let is_large = limit.is_some_and(|limit| plan.audience > limit);
         let start = self.host.now().max(send_at.unwrap_or(i64::MIN));
         Ok(DeliveryPlan {
-            audience,
             cost: (channel.document.cost).map(|_| crate::spec::amount_of(tally.cost)),
             needs_approval: is_large && channel.kind.mode == Mode::Send,
             send_at,
-            removed,
-            recipients,
             coupons,
             ends_at: self.estimate_end(&channel, start, recipients, calls),
             simulated: channel.kind.is_simulated(),
+            ..plan
         })
     }
 
@@ -211,6 +262,33 @@ impl Engine {
             (end, sending) = (after_quiet(end + step), sending - step);
         }
         Some(end.max(earliest))
+    }
+}
+
+/// A plan with only its numbers of people.
+fn plan_of(removed: BTreeMap<(Outcome, &'static str), u64>, recipients: u64) -> DeliveryPlan {
+    let audience = recipients + removed.values().sum::<u64>();
+    let mut removed = Vec::from_iter(removed);
+    let order = |own: &str| reason::RULES.iter().position(|rule| *rule == own);
+    removed.sort_by_key(|((outcome, reason), _)| (*outcome, order(reason)));
+    let removed = removed
+        .into_iter()
+        .map(|((outcome, reason), people)| OutcomeCount {
+            outcome,
+            reason: reason.to_owned(),
+            people,
+            expr: String::new(),
+        });
+    DeliveryPlan {
+        audience,
+        removed: removed.collect(),
+        recipients,
+        coupons: Vec::new(),
+        cost: None,
+        needs_approval: false,
+        send_at: None,
+        ends_at: None,
+        simulated: false,
     }
 }
 

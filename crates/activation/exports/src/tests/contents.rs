@@ -64,16 +64,13 @@ async fn a_third_party_gets_nothing_about_people_who_refuse_sharing() {
 }
 
 #[tokio::test]
-async fn a_purpose_omits_people_and_without_one_those_who_refuse_are_counted() {
-    for (key, expected) in [("", (0, 3)), ("purpose: marketing", (2, 0))] {
+async fn a_snapshot_counts_the_people_whom_it_omits() {
+    for (key, omitted) in [("", 0), ("purpose: marketing", 2)] {
         let host = FakeHost::new(&format!("{EVERYTHING}\n{key}"));
         host.run(&mut host.job()).await;
         let snapshot = host.export().state.snapshots.remove(0);
-        assert_eq!(
-            (snapshot.omitted_people, snapshot.refusing_people),
-            expected
-        );
-        assert_eq!(snapshot.people, PEOPLE as u64 - expected.0);
+        assert_eq!(snapshot.omitted_people, omitted);
+        assert_eq!(snapshot.people, PEOPLE as u64 - omitted);
     }
 }
 

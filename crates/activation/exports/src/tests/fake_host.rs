@@ -360,11 +360,12 @@ impl Source for FakeSource {
         Ok((0..=PEOPLE).step_by(1_000).flat_map(merged).collect())
     }
 
-    async fn count_refusing(&self) -> Result<u64> {
-        Ok(3)
-    }
-
     async fn omitted(&self) -> Result<PeopleList> {
+        let export = self.0.export();
+        let definition = export.definition();
+        if !definition.is_some_and(|one| one.third_party || one.purpose.is_some()) {
+            return Ok(PeopleList::default());
+        }
         Ok(PeopleList::new((0..PEOPLE).step_by(2_000).map(oneid)))
     }
 

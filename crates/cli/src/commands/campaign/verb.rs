@@ -28,6 +28,9 @@ pub(crate) enum CampaignVerb {
         campaign: NameArgs,
         #[command(flatten)]
         launch: LaunchArgs,
+        /// Print who would get each message and task, and who would own the tasks, without starting
+        #[arg(long)]
+        dry_run: bool,
     },
     Why(why::WhyArgs),
     /// Pause a campaign and its deliveries
@@ -128,15 +131,22 @@ pub(crate) async fn run(
             return console.json(&answer).map(drop);
         }
         CampaignVerb::Why(args) => return why::run(args, connection, console).await,
-        CampaignVerb::Start { campaign, launch } => {
+        CampaignVerb::Start {
+            campaign,
+            launch,
+            dry_run,
+        } => {
+            let subject = Subject::Campaign(campaign.name.clone());
+            if *dry_run {
+                let summary = launch.dry_run(subject, connection, console).await?;
+                return if console.json(&summary)? {
+                    Ok(())
+                } else {
+                    summary.print(console)
+                };
+            }
             if launch.can_stop(console) {
-                launch
-                    .confirm(
-                        Subject::Campaign(campaign.name.clone()),
-                        connection,
-                        console,
-                    )
-                    .await?;
+                launch.confirm(subject, connection, console).await?;
             }
             ("start", &campaign.name, None)
         }

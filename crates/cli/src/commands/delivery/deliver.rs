@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use tagma_client::{Connection, Failure, request_id, thousands};
+use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::delivery::v1::{
-    CreateDeliveryRequest, PlanDeliveryRequest, PreviewMessageRequest, SendTestRequest,
+    CreateDeliveryRequest, PreviewMessageRequest, SendTestRequest,
 };
 
 use super::{
     message::SmsAnswer,
-    response::{self, OutcomeAnswer, SIMULATED, content_text},
+    response::{self, content_text},
     spec::SpecArgs,
+    summary::{ActionAnswer, SummaryAnswer},
     wait,
 };
 use crate::{
     args::{await_refresh, parse_person, read_of, resolve_person},
     commands::launch::{LaunchArgs, Subject},
     console::Console,
-    output::{Instant, quantity, text},
+    output::{Instant, text},
 };
 
 /// Send a message to an audience, or keep an outside set equal to it
@@ -51,7 +52,7 @@ pub(crate) struct DeliverArgs {
     #[arg(long, value_name = "N", conflicts_with_all = ["dry_run", "sample"],
         value_parser = clap::value_parser!(u64).range(1..))]
     max_audience: Option<u64>,
-    /// Count the people that each rule would remove and estimate the end, without sending
+    /// Print who would get what, and whom each rule would remove, without sending
     #[arg(long, conflicts_with = "sample")]
     dry_run: bool,
     /// Print the message for one person, without sending
@@ -72,23 +73,10 @@ pub(crate) struct DeliverArgs {
 }
 
 #[derive(Debug, Serialize)]
-struct PlanAnswer {
-    audience: u64,
-    removed: Vec<OutcomeAnswer>,
-    recipients: u64,
-    coupons: Vec<CouponAnswer>,
-    cost: Option<f64>,
-    needs_approval: bool,
-    send_at: Option<Instant>,
-    ends: Option<Instant>,
-    simulated: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct CouponAnswer {
-    pool: String,
-    needed: u64,
-    available: u64,
+struct PlanAnswer<'a> {
+    #[serde(flatten)]
+    action: &'a ActionAnswer,
+    unset: &'a [String],
 }
 
 #[derive(Debug, Serialize)]
@@ -125,8 +113,8 @@ pub(super) async fn run(
         }
     }
     if args.dry_run {
-        args.launch.warn(subject, connection, console).await?;
-        return dry_run(json, connection, console).await;
+        let summary = args.launch.dry_run(subject, connection, console).await?;
+        return print_dry_run(&summary, console);
     }
     let oneid = match &args.person {
         Some(person) => resolve_person(person, connection).await?,
@@ -181,63 +169,17 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn dry_run(
-    json: String,
-    connection: &Connection,
-    console: &mut Console,
-) -> Result<(), Failure> {
-    let request = PlanDeliveryRequest { json };
-    let plan = connection.plan_delivery(request).await?;
-    console.warn(plan.suggestions);
-    let coupons = plan.coupons.into_iter().map(|need| CouponAnswer {
-        pool: need.pool,
-        needed: need.needed,
-        available: need.available,
-    });
+fn print_dry_run(summary: &SummaryAnswer, console: &mut Console) -> Result<(), Failure> {
+    let no_plan = || Failure::invalid("this server is too old for --dry-run: upgrade it");
     let answer = PlanAnswer {
-        coupons: coupons.collect(),
-        audience: plan.audience,
-        removed: response::outcomes(&plan.removed),
-        recipients: plan.recipients,
-        cost: plan.cost,
-        needs_approval: plan.needs_approval,
-        send_at: plan.send_unix_us.map(Instant::new),
-        ends: plan.ends_unix_us.map(Instant::new),
-        simulated: plan.simulated,
+        action: summary.actions.first().ok_or_else(no_plan)?,
+        unset: &summary.unset,
     };
     if console.json(&answer)? {
         return Ok(());
     }
-    let mut grid = response::outcome_grid(&answer.removed);
-    let recipients = answer.recipients.to_string();
-    grid.row(["recipients".to_owned(), String::new(), recipients]);
-    console.grid(&grid)?;
-    let ends = answer.ends.map(|at| format!(", by about {}", at.0));
-    console.note(&format!(
-        "dry run: {} of {} would be reached{}",
-        thousands(answer.recipients),
-        quantity(answer.audience, "person", "people"),
-        ends.unwrap_or_default()
-    ));
-    for need in &answer.coupons {
-        if need.needed > need.available {
-            console.note(&format!(
-                "coupon pool {} has {} for {}: the send pauses when they run out",
-                need.pool,
-                quantity(need.available, "code", "codes"),
-                quantity(need.needed, "message", "messages")
-            ));
-        }
-    }
-    if let Some(cost) = answer.cost {
-        console.note(&format!("the messages would cost about {cost:.2}"));
-    }
-    if answer.needs_approval {
-        console.note("an audience of this size needs a second user's approval");
-    }
-    if answer.simulated {
-        console.note(SIMULATED);
-    }
+    summary.print(console)?;
+    console.note("dry run: nothing was sent");
     Ok(())
 }
 

@@ -14,6 +14,7 @@ mod response;
 pub(crate) mod review;
 mod slot;
 mod spec;
+pub(crate) mod summary;
 pub(crate) mod trial;
 mod verb;
 mod wait;

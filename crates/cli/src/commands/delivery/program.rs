@@ -8,6 +8,7 @@ use tagma_proto::pb::delivery::v1::{
 
 use super::{goal::GoalArgs, report::object_grid};
 use crate::{
+    commands::launch::{LaunchArgs, Subject},
     console::Console,
     output::{Instant, text},
 };
@@ -29,6 +30,8 @@ pub(crate) struct TotalsArgs {
 pub(crate) struct ControlGroupArgs {
     /// Share in percent, up to 50. Another share draws a new group, and 0 ends it
     percent: f64,
+    #[command(flatten)]
+    launch: LaunchArgs,
 }
 
 fn result(one: &AttributedResult) -> Value {
@@ -139,6 +142,8 @@ pub(super) async fn set_control_group(
     console: &mut Console,
 ) -> Result<(), Failure> {
     let percent = args.percent;
+    let subject = Subject::ControlGroupPercent(percent);
+    args.launch.confirm(subject, connection, console).await?;
     connection
         .set_control_group(SetControlGroupRequest { percent })
         .await?;

@@ -9,7 +9,7 @@ use tagma_proto::pb::segment::v1::{
 
 use super::{
     freeze::saved,
-    members::{Destination, Received, write_to},
+    members::{Destination, Received, UseArgs, write_to},
 };
 use crate::{
     args::{CsvArgs, InstantArg, OverwriteArgs, micros, parse_zone},
@@ -65,6 +65,8 @@ pub(crate) struct DiffArgs {
     /// Identifier types to export with each person
     #[arg(long, value_name = "TYPE,…", value_delimiter = ',')]
     identifiers: Vec<String>,
+    #[command(flatten)]
+    usage: UseArgs,
 }
 
 #[derive(Debug, Serialize)]
@@ -155,7 +157,7 @@ pub(crate) async fn run(
                 segment: Some(earlier.clone()),
                 excluded,
             }),
-            ..MembersRequest::default()
+            ..args.usage.request()
         };
         let destination = Destination {
             target,

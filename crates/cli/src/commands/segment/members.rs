@@ -20,10 +20,7 @@ use tagma_load::export::{
 };
 use tagma_proto::{
     RemoteError,
-    pb::{
-        delivery::v1::PlannedExport,
-        segment::v1::{MembersRequest, MembersResponse},
-    },
+    pb::segment::v1::{MembersRequest, MembersResponse},
 };
 
 use super::member_stream::MemberStream;
@@ -63,14 +60,8 @@ pub(crate) struct MembersArgs {
     /// Identifier types to export with each person
     #[arg(long, value_name = "TYPE,…", value_delimiter = ',')]
     identifiers: Vec<String>,
-    /// What the file is for: marketing omits people who refuse it and the control group, and
-    /// service those who refuse all messages; all but marketing need the send_service permission
-    /// [default: omit no one, and warn]
-    #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
-    purpose: Option<String>,
-    /// The file is for a partner: omit people who refuse sharing
-    #[arg(long)]
-    third_party: bool,
+    #[command(flatten)]
+    usage: UseArgs,
     /// Export only people with a OneID greater than this
     #[arg(long, value_name = "ONEID")]
     after: Option<OneId>,
@@ -78,6 +69,34 @@ pub(crate) struct MembersArgs {
     at: ReadAtArgs,
     #[command(flatten)]
     launch: LaunchArgs,
+}
+
+// What an export is for, which decides whom it omits.
+#[derive(Debug, clap::Args)]
+pub(super) struct UseArgs {
+    /// What the file is for: marketing omits people who refuse it and the control group, and
+    /// service those who refuse all messages; all but marketing need the send_service permission
+    /// [default: marketing if it has phone numbers or addresses, and otherwise omit no one]
+    #[arg(long, value_parser = DeliveryPurpose::ALL.map(DeliveryPurpose::name))]
+    purpose: Option<String>,
+    /// The file is for a partner: omit people who refuse sharing, whatever its columns and purpose
+    #[arg(long)]
+    third_party: bool,
+    /// The file stays inside the business: for marketing, keep people who refuse only sharing
+    #[arg(long, conflicts_with = "third_party")]
+    internal: bool,
+}
+
+impl UseArgs {
+    /// A request that states this use, and nothing else.
+    pub(super) fn request(&self) -> MembersRequest {
+        MembersRequest {
+            purpose: self.purpose.clone().unwrap_or_default(),
+            third_party: self.third_party,
+            internal: self.internal,
+            ..MembersRequest::default()
+        }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -107,17 +126,10 @@ pub(crate) async fn run(
         with: args.with.clone(),
         identifiers: args.identifiers.clone(),
         after_oneid: args.after.map_or(0, OneId::get),
-        purpose: args.purpose.clone().unwrap_or_default(),
-        third_party: args.third_party,
-        ..MembersRequest::default()
+        ..args.usage.request()
     };
     if request.at.as_ref().is_none_or(|at| at.log_index.is_none()) {
-        let subject = Subject::Export(PlannedExport {
-            audience: args.expr.clone(),
-            purpose: request.purpose.clone(),
-            third_party: request.third_party,
-            ..PlannedExport::default()
-        });
+        let subject = Subject::Audience(args.expr.clone());
         args.launch.confirm(subject, connection, console).await?;
     }
     let destination = Destination {
@@ -127,12 +139,6 @@ pub(crate) async fn run(
     };
     let mut received = Received::default();
     let written = write_to(destination, request, connection, console, &mut received).await;
-    if let Some(omitted) = received.omitted.filter(|people| *people > 0) {
-        let people = quantity(omitted, "person", "people");
-        console.note(&format!(
-            "omitted {people} for a refusal or the control group"
-        ));
-    }
     let MemberTarget::File { path, .. } = &args.out else {
         return written.map_err(|failure| received.broken_off(failure));
     };
@@ -190,7 +196,15 @@ pub(super) async fn write_to(
             Box::new(move |schema| open_file((path, existing), *format, csv, schema, zone))
         }
     };
-    receive(connection, request, open, (shows_progress, received)).await
+    receive(connection, request, open, (shows_progress, &mut *received)).await?;
+    if let Some(omitted) = received.omitted.filter(|people| *people > 0) {
+        let people = quantity(omitted, "person", "people");
+        console.note(&format!(
+            "omitted {people} for a refusal or the control group; --purpose and --internal say \
+             what the file is for"
+        ));
+    }
+    Ok(())
 }
 
 /// Makes the writer once the columns are known.
