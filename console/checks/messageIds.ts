@@ -102,7 +102,7 @@ export function serverUses(): Use[] {
   const crates = groups.flatMap((group) =>
     readdirSync(join("../crates", group)).map((name) => `crates/${group}/${name}`),
   );
-  const roots = [...crates, "coordinator", "worker"];
+  const roots = [...crates, "coordinator", "proto", "worker"];
   return roots.sort().flatMap((root) =>
     readdirSync(join("..", root, "src"), { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".rs") && !/tests(\/|\.rs$)/.test(name))

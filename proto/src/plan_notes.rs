@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use tagma_core::number::thousands;
+use tagma_core::{Message, message, number::thousands};
 
-use crate::pb::catalog::v1::{PlanNotes, PlanResponse, PlannedChange, SegmentEffect};
+use crate::pb::catalog::v1::{KeyChange, PlanNotes, PlanResponse, PlannedChange, SegmentEffect};
 
 /// The change of a new definition.
 pub const ADDED: &str = "added";
@@ -17,7 +17,7 @@ pub const REMOVED: &str = "removed";
 pub fn with_notes(mut plan: PlanResponse) -> PlanResponse {
     if plan.notes.is_none() {
         let mut advice = failing(&plan.changes, &plan.segments);
-        advice.extend(consequences(&plan.changes));
+        advice.extend(changed_rules(&plan.changes));
         advice.extend(empty(&plan.segments));
         advice.extend(runs(&plan.segments));
         let breaking = breaking(&plan.changes, &plan.segments);
@@ -26,53 +26,25 @@ pub fn with_notes(mut plan: PlanResponse) -> PlanResponse {
     plan
 }
 
-/// Keys of a tag that its values come from.
-const ORIGINS: &str = "sql dialect source rules timezone text aggregate first last preference \
-    rfm recommend lookalike predict lifetime_value uplift";
-
-/// What changes do not do by themselves. Tags are told together: a new folder has dozens.
-fn consequences(changes: &[PlannedChange]) -> Vec<String> {
-    let named = |document: &str, is_meant: fn(&PlannedChange) -> bool| {
-        let found = changes
-            .iter()
-            .filter(|planned| planned.document == document);
-        let found = found.filter(|planned| is_meant(planned));
-        found.map(|planned| planned.name.as_str()).collect()
-    };
-    let new: Vec<&str> = named("tag", |planned| planned.change == ADDED);
-    let other: Vec<&str> = named("tag", |planned| {
-        let keys = planned.keys.iter();
-        keys.map(|key| key.key.as_str())
-            .any(|key| ORIGINS.split(' ').any(|origin| origin == key))
+/// A warning for each identifier type whose rules change.
+fn changed_rules(changes: &[PlannedChange]) -> impl Iterator<Item = String> {
+    // A new hashed form applies to existing people by itself, and a confirmation is no rule.
+    let is_rule = |key: &KeyChange| !["hash_of", "confirmed"].contains(&key.key.as_str());
+    let changed = changes.iter().filter(move |planned| {
+        planned.document == "identifier"
+            && planned.change == "changed"
+            && planned.keys.iter().all(is_rule)
     });
-    let rules: Vec<&str> = named("identifier", |planned| {
-        // A new hashed form applies to existing people by itself.
-        planned.change == "changed" && planned.keys.iter().all(|key| key.key != "hash_of")
-    });
-    let unrun = |tags: &[&str], [one, several]: [&str; 2]| match tags {
-        [] => None,
-        [tag] => Some(format!(
-            "tag `{tag}` {one} until it is run: tagma tag run {tag}"
-        )),
-        _ => Some(format!(
-            "{} tags {several} until they are run: tagma tag run {}",
-            tags.len(),
-            tags.join(" ")
-        )),
-    };
-    let told = [
-        unrun(&new, ["has no values", "have no values"]),
-        unrun(&other, ["keeps its values", "keep their values"]),
-    ];
-    let rules = rules.into_iter().map(changed_rules_warning);
-    told.into_iter().flatten().chain(rules).collect()
+    changed.map(|planned| changed_rules_warning(&planned.name).text)
 }
 
 /// The warning about a changed identifier type.
-pub fn changed_rules_warning(name: &str) -> String {
-    format!(
+pub fn changed_rules_warning(name: &str) -> Message {
+    message!(
+        "identifier_rules_changed",
         "identifier type `{name}`: the new rules apply only to new records; existing people are \
-         unchanged until you run `tagma identity re-resolve`"
+         unchanged until you run `tagma identity re-resolve`",
+        name
     )
 }
 
@@ -162,7 +134,6 @@ fn runs(effects: &[SegmentEffect]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pb::catalog::v1::KeyChange;
 
     #[test]
     fn a_segment_that_loses_everybody_is_warned_of() {
@@ -251,31 +222,18 @@ mod tests {
     }
 
     #[test]
-    fn tags_that_have_to_be_run_are_told_with_the_command() {
-        let change = |name: &str, change: &str, keys: &[&str]| PlannedChange {
-            document: "tag".to_owned(),
-            name: name.to_owned(),
-            change: change.to_owned(),
-            keys: keys
-                .iter()
-                .map(|key| KeyChange {
-                    key: (*key).to_owned(),
+    fn only_a_changed_rule_needs_a_reresolution() {
+        for (key, warnings) in [("priority", 1), ("hash_of", 0), ("confirmed", 0)] {
+            let change = PlannedChange {
+                document: "identifier".to_owned(),
+                change: "changed".to_owned(),
+                keys: vec![KeyChange {
+                    key: key.to_owned(),
                     ..KeyChange::default()
-                })
-                .collect(),
-            ..PlannedChange::default()
-        };
-        assert_eq!(
-            consequences(&[change("a", "added", &[]), change("b", "added", &[])]),
-            ["2 tags have no values until they are run: tagma tag run a b"]
-        );
-        for key in ["sql", "rules", "aggregate", "rfm", "predict"] {
-            let told = consequences(&[
-                change("a", "changed", &["owner", key]),
-                change("b", "changed", &["owner"]),
-            ]);
-            let expected = "tag `a` keeps its values until it is run: tagma tag run a";
-            assert_eq!(told, [expected], "{key}");
+                }],
+                ..PlannedChange::default()
+            };
+            assert_eq!(changed_rules(&[change]).count(), warnings, "{key}");
         }
     }
 }

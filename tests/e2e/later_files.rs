@@ -213,7 +213,7 @@ fn an_empty_field_that_keeps_an_earlier_value_is_reported() -> Result<()> {
 }
 
 #[test]
-fn a_stream_widens_a_column_and_warns_of_repeats() -> Result<()> {
+fn a_stream_widens_a_column() -> Result<()> {
     let server = Server::start_with(&["--shards=1"])?;
     load(
         &server,
@@ -230,12 +230,6 @@ fn a_stream_widens_a_column_and_warns_of_repeats() -> Result<()> {
     }
     let report = broker.stream(server.client(), "--table=orders")?;
     assert_eq!(report["rows"], 2, "{report}");
-    assert!(
-        report["warnings"]
-            .to_string()
-            .contains("identical messages"),
-        "{report}"
-    );
     let expr = "EXISTS (SELECT 1 FROM orders WHERE price = 16.92)";
     assert_eq!(server.client().count(expr)?, 1);
     Ok(())

@@ -70,7 +70,9 @@ impl Catalog {
             prunes: request.prune,
             ..drafts(request.files, request.segments, request.edits)?
         };
-        let (index, changes, warnings) = service.apply(drafts, id).await.map_err(status)?;
+        let (index, changes, mut warnings) = service.apply(drafts, id).await.map_err(status)?;
+        let unapplied = service.unapplied_rules(index, &changes).into_iter();
+        warnings.extend(unapplied.map(tagma_proto::plan_notes::changed_rules_warning));
         let changes = changes.into_iter().map(|change| Change {
             document: change.document,
             name: change.name.to_string(),

@@ -22,8 +22,9 @@ use tagma_proto::{
             ExportQueryResponse, FileFormat,
             export_service_server::{ExportService, ExportServiceServer},
         },
-        segment::v1::segment_service_server::SegmentService,
+        segment::v1::{members_request::Expression, segment_service_server::SegmentService},
         sql::v1::sql_service_server::SqlService,
+        tag::v1::AwaitRefreshRequest,
     },
     rpc::ResponseStream,
 };
@@ -34,6 +35,7 @@ use super::{
     guard::{PerCaller, caller},
     segment::Segments,
     sql::Sql,
+    tag::Tags,
 };
 use crate::service::{self, Context};
 
@@ -44,6 +46,7 @@ pub(super) fn add_service(routes: Routes, context: &Context) -> Routes {
         context: context.clone(),
         segments: Segments::new(context),
         sql: Sql::new(PerCaller::new(context, service::SqlService::new)),
+        tags: Tags::new(context),
     }))
 }
 
@@ -51,6 +54,7 @@ struct Exports {
     context: Context,
     segments: Segments,
     sql: Sql,
+    tags: Tags,
 }
 
 impl Exports {
@@ -75,7 +79,18 @@ impl ExportService for Exports {
         members.as_text = false;
         members.packed = false;
         download.empty_schema = members_schema(&members);
-        let request = Request::from_parts(metadata, extensions, members);
+        let mut read = AwaitRefreshRequest {
+            tags: members.with.clone(),
+            ..AwaitRefreshRequest::default()
+        };
+        match &members.expression {
+            Some(Expression::Expr(text)) => read.expressions.push(text.clone()),
+            _ => read.all_tags = true,
+        }
+        let call = Request::from_parts(metadata, extensions, ());
+        let at = members.at.get_or_insert_default();
+        self.tags.await_export(&call, read, at).await?;
+        let request = call.map(|()| members);
         let mut messages = self.segments.members(request).await?.into_inner();
         let mut head = messages.try_next().await?.unwrap_or_default();
         download.rows = Some(head.remaining);
@@ -107,7 +122,14 @@ impl ExportService for Exports {
         let query = request.query;
         let mut query = query.ok_or_else(|| invalid("`query` is required"))?;
         query.as_text = false;
-        let request = Request::from_parts(metadata, extensions, query);
+        let read = AwaitRefreshRequest {
+            sql: query.sql.clone(),
+            ..AwaitRefreshRequest::default()
+        };
+        let call = Request::from_parts(metadata, extensions, ());
+        let at = query.at.get_or_insert_default();
+        self.tags.await_export(&call, read, at).await?;
+        let request = call.map(|()| query);
         let mut messages = self.sql.query(request).await?.into_inner();
         let mut head = messages.try_next().await?.unwrap_or_default();
         let log_index = head.log_index;

@@ -10,6 +10,7 @@ use tagma_core::{
 };
 use tagma_proto::{
     channel::CallContext,
+    pb::segment::v1::ReadAt,
     pb::tag::v1::{
         AwaitRefreshRequest, AwaitRefreshResponse, CancelRunRequest, CancelRunResponse,
         DeleteRequest, DeleteResponse, FailedTest, Failure, ListRequest, ListResponse,
@@ -52,6 +53,36 @@ impl Tags {
             runs: PerCaller::new(context, service::TagRunService::new),
             forwarder: Forwarder::new(context),
         }
+    }
+
+    /// Waits for the tags of the export `call`, and moves `at` to their versions. A read at a given
+    /// index waits for nothing.
+    pub(super) async fn await_export(
+        &self,
+        call: &Request<()>,
+        mut read: AwaitRefreshRequest,
+        at: &mut ReadAt,
+    ) -> Result<(), Status> {
+        if at.log_index.is_some() {
+            return Ok(());
+        }
+        let service = self.service.of(call)?;
+        let since = now_micros();
+        read.export = true;
+        read.since_unix_us = Some(since);
+        let wait = refresh_wait(&service, &read, since).await;
+        let mut state = awaited(&wait, since, wait.is_pending().await);
+        while state.waiting {
+            // It has the caller's credentials, but not the audit record of the export.
+            let mut request = Request::new(read.clone());
+            request.metadata_mut().clone_from(call.metadata());
+            let here = |request| Self::await_refresh_here(&service, request);
+            state = self.forwarder.led(request, here).await?.into_inner();
+        }
+        at.at_least = at
+            .at_least
+            .max(Some(state.log_index).filter(|index| *index > 0));
+        Ok(())
     }
 }
 

@@ -165,7 +165,6 @@ fn check_new_tags(shop: &Shop) -> Result<()> {
         "tag `a` repeats tag `steady`: they have the same definition",
         "tag `b` repeats tag `steady`: they agree for 600 of 600 compared people",
         "tag `d` repeats tag `tier`: they agree for 600 of 600 compared people",
-        "4 tags have no values until they are run: tagma tag run a b c d",
     ]);
     assert_eq!(plan["warnings"], expected);
     Ok(())

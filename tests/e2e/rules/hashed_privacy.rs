@@ -116,7 +116,8 @@ fn digests_wait_for_a_confirmation(server: &Server) -> Result<()> {
     ensure!(is_held(MARKETPLACE)?);
     ask(server, &format!("privacy erase --yes phone:{}", number(5)))?;
     let confirmed = FORMS.replace("national", "national, confirmed: true");
-    apply(server, &format!("{confirmed}---{MARKETPLACE}"))?;
+    let applied = apply(server, &format!("{confirmed}---{MARKETPLACE}"))?;
+    ensure!(!applied.to_string().contains("re-resolve"), "{applied}");
     assert_eq!(
         add(server, "orders", &[("", digest(5))])?,
         json!([0, 0, 1, 0])

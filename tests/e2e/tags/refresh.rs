@@ -5,9 +5,11 @@ use std::time::UNIX_EPOCH;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tagma_core::time::print_timestamp;
+use tagma_proto::pb::export::v1::FileFormat;
 use tagma_tests::harness::{Server, wait_until};
 
 use super::shop::Shop;
+use crate::uploads::api::{Files, file, members};
 
 const TAGS: &str = "
 tag: spent
@@ -196,6 +198,14 @@ fn sends_syncs_and_exports_cover_the_rows_before_them() -> Result<()> {
     let out = format!("--out={directory}/high.csv");
     let written = shop.client().ask(&["members", "tier = 'high'", &out])?;
     assert_eq!(written["count"], 4);
+
+    sell(&mut shop, &["f,2026-01-06,gold,500"])?;
+    let (_, csv) = tokio::runtime::Runtime::new()?.block_on(async {
+        let files = Files::new(shop.client().endpoint(), None)?;
+        let high = members("tier = 'high'", &[]);
+        files.export_members(high, file(FileFormat::Csv)).await
+    })?;
+    assert_eq!(String::from_utf8(csv)?.lines().count(), 1 + 5);
     Ok(())
 }
 

@@ -165,9 +165,9 @@ class ExportMethods(ClientBase):
         The file appears only when it is complete. A query that has begun is not repeated.
         """
         request = QueryRequest(sql=query, at=at, parameters=bind(params))
-        await_refresh(self._line, request)
 
         def batches() -> Iterator[tuple[int, bytes]]:
+            await_refresh(self._line, request)
             for part in self._line.messages(SqlServiceStub, "Query", request, SILENCE_MAX):
                 warn(part.warnings)
                 yield part.log_index, part.rows_ipc

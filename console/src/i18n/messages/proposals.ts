@@ -5,6 +5,8 @@ export default {
   deletion_request_unknown: "OneID {oneid} 没有待处理的删除请求",
   empty_fields_keep_values:
     "“{columns}”中的空值不会清除已有的值。如需清除，请用完整文件替换整张表，或在命令行中使用 --null-clears",
+  identifier_rules_changed:
+    "标识类型“{name}”的新规则只适用于新记录。重新解析身份之前，已有的客户保持不变",
   sum_across_currencies:
     "事件“{event}”含有不同货币的金额，不能直接相加。请选定一种“{property}”或按其拆分，或先换算金额",
   sum_without_currency:

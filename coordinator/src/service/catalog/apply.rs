@@ -84,6 +84,24 @@ impl CatalogService {
         latest.is_some_and(|latest| latest.begun == index)
     }
 
+    /// The identifier types whose rules the `changes` at `index` leave unapplied to existing
+    /// people. A hashed form has no rules of its own.
+    pub(crate) fn unapplied_rules<'c>(
+        &self,
+        index: LogIndex,
+        changes: &'c [Change],
+    ) -> Vec<&'c str> {
+        let catalog = self.context.catalog();
+        let changed = changes.iter().filter(|one| {
+            let known = catalog.identifiers.get(&one.name);
+            one.document == "identifier"
+                && one.change == ChangeKind::Changed
+                && known.is_some_and(|known| known.hash_of.is_none())
+                && !self.started_reresolution(index)
+        });
+        changed.map(|one| one.name.as_str()).collect()
+    }
+
     async fn apply_once(
         &self,
         drafts: Drafts,

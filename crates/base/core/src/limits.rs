@@ -83,9 +83,6 @@ pub const LANDING_BYTES: usize = 32 * 1024 * 1024;
 /// part travels in one message.
 pub const PERSON_BYTES_MAX: usize = 48 * 1024 * 1024;
 
-/// Bytes of a data entry in the Raft log.
-pub const DATA_ENTRY_BYTES_MAX: usize = 64 * 1024;
-
 /// Bytes of a catalog entry in the Raft log.
 pub const CATALOG_ENTRY_BYTES_MAX: usize = 1024 * 1024;
 

@@ -31,9 +31,6 @@ const MINUTE_US: i64 = 60_000_000;
 /// How far back a new leader checks: its own first interval, and its predecessor's last one.
 const LOOK_BACK_US: i64 = 25 * MINUTE_US;
 
-/// A load does not wait for the check of a table that has received more rows than this.
-const WAITED_ROWS_MAX: u64 = 5_000_000;
-
 /// How far this node has checked each table.
 #[derive(Default)]
 struct CheckedTables(Mutex<BTreeMap<Name, Progress>>);
@@ -59,8 +56,7 @@ fn is_checked(catalog: &Catalog, table: &TableSchema) -> bool {
         && catalog.outcomes_table.as_ref() != Some(&table.name)
 }
 
-/// Checks the rows of finished loads, and first those that other sources wrote before them. A
-/// large table is left to the periodic check.
+/// Checks the rows of finished loads, and first those that other sources wrote before them.
 ///
 /// # Errors
 /// Those of the workers and of the log. The periodic check then covers these rows.
@@ -73,7 +69,7 @@ pub(in crate::service) async fn check_loads(
     let catalog = context.catalog();
     let name = &table.name;
     let received = catalog.rows_of(name).rows;
-    if !is_checked(&catalog, table) || received > WAITED_ROWS_MAX {
+    if !is_checked(&catalog, table) {
         return Ok(());
     }
     let known = progress(context, name);

@@ -43,20 +43,21 @@ impl Runner {
     /// Advances one window of members in one commit. Returns whether more may be due already.
     pub(super) async fn advance(&mut self) -> Result<bool> {
         let now = self.now();
-        let mut due = self.roster.due(now, WINDOW);
-        let steps = self.run.spec.steps.iter().filter(|_| !due.is_empty());
+        let due = self.roster.due(now, WINDOW);
+        let decided = self.decided_messages().await?;
+        let woken = self.events.woken(WOKEN_MAX);
+        let is_idle = due.is_empty() && decided.is_empty() && woken.is_empty();
+        let steps = self.run.spec.steps.iter().filter(|_| !is_idle);
         let conditions = Vec::from_iter(steps.flat_map(Step::expressions).map(str::to_owned));
-        let waits = self.steps_wait.check(&*self.engine.host, &conditions).await;
-        if waits {
-            due.clear();
+        if self.steps_wait.check(&*self.engine.host, &conditions).await {
+            return Ok(false);
         }
-        let (decided, woken) = (self.decided_messages().await?, self.events.woken(WOKEN_MAX));
         let is_full = due.len().max(decided.len()) == WINDOW || woken.len() == WOKEN_MAX;
         if !self.advance_members(now, due, &decided, &woken).await? {
             return Ok(true);
         }
         self.events.forget(&woken);
-        Ok(is_full || (!waits && self.roster.next_due().is_some_and(|time| time <= now)))
+        Ok(is_full || self.roster.next_due().is_some_and(|time| time <= now))
     }
 
     /// Ends those waits of `people` whose event has happened, and takes the steps up to the next

@@ -187,10 +187,17 @@ impl Runner {
         self.commit(run, changes).await
     }
 
-    /// Whether a tag of the audience may still lack the rows that have just been read.
+    /// Whether a tag of the audience may still lack the rows that have just been read. If those can
+    /// end the waits of earlier entries, the conditions of the steps count too.
     pub(super) async fn awaits_audience(&mut self) -> bool {
-        let audience = self.run.spec.audience.as_slice();
-        self.audience_wait.check(&*self.engine.host, audience).await
+        let spec = &self.run.spec;
+        let mut conditions = Vec::from_iter(spec.audience.clone());
+        if spec.reentry_span().is_some() && self.is_watching() {
+            conditions = spec.expressions().into_iter().map(str::to_owned).collect();
+        }
+        self.audience_wait
+            .check(&*self.engine.host, &conditions)
+            .await
     }
 
     /// Why the people who entered a segment after a position must be held, if they must.

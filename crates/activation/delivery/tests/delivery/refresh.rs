@@ -5,7 +5,7 @@ use tagma_delivery::Action;
 use tokio::time::sleep;
 
 use crate::{
-    campaigns::{SETTLE, cluster_of, info, recipients, start},
+    campaigns::{SETTLE, cluster_of, info, recipients, send, start},
     checks::summary,
 };
 
@@ -34,6 +34,24 @@ async fn a_campaign_takes_its_audience_after_the_refresh() {
     cluster.people().is_refreshing = false;
     sleep(SETTLE).await;
     assert_eq!(recipients(&cluster, "a"), [0, 1, 2, 10]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_condition_after_a_wait_for_an_event_waits_for_the_refresh() {
+    let cluster = cluster_of(0, 1).await;
+    let wait = json!({"table": "orders", "timeout": "1d", "then": "2"});
+    let mut thanks = send("thanks");
+    thanks["if"] = json!("TRUE");
+    let steps = json!([{"wait_for": wait, "next": "end"}, thanks]);
+    start(&cluster, json!({"steps": steps})).await;
+    sleep(SETTLE).await;
+    cluster.people().is_refreshing = true;
+    cluster.add_event(0, "orders", json!({}));
+    sleep(SETTLE).await;
+    assert_eq!(info(&cluster).steps[0].waiting, 1);
+    cluster.people().is_refreshing = false;
+    sleep(SETTLE).await;
+    assert_eq!(recipients(&cluster, "thanks"), [0]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use serde::Serialize;
 use tagma_client::{Connection, Failure, request_id};
 use tagma_proto::pb::catalog::v1::ApplyRequest;
-use tagma_proto::plan_notes::changed_rules_warning;
 
 use super::{plan_file::PlanFile, source_files};
 use crate::{commands::identity::reresolve, console::Console, output::Grid};
@@ -82,15 +81,10 @@ pub(crate) async fn run(
     };
     let applied = connection.apply(request).await?;
     connection.wait_served(applied.log_index).await?;
-    let mut warnings = applied.warnings;
+    let warnings = applied.warnings;
     let mut reresolution = None;
     if applied.started_reresolution {
         reresolution = Some(reresolve::wait(connection, console, applied.log_index).await?);
-    }
-    for change in applied.changes.iter().filter(|_| reresolution.is_none()) {
-        if change.document == "identifier" && change.change == "changed" {
-            warnings.push(changed_rules_warning(&change.name));
-        }
     }
     let changes = applied.changes.into_iter().map(|change| ChangeAnswer {
         document: change.document,

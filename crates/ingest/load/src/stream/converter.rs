@@ -1,14 +1,11 @@
 //! The messages of one partition as rows of its table, whose definition can change meanwhile.
 
-use std::collections::HashSet;
-
 use tagma_cells::key_column;
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{TableKind, TableSchema};
 use tagma_proto::pb::catalog::v1::WidenColumnRequest;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     Message, StreamOptions, StreamProgress,
@@ -22,9 +19,6 @@ use super::{
 };
 use crate::{LoadOptions, declared_table};
 
-/// The number of messages among which a repeat is noticed.
-const RECENT_MAX: usize = 50_000;
-
 /// Converts the messages of one partition.
 pub(super) struct Converter {
     /// The rows of the next request. It is empty between fetches.
@@ -34,8 +28,6 @@ pub(super) struct Converter {
     refreshed: Instant,
     /// Whether no message of the partition has ever been read.
     is_new: bool,
-    /// Hashes of recent messages.
-    recent: HashSet<u64>,
 }
 
 impl Converter {
@@ -48,7 +40,6 @@ impl Converter {
             decoder: options.changes.clone().map(decoder),
             refreshed: Instant::now(),
             is_new,
-            recent: HashSet::new(),
         }
     }
 
@@ -110,7 +101,6 @@ impl Converter {
             }
             messages.map(Entry::plain).collect()
         };
-        self.warn_of_repeats(&entries, progress);
         let table = &self.options.table;
         let has_mark = |entry: &Entry| entry.rows.iter().any(|row| is_flattened(row));
         if table.kind != TableKind::Events
@@ -189,24 +179,6 @@ impl Converter {
             }
         }
         Ok(())
-    }
-
-    /// Equal messages with equal times are probably one event. Without a time, they need not be.
-    fn warn_of_repeats(&mut self, entries: &[Entry], progress: &StreamProgress) {
-        let table = &self.options.table;
-        if table.kind != TableKind::Events || table.time.is_none() {
-            return;
-        }
-        if self.recent.len() >= RECENT_MAX {
-            self.recent.clear();
-        }
-        let rows = entries.iter().flat_map(|entry| &entry.rows);
-        if rows.filter(|row| !self.recent.insert(xxh3_64(row))).count() > 0 {
-            progress.warn(
-                "identical messages arrived, and each counts as a row: if they are repeats, make \
-                 the table `keyed` with `tagma table convert`",
-            );
-        }
     }
 
     fn set_table(&mut self, table: TableSchema) {
