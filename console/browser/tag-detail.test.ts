@@ -23,7 +23,11 @@ import {
 } from "./harness/tags";
 
 const button = ({ page }: Tab, name: string) => page.getByRole("button", { name, exact: true });
-const layer = (when: string) => ({ kind: "category", rules: [{ when, value: "yes" }] });
+const layer = (when: string) => ({
+  kind: "category",
+  refresh: "manual" as const,
+  rules: [{ when, value: "yes" }],
+});
 
 test.each(languages)("the numbers equal the CLI's and open their people (%s)", async (language) => {
   const tab = await open({ language, user: "marketer", path: paths.tag("lifecycle") });

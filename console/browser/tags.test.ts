@@ -114,7 +114,8 @@ test("an empty catalogue offers templates, and 2,000 tags need few rows and requ
   const names = Array.from({ length: 2000 }, (_, index) => `t${String(index).padStart(4, "0")}`);
   const documents = names.map(
     (name, index) =>
-      `tag: ${name}\nkind: category\nsource: members.city\ncategory: a${index % 20}/b${index % 7}\n`,
+      `tag: ${name}\nkind: category\nsource: members.city\nrefresh: manual\n` +
+      `category: a${index % 20}/b${index % 7}\n`,
   );
   await clientOf(server, CatalogService).apply({
     files: [{ name: "tags.yaml", text: documents.join("---\n") }],

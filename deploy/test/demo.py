@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import shutil
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -54,7 +56,13 @@ def generate(program: Path, directory: Path, people: int) -> Path:
 def load_and_count(tagma: Cli, files: Path) -> dict[str, Any]:
     """Loads the files, runs all tags and counts all segments. Returns every figure by name."""
     figures: dict[str, Any] = {}
-    tagma("apply", "-f", ROOT / "docs/examples/clinic")
+    with tempfile.TemporaryDirectory() as directory:
+        shutil.copytree(ROOT / "docs/examples/clinic", directory, dirs_exist_ok=True)
+        # A refresh after later writes would replace the values for `AS_OF` with today's.
+        for path in Path(directory, "tags").glob("*.yaml"):
+            text = path.read_text(encoding="utf-8")
+            path.write_text(text.replace("\nkind: ", "\nrefresh: manual\nkind: "), encoding="utf-8")
+        tagma("apply", "-f", directory)
     for table in ["stores", "projects"]:
         tagma("load", files / f"reference/{table}.csv", "--table", table)
     for table in SOURCES:

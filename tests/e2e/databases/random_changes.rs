@@ -33,6 +33,7 @@ const COLUMNS: [(&str, SourceType); 5] = [
 /// `customers` shows the person of each customer, and rows of `links` merge customers.
 const TABLES: &str = "
 identifier: customer
+unique: false
 ---
 identifier: device
 priority: 2
@@ -279,7 +280,8 @@ impl Scenario<'_, '_> {
     fn load(&self, table: &str, rows: &str) -> Result<String> {
         let file = self.shop.file("rows.csv", rows)?;
         let client = &self.shop.client;
-        client.until_done(&["load", &file, "--table", table])?;
+        // A foreign row lacks columns, and is meant to replace a complete one.
+        client.until_done(&["load", &file, "--table", table, "--no-duplicate-check"])?;
         Ok(client.until_done(&["load", "list"])?["loads"][0]["id"].to_string())
     }
 

@@ -6,7 +6,7 @@ use arrow::array::RecordBatch;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::Failure;
 use tagma_core::schema::{ColumnType, TableSchema};
-use tagma_proto::pb::ingest::v1::WaitingRows;
+use tagma_proto::pb::ingest::v1::{Load, WaitingRows};
 
 use super::{
     attempt::choose_suffix,
@@ -17,7 +17,7 @@ use super::{
     members::ExtraNumbers,
     merges::merges_landed,
     next_file::is_range,
-    one_file::OneFile,
+    one_file::{OneFile, refuse_beside_broken},
     waiting::WaitingChildren,
 };
 use crate::{
@@ -130,7 +130,18 @@ impl Run<'_> {
                     repeats.insert(file.scan.file.display().to_string(), report);
                     accepted.push((*file, plan.clone()));
                 }
-                Err(failure) => self.fail(&file.source.path, failure)?,
+                Err(failure) => {
+                    // The rows that it repeats can be those of a broken load, which needs an undo.
+                    if file.source.answer.is_some() {
+                        let unopened = Load {
+                            table: table.name.to_string(),
+                            ..Load::default()
+                        };
+                        refuse_beside_broken(self.session, &table.name, &file.scan, &unopened)
+                            .await?;
+                    }
+                    self.fail(&file.source.path, failure)?;
+                }
             }
         }
         if is_range(self.options, table) {

@@ -7,7 +7,7 @@ use tagma_client::{Failure, Progress, thousands};
 use tagma_core::{
     Diagnostic, ErrorKind,
     catalog::LoadInfo,
-    schema::{ColumnType, DELETED_COLUMN},
+    schema::{ColumnType, DELETED_COLUMN, Name},
 };
 use tagma_proto::pb::ingest::v1::{Load, OpenLoadRequest};
 
@@ -114,7 +114,7 @@ impl OneFile<'_> {
             });
         }
         if source.answer.is_some() && mode == LoadMode::Add {
-            self.refuse_beside_broken(&load).await?;
+            refuse_beside_broken(self.session, &self.target.table.name, self.scan, &load).await?;
         }
         self.session.progress.opened(load.producer);
         let own_columns = plan.without_computed_key(self.scan);
@@ -159,18 +159,6 @@ impl OneFile<'_> {
         self.turn.all_taken();
     }
 
-    /// What a database answers is another text once its rows have changed: a load of it that broke
-    /// can never be completed then, and some of its rows would be there twice.
-    async fn refuse_beside_broken(&self, load: &Load) -> Result<(), Failure> {
-        let connection = self.session.connection;
-        let listed = crate::table_loads(connection, &self.target.table.name).await?;
-        let file = self.scan.file.display().to_string();
-        match broken(load, &file, &listed.loads) {
-            Some(broken) => Err(Failure::local(ErrorKind::Conflict, beside(broken))),
-            None => Ok(()),
-        }
-    }
-
     async fn open(&self) -> Result<Load, Failure> {
         let request = OpenLoadRequest {
             table: self.target.table.name.to_string(),
@@ -204,6 +192,21 @@ impl OneFile<'_> {
             seconds: (self.reading + begin.elapsed()).as_secs_f64(),
             ..LoadReport::default()
         }
+    }
+}
+
+/// What a database answers is another text once its rows have changed: a load of it that broke
+/// can never be completed then, and some of its rows would be there twice.
+pub(super) async fn refuse_beside_broken(
+    session: &Session<'_>,
+    table: &Name,
+    scan: &Scan,
+    load: &Load,
+) -> Result<(), Failure> {
+    let listed = crate::table_loads(session.connection, table).await?;
+    match broken(load, &scan.file.display().to_string(), &listed.loads) {
+        Some(broken) => Err(Failure::local(ErrorKind::Conflict, beside(broken))),
+        None => Ok(()),
     }
 }
 
