@@ -35,7 +35,7 @@ use super::{
 use crate::{
     error::Error,
     sequencer::{DeadRow, RawWrite, RowValue, SingleRow},
-    service::{self, Caller, MergeProgress, MergeWait},
+    service::{self, Caller, MergeProgress, MergeWait, delivery::record_rejected_refusals},
     write_memory::WriteMemory,
 };
 
@@ -102,7 +102,7 @@ impl Ingest {
         write.reservation = Some(admission);
         definitions.widen_for(&write).await.map_err(status)?;
         definitions.classify_statuses(&write).await;
-        let recorded = service.write(write).await;
+        let recorded = service.write(write, record_rejected_refusals).await;
         Ok(write_response(recorded.map_err(status)?))
     }
 
@@ -496,11 +496,13 @@ async fn open_stream(
             Ok(write)
         }
     });
-    let acks = service.write_all(writes).map(|taken| {
-        let (sequence, recorded) = taken.map_err(status)?;
-        let outcome = Some(write_response(recorded));
-        Ok(response(Answer::Ack(Ack { sequence, outcome })))
-    });
+    let acks = service
+        .write_all(writes, record_rejected_refusals)
+        .map(|taken| {
+            let (sequence, recorded) = taken.map_err(status)?;
+            let outcome = Some(write_response(recorded));
+            Ok(response(Answer::Ack(Ack { sequence, outcome })))
+        });
     let opened = response(Answer::Opened(opened_response(opened)));
     Ok(Box::pin(
         stream::once(future::ready(Ok(opened))).chain(acks),

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     identity::Checkpoints,
     service::{
-        Context, archive, check_written_tables, complete_unmerges,
+        Context, archive, check_written_tables, complete_unmerges, delivery::bind_clear_columns,
         level_8_tags::rederive_level_8_tags, retention::settings::move_cutoffs,
     },
     settings::Settings,
@@ -104,6 +104,9 @@ pub(crate) fn leader_jobs(
         }),
         LeaderJob::periodic("tag_meanings", SECOND / 2, |context| {
             rederive_level_8_tags(context).boxed()
+        }),
+        LeaderJob::periodic("consent_columns", 5 * SECOND, |context| {
+            async move { bind_clear_columns(context, None).await }.boxed()
         }),
         LeaderJob::periodic("unmerges", 2 * SECOND, complete_unmerges),
         LeaderJob::periodic("row_expiry", SECOND, |context| {

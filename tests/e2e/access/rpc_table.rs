@@ -66,6 +66,7 @@ Launch | deliver lookup | ExplainCampaign |
 DeliveryPolicy | browse | GetDeliveryPolicy |
 DeliveryPolicy | browse | ListConsentColumns |
 DeliveryPolicy | browse define_tags | | SetConsentColumn
+DeliveryPolicy | load | | RecordHeldRefusals
 DeliveryPolicy | manage_policy | | SetDeliveryPolicy
 Document | browse | GetDocuments |
 Document | browse count | PreviewTag |

@@ -14,7 +14,9 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        delivery::{LeaderEngine, list_consent_columns, set_consent_column},
+        delivery::{
+            LeaderEngine, list_consent_columns, record_unstored_refusals, set_consent_column,
+        },
     },
 };
 
@@ -23,6 +25,7 @@ served_by_leader! { DeliveryPolicyService;
     set_delivery_policy(pb::SetDeliveryPolicyRequest) => set;
     list_consent_columns(pb::ListConsentColumnsRequest) => list_columns;
     set_consent_column(pb::SetConsentColumnRequest) => set_column;
+    record_held_refusals(pb::RecordHeldRefusalsRequest) => record_held;
 }
 
 async fn get(
@@ -131,4 +134,14 @@ async fn set_column(
         warnings,
         warning_details,
     })
+}
+
+async fn record_held(
+    context: &Context,
+    request: pb::RecordHeldRefusalsRequest,
+) -> Result<pb::RecordHeldRefusalsResponse> {
+    let table = name(&request.table)?;
+    context.caller.note("table", table.to_string());
+    record_unstored_refusals(context, &table, request.rows, false).await?;
+    Ok(pb::RecordHeldRefusalsResponse {})
 }

@@ -16,9 +16,10 @@ const HEADER: &str = "tagma-upload-job";
 
 /// What the job calls to write its rows, to undo them if it fails, and to compare them with the
 /// table.
-const ACTIONS: [&str; 14] = [
+const ACTIONS: [&str; 15] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
+    "DeliveryPolicyService/RecordHeldRefusals",
     "IngestService/ListLoads",
     "IngestService/OpenLoad",
     "IngestService/Write",

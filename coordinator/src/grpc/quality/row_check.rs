@@ -32,6 +32,7 @@ pub(super) async fn check_rows(
         condition_columns: strings(verdict.columns.conditions),
         unclassified_detail: verdict.unclassified.as_ref().and_then(message_detail),
         unclassified: verdict.unclassified.map(|one| one.text).unwrap_or_default(),
+        consent_columns: strings(verdict.consent_columns),
         lost_columns: strings(verdict.lost_columns),
         repeated_rows: verdict.repeated_rows,
         uncompared: verdict.uncompared.unwrap_or_default(),

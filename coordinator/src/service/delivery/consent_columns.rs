@@ -6,11 +6,10 @@ use tagma_core::{
     catalog::Catalog,
     message,
     schema::{Name, Normalizer},
-    sql_text::{count_in, quoted},
 };
 use tagma_delivery::{
     Engine,
-    consent::{ConsentColumn, Medium, Proposal, unbound_columns},
+    consent::{ConsentColumn, Medium, Proposal},
     spec::DeliverySpec,
 };
 
@@ -18,17 +17,16 @@ use super::{
     LeaderEngine,
     addresses::copied_column,
     consent_refusals::{record_new_refusals, unordered_warnings},
+    consent_review::{bind_clear_columns, doubtful_columns, hidden_hold},
     people::PeopleReader,
 };
 use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{internal_sql::select, point::ReadPoint},
+        ingest::consent_values::{FREQUENT_VALUES_MAX, frequent_values, stored_values},
     },
 };
-
-const VALUES_MAX: usize = 50;
 
 /// A decision or a proposal.
 pub(crate) struct ListedColumn {
@@ -60,65 +58,43 @@ pub(crate) async fn list_consent_columns(
     extra: Option<Name>,
     unbound_only: bool,
 ) -> Result<Vec<ListedColumn>> {
+    bind_clear_columns(context, table.as_ref()).await?;
+    let doubtful = doubtful_columns(context, table.as_ref()).await?;
     let point = PeopleReader::latest(context.clone()).await?.point;
     let whole = context.catalog();
-    let mut proposed = unbound_columns(&whole)?;
-    if let Some((table, column)) = table.clone().zip(extra) {
-        if !has_column(&point.catalog, &table, &column) {
+    let decided = ConsentColumn::all(&whole)?.into_iter();
+    let mut all = Vec::from_iter(decided.map(|one| (one, false)));
+    all.extend(doubtful.into_iter().map(|one| (one, true)));
+    if let Some((table, column)) = table.as_ref().zip(extra) {
+        if !has_column(&point.catalog, table, &column) {
             return Err(unknown_column(table.as_str(), column.as_str()));
         }
-        proposed.push((
-            table,
-            column,
-            Proposal {
-                medium: Medium::All,
-                is_opt_out: false,
-            },
-        ));
-    }
-    let mut all = Vec::from_iter(
-        ConsentColumn::all(&whole)?
-            .into_iter()
-            .map(|one| (one, None)),
-    );
-    for (table, column, proposal) in proposed {
-        if all
-            .iter()
-            .all(|(one, _)| one.table != table || one.column != column)
-        {
-            let column = ConsentColumn {
-                table,
-                column,
-                is_ignored: false,
-                medium: proposal.medium,
-                topic: String::new(),
-                agrees: [].into(),
-                blank_agrees: proposal.is_opt_out,
-                latest_row: false,
-            };
-            all.push((column, Some(proposal)));
+        if !all.iter().any(|(one, _)| one.is(table, &column)) {
+            let values = stored_values(context, table, &column).await?;
+            all.push((Proposal::UNNAMED.binding(table, &column, &values), true));
         }
     }
     all.retain(|(one, _)| table.as_ref().is_none_or(|table| *table == one.table));
-    all.retain(|(_, proposal)| proposal.is_some() || !unbound_only);
+    all.retain(|(_, is_proposal)| *is_proposal || !unbound_only);
     let mut listed = Vec::new();
-    for (mut column, proposal) in all {
+    for (mut column, is_proposal) in all {
         let is_visible = has_column(&point.catalog, &column.table, &column.column);
         // The binding of a deleted column is listed for those who can remove it.
         let is_stale = !has_column(&whole, &column.table, &column.column)
             && context.caller.allows(Permission::ManagePolicy);
         let mut values: Vec<(String, u64)> = Vec::new();
         if is_visible && !column.is_ignored && context.caller.allows(Permission::Count) {
-            values = frequent_values(context, &point, &column).await?;
+            values = frequent_values(context, &point, &column.table, &column.column).await?;
         }
-        if let Some(proposal) = proposal {
-            let texts = values.iter().map(|(value, _)| value.clone());
-            column.agrees = texts.filter(|value| proposal.agrees(value)).collect();
+        if is_proposal {
+            // It has only the values that the caller may see.
+            let is_shown = |value: &String| values.iter().any(|(own, _)| own == value);
+            column.agrees.retain(is_shown);
         }
         if is_visible || is_stale {
             listed.push(ListedColumn {
                 column,
-                is_proposal: proposal.is_some(),
+                is_proposal,
                 values,
             });
         }
@@ -126,8 +102,8 @@ pub(crate) async fn list_consent_columns(
     Ok(listed)
 }
 
-/// Stores a decision, or removes it if `unbinds`. A first binding only stops messages, and
-/// everything else needs `manage_policy`. Returns warnings.
+/// Stores a decision, or removes it if `unbinds`. A first or stricter binding only stops messages,
+/// and everything else needs `manage_policy`. Returns warnings.
 ///
 /// # Errors
 /// NotFound for the column; PermissionDenied; Invalid for its values.
@@ -137,11 +113,12 @@ pub(crate) async fn set_consent_column(
     unbinds: bool,
 ) -> Result<Vec<Message>> {
     let engine = LeaderEngine::get(context).await?;
+    bind_clear_columns(context, Some(&column.table)).await?;
     let view = context.view().await;
     let decided = ConsentColumn::all(view.whole())?;
     let known = decided
         .iter()
-        .find(|one| one.table == column.table && one.column == column.column);
+        .find(|one| one.is(&column.table, &column.column));
     let is_removal = unbinds && known.is_some();
     if unbinds || column.is_ignored {
         context.caller.require(Permission::ManagePolicy)?;
@@ -157,19 +134,20 @@ pub(crate) async fn set_consent_column(
         engine
             .unbind_consent_column(&column.table, &column.column)
             .await?;
-        return kept_warnings(&engine, known.filter(|_| was_bound)).await;
+        let mut warnings = kept_warnings(&engine, known.filter(|_| was_bound)).await?;
+        let doubtful = doubtful_columns(context, Some(&column.table)).await?;
+        let own = doubtful.iter().filter(|one| one.column == column.column);
+        warnings.extend(own.map(ConsentColumn::undecided));
+        return Ok(warnings);
     }
-    match known {
-        Some(known) if *known == column => return Ok(Vec::new()),
-        Some(_) => context.caller.require(Permission::ManagePolicy)?,
-        None => {}
+    if known == Some(&column) {
+        return Ok(Vec::new());
     }
-    // A new binding judges the refusals of the former one again, and could end them.
-    let former = ConsentColumn::former(view.whole())?;
-    if let Some(former) = former.iter().find(|one| one.scope() == column.scope())
-        && (former.agrees != column.agrees
-            || former.medium != column.medium
-            || former.latest_row != column.latest_row)
+    // A new binding judges the refusals of the last one again, and could end them.
+    let enforced = ConsentColumn::enforced(view.whole())?;
+    let last = enforced.iter().find(|one| one.scope() == column.scope());
+    if known.is_some_and(|one| one.is_ignored)
+        || last.is_some_and(|last| !column.is_as_strict_as(last))
     {
         context.caller.require(Permission::ManagePolicy)?;
     }
@@ -209,24 +187,6 @@ async fn kept_warnings(engine: &Engine, ended: Option<&ConsentColumn>) -> Result
     Ok(Vec::from_iter((accounts > 0).then_some(warning)))
 }
 
-/// The most frequent values of a column, with their numbers of rows. A blank is empty.
-async fn frequent_values(
-    context: &Context,
-    point: &ReadPoint,
-    column: &ConsentColumn,
-) -> Result<Vec<(String, u64)>> {
-    let sql = format!(
-        "SELECT coalesce(lower(trim(CAST({} AS VARCHAR))), ''), count(*) FROM {} \
-         GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT {VALUES_MAX}",
-        quoted(&column.column),
-        quoted(&column.table)
-    );
-    let rows = select(context, point, &sql).await?;
-    Ok(Vec::from_iter(
-        rows.iter().map(|row| (row[0].to_text(), count_in(row, 1))),
-    ))
-}
-
 /// Rejects a binding by which all of several values refuse, and warns of values that no row has.
 async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<Message>> {
     let only_blank_agrees = column.agrees.is_empty() && column.blank_agrees;
@@ -234,20 +194,18 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
         return Ok(Vec::new());
     }
     let point = PeopleReader::latest(context.clone()).await?.point;
-    let counts = frequent_values(context, &point, column).await?;
-    let is_complete = counts.len() < VALUES_MAX;
+    let counts = frequent_values(context, &point, &column.table, &column.column).await?;
+    let is_complete = counts.len() < FREQUENT_VALUES_MAX;
     let mut values = Vec::from_iter(counts.into_iter().map(|(value, _)| value));
     values.retain(|value| !value.is_empty());
     let mut absent = column.agrees.clone();
     absent.retain(|value| !values.contains(value));
     // `yes` is plausible for a column that has only `no` and `pending` so far.
-    let usual = Proposal {
-        medium: column.medium,
-        is_opt_out: false,
-    };
+    let usual = Proposal::UNNAMED;
     let is_plausible = absent.iter().any(|value| usual.agrees(value))
         && !values.iter().any(|value| usual.agrees(value));
-    if absent == column.agrees && values.len() > 1 && is_complete && !is_plausible {
+    let has_agreement = values.iter().any(|value| column.is_agreement(value));
+    if !has_agreement && values.len() > 1 && is_complete && !is_plausible {
         let message = message!(
             "consent_no_value_agrees",
             "no row of `{column}` would agree: choose the agreeing values from {values}",
@@ -256,6 +214,7 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
         );
         return Err(Error::new(ErrorKind::Invalid, message));
     }
+    absent.retain(|value| !usual.agrees(value));
     let warnings = absent.into_iter().map(|value| {
         message!(
             "consent_value_absent",
@@ -267,32 +226,22 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
     Ok(warnings.collect())
 }
 
-/// The warnings about unbound columns, and about agreements that end no refusal, in the columns
-/// that `is_concerned` selects by table and medium.
+/// The warnings about columns that hold marketing, and about agreements that end no refusal, in the
+/// columns that `is_concerned` selects by table and medium.
 pub(in crate::service) async fn column_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
 ) -> Vec<Message> {
     let view = context.view().await;
-    let mut unbound = unbound_columns(view.whole()).unwrap_or_default();
-    unbound.retain(|(table, _, proposal)| is_concerned(table, proposal.medium));
-    let warnings = unbound.into_iter().map(|(table, column, _)| {
-        if !has_column(view.visible(), &table, &column) {
-            return message!(
-                "consent_unbound_hidden",
-                "a column above your clearance looks like marketing consent, but is not \
-                 enforced: ask an admin to bind it"
-            );
+    let mut doubtful = doubtful_columns(context, None).await.unwrap_or_default();
+    doubtful.retain(|one| is_concerned(&one.table, one.medium));
+    let mut warnings = Vec::from_iter(doubtful.iter().map(|one| {
+        if has_column(view.visible(), &one.table, &one.column) {
+            one.undecided()
+        } else {
+            hidden_hold()
         }
-        message!(
-            "consent_unbound",
-            "`{table}.{column}` looks like marketing consent, but people who refuse still get \
-             messages: see `tagma consent columns`, and bind it",
-            table,
-            column
-        )
-    });
-    let mut warnings = Vec::from_iter(warnings);
+    }));
     // Only the leader has the record.
     let unordered = unordered_warnings(context, is_concerned).await;
     warnings.extend(unordered.unwrap_or_default());
@@ -319,11 +268,8 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
     let is_concerned = |_: &Name, medium: Medium| applies(medium);
     let mut warnings = column_warnings(context, &is_concerned).await;
     let catalog = context.catalog();
-    for bound in ConsentColumn::all(&catalog).unwrap_or_default() {
-        if !bound.is_ignored
-            && applies(bound.medium)
-            && !has_column(&catalog, &bound.table, &bound.column)
-        {
+    for bound in ConsentColumn::bound(&catalog).unwrap_or_default() {
+        if applies(bound.medium) && bound.is_missed(&catalog) {
             warnings.push(bound.missing());
         }
     }

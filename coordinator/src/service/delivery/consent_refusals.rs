@@ -15,7 +15,9 @@ use tagma_delivery::{
 };
 use tokio::time::timeout;
 
-use super::{LeaderEngine, consent_columns::has_column, consent_host::load_rows};
+use super::{
+    LeaderEngine, bind_clear_columns, consent_columns::has_column, consent_host::load_rows,
+};
 use crate::{
     error::{Error, Result},
     service::{
@@ -40,6 +42,7 @@ fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
 /// # Errors
 /// Those of reading and storing. The rows must then stay.
 pub(in crate::service) async fn record_refusals(context: &Context, table: &Name) -> Result<()> {
+    bind_clear_columns(context, Some(table)).await?;
     if has_binding(&context.catalog(), Some(table))? {
         LeaderEngine::get(context)
             .await?
@@ -72,8 +75,11 @@ impl IngestService {
         let catalog = context.catalog();
         let load = catalog.producers.get(&id).and_then(|one| one.load.as_ref());
         let mut kept = 0;
+        if let Some(load) = load.filter(|load| load.undone.is_none()) {
+            bind_clear_columns(context, Some(&load.table)).await?;
+        }
         if let Some(load) = load
-            && has_binding(&catalog, Some(&load.table))?
+            && has_binding(&context.catalog(), Some(&load.table))?
         {
             let engine = LeaderEngine::get(context).await?;
             if load.undone.is_none() {

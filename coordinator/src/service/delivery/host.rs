@@ -8,14 +8,15 @@ use std::{
 use futures::{StreamExt, TryStreamExt};
 use tagma_channels::{Channel, ChannelError, StoredSecrets};
 use tagma_core::{
-    ErrorKind, LogIndex, OneId, Term,
+    ErrorKind, LogIndex, Message, OneId, Term,
     catalog::{Expected, Purpose, RecordChange},
     id::PeopleList,
 };
 use tagma_delivery::{
     AddressRules, ErasedPeople, EventQuery, EventRow, Field, FormerMember, GoalRow, Host,
     InputChange, LoadShare, OutcomeRow, Pages, Person, Result, RowState, TagChange, TiedRow,
-    consent::ConsentHost, spec::Goal,
+    consent::{ConsentHost, Medium},
+    spec::Goal,
 };
 use tagma_host::Node;
 use tagma_tag_health::Coverage;
@@ -23,6 +24,7 @@ use tagma_tag_health::Coverage;
 use super::{
     address_rules::IdentifierRules,
     consent_host::ClusterConsent,
+    consent_review::marketing_hold,
     entries::EntryPolls,
     erased::erased_people,
     events::{new_events, old_events},
@@ -118,6 +120,10 @@ impl Host for ClusterHost {
 
     async fn archive_consent(&self) -> Result<()> {
         Ok(archive::sync_refusals(&self.context).await?)
+    }
+
+    async fn review_consent_columns(&self, medium: Medium) -> Result<Option<Message>> {
+        Ok(marketing_hold(&self.context, medium).await?)
     }
 
     fn keyed_hash(&self, domain: &str, bytes: &[u8]) -> [u8; 32] {

@@ -9,6 +9,8 @@ mod changes;
 mod consent_columns;
 mod consent_host;
 mod consent_refusals;
+mod consent_rejected;
+mod consent_review;
 mod entries;
 mod erased;
 pub(crate) mod erasure;
@@ -39,6 +41,8 @@ pub(crate) use self::consent_columns::{
 };
 pub(in crate::service) use self::consent_refusals::record_refusals;
 pub(crate) use self::consent_refusals::{Lifted, lift_refusals};
+pub(crate) use self::consent_rejected::{record_rejected_refusals, record_unstored_refusals};
+pub(crate) use self::consent_review::bind_clear_columns;
 pub(crate) use self::event_goals::{goal_has_revenue, goal_notices};
 pub(in crate::service) use self::held_entries::held_entry_warnings;
 pub(crate) use self::host::ClusterHost;

@@ -28,6 +28,7 @@ use crate::{
     service::{
         Context,
         catalog::definitions::CatalogService,
+        delivery::record_rejected_refusals,
         ingest::loads::{IngestService, OpenedProducer},
     },
 };
@@ -215,7 +216,8 @@ impl Session {
         let definitions = CatalogService::new(context.clone());
         definitions.classify_statuses(&write).await;
         self.is_in_doubt = true;
-        let recorded = IngestService::new(context.clone()).write(write).await?;
+        let ingest = IngestService::new(context.clone());
+        let recorded = ingest.write(write, record_rejected_refusals).await?;
         self.is_in_doubt = false;
         self.producer.last_sequence += 1;
         self.unparsed = position.unparsed;

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use futures::{Stream, StreamExt};
+use futures::{Stream, StreamExt, future::BoxFuture};
 use tagma_core::{
     ErrorKind, ErrorReason, LogIndex, Term,
     catalog::{
@@ -53,6 +53,10 @@ const STREAM_PREPARING: usize = 4;
 
 /// Writes of one stream that wait for their outcome; further ones are not read from the line.
 const STREAM_IN_FLIGHT: usize = 16;
+
+/// Runs before a prepared write is committed, and can fail it.
+pub(crate) type BeforeCommit =
+    for<'a> fn(&'a Context, &'a PreparedWrite) -> BoxFuture<'a, Result<()>>;
 
 /// Exactly-once ingestion.
 #[derive(Clone)]
@@ -245,13 +249,14 @@ impl IngestService {
     ///
     /// # Errors
     /// Invalid rows, and those of the sequencer.
-    pub(crate) async fn write(&self, raw: RawWrite) -> Result<Recorded> {
+    pub(crate) async fn write(&self, raw: RawWrite, before: BeforeCommit) -> Result<Recorded> {
         self.context.leads().await;
         let term = term_of(&self.context.raft);
         let write = async {
             until_stored(&self.context.served, STORING_PATIENCE).await?;
             let _place = self.context.gates.loads.enter().await?;
             let prepared = self.prepare(raw).await?;
+            before(&self.context, &prepared).await?;
             self.context.sequencer.write(prepared).await
         };
         confirmed(&self.context.raft, term, write.await).await
@@ -264,6 +269,7 @@ impl IngestService {
     pub(crate) fn write_all(
         &self,
         writes: impl Stream<Item = Result<RawWrite>> + Send + 'static,
+        before: BeforeCommit,
     ) -> impl Stream<Item = Result<(u64, Recorded)>> + Send + 'static {
         let service = self.clone();
         let prepared = writes.map(move |raw| {
@@ -272,7 +278,9 @@ impl IngestService {
                 let raw = raw?;
                 until_stored(&service.context.served, Duration::MAX).await?;
                 service.context.leads().await;
-                service.prepare(raw).await
+                let prepared = service.prepare(raw).await?;
+                before(&service.context, &prepared).await?;
+                Ok::<_, Error>(prepared)
             }
         });
         let (sequencer, raft) = (self.context.sequencer.clone(), self.context.raft.clone());

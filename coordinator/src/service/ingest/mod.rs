@@ -1,5 +1,6 @@
 //! Incoming rows: loads, stream producers, dead letters, source quality and undo.
 
+pub(super) mod consent_values;
 mod dead_letter_replay;
 pub(super) mod dead_letters;
 pub(super) mod erased_children;

@@ -15,14 +15,18 @@ use futures::stream::BoxStream;
 use serde::{Deserialize, Serialize};
 use tagma_channels::{Channel, ChannelError, StoredSecrets};
 use tagma_core::{
-    LogIndex, OneId, Value,
+    LogIndex, Message, OneId, Value,
     catalog::{ObjectRef, Purpose, Record, RecordChange},
     schema::ValueLabel,
     time::{Zone, zone},
 };
 use tagma_host::Node;
 
-use crate::{ErasedPeople, Result, RowOrigin, RowState, TiedRow, consent::ConsentHost, spec::Goal};
+use crate::{
+    ErasedPeople, Result, RowOrigin, RowState, TiedRow,
+    consent::{ConsentHost, Medium},
+    spec::Goal,
+};
 
 /// The name of the user with whose permissions a read runs.
 pub type Author = String;
@@ -345,6 +349,12 @@ pub trait Host: Send + Sync + 'static {
     /// As [`Self::archive`], and the committed consent would also survive a restore.
     async fn archive_consent(&self) -> Result<()> {
         self.archive().await
+    }
+
+    /// Binds the columns that clearly record consent, and returns why a doubtful one holds the
+    /// marketing of `medium`. A host without tables has neither.
+    async fn review_consent_columns(&self, _medium: Medium) -> Result<Option<Message>> {
+        Ok(None)
     }
 
     /// As [`Node::put`].

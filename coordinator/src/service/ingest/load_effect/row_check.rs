@@ -1,5 +1,6 @@
 //! Checks a sample of a file before it is loaded. A loader holds the file if the sample has an
-//! unclassified status, would remove stored values, or repeats stored rows.
+//! unclassified status or a new spelling of consent, would remove stored values, or repeats stored
+//! rows.
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tagma_core::{
     catalog::SAFE_DEFAULTS_LEVEL,
     schema::{Name, TableKind, TableSchema},
 };
+use tagma_delivery::consent::ConsentColumn;
 use tagma_load::CHECKED_ROWS_MAX;
 use tokio::time::timeout;
 
@@ -22,6 +24,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
+        ingest::consent_values::respelled_consent,
         read::point::{ReadPoint, ReadRequest},
     },
 };
@@ -43,6 +46,7 @@ pub(crate) struct RowVerdict {
     pub(crate) is_enabled: bool,
     pub(crate) has_rows: bool,
     pub(crate) columns: StatusColumns,
+    pub(crate) consent_columns: Vec<Name>,
     pub(crate) unclassified: Option<Message>,
     pub(crate) lost_columns: Vec<Name>,
     pub(crate) repeated_rows: u64,
@@ -71,8 +75,13 @@ pub(crate) async fn check_rows(
         columns: StatusColumns::of(&catalog, table),
         ..RowVerdict::default()
     };
+    for column in ConsentColumn::expected_in(&catalog, name)? {
+        verdict.columns.conditions.remove(&column.column);
+        verdict.columns.statuses.insert(column.column.clone());
+        verdict.consent_columns.push(column.column);
+    }
     if let Some(rows) = decode(table, sample.status_rows_ipc)? {
-        match limited(unclassified(context, table, &rows)).await {
+        match limited(unknown_values(context, table, &rows)).await {
             Ok(found) => verdict.unclassified = found,
             // The message may quote values of the rows.
             Err(error) => tracing::info!(table = %name, kind = ?error.kind(), "statuses unchecked"),
@@ -90,6 +99,17 @@ pub(crate) async fn check_rows(
     };
     verdict.uncompared = compared.err().map(|error| error.to_string());
     Ok(verdict)
+}
+
+async fn unknown_values(
+    context: &Context,
+    table: &TableSchema,
+    rows: &RecordBatch,
+) -> Result<Option<Message>> {
+    match respelled_consent(context, &table.name, rows).await? {
+        None => unclassified(context, table, rows).await,
+        found => Ok(found),
+    }
 }
 
 /// A snapshot with everything that is committed, such as the previous file of the same command.

@@ -13,7 +13,7 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{Choice, Medium, RECORD_PREFIX, unbound_columns};
+use super::{Choice, Medium, Proposal, RECORD_PREFIX, proposal::Wording, unbound_columns};
 use crate::{Engine, Error, Host, Result, channel::CONSENT_PREFIX};
 
 const PREFIX: &str = "consent-column/";
@@ -21,7 +21,7 @@ const FORMER_PREFIX: &str = "consent-unbound/";
 const VALUES_MAX: usize = 100;
 const VALUE_BYTES_MAX: usize = 200;
 
-/// A user's decision about a column.
+/// The decision about a column, by a user or by its clear name and values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsentColumn {
     /// The table.
@@ -35,7 +35,8 @@ pub struct ConsentColumn {
     /// The topic that it covers. Empty: all marketing of the medium.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub topic: String,
-    /// The values that agree, trimmed and in lower case. All others refuse.
+    /// The values that agree, trimmed and in lower case. So do their usual spellings, and all other
+    /// values refuse.
     pub agrees: BTreeSet<String>,
     /// Whether a person without a value may get marketing.
     pub blank_agrees: bool,
@@ -84,6 +85,37 @@ impl ConsentColumn {
         )
     }
 
+    /// Whether the column has been deleted, and marketing cannot be decided without it. The
+    /// recorded refusals of a deleted table are enough, unless an agreement is required.
+    pub fn is_missed(&self, catalog: &Catalog) -> bool {
+        match catalog.table_at(self.table.as_str(), catalog.applied) {
+            Some(table) => table.column(self.column.as_str()).is_none(),
+            None => !self.blank_agrees,
+        }
+    }
+
+    /// Why marketing is held while this is only a proposal.
+    pub fn undecided(&self) -> Message {
+        message!(
+            "consent_undecided",
+            "marketing is held because `{table}.{column}` may record consent: run `tagma consent \
+             bind {table}.{column} --agrees VALUE`, or `tagma consent unbind {table}.{column} \
+             --ignore` if it does not",
+            table = self.table,
+            column = self.column
+        )
+    }
+
+    /// The bound columns of a table, and the proposals for those that are named like consent.
+    pub fn expected_in(catalog: &Catalog, table: &Name) -> Result<Vec<Self>> {
+        let mut columns = Self::bound(catalog)?;
+        let named = unbound_columns(catalog)?.into_iter();
+        let usual = ["yes", "no"].map(str::to_owned);
+        columns.extend(named.map(|(table, column, one)| one.binding(&table, &column, &usual)));
+        columns.retain(|column| column.table == *table);
+        Ok(columns)
+    }
+
     /// The columns whose rows are read.
     pub fn bound(catalog: &Catalog) -> Result<Vec<Self>> {
         let mut columns = Self::all(catalog)?;
@@ -106,11 +138,62 @@ impl ConsentColumn {
 
     /// What a normalized value says.
     pub(super) fn choice(&self, value: &str) -> Choice {
-        if self.agrees.contains(value) {
+        if self.is_agreement(value) {
             Choice::Agreed
         } else {
             Choice::Refused
         }
+    }
+
+    /// Whether this is the decision about a column.
+    pub fn is(&self, table: &Name, column: &Name) -> bool {
+        self.table == *table && self.column == *column
+    }
+
+    /// Whether a value in lower case agrees: it is listed, or is a usual spelling of a listed one.
+    pub fn is_agreement(&self, value: &str) -> bool {
+        if self.agrees.contains(value) {
+            return true;
+        }
+        let lists = |wording| {
+            let mut listed = self.agrees.iter();
+            listed.any(|one| Wording::of_usual(one) == Some(wording))
+        };
+        // Beside `subscribed`, only the name tells what `yes` means.
+        let agrees_by_name = || {
+            let named = || Proposal::of(self.column.as_str(), false);
+            lists(Wording::Agreed) && named().is_some_and(|one| one.agrees(value))
+        };
+        match Wording::of_usual(value) {
+            Some(Wording::Yes) => !lists(Wording::No) && (lists(Wording::Yes) || agrees_by_name()),
+            Some(Wording::No) => !lists(Wording::Yes) && (lists(Wording::No) || agrees_by_name()),
+            Some(_) => lists(Wording::Agreed) || lists(Wording::Yes) != lists(Wording::No),
+            None => false,
+        }
+    }
+
+    /// The listed values that agree, and their usual spellings.
+    pub fn agreeing_values(&self) -> BTreeSet<&str> {
+        let mut values = BTreeSet::from_iter(self.agrees.iter().map(String::as_str));
+        for value in Wording::usual_values() {
+            values.extend(self.is_agreement(value).then_some(value));
+        }
+        values
+    }
+
+    /// Whether a value in lower case refuses only because neither this binding nor Tagma knows it.
+    pub fn is_unknown(&self, value: &str) -> bool {
+        !value.is_empty() && !self.is_agreement(value) && Wording::of(value).is_none()
+    }
+
+    /// Whether everyone whom `other` keeps from marketing would be kept from it by this too.
+    pub fn is_as_strict_as(&self, other: &Self) -> bool {
+        let mut agreeing = self.agreeing_values().into_iter();
+        agreeing.all(|value| other.is_agreement(value))
+            && (self.medium == other.medium || self.medium == Medium::All)
+            && self.topic == other.topic
+            && (other.blank_agrees || !self.blank_agrees)
+            && self.latest_row == other.latest_row
     }
 }
 
@@ -136,22 +219,12 @@ pub fn may_have_refusals(catalog: &Catalog) -> bool {
 }
 
 impl Engine {
-    /// Invalid while a column that may be consent to `medium` is neither bound nor ignored.
+    /// Binds the columns that clearly record consent. Invalid while another that may be consent to
+    /// `medium` is neither bound nor ignored.
     #[tagma_macros::boxed]
     pub async fn check_consent_columns(&self, medium: Medium) -> Result<()> {
-        let undecided = unbound_columns(&self.host.node().catalog())?;
-        let found = undecided.iter().find(|one| one.2.medium.covers(medium));
-        let Some((table, column, _)) = found else {
-            return Ok(());
-        };
-        Err(Error::invalid(message!(
-            "consent_undecided",
-            "marketing is held because `{table}.{column}` may record consent: run `tagma consent \
-             bind {table}.{column} --agrees VALUE`, or `tagma consent unbind {table}.{column} \
-             --ignore` if it does not",
-            table,
-            column
-        )))
+        let hold = self.host.review_consent_columns(medium).await?;
+        hold.map_or(Ok(()), |reason| Err(Error::invalid(reason)))
     }
 
     /// Stores a decision about a column. `replaces`: whether it may replace an earlier one.
@@ -199,7 +272,7 @@ impl Engine {
     /// If a column is bound, records its refusals, and returns the change that keeps its binding.
     async fn keep_refusals(&self, table: &Name, column: &Name) -> Result<Option<RecordChange>> {
         let mut bound = ConsentColumn::bound(&self.host.node().catalog())?;
-        bound.retain(|one| one.table == *table && one.column == *column);
+        bound.retain(|one| one.is(table, column));
         let Some(mut former) = bound.pop() else {
             return Ok(None);
         };

@@ -1,9 +1,11 @@
-//! Recognizes the columns that look like marketing consent, and their values that agree.
+//! Recognizes the columns that record marketing consent, or may, by their names and values.
+
+use std::collections::BTreeSet;
 
 use tagma_core::{
     catalog::Catalog,
     outbound::{AGREED_WORDS, YES_WORDS},
-    schema::{ColumnType, Name},
+    schema::{Column, ColumnType, Name, TableKind, TableSchema},
 };
 
 use super::{ConsentColumn, Medium};
@@ -18,32 +20,114 @@ const MEDIA: [(Medium, &str); 5] = [
 ];
 const MARKETING: &str = "marketing|promo|promos|promotion|promotions|promotional|offers|contact|\
     contacted|营销|推广|促销|广告|推送|触达|联系";
+/// Messages that need not be marketing.
+const MESSAGES: &str = "message|messages|reminder|reminders|notification|notifications|news|\
+    updates|mailing|mailings|communications|消息|信息|提醒|通知|资讯|回访|活动|优惠";
+const TIME: &str = "date|time|at|时间|日期";
 /// Facts about a consent other than its state, and consents to other things.
-const UNRELATED: &str = "count|date|time|at|reason|source|level|url|cookie|cookies|tracking|\
-    次数|时间|日期|原因|来源|退订单|退订金";
-const OPT_OUT: &str = "unsub|unsubscribe|unsubscribed|optout|opt out|opted out|dnc|dnd|\
-    no marketing|do not contact|do not email|do not mail|do not call|do not text|do not sms|\
+const UNRELATED: &str = "count|reason|source|level|url|cookie|cookies|tracking|terms|tos|surgery|\
+    treatment|次数|原因|来源|退订单|退订金|协议|条款|知情|手术";
+const OPT_OUT: &str = "unsub|unsubscribe|unsubscribed|nonsubscribed|optout|opt out|opted out|dnc|\
+    dnd|no marketing|do not contact|do not email|do not mail|do not call|do not text|do not sms|\
     do not disturb|退订|取消订阅|免打扰|勿扰";
 const OPT_IN: &str = "optin|opt in|opted in|contactable|marketable";
 /// These count only as the whole name.
 const OPT_IN_NAMES: &str = "consent|consented|has consent|consent given|consent status|subscribed|\
     is subscribed|newsletter|marketing|email marketing|sms marketing|订阅|是否订阅|订阅状态";
-/// These two count only beside a word for marketing or for a medium.
-const AGREES: &str = "consent|consented|accept|accepts|agree|agreed|allow|allows|allowed|\
-    permission|subscribe|subscribed|subscriber|subscription|ok|can|receive|receives|\
-    授权|同意|接受|接收|允许|许可|愿意|订阅|可联系|可触达|可营销";
+/// These speak of consent, whatever to.
+const CONSENTS: &str = "consent|consents|consented|agree|agrees|agreed|opt|opted|subscribe|\
+    subscribed|unsubscribed|subscriber|授权|同意|愿意|订阅";
+/// These two do so only beside a word for marketing, a medium or messages.
+const AGREES: &str = "accept|accepts|allow|allows|allowed|permission|subscription|ok|can|receive|\
+    receives|want|wants|接受|接收|允许|许可|可联系|可触达|可营销";
 const REFUSES: &str = "refuse|refuses|refused|declined|rejects|拒收|拒绝|禁止";
 const NEGATED: &str = "not|no|never|未|不|撤回|取消";
 
 const NO: &str = "false|no|n|f|0|否|不|不是|无";
+/// The other states in which mailing tools send nothing.
+const INACTIVE: &str = "pending|withdrawn|revoked|denied|stop|cleaned|bounced|invalid|redacted";
 
-/// What a column's name suggests.
+/// A column with more distinct values is no flag.
+const FLAG_VALUES_MAX: usize = 8;
+
+/// What a value says by its wording.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wording {
+    /// Its meaning depends on the column's name.
+    Yes,
+    /// Its meaning depends on the column's name.
+    No,
+    Agreed,
+    Refused,
+}
+
+impl Wording {
+    /// All plain spellings of yes, no and agreement.
+    pub(super) fn usual_values() -> impl Iterator<Item = &'static str> {
+        let lists = [YES_WORDS, NO, AGREED_WORDS].into_iter();
+        lists.flat_map(|list| list.split('|'))
+    }
+
+    /// The wording of a value in lower case, if it is one of [`Self::usual_values`].
+    pub(super) fn of_usual(value: &str) -> Option<Self> {
+        if is_in(value, NO) {
+            Some(Self::No)
+        } else if is_in(value, YES_WORDS) {
+            Some(Self::Yes)
+        } else {
+            is_in(&value.replace(['_', '-'], " "), AGREED_WORDS).then_some(Self::Agreed)
+        }
+    }
+
+    pub(super) fn of(value: &str) -> Option<Self> {
+        let label = words(value);
+        let has = |list: &'static str| find(&label, list).is_some();
+        let is_negated = has(NEGATED) && (has(CONSENTS) || has(AGREES) || label.is_ascii());
+        let refuses = if has(OPT_OUT) {
+            is_opt_out(&label)
+        } else {
+            is_negated || has(REFUSES) || has(INACTIVE) || label.ends_with("撤回")
+        };
+        Self::of_usual(value).or(refuses.then_some(Self::Refused))
+    }
+}
+
+/// How strongly a column's name speaks of consent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Evidence {
+    /// It is consent, and is bound if its values are known.
+    Clear,
+    /// It is consent, but its values or its topic need a decision.
+    Likely,
+    /// It is consent to something, if its values are answers.
+    Possible,
+    /// It only names messages, and is consent if all its values are answers.
+    Weak,
+    /// Only its values can speak of consent.
+    Absent,
+}
+
+impl Evidence {
+    fn unless(self, has_other_meaning: bool) -> Self {
+        if has_other_meaning {
+            Self::Possible
+        } else {
+            self
+        }
+    }
+}
+
+/// What a column's name suggests. The `values` of its methods are distinct and in lower case, and a
+/// blank is empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proposal {
     /// What it covers.
     pub medium: Medium,
-    /// Whether "yes" refuses, as in `unsubscribed`. A blank then agrees.
+    /// Whether "yes" refuses, as in `unsubscribed`.
     pub is_opt_out: bool,
+    evidence: Evidence,
+    /// Whether the rows are orders or events, and not accounts.
+    is_occurrence: bool,
 }
 
 /// The words of a name or value in lower case, separated by one space.
@@ -76,62 +160,234 @@ fn is_in(text: &str, list: &str) -> bool {
     list.split('|').any(|word| word == text)
 }
 
+/// Whether `label` has a word for an opt-out that is not negated.
+fn is_opt_out(label: &str) -> bool {
+    find(label, OPT_OUT).is_some_and(|word| find(&label.replace(word, ""), NEGATED).is_none())
+}
+
+/// Whether `label` only names messages, as `sms offers` and 营销短信 do.
+fn is_only_messages(label: &str) -> bool {
+    let lists = MEDIA.iter().map(|one| one.1).chain([MARKETING, MESSAGES]);
+    let mut rest = format!(" {label} ");
+    for word in lists.flat_map(|list| list.split('|')) {
+        if word.is_ascii() {
+            rest = rest.replace(&format!(" {word} "), " ");
+        } else {
+            rest = rest.replace(word, "");
+        }
+    }
+    rest.trim().is_empty()
+}
+
+/// Whether a value has a word for consent, as `unsubscribed` and 不同意 have.
+fn speaks_of_consent(value: &str) -> bool {
+    find(&words(value), CONSENTS).is_some()
+}
+
+fn has_occurrences(table: &TableSchema) -> bool {
+    let names_account = table
+        .identifiers
+        .iter()
+        .any(|one| table.key.contains(&one.1));
+    table.kind == TableKind::Events
+        || (table.kind == TableKind::Keyed && table.time.is_some() && !names_account)
+}
+
+fn is_identifier(table: &TableSchema, column: &Name) -> bool {
+    table.identifiers.iter().any(|one| one.1 == *column)
+}
+
 impl Proposal {
-    /// `None` unless a column of this name looks like consent.
-    pub fn of(name: &str) -> Option<Self> {
+    /// For a column whose name says nothing.
+    pub const UNNAMED: Self = Self {
+        medium: Medium::All,
+        is_opt_out: false,
+        evidence: Evidence::Absent,
+        is_occurrence: false,
+    };
+
+    /// `None` unless the name speaks of consent.
+    pub(super) fn of(name: &str, is_occurrence: bool) -> Option<Self> {
         let label = words(name);
         let has = |list: &'static str| find(&label, list).is_some();
         let media = Vec::from_iter(MEDIA.into_iter().filter(|one| has(one.1)));
         let is_marketing = has(MARKETING) || !media.is_empty();
-        let is_opt_out = if has(UNRELATED) {
-            return None;
-        } else if let Some(word) = find(&label, OPT_OUT) {
-            find(&label.replace(word, ""), NEGATED).is_none()
-        } else if is_marketing && has(REFUSES) {
-            true
-        } else if has(OPT_IN) || is_in(&label, OPT_IN_NAMES) || (is_marketing && has(AGREES)) {
-            has(NEGATED)
+        let is_answer = has(CONSENTS) || has(AGREES) || has(REFUSES);
+        let is_opt_out = if has(OPT_OUT) {
+            is_opt_out(&label)
         } else {
-            return None;
+            has(REFUSES) != has(NEGATED)
+        };
+        let evidence = if has(UNRELATED) {
+            None
+        } else if has(TIME) {
+            (has(OPT_OUT) && !is_occurrence).then_some(Evidence::Likely)
+        } else if has(OPT_IN) || (is_marketing && (is_answer || has(OPT_OUT))) {
+            // Without a word for marketing, 授权 is also the access that an app is granted.
+            let is_access = label.contains("授权") && !has(MARKETING);
+            Some(Evidence::Clear.unless(is_access))
+        } else if has(OPT_OUT) || is_in(&label, OPT_IN_NAMES) {
+            // In an order, 退订 may be a cancellation, and `subscribed` a plan.
+            Some(Evidence::Clear.unless(is_occurrence && !is_marketing))
+        } else if has(CONSENTS) || (is_answer && has(MESSAGES)) {
+            Some(Evidence::Possible)
+        } else {
+            (is_only_messages(&label) && !is_occurrence).then_some(Evidence::Weak)
         };
         let medium = if media.len() == 1 {
             media[0].0
         } else {
             Medium::All
         };
-        Some(Self { medium, is_opt_out })
+        Some(Self {
+            medium,
+            is_opt_out,
+            evidence: evidence?,
+            is_occurrence,
+        })
+    }
+
+    fn of_column(table: &TableSchema, column: &Column) -> Option<Self> {
+        if is_identifier(table, &column.name) {
+            return None;
+        }
+        let header = table.display_names.get(&column.name).map(String::as_str);
+        let names = header.into_iter().chain([column.name.as_str()]);
+        let proposals = names.filter_map(|name| Self::of(name, has_occurrences(table)));
+        let proposal = proposals.min_by_key(|one| one.evidence != Evidence::Clear)?;
+        match column.column_type {
+            ColumnType::Bool | ColumnType::Int | ColumnType::Text => Some(proposal),
+            ColumnType::Date | ColumnType::Timestamp if proposal.evidence == Evidence::Likely => {
+                Some(proposal)
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether the name leaves no doubt, so that only the values can.
+    pub fn has_clear_name(self) -> bool {
+        self.evidence == Evidence::Clear
+    }
+
+    /// Whether the column can be bound without a user.
+    pub fn is_clear(self, values: &[String]) -> bool {
+        let mut given = values.iter().filter(|value| !value.is_empty()).peekable();
+        self.has_clear_name()
+            && given.peek().is_some()
+            && given.all(|value| Wording::of(value).is_some())
+            && !self.is_checkbox(values)
+    }
+
+    /// Whether a blank may be the only way to say no.
+    fn is_checkbox(self, values: &[String]) -> bool {
+        !self.is_opt_out
+            && !self.is_occurrence
+            && values.iter().any(String::is_empty)
+            && values.iter().all(|one| one.is_empty() || self.agrees(one))
+    }
+
+    /// Whether the column may record refusals, so that marketing needs a decision about it.
+    pub fn may_be_consent(self, values: &[String]) -> bool {
+        let given = Vec::from_iter(values.iter().filter(|value| !value.is_empty()));
+        let is_flag = (1..=FLAG_VALUES_MAX).contains(&given.len());
+        let has_answer = given.iter().any(|value| Wording::of(value).is_some());
+        match self.evidence {
+            Evidence::Clear | Evidence::Likely => {
+                is_flag || has_answer || (self.is_opt_out && !given.is_empty())
+            }
+            Evidence::Possible => is_flag && has_answer,
+            Evidence::Weak => is_flag && given.iter().all(|value| Wording::of(value).is_some()),
+            Evidence::Absent => {
+                let is_refusal = |value: &&String| Wording::of(value) == Some(Wording::Refused);
+                is_flag
+                    && given.iter().any(is_refusal)
+                    && given.iter().any(|value| speaks_of_consent(value))
+            }
+        }
+    }
+
+    /// Whether a sample of a column has few distinct values, and one with a word for consent.
+    pub fn is_worded_like_consent(sample: &BTreeSet<String>) -> bool {
+        // Its values may differ in case, and one is a blank.
+        sample.len() <= 2 * FLAG_VALUES_MAX && sample.iter().any(|one| speaks_of_consent(one))
     }
 
     /// Whether a value clearly agrees.
     pub fn agrees(self, value: &str) -> bool {
-        let value = words(value);
-        is_in(&value, AGREED_WORDS) || is_in(&value, if self.is_opt_out { NO } else { YES_WORDS })
+        match Wording::of_usual(value) {
+            Some(Wording::Yes) => !self.is_opt_out,
+            Some(Wording::No) => self.is_opt_out,
+            other => other == Some(Wording::Agreed),
+        }
+    }
+
+    /// The proposed binding. A blank says nothing, unless it is the only way to say no.
+    pub fn binding(self, table: &Name, column: &Name, values: &[String]) -> ConsentColumn {
+        let mut agrees = Vec::from_iter(values.iter().filter(|one| self.agrees(one)).cloned());
+        if agrees.is_empty() && self.has_clear_name() {
+            agrees.push(if self.is_opt_out { "no" } else { "yes" }.to_owned());
+        }
+        ConsentColumn {
+            table: table.clone(),
+            column: column.clone(),
+            is_ignored: false,
+            medium: self.medium,
+            topic: String::new(),
+            agrees: agrees.into_iter().collect(),
+            blank_agrees: !self.is_checkbox(values),
+            latest_row: false,
+        }
+    }
+
+    /// For each table of accounts, the undecided text columns whose names say nothing.
+    pub fn unnamed_columns(catalog: &Catalog) -> Result<Vec<(Name, Vec<Name>)>> {
+        let decided = ConsentColumn::all(catalog)?;
+        let tables = source_tables(catalog).filter(|table| !has_occurrences(table));
+        let found = tables.map(|table| {
+            let columns = table.columns.iter().filter(|column| {
+                column.column_type == ColumnType::Text
+                    && !is_identifier(table, &column.name)
+                    && find(&words(column.name.as_str()), UNRELATED).is_none()
+                    && Self::of_column(table, column).is_none()
+                    && !decided.iter().any(|one| one.is(&table.name, &column.name))
+            });
+            let names = columns.map(|column| column.name.clone());
+            (table.name.clone(), Vec::from_iter(names))
+        });
+        Ok(found.filter(|(_, names)| !names.is_empty()).collect())
     }
 }
 
-/// The tables and columns that look like consent, and about which no user has decided.
+/// The tables that users load, and whose rows name people.
+fn source_tables(catalog: &Catalog) -> impl Iterator<Item = &TableSchema> {
+    let tables = catalog.tables.values().filter_map(|table| table.current());
+    tables.filter(|table| {
+        !table.identifiers.is_empty()
+            && !catalog.trash.contains_key(&table.name)
+            && catalog.check_user_table(&table.name).is_ok()
+    })
+}
+
+/// The tables and columns whose names speak of consent, and that are neither bound nor ignored.
 pub fn unbound_columns(catalog: &Catalog) -> Result<Vec<(Name, Name, Proposal)>> {
     let decided = ConsentColumn::all(catalog)?;
+    let former = ConsentColumn::former(catalog)?;
     let mut found = Vec::new();
-    let tables = catalog.tables.values().filter_map(|table| table.current());
-    for table in tables.filter(|table| !table.identifiers.is_empty()) {
-        for column in &table.columns {
-            let name = &column.name;
-            let is_flag = matches!(
-                column.column_type,
-                ColumnType::Bool | ColumnType::Int | ColumnType::Text
-            );
-            let is_decided = decided
-                .iter()
-                .any(|one| one.table == table.name && one.column == *name);
-            if !is_flag || is_decided {
-                continue;
+    for table in source_tables(catalog) {
+        let decision = |column: &Name| decided.iter().find(|one| one.is(&table.name, column));
+        let columns = table.columns.iter();
+        let named = columns.filter_map(|one| Some((&one.name, Proposal::of_column(table, one)?)));
+        let is_ignored = |column: &Name| decision(column).is_some_and(|one| one.is_ignored);
+        let named = Vec::from_iter(named.filter(|(name, _)| !is_ignored(name)));
+        for &(name, mut proposal) in named.iter().filter(|one| decision(one.0).is_none()) {
+            // Two columns for one medium may be topics, where a yes to one must not end a no to the
+            // other.
+            let has_twin = named.iter().any(|one| one.0 != name && one.1 == proposal);
+            let was_unbound = former.iter().any(|one| one.is(&table.name, name));
+            if proposal.has_clear_name() && (has_twin || was_unbound) {
+                proposal.evidence = Evidence::Likely;
             }
-            let header = table.display_names.get(name).map(String::as_str);
-            let proposal = header
-                .and_then(Proposal::of)
-                .or_else(|| Proposal::of(name.as_str()));
-            found.extend(proposal.map(|proposal| (table.name.clone(), name.clone(), proposal)));
+            found.push((table.name.clone(), name.clone(), proposal));
         }
     }
     Ok(found)
@@ -141,33 +397,112 @@ pub fn unbound_columns(catalog: &Catalog) -> Result<Vec<(Name, Name, Proposal)>>
 mod tests {
     use super::*;
 
+    fn split(values: &str) -> Vec<String> {
+        values.split(',').map(str::to_owned).collect()
+    }
+
+    fn verdict(name: &str, values: &str, is_occurrence: bool) -> &'static str {
+        let proposal = Proposal::of(name, is_occurrence).unwrap_or(Proposal::UNNAMED);
+        if proposal.is_clear(&split(values)) {
+            "clear"
+        } else if proposal.may_be_consent(&split(values)) {
+            "doubtful"
+        } else {
+            "ordinary"
+        }
+    }
+
     #[test]
     fn a_name_tells_the_medium_and_which_values_agree() {
         for (name, medium, agreeing, refusing) in [
-            ("Accepts Marketing", Medium::All, "Yes", "no"),
+            ("Accepts Marketing", Medium::All, "yes", "no"),
             ("acceptsEmailMarketing", Medium::Email, "true", "pending"),
             ("是否同意营销", Medium::All, "是", "否"),
             ("短信退订", Medium::Sms, "否", "是"),
+            ("拒收短信", Medium::Sms, "否", "是"),
             ("do_not_call", Medium::Call, "0", "1"),
             ("未退订", Medium::All, "是", "否"),
             ("newsletter", Medium::Email, "subscribed", "not_subscribed"),
         ] {
-            let proposal = Proposal::of(name).expect(name);
+            let proposal = Proposal::of(name, false).expect(name);
             assert_eq!(proposal.medium, medium, "{name}");
             assert!(
                 proposal.agrees(agreeing) && !proposal.agrees(refusing),
                 "{name}"
             );
+            let values = format!("{agreeing},{refusing},");
+            assert_eq!(verdict(name, &values, false), "clear", "{name}");
         }
-        for name in [
-            "Cookie consent",
-            "Surgery consent",
-            "opt_in_at",
-            "退订金",
-            "联系电话",
-            "email",
+    }
+
+    #[test]
+    fn doubt_needs_a_word_of_consent_in_the_name_or_in_the_values() {
+        for (name, values) in [
+            ("同意健康提醒", "是,否"),
+            ("接收活动通知", "1,0"),
+            ("wants_reminders", "y,n"),
+            ("gdpr_consent", "true,false"),
+            ("offers", "yes,no"),
+            ("是否授权手机号", "是,否"),
+            ("sms_opt_in", "yes,no,weekly"),
+            ("newsletter", "ja,nein"),
+            ("newsletter", "yes,"),
+            ("unsubscribed_at", "2026-03-01,"),
+            ("status", "active,unsubscribed"),
+            ("回访", "同意,不同意"),
         ] {
-            assert_eq!(Proposal::of(name), None, "{name}");
+            assert_eq!(verdict(name, values, false), "doubtful", "{name}: {values}");
+        }
+        for (name, values) in [
+            ("is_vip", "yes,no"),
+            ("has_email", "true,false"),
+            ("can_edit", "true,false"),
+            ("calls", "0,1,2"),
+            ("Cookie consent", "yes,no"),
+            ("Surgery consent", "yes,no"),
+            ("同意用户协议", "是,否"),
+            ("opt_in_at", "2026-03-01"),
+            ("退订金", "0,100"),
+            ("联系电话", "19900000001,19900000002"),
+            ("授权门店", "上海,北京"),
+            ("subscription", "basic,pro"),
+            ("payment", "accepted,declined"),
+            ("状态", "已入住,已退订"),
+            ("newsletter", ""),
+        ] {
+            assert_eq!(verdict(name, values, false), "ordinary", "{name}: {values}");
+        }
+    }
+
+    #[test]
+    fn an_order_needs_a_word_for_marketing_and_its_empty_box_says_nothing() {
+        assert_eq!(verdict("Accepts Marketing", "yes,", true), "clear");
+        assert_eq!(verdict("是否退订", "是,否", true), "doubtful");
+        assert_eq!(verdict("promo", "yes,no", true), "ordinary");
+    }
+
+    #[test]
+    fn a_binding_understands_the_usual_spellings_of_its_values() {
+        let binding = |name: &str, values: &str| {
+            let name = Name::new(name).expect("a name");
+            let proposal = Proposal::of(name.as_str(), false).expect("consent");
+            proposal.binding(&name, &name, &split(values))
+        };
+        for (name, values, agreeing, refusing) in [
+            (
+                "newsletter",
+                "yes,no",
+                "y,true,是,opted_in",
+                "n,0,否,weekly",
+            ),
+            ("newsletter", "no", "yes,1", "false"),
+            ("newsletter", "subscribed", "yes", "no,unsubscribed"),
+            ("unsubscribed", "true", "false,否,subscribed", "yes,1"),
+        ] {
+            let column = binding(name, values);
+            assert!(column.blank_agrees, "{name}");
+            assert!(split(agreeing).iter().all(|one| column.is_agreement(one)));
+            assert!(!split(refusing).iter().any(|one| column.is_agreement(one)));
         }
     }
 }

@@ -10,6 +10,8 @@ use crate::{console::Console, output::Grid};
 
 /// Enforce a column as marketing consent in all sends, campaigns and syncs
 ///
+/// A column whose name and values are clear is enforced without this command.
+///
 ///     tagma consent bind customers.newsletter --agrees yes --blank refuses --for email
 #[derive(Debug, clap::Args)]
 #[command(verbatim_doc_comment)]
@@ -17,11 +19,12 @@ pub(crate) struct BindArgs {
     /// The column
     #[arg(value_name = "TABLE.COLUMN", value_parser = parse_column)]
     column: ConsentColumn,
-    /// Value that agrees to marketing; can be repeated. All other values refuse
+    /// Value that agrees to marketing; can be repeated. Its usual spellings agree too, and all
+    /// other values refuse
     #[arg(long, value_name = "VALUE")]
     agrees: Vec<String>,
-    /// Meaning of a blank value, and of having no row in the table
-    #[arg(long, value_parser = ["refuses", "agrees"])]
+    /// Whether a person who has said nothing anywhere gets marketing (agrees) or not (refuses)
+    #[arg(long, default_value = "agrees", value_parser = ["refuses", "agrees"])]
     blank: String,
     /// Kind of marketing that the column covers
     #[arg(long = "for", default_value = "all",
@@ -42,7 +45,7 @@ pub(crate) struct UnbindArgs {
     /// The column
     #[arg(value_name = "TABLE.COLUMN", value_parser = parse_column)]
     column: ConsentColumn,
-    /// Record that the column is not consent, which ends the warnings about it
+    /// Record that the column is not consent, so that it does not hold marketing
     #[arg(long)]
     ignore: bool,
 }
@@ -97,14 +100,16 @@ pub(super) async fn list(connection: &Connection, console: &mut Console) -> Resu
         grid.row([
             format!("{}.{}", column.table, column.column),
             column.state.clone(),
-            column.medium.clone(),
+            format!("{} {}", column.medium, column.topic)
+                .trim()
+                .to_owned(),
             column.agrees.join(", "),
             blank_text(column).to_owned(),
             Vec::from_iter(values).join(", "),
         ]);
     }
     if columns.iter().any(|one| one.state == "unbound") {
-        console.note("an unbound column is only a proposal: `tagma consent bind` enforces it");
+        console.note("an unbound column holds marketing until it is bound or ignored");
     }
     console.grid(&grid)
 }

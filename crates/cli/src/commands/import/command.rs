@@ -12,7 +12,7 @@ use tagma_proto::pb::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    consent::offer_consent_columns,
+    consent::report_consent_columns,
     documents::write_documents,
     dry_run::dry_run,
     output::{ImportReport, describe_model},
@@ -243,7 +243,6 @@ async fn import(
     let counted = session.connection.count(everyone).await;
     report.people = counted.ok().map(|counted| counted.count);
     let saved = confirmed_purchase(session.connection).await?;
-    let had_purchase = saved.is_some();
     let stop = session.stop;
     let purchase = unless_stopped(stop, propose_purchase(session, model, saved, answers)).await?;
     if let Some(people) = report.people {
@@ -268,7 +267,6 @@ async fn import(
             "the other events and the tags were not saved: {failure}; see `tagma event propose`"
         )]),
     }
-    let is_first = !had_purchase && purchase.preview.is_some();
-    report.consent_columns = offer_consent_columns(session, model, is_first).await;
+    report.consent_columns = report_consent_columns(session, model).await;
     Ok(())
 }

@@ -29,7 +29,7 @@ pub(super) struct ImportReport {
     purchase: Option<Value>,
     /// The other events and the tags that the import has defined.
     pub(super) concepts: Vec<Value>,
-    /// The columns that the import has bound, as `TABLE.COLUMN`.
+    /// The bound consent columns of its tables, as `TABLE.COLUMN`.
     pub(super) consent_columns: Vec<String>,
     /// The files that `--out` has written.
     pub(super) files: Vec<String>,

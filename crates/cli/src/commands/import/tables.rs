@@ -19,7 +19,6 @@ use tagma_proto::pb::{
 
 use super::{
     command::{ImportSession, unless_stopped},
-    consent::is_unbound_warning,
     rollback::{ImportChange, ImportChanges},
     source::ImportSource,
 };
@@ -139,8 +138,6 @@ async fn load_table(
         check_not_held(&done, &paths)?;
         outcome(&done)?;
         review(session.connection, &options, &mut done, session.console).await;
-        done.warnings
-            .retain(|text| !is_unbound_warning(text, &target.table));
         session.console.warn(mem::take(&mut done.warnings));
         let quarantined = done.quarantined.iter().flat_map(|report| report.lines());
         for line in quarantined.chain(closing_lines(&done)) {

@@ -130,7 +130,7 @@ impl Run<'_> {
         for file in &files {
             let mut plan = plan::plan(&file.scan, options, &table, zone)?;
             plan.row_key_secret.clone_from(&secret);
-            self.check_rows(&mut checks, file, &plan, &table).await?;
+            self.inspect_rows(&mut checks, file, &plan, &table).await?;
             collected.clears = options.null_clears.then(|| Clears::of(&plan, &table));
             let reading = self.read_rows(file, &plan, collected, CollectedRows::add);
             let (read, rejected) = reading.await?;

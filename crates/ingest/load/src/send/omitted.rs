@@ -3,6 +3,7 @@
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{TableKind, TableSchema};
 
+use super::row_check::wanted_checks;
 use crate::{
     Format, LoadOptions,
     read::scan::Scan,
@@ -15,7 +16,8 @@ use crate::{
 /// Checks that a file has not lost a stored column that has values.
 ///
 /// A file that only omits columns may be meant to, so it is held here only if it also has a
-/// likely new name for one, or with [`LoadOptions::holds_missing_columns`].
+/// likely new name for one, or with [`LoadOptions::holds_missing_columns`]. Where omitted
+/// values stay as they are, it is held only if it lacks nothing but consent.
 ///
 /// # Errors
 /// Invalid, with the columns and how to continue.
@@ -28,10 +30,9 @@ pub(super) async fn check_missing(
     let replaces_rows = matches!(table.kind, TableKind::Keyed | TableKind::Reference);
     let names = scan.headings();
     // JSON may omit a key whose value is null.
-    if !replaces_rows
-        || scan.format == Format::Json
-        || plan::has_only_deletions(&names, options, table)
-    {
+    let needs_all_columns = replaces_rows && scan.format != Format::Json;
+    let holds_any = options.holds_missing_columns && needs_all_columns;
+    if plan::has_only_deletions(&names, options, table) {
         return Ok(());
     }
     let types = plan::column_types(table);
@@ -46,20 +47,29 @@ pub(super) async fn check_missing(
     }
     // Without `add_columns`, a new name is rejected as an unknown column.
     let may_be_renamed = options.finds_duplicates && table.add_columns && !candidates.is_empty();
-    if !may_be_renamed && !options.holds_missing_columns {
+    if !may_be_renamed && !holds_any {
         return Ok(());
     }
     let absent = absent_columns(table, &names, &options.exclude);
+    if !needs_all_columns {
+        let consent = wanted_checks(connection, &table.name)
+            .await?
+            .consent_columns;
+        let is_consent = |name: &str| consent.iter().any(|one| one == name);
+        if !absent.iter().all(|column| is_consent(column.name.as_str())) {
+            return Ok(());
+        }
+    }
     let filled = match with_values(connection, &table.name, absent).await {
         Ok(filled) => filled,
-        Err(failure) if options.holds_missing_columns => return Err(failure),
+        Err(failure) if holds_any => return Err(failure),
         // The caller may lack the permission to query.
         Err(_) => return Ok(()),
     };
     let Some(missing) = MissingColumns::new(&filled, candidates) else {
         return Ok(());
     };
-    if missing.renames.is_empty() && !options.holds_missing_columns {
+    if missing.renames.is_empty() && !holds_any {
         return Ok(());
     }
     let remedy = remedy(&missing, scan);

@@ -11,6 +11,7 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::{CheckRowsRequest, CheckRowsResponse, ListLoadsRequest};
 
 use super::{
+    held_refusals::send_refusals,
     load_files::{Run, Scanned},
     one_file::open_chunks,
     row_sample::{SpacedRows, StatusRows, without_deletions},
@@ -117,7 +118,7 @@ impl FileSample {
 }
 
 /// What the server checks in a table. An older server checks nothing.
-async fn wanted_checks(
+pub(super) async fn wanted_checks(
     connection: &Connection,
     table: &Name,
 ) -> Result<CheckRowsResponse, Failure> {
@@ -205,11 +206,32 @@ impl Run<'_> {
         Ok(checks)
     }
 
+    /// As [`Self::inspect_rows`], and the refusals of marketing in a held file are recorded.
+    ///
+    /// # Errors
+    /// As [`Self::inspect_rows`].
+    pub(super) async fn check_rows(
+        &self,
+        checks: &mut RowChecks,
+        file: &Scanned,
+        plan: &FilePlan,
+        table: &TableSchema,
+    ) -> Result<RepeatReport, Failure> {
+        match self.inspect_rows(checks, file, plan, table).await {
+            Err(held) if held.kind() == ErrorKind::Invalid => {
+                let consent = &checks.wanted.consent_columns;
+                send_refusals(self.session, file, plan, table, consent).await?;
+                Err(held)
+            }
+            inspected => inspected,
+        }
+    }
+
     /// Checks the next file of the command.
     ///
     /// # Errors
     /// As for every call; Invalid if the file is held.
-    pub(super) async fn check_rows(
+    pub(super) async fn inspect_rows(
         &self,
         checks: &mut RowChecks,
         file: &Scanned,

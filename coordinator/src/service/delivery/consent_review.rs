@@ -1,0 +1,222 @@
+//! Reviews the columns about which no user has decided: a clear one is bound, and a doubtful one
+//! holds marketing. Every decision about marketing starts here, so it does not matter which source
+//! has brought a column.
+
+use std::{collections::HashMap, sync::Arc};
+
+use parking_lot::Mutex;
+use tagma_core::{
+    ErrorKind, LogIndex, Message,
+    catalog::{CONSENT_LEVEL, Catalog},
+    message,
+    schema::{Name, Sensitivity},
+    sql_text::quoted,
+};
+use tagma_delivery::consent::{ConsentColumn, Medium, Proposal, unbound_columns};
+
+use super::{LeaderEngine, people::PeopleReader};
+use crate::{
+    error::Result,
+    service::{Context, ingest::consent_values::stored_values, read::internal_sql::select},
+};
+
+/// The rows in which the columns whose names say nothing are searched for words of consent.
+const SAMPLE_ROWS: usize = 2_000;
+
+/// The columns of one such query.
+const SAMPLE_COLUMNS: usize = 50;
+
+/// A larger table is searched again only once it has grown by a tenth.
+const SMALL_TABLE_ROWS: u64 = 100_000;
+
+/// Changes when a table's rows do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct TableState {
+    generation: LogIndex,
+    undone_loads: usize,
+    rows: u64,
+}
+
+impl TableState {
+    fn of(catalog: &Catalog, table: &Name) -> Self {
+        let loads = catalog.loads_of(table);
+        Self {
+            generation: catalog.table_generation(table, catalog.applied),
+            undone_loads: loads.filter(|(_, load)| load.undone.is_some()).count(),
+            rows: catalog.rows_of(table).rows,
+        }
+    }
+
+    /// Whether a search at this state still describes the table at `now`.
+    fn resembles(self, now: Self) -> bool {
+        let is_little = self.rows > SMALL_TABLE_ROWS && now.rows < self.rows + self.rows / 10;
+        let rows = if is_little { self.rows } else { now.rows };
+        self == Self { rows, ..now }
+    }
+}
+
+/// What was read, so that the batches of a send need no query.
+#[derive(Default)]
+struct ReviewCache {
+    /// The values of each table and column.
+    values: Mutex<HashMap<(Name, Name), (TableState, Arc<Vec<String>>)>>,
+    /// For each table, the columns that had a word of consent in its sample.
+    worded: Mutex<HashMap<Name, (TableState, Vec<Name>)>>,
+}
+
+async fn values_of(
+    context: &Context,
+    table: &Name,
+    column: &Name,
+    proposal: Proposal,
+) -> Result<Arc<Vec<String>>> {
+    let cache = context.state::<ReviewCache>();
+    let now = TableState::of(&context.catalog(), table);
+    if now.rows == 0 {
+        return Ok(Arc::default());
+    }
+    let key = (table.clone(), column.clone());
+    let known = cache.values.lock().get(&key).cloned();
+    if let Some((state, values)) = known {
+        let is_ordinary =
+            values.iter().any(|value| !value.is_empty()) && !proposal.may_be_consent(&values);
+        if state == now || (is_ordinary && state.resembles(now)) {
+            return Ok(values);
+        }
+    }
+    let values = Arc::new(stored_values(context, table, column).await?);
+    cache.values.lock().insert(key, (now, Arc::clone(&values)));
+    Ok(values)
+}
+
+/// Those of `columns` that have a word of consent in a sample of their table.
+async fn worded_columns(context: &Context, table: &Name, columns: &[Name]) -> Result<Vec<Name>> {
+    let cache = context.state::<ReviewCache>();
+    let now = TableState::of(&context.catalog(), table);
+    if now.rows == 0 {
+        return Ok(Vec::new());
+    }
+    let known = cache.worded.lock().get(table).cloned();
+    if let Some((_, mut found)) = known.filter(|(state, _)| state.resembles(now)) {
+        found.retain(|name| columns.contains(name));
+        return Ok(found);
+    }
+    let reader = PeopleReader::latest(context.unrestricted()).await?;
+    let mut found = Vec::new();
+    for names in columns.chunks(SAMPLE_COLUMNS) {
+        let starts = names
+            .iter()
+            .map(|name| format!("left({}, 40)", quoted(name)));
+        let starts = starts
+            .enumerate()
+            .map(|(at, sql)| format!("{sql} AS c{at}"));
+        let starts = Vec::from_iter(starts).join(", ");
+        let sql = format!("SELECT {starts} FROM {} LIMIT {SAMPLE_ROWS}", quoted(table));
+        let rows = select(&reader.context, &reader.point, &sql).await?;
+        for (position, name) in names.iter().enumerate() {
+            let values = rows.iter().map(|row| row[position].to_text());
+            if Proposal::is_worded_like_consent(&values.collect()) {
+                found.push(name.clone());
+            }
+        }
+    }
+    let mut worded = cache.worded.lock();
+    worded.insert(table.clone(), (now, found.clone()));
+    Ok(found)
+}
+
+/// The undecided columns of a table, or of all tables, that are named like consent.
+fn named_columns(catalog: &Catalog, table: Option<&Name>) -> Result<Vec<(Name, Name, Proposal)>> {
+    let mut named = unbound_columns(catalog)?;
+    named.retain(|one| catalog.level >= CONSENT_LEVEL && table.is_none_or(|own| *own == one.0));
+    Ok(named)
+}
+
+/// Stores a binding unless the column has a decision by now.
+///
+/// # Errors
+/// NotLeader; those of storing.
+pub(super) async fn bind_undecided(context: &Context, column: &ConsentColumn) -> Result<()> {
+    let engine = LeaderEngine::get(context).await?;
+    match engine.set_consent_column(column, false).await {
+        Err(error) if error.kind() == ErrorKind::Conflict => Ok(()),
+        stored => Ok(stored?),
+    }
+}
+
+/// On the leader, binds the columns of a table, or of all tables, that clearly record consent.
+///
+/// # Errors
+/// Those of reading and storing.
+#[tagma_macros::boxed]
+pub(crate) async fn bind_clear_columns(context: &Context, table: Option<&Name>) -> Result<()> {
+    let mut named = named_columns(&context.catalog(), table)?;
+    named.retain(|(_, _, proposal)| proposal.has_clear_name());
+    for (table, column, proposal) in named {
+        let values = values_of(context, &table, &column, proposal).await?;
+        if proposal.is_clear(&values) {
+            bind_undecided(context, &proposal.binding(&table, &column, &values)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The proposals for the columns of a table, or of all tables, that need a user's decision.
+///
+/// # Errors
+/// Those of reading.
+#[tagma_macros::boxed]
+pub(super) async fn doubtful_columns(
+    context: &Context,
+    table: Option<&Name>,
+) -> Result<Vec<ConsentColumn>> {
+    let catalog = context.catalog();
+    let mut candidates = named_columns(&catalog, table)?;
+    let mut unnamed = Proposal::unnamed_columns(&catalog)?;
+    unnamed.retain(|one| catalog.level >= CONSENT_LEVEL && table.is_none_or(|own| *own == one.0));
+    for (table, columns) in unnamed {
+        for column in worded_columns(context, &table, &columns).await? {
+            candidates.push((table.clone(), column, Proposal::UNNAMED));
+        }
+    }
+    let mut doubtful = Vec::new();
+    for (table, column, proposal) in candidates {
+        let values = values_of(context, &table, &column, proposal).await?;
+        if proposal.may_be_consent(&values) && !proposal.is_clear(&values) {
+            doubtful.push(proposal.binding(&table, &column, &values));
+        }
+    }
+    Ok(doubtful)
+}
+
+/// As [`ConsentColumn::undecided`], for readers who may not see the column.
+pub(super) fn hidden_hold() -> Message {
+    message!(
+        "consent_undecided_hidden",
+        "marketing is held because a sensitive column may record consent: a user with the \
+         clearance finds it with `tagma consent columns`, and must bind or ignore it"
+    )
+}
+
+/// Binds the clear columns, and returns why the marketing of `medium` is held, if it is.
+///
+/// # Errors
+/// Those of reading and storing.
+#[tagma_macros::boxed]
+pub(super) async fn marketing_hold(context: &Context, medium: Medium) -> Result<Option<Message>> {
+    // Rows that arrive between the two may make a column clear, but then it is still bound.
+    let doubtful = doubtful_columns(context, None).await?;
+    bind_clear_columns(context, None).await?;
+    let catalog = context.catalog();
+    let first = doubtful.iter().find(|one| one.medium.covers(medium));
+    Ok(first.map(|one| {
+        // Every reader of the delivery sees the reason.
+        let table = catalog.table_at(one.table.as_str(), catalog.applied);
+        let level = table.and_then(|table| table.declared_sensitivity(&one.column));
+        if context.access.is_some() && level > Some(Sensitivity::Internal) {
+            hidden_hold()
+        } else {
+            one.undecided()
+        }
+    }))
+}

@@ -1,0 +1,130 @@
+//! The stored values of a consent column, and the new spellings of a source.
+
+use std::collections::BTreeSet;
+
+use arrow::array::{Array, RecordBatch};
+use tagma_core::{
+    Message, message,
+    schema::Name,
+    sql_text::{count_in, quoted, string_literal},
+};
+use tagma_delivery::consent::ConsentColumn;
+
+use crate::{
+    error::Result,
+    service::{
+        Context,
+        read::{
+            internal_sql::{select, value},
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// The number of values that [`frequent_values`] returns at most.
+pub(in crate::service) const FREQUENT_VALUES_MAX: usize = 50;
+
+/// The number of values that a message names.
+const NAMED_MAX: usize = 5;
+
+/// The most frequent values of a column in lower case, with their numbers of rows. A blank is
+/// empty.
+///
+/// # Errors
+/// Those of the query.
+pub(in crate::service) async fn frequent_values(
+    context: &Context,
+    point: &ReadPoint,
+    table: &Name,
+    column: &Name,
+) -> Result<Vec<(String, u64)>> {
+    let sql = format!(
+        "SELECT coalesce(lower(trim(CAST({} AS VARCHAR))), ''), count(*) FROM {} \
+         GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT {FREQUENT_VALUES_MAX}",
+        quoted(column),
+        quoted(table)
+    );
+    let rows = select(context, point, &sql).await?;
+    Ok(Vec::from_iter(
+        rows.iter().map(|row| (row[0].to_text(), count_in(row, 1))),
+    ))
+}
+
+/// The latest [`frequent_values`] of all people, whoever the caller is.
+///
+/// # Errors
+/// Those of the query.
+#[tagma_macros::boxed]
+pub(in crate::service) async fn stored_values(
+    context: &Context,
+    table: &Name,
+    column: &Name,
+) -> Result<Vec<String>> {
+    let system = context.unrestricted();
+    let read = ReadRequest {
+        at_least: Some(context.catalog().applied),
+        ..ReadRequest::default()
+    };
+    let point = ReadPoint::resolve(&system, &read).await?;
+    let counts = frequent_values(&system, &point, table, column).await?;
+    Ok(counts.into_iter().map(|(value, _)| value).collect())
+}
+
+/// Those of `values` that may be a new spelling of yes: they have no known meaning, and are new in
+/// a column that has agreements.
+///
+/// # Errors
+/// Those of the query.
+pub(in crate::service) async fn new_spellings(
+    context: &Context,
+    column: &ConsentColumn,
+    mut values: BTreeSet<String>,
+) -> Result<BTreeSet<String>> {
+    values.retain(|value| column.is_unknown(value));
+    if values.is_empty() {
+        return Ok(values);
+    }
+    let stored = stored_values(context, &column.table, &column.column).await?;
+    let has_agreements = stored.iter().any(|value| column.is_agreement(value));
+    values.retain(|value| has_agreements && !stored.contains(value));
+    Ok(values)
+}
+
+/// Why `rows` are held, if a new spelling leaves none of them agreeing in a bound column.
+///
+/// # Errors
+/// Those of the query.
+#[tagma_macros::boxed]
+pub(super) async fn respelled_consent(
+    context: &Context,
+    table: &Name,
+    rows: &RecordBatch,
+) -> Result<Option<Message>> {
+    let bound = ConsentColumn::bound(&context.catalog())?;
+    for column in bound.iter().filter(|column| column.table == *table) {
+        let Some(cells) = rows.column_by_name(column.column.as_str()) else {
+            continue;
+        };
+        let mut values = BTreeSet::new();
+        for row in (0..cells.len()).filter(|row| cells.is_valid(*row)) {
+            values.insert(value(cells, row)?.to_text().trim().to_lowercase());
+        }
+        if values.iter().any(|value| column.is_agreement(value)) {
+            continue;
+        }
+        let unknown = new_spellings(context, column, values).await?;
+        let named = unknown.iter().take(NAMED_MAX);
+        let named = Vec::from_iter(named.map(|one| string_literal(one)));
+        if !named.is_empty() {
+            return Ok(Some(message!(
+                "consent_respelled",
+                "`{column}` has the new values {values} and none that agrees, so its people would \
+                 all refuse marketing. Repeat `tagma consent bind {column}` with --agrees for each \
+                 old and new value that agrees, or write a refusal as `refused`",
+                column = column.scope(),
+                values = named.join(", ")
+            )));
+        }
+    }
+    Ok(None)
+}

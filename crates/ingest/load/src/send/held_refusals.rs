@@ -1,0 +1,63 @@
+//! Sends the consent of a file that is held, so that its refusals count before the file does.
+
+use tagma_cells::original_of_row;
+use tagma_client::Failure;
+use tagma_core::schema::{Name, TableSchema};
+use tagma_proto::pb::delivery::v1::RecordHeldRefusalsRequest;
+
+use super::{load_files::Scanned, one_file::open_chunks, row_sample::without_deletions};
+use crate::{Session, read::chunk::arrow_schema, table::plan::FilePlan};
+
+/// A request ends with the row that passes this size.
+const REQUEST_BYTES: usize = 1 << 20;
+
+/// Sends the `consent` columns of all rows, with their identifiers, version and time.
+///
+/// # Errors
+/// Those of reading the file, and as for every call.
+pub(super) async fn send_refusals(
+    session: &Session<'_>,
+    file: &Scanned,
+    plan: &FilePlan,
+    table: &TableSchema,
+    consent: &[String],
+) -> Result<(), Failure> {
+    let schema = arrow_schema(plan);
+    if consent.iter().all(|name| schema.index_of(name).is_err()) {
+        return Ok(());
+    }
+    let identifiers = table.identifiers.iter().map(|(_, column)| column);
+    let others = identifiers.chain(&table.version).chain(&table.time);
+    let names = others
+        .map(Name::as_str)
+        .chain(consent.iter().map(String::as_str));
+    let positions = Vec::from_iter(names.filter_map(|name| schema.index_of(name).ok()));
+    let mut chunks = open_chunks(&file.source, &file.scan, plan)?;
+    while !session.stop.is_cancelled() {
+        let reading = tokio::task::spawn_blocking(move || (chunks.next(), chunks)).await;
+        let (read, rest) =
+            reading.map_err(|error| Failure::internal("cannot read the file", error))?;
+        chunks = rest;
+        let Some(read) = read? else {
+            break;
+        };
+        let mut rows = Vec::from_iter(read.rejected.iter().map(|one| one.original.clone()));
+        let good = without_deletions(read.sift(&schema).good, table).project(&positions);
+        let good = good.expect("its own columns");
+        rows.extend((0..good.num_rows()).map(|row| original_of_row(&good, row)));
+        while !rows.is_empty() {
+            let mut bytes = 0;
+            let fitting = rows.iter().take_while(|row| {
+                bytes += row.len();
+                bytes - row.len() < REQUEST_BYTES
+            });
+            let count = fitting.count();
+            let request = RecordHeldRefusalsRequest {
+                table: table.name.to_string(),
+                rows: rows.drain(..count).collect(),
+            };
+            session.connection.record_held_refusals(request).await?;
+        }
+    }
+    Ok(())
+}
