@@ -116,21 +116,6 @@ test("a bad value is named by row and column, and the form survives a reload", a
   await page.getByText(t("replay.done", { rows: "0", staying: "1" })).waitFor();
 });
 
-test("an upload warns of a product that an order has twice", async () => {
-  const [t, table] = [useT.in("zh"), unique("lines")];
-  deleteTableAfterwards(table);
-  const text = `{table: ${table}, kind: keyed, key: [order_id, product], key_scope: table,
-    identifiers: {phone: mobile}, columns: {order_id: text, product: text, paid: int}}`;
-  await api(CatalogService).apply({ files: [{ text }] });
-  const lines = ["A1,茶,5", "A1,杯,9", "A1,茶,7"].map((line) => `19900000001,${line}`);
-  const [file, csv] = [`${table}.csv`, ["mobile,order_id,product,paid", ...lines].join("\n")];
-  const tab = await open({ user: "engineer", path: "/sources#upload=table" });
-  await chooseFile(tab, t("drop.choose"), file, Buffer.from(csv));
-  await tab.page.getByRole("button", { name: t("load.start"), exact: true }).click();
-  await tab.page.getByText(t("repeated.warning", { file, rows: "1" })).waitFor();
-  expect(await tab.axe()).toEqual([]);
-});
-
 test("a marketer uploads a bare column of phone numbers as a list", async () => {
   const [t, name] = [useT.in("zh"), unique("phones")];
   onTestFinished(async () => void (await api(ListService).deleteList({ name })));

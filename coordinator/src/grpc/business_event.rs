@@ -12,7 +12,7 @@ use tagma_core::{
 };
 use tagma_mapping::events::{
     ConceptDefinition, ConceptRequest, PropertyRoles, ProposalRequest, Question, StatusChoice,
-    TableRole,
+    StatusTotal, TableRole,
 };
 use tagma_proto::{
     diagnostic_to_wire, messages_to_wire,
@@ -342,16 +342,23 @@ fn metric(described: DescribedMetric) -> pb::BusinessMetric {
     }
 }
 
+pub(super) fn status_total(total: StatusTotal) -> pb::StatusTotal {
+    pb::StatusTotal {
+        source: total.source.into(),
+        value: total.value,
+        status_class: total
+            .class
+            .map_or(UNCLASSIFIED, StatusClass::name)
+            .to_owned(),
+        rows: total.rows,
+        amount: total.amount.unwrap_or_default(),
+        suggested_class: total.suggested.map_or("", StatusClass::name).to_owned(),
+    }
+}
+
 fn preview(preview: EventPreview) -> pb::BusinessEventPreview {
     let figures = preview.figures;
-    let statuses = figures.statuses.into_iter().map(|one| pb::StatusTotal {
-        source: one.source.into(),
-        value: one.value,
-        status_class: one.class.map_or(UNCLASSIFIED, StatusClass::name).to_owned(),
-        rows: one.rows,
-        amount: one.amount.unwrap_or_default(),
-        suggested_class: one.suggested.map_or("", StatusClass::name).to_owned(),
-    });
+    let statuses = figures.statuses.into_iter().map(status_total);
     let [amount, refunds, net_amount] = figures.amounts.unwrap_or_default();
     let (warnings, warning_details) = messages_to_wire(&figures.warnings);
     pb::BusinessEventPreview {

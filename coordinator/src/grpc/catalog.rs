@@ -509,6 +509,9 @@ fn table(declared: &DeclaredTable) -> Table {
         let first = declared.first_types.get(&column.name);
         let first = first.filter(|first| **first != column.column_type);
         let display = table.labels.columns.get(&column.name);
+        let level = table.declared_sensitivity(&column.name);
+        let raised = declared.raised.declared_sensitivity(&column.name);
+        let raised = raised.filter(|_| raised != level);
         Column {
             name: column.name.to_string(),
             r#type: column.column_type.to_string(),
@@ -517,10 +520,8 @@ fn table(declared: &DeclaredTable) -> Table {
                 .pattern(column.name.as_str())
                 .unwrap_or_default()
                 .to_owned(),
-            sensitivity: table
-                .declared_sensitivity(&column.name)
-                .map_or("", Sensitivity::name)
-                .to_owned(),
+            sensitivity: level.map_or("", Sensitivity::name).to_owned(),
+            raised_sensitivity: raised.map_or("", Sensitivity::name).to_owned(),
             display_name: display_name(&column.name),
             display: display.cloned().into_iter().flatten().collect(),
         }

@@ -13,7 +13,7 @@ use tagma_load::{
     ColumnShape, FileShape, connector::ConnectorEnvironment, propose_next_file_for_rows,
 };
 use tagma_mapping::{
-    events::{ConceptProposal, StatusChoice},
+    events::{ConceptDefinition, ConceptProposal, StatusChoice},
     import::{
         self, ColumnSample, ImportModel, ImportRequest, PlannedTable, PurchaseHints, TableSample,
     },
@@ -24,7 +24,7 @@ use tagma_proto::{
 };
 use tokio::runtime::Handle;
 
-use super::business_event::{detail, question};
+use super::business_event::{detail, question, status_total};
 use crate::{
     error::{Error, Result},
     service::{
@@ -215,6 +215,13 @@ async fn proposal(
         import::purchase_hints(&model, samples).await?
     };
     let concepts = Box::pin(import::concept_hints(&model, samples)).await;
+    let mut unclassified = hints.unclassified;
+    for concept in &concepts {
+        if let ConceptDefinition::Event(event) = &concept.definition {
+            let own = import::unclassified_statuses(&model, samples, event).into_iter();
+            unclassified.extend(own.filter(|one| !model.purchase_tables.contains(&one.source)));
+        }
+    }
     let positions = &sources.positions;
     let tables = Vec::from_iter(model.tables.iter().map(|table| {
         let lookups = table.lookups.iter().map(|one| one.table.to_string());
@@ -247,6 +254,7 @@ async fn proposal(
         purchase_answers: hints.answers.into_iter().collect(),
         purchase_statuses: hints.statuses.into_iter().map(status_choice).collect(),
         purchase_yaml: hints.yaml,
+        unclassified_statuses: unclassified.into_iter().map(status_total).collect(),
         warnings,
         warning_details,
         columns,

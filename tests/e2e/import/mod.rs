@@ -4,6 +4,7 @@ mod database;
 mod failures;
 mod next_export;
 mod shops;
+mod statuses;
 
 use std::fs;
 

@@ -84,7 +84,7 @@ fn an_import_into_a_server_that_is_still_starting_knows_its_next_file() -> Resul
 }
 
 #[test]
-fn a_product_that_an_order_repeats_after_the_sampled_rows_is_reported() -> Result<()> {
+fn a_product_that_an_order_repeats_after_the_sampled_rows_holds_its_file() -> Result<()> {
     let server = Server::start()?;
     let sales = |name: &str, orders: RangeInclusive<u64>, last_line: &str| {
         let mut text = String::from("order_id,member_id,product,amount,status,ordered_at\n");
@@ -97,24 +97,26 @@ fn a_product_that_an_order_repeats_after_the_sampled_rows_is_reported() -> Resul
         }
         export(&server, name, &[("sales.csv", &(text + last_line))])
     };
-    let warning = "repeats a key in at least 1 of its rows";
-    let first = import(&server, &sales("first", 1..=100, "")?)?;
-    assert!(!first.to_string().contains("repeats a key"), "{first}");
+    let client = server.client();
+    import(&server, &sales("first", 1..=100, "")?)?;
 
+    let reason = "at least 1 of its rows would replace a different row of the same file";
     let line = "A3100,M6,tea,7.00,paid,2026-03-21 10:00:00\n";
-    let second = import(&server, &sales("second", 101..=3100, line)?)?;
-    assert!(second["warnings"].to_string().contains(warning), "{second}");
+    let second = client.refused(&["import", &sales("second", 101..=3100, line)?, "--yes"])?;
+    assert!(second.message.contains(reason), "{}", second.message);
 
-    let file = format!("{}/sales.csv", sales("third", 3100..=3100, line)?);
-    let third = server.client().ask(&["load", &file, "--table", "sales"])?;
-    assert!(third["warnings"].to_string().contains(warning), "{third}");
+    let equal = line.replace("7.00", "5.00");
+    let file = format!("{}/sales.csv", sales("third", 3100..=3100, &equal)?);
+    let third = client.refused(&["load", &file, "--table", "sales"])?;
+    assert!(third.message.contains(reason), "{}", third.message);
 
     let changes = "order_id,member_id,product,amount,status,ordered_at,_deleted\n\
                    A1,M1,tea,5.00,paid,2026-03-02 10:00:00,true\n\
                    A1,M1,tea,6.00,paid,2026-03-02 10:00:00,false\n";
     let file = export(&server, "fourth", &[("sales.csv", changes)])? + "/sales.csv";
-    let fourth = server.client().ask(&["load", &file, "--table", "sales"])?;
-    assert!(!fourth.to_string().contains("repeats a key"), "{fourth}");
+    client.ask(&["load", &file, "--table", "sales"])?;
+    let total = rows(&server, "SELECT count(*) AS n FROM sales")?;
+    assert_eq!(total, json!([{"n": 200}]));
     Ok(())
 }
 

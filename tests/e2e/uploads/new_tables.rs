@@ -7,6 +7,7 @@ use tagma_tests::harness::Server;
 use super::command::Shell;
 
 const HEADER: &str = "order_no,member,paid_at,amount\n";
+const OTHER_RECORD: &str = "1 of its rows would replace an earlier row of another customer";
 
 #[test]
 fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
@@ -20,25 +21,25 @@ fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
     let create = "--id member --time paid_at --create";
     let first = format!("load first.csv --table orders {create}");
     shell.says(&first, 0, "the key is `order_no`")?;
-    write("second.csv", "2,c,2026-03-02,25\n3,a,2026-03-03,30\n")?;
+    write("second.csv", "2,c,2026-03-02,20\n3,a,2026-03-03,30\n")?;
     shell.notes("load second.csv --table orders", 0)?;
     shell.notes(&first, 0)?;
-    assert_eq!(shell.totals("orders")?, "3,65");
+    assert_eq!(shell.totals("orders")?, "3,60");
 
     write("lines.csv", "4,a,2026-03-04,1\n4,a,2026-03-04,2\n")?;
     let lines = "load lines.csv --table orders";
     shell.says(lines, 1, "a different row of the same file")?;
     write("north.csv", "1,x,2026-03-08,100\n2,y,2026-03-09,200\n")?;
     shell.says("load north.csv --table orders", 1, "with another time")?;
-    assert_eq!(shell.totals("orders")?, "3,65");
+    assert_eq!(shell.totals("orders")?, "3,60");
     shell.notes(&format!("{lines} --append"), 0)?;
-    assert_eq!(shell.totals("orders")?, "4,67");
+    assert_eq!(shell.totals("orders")?, "4,62");
     shell.notes(
         "table convert orders --kind keyed --key order_no --key paid_at",
         0,
     )?;
     shell.notes("load north.csv --table orders", 0)?;
-    assert_eq!(shell.totals("orders")?, "6,367");
+    assert_eq!(shell.totals("orders")?, "6,362");
 
     shell.notes(
         &format!("load first.csv north.csv --table stores {create}"),
@@ -52,6 +53,64 @@ fn a_detected_key_counts_an_order_once_and_hides_no_other_row() -> Result<()> {
     shell.notes(&format!("load first.csv --table bookings {create}"), 0)?;
     shell.notes("load moved.csv --table bookings", 0)?;
     assert_eq!(shell.totals("bookings")?, "22,50");
+
+    // One order of another customer is, even on the same day.
+    for clash in ["2,x,2026-03-09,20", "2,x,2026-03-02,70"] {
+        write("clash.csv", &format!("{new}{clash}\n"))?;
+        shell.says("load clash.csv --table bookings", 1, OTHER_RECORD)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_detected_key_hides_no_order_of_another_store() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let shell = Shell {
+        server: &server,
+        token: None,
+    };
+    for (store, first) in [("north", 1), ("south", 30)] {
+        let rows = (first..first + 30).map(|order| format!("{order},a,2026-03-01,1,{store}\n"));
+        let rows = String::from_iter(rows).replace("30,a,", "30,,");
+        let text = format!("order_no,member,paid_at,amount,store\n{rows}");
+        shell.write(&format!("{store}.csv"), &text)?;
+    }
+    let create = "--id member --time paid_at --guests-by order_no --create";
+    shell.notes(&format!("load north.csv --table orders {create}"), 0)?;
+    shell.says("load south.csv --table orders", 1, OTHER_RECORD)?;
+    let both = format!("load north.csv south.csv --table both_stores {create}");
+    assert!(!shell.notes(&both, 0)?.contains("the key is"));
+    Ok(())
+}
+
+#[test]
+fn a_till_is_no_member_number_and_a_shared_address_is_reported() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let shell = Shell {
+        server: &server,
+        token: None,
+    };
+    let rows = (0..6).map(|row| format!("T{},{row}@example.com,1\n", row % 2));
+    let rows = String::from_iter(rows);
+    shell.write("sales.csv", &format!("till,email,amount\n{rows}"))?;
+    let sales = "load sales.csv --table sales --id till --id email --create";
+    shell.says(sales, 0, "`till` is no member number")?;
+    assert_eq!(server.client().count("TRUE")?, 6);
+
+    let members = "member,email,amount\nK1,ann@example.com,1\nK2,ann@example.com,2\n";
+    shell.write("members.csv", members)?;
+    let loaded = shell.json("load members.csv --table members --id member --id email --create")?;
+    let warning = "several members share a value of `email` (values: 1)";
+    assert!(loaded["warnings"].to_string().contains(warning), "{loaded}");
+
+    let tag = "{tag: paid, kind: int, sensitivity: restricted, source: members.amount}";
+    shell.write("tag.yaml", tag)?;
+    shell.json("apply -f tag.yaml")?;
+    let shown = shell.json("table show members")?;
+    assert!(
+        shown["columns"].to_string().contains("restricted"),
+        "{shown}"
+    );
     Ok(())
 }
 

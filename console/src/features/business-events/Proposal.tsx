@@ -25,7 +25,7 @@ import classes from "./Events.module.css";
 import { Preview, Totals } from "./Preview";
 import { Questions } from "./Questions";
 import { useT } from "./texts";
-import { editOf, type Hints, useConceptRun, useProposal } from "./useProposal";
+import { editOf, type Hints, hasUnclassified, useConceptRun, useProposal } from "./useProposal";
 
 interface Props {
   /** A table that was just loaded, and what it holds. Absent: the server examines every table. */
@@ -129,6 +129,8 @@ export function Proposal({ loaded, hints, empty }: Props) {
   const concepts = proposed.filter((one) => !omitted.includes(idOf(one)));
   const edits = concepts.map((one) => editOf(one.edit, Boolean(one.preview)));
   if (purchase) edits.unshift(editOf(event?.edit, !isCatalogue));
+  const previews = [isCatalogue ? undefined : purchase, ...concepts.map((one) => one.preview)];
+  const lacksClass = previews.some(hasUnclassified);
   const isBusy = proposal.isBusy || apply.isPending || remove.isPending;
   // Another source changes confirmed figures, so its effects are shown first.
   const extendsSaved = (one: ConceptProposal) => Boolean(one.preview && one.edit?.revision);
@@ -151,7 +153,7 @@ export function Proposal({ loaded, hints, empty }: Props) {
         </Button>
       )}
       <Button
-        disabled={isBusy || query.isError || edits.length === 0}
+        disabled={isBusy || query.isError || edits.length === 0 || lacksClass}
         onClick={() =>
           needsPlan ? setPlanning(true) : apply.mutate({ edits }, { onSuccess: onSaved })
         }
@@ -174,6 +176,7 @@ export function Proposal({ loaded, hints, empty }: Props) {
       <Stack gap="sm" aria-busy={query.isPlaceholderData}>
         <ChangeError error={apply.error} proposal={{ edits }} />
         <ErrorNotice error={query.error ?? remove.error} />
+        {lacksClass && <Warnings of={{ warnings: [t("propose.classify")] }} />}
         {purchase && (
           <Stack gap="xs" className={classes.part}>
             {proposed.length > 0 && <Text fw={600}>{conceptName("purchase")}</Text>}

@@ -3,6 +3,7 @@ import { useMutation } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 import { useRead, useWrite, write } from "@/api";
 import {
+  type BusinessEventPreview,
   BusinessEventService,
   type ConceptProposal,
 } from "@/api/gen/tagma/catalog/v1/business_event_service_pb";
@@ -19,6 +20,10 @@ export interface Hints {
   statuses?: StatusChoice[];
 }
 
+/** Whether its figures omit rows whose status has no class. Such an event is not saved. */
+export const hasUnclassified = (preview?: BusinessEventPreview) =>
+  preview?.statuses.some(({ statusClass }) => statusClass === "unclassified") ?? false;
+
 /** `savesDraft`: a first purchase is saved as unconfirmed, so that the overview has figures. */
 export function useProposal(hints: Hints, savesDraft: boolean) {
   const [answers, setAnswers] = useState(hints.answers ?? {});
@@ -34,7 +39,8 @@ export function useProposal(hints: Hints, savesDraft: boolean) {
 
   const event = response?.preview?.event;
   const { mutate: saveDraft, isPending: isSaving } = useWrite(CatalogService.method.apply);
-  const first = savesDraft && event?.edit?.revision === 0n ? event.edit : undefined;
+  const canSave = savesDraft && !hasUnclassified(response?.preview);
+  const first = canSave && event?.edit?.revision === 0n ? event.edit : undefined;
   const mayBeFirst = useRef(true);
   useEffect(() => {
     if (first && mayBeFirst.current) saveDraft({ edits: [first] });

@@ -14,7 +14,6 @@ const FIGURES = [
   "rows",
   "changed",
   "rejected",
-  "repeated",
   "people",
   "merges",
   "sales",

@@ -22,7 +22,6 @@ import { LetterTable, useLetters } from "./LetterTable";
 import { LoadEffect } from "./LoadEffect";
 import { MemberReport } from "./MemberReport";
 import { NextSteps } from "./NextSteps";
-import { RepeatedRows } from "./RepeatedRows";
 import { reasonName } from "./reasons";
 import { TableLink } from "./TableLink";
 import { TagsFailure } from "./TagsFailure";
@@ -146,7 +145,6 @@ export function UploadReportView({ file, report, onNext }: Props) {
       </Section>
       {!isUnchanged && <LoadEffect of={report} />}
       <TagsFailure of={report} />
-      <RepeatedRows file={file} effect={report.effect} />
       <ReportWarnings report={report} />
       <Warnings of={listed} />
       <MemberReport report={report} />

@@ -377,9 +377,6 @@ export const en = {
   "effect.rows": "Rows",
   "effect.changed": "New or changed rows",
   "effect.rejected": "Rejected rows",
-  "effect.repeated": "Rows replaced within the file",
-  "repeated.warning":
-    "{{file}} has several rows with the same key, such as an order and a product. Only the last one counts, so totals omit {{rows}} of its rows. If these are separate lines, add a line number to the table and its key, and then replace the table with a complete export that has those numbers.",
   "effect.people": "People",
   "effect.merges": "People merged",
   "effect.sales": "Sales ({{event}})",

@@ -353,9 +353,6 @@ export const zh: Translation<typeof en> = {
   "effect.rows": "行数",
   "effect.changed": "新增或更新的行数",
   "effect.rejected": "异常行数",
-  "effect.repeated": "文件内被覆盖的行数",
-  "repeated.warning":
-    "{{file}} 中有多行的唯一编号相同（如同一订单的同一商品），只保留最后一行，因此有 {{rows}} 行未计入统计。如果它们是不同的明细，请为数据表添加行号列并把它加入唯一编号，再用带行号的完整导出文件替换整张表。",
   "effect.people": "客户数",
   "effect.merges": "合并的客户",
   "effect.sales": "销售额（{{event}}）",

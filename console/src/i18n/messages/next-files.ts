@@ -33,6 +33,7 @@ export default {
   key_reused:
     "“{file}”未导入：数据表“{table}”中每个 {key} 只保留一行，而{reason}。如果它们是不同的记录，请先在数据表页面选择“更改每行的含义”；如果是新版本，请选择只添加这些行",
   key_repeats_in_file: "文件中至少有 {rows} 行会覆盖同一文件中内容不同的行",
+  key_has_other_record: "文件中至少有 {rows} 行会覆盖客户、门店或时间不同的已有行",
   key_has_other_time: "文件中至少有 {rows} 行会覆盖时间不同的已有行",
   list_modified_earlier:
     "“{file}”未导入：它的修改时间是 {time}，而表中已有 {stored_time} 的“{stored}”，这个文件可能是较早导出的",

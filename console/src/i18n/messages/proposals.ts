@@ -17,7 +17,7 @@ export default {
     "有业务事件尚未归类文件中的某个状态，这些行不会被计入。请联系管理员导入",
   file_held: "文件“{file}”未导入：{reason}",
   file_omits_values:
-    "文件缺少“{columns}”，导入后数据表“{table}”中对应行的已有值会变为空。请导入完整的行，或在命令行中用 --exclude {flags} 确认置空",
+    "文件缺少“{columns}”，导入后数据表“{table}”中对应行的已有值会变为空。请导入完整的行，或在命令行中用 tagma load --table {table} --exclude {flags} 确认置空",
   file_repeats_rows:
     "数据表“{table}”中已有其中至少 {rows:number} 行，导入后会被重复计入。如果是导出范围重叠，请删除这些行，或为数据表指定主键；如果确是不同的记录，请选择“只追加，不删除”{command:omit}",
   object_not_compared: "未能检查 {url} 是否与表中已有的行重复：{reason}",

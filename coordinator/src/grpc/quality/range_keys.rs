@@ -17,20 +17,14 @@ pub(super) async fn list_range_keys(
     let table = Name::new(&request.table).map_err(|error| invalid(error.to_string()))?;
     let day = |text: &str| parse_date(text).map_err(|error| invalid(error.to_string()));
     let parents = Vec::from_iter(request.parents.into_iter().map(|one| one.values));
-    let keys = Vec::from_iter(request.keys.into_iter().map(|one| one.values));
     let selection = match request.range {
-        Some(given) if parents.is_empty() && keys.is_empty() => KeySelection::Dates(DateRange {
+        Some(given) if parents.is_empty() => KeySelection::Dates(DateRange {
             first_day: day(&given.first_day)?,
             last_day: day(&given.last_day)?,
             scope: given.scope,
         }),
-        None if !parents.is_empty() && keys.is_empty() => KeySelection::Parents(parents),
-        None if parents.is_empty() && !keys.is_empty() => KeySelection::Keys(keys),
-        _ => {
-            return Err(invalid(
-                "exactly one of `range`, `parents` and `keys` is required",
-            ));
-        }
+        None if !parents.is_empty() => KeySelection::Parents(parents),
+        _ => return Err(invalid("exactly one of `range` and `parents` is required")),
     };
     let position = parse_token(&request.page_token);
     if position.is_none() && !request.page_token.is_empty() {

@@ -35,6 +35,9 @@ pub(super) async fn check_rows(
         consent_columns: strings(verdict.consent_columns),
         lost_columns: strings(verdict.lost_columns),
         repeated_rows: verdict.repeated_rows,
+        replacing_rows: verdict.replaced.replacing,
+        retimed_rows: verdict.replaced.retimed,
+        separate_rows: verdict.replaced.separate,
         uncompared: verdict.uncompared.unwrap_or_default(),
     })
 }

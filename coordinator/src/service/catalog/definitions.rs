@@ -36,6 +36,8 @@ use crate::{
 pub(crate) struct DeclaredTable {
     /// Its schema.
     pub(crate) schema: TableSchema,
+    /// See [`Catalog::with_raised_levels`].
+    pub(crate) raised: TableSchema,
     /// The type that each column was first declared with.
     pub(crate) first_types: BTreeMap<Name, ColumnType>,
     /// See [`Catalog::added_identifiers`].
@@ -62,6 +64,7 @@ impl DeclaredTable {
             }
         }
         Some(Self {
+            raised: catalog.with_raised_levels(&schema),
             schema,
             first_types,
             added_identifiers: catalog
@@ -137,6 +140,7 @@ impl CatalogService {
         deletions.sort_by_key(|deletion| deletion.undone.index);
         let deleted = deletions.iter().map(|deletion| DeclaredTable {
             schema: deletion.schema.clone(),
+            raised: deletion.schema.clone(),
             first_types: BTreeMap::new(),
             added_identifiers: Vec::new(),
             has_guests: deletion.schema.guests.is_some(),

@@ -1,5 +1,4 @@
-//! The keys that a range table has for some dates, or a child table for some parents, in pages; and
-//! the times of the rows that a file of changes would replace.
+//! The keys that a range table has for some dates, or a child table for some parents, in pages.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -33,8 +32,6 @@ pub(crate) enum KeySelection {
     Dates(DateRange),
     /// For each `on` column of a child table, the values that it may have.
     Parents(Vec<Vec<String>>),
-    /// Likewise, for each key column.
-    Keys(Vec<Vec<String>>),
 }
 
 /// The rows that a file replaces in one scope.
@@ -80,10 +77,7 @@ impl QualityService {
         position: Option<RangePosition>,
     ) -> Result<RangeKeys> {
         let context = &self.context;
-        // Writing a key again needs no clearance. A hidden key or time hides the whole table.
-        if !matches!(selection, KeySelection::Keys(_)) {
-            context.authorize_row_removal(table)?;
-        }
+        context.authorize_row_removal(table)?;
         if context.caller.row_scope().is_some() {
             let message = message!(
                 "range_with_row_scope",
@@ -107,7 +101,6 @@ impl QualityService {
         let query = match selection {
             KeySelection::Dates(range) => RangeQuery::new(&table, range, own_zone, today)?,
             KeySelection::Parents(values) => RangeQuery::of_parents(&table, values)?,
-            KeySelection::Keys(values) => RangeQuery::of_keys(&table, values)?,
         };
         let offset = position.map_or(0, |at| at.offset);
         let batches = batches_with_guests(context, &point, &query.page(offset)).await?;
@@ -215,36 +208,6 @@ impl RangeQuery {
             ),
             later: None,
             fields: fields.collect(),
-        })
-    }
-
-    fn of_keys(table: &TableSchema, keys: &[Vec<String>]) -> Result<Self> {
-        let column = |name: &Name| table.column(name.as_str());
-        let is_valid = table.next_file == Some(NextFile::Changes)
-            && table.key.len() == keys.len()
-            && keys
-                .iter()
-                .all(|values| (1..=PARENTS_MAX).contains(&values.len()));
-        let Some(time) = table.time.as_ref().and_then(column).filter(|_| is_valid) else {
-            let message = format!(
-                "`keys` requires a table with a time and `next_file: changes`, and 1 to \
-                 {PARENTS_MAX} values for each of its key columns"
-            );
-            return Err(Error::new(ErrorKind::Invalid, message));
-        };
-        let key = Vec::from_iter(table.key.iter().map(|name| format!("\"{name}\""))).join(", ");
-        let key_columns = table.key.iter().filter_map(column);
-        let mut fields = Vec::from_iter(key_columns.map(|one| field(one.name.as_str(), one)));
-        fields.push(field("_time", time));
-        Ok(Self {
-            ordered: format!(
-                "SELECT {key}, \"{}\" AS \"_time\" FROM \"{}\" WHERE {} ORDER BY {key}",
-                time.name,
-                table.name,
-                has_values(table, &table.key, keys)
-            ),
-            later: None,
-            fields,
         })
     }
 

@@ -7,7 +7,7 @@
 use tagma_core::{
     business_event::{
         Branch, BusinessEvent, EventSource, NO_TIME, UNCLASSIFIED,
-        columns::{AMOUNT, CLASS, REFUND, STATUS},
+        columns::{AMOUNT, CLASS, IS_ADJUSTMENT, REFUND, STATUS},
     },
     schema::{Name, TableSchema},
     segment::{Literal, Scalar},
@@ -23,7 +23,14 @@ pub(super) fn needed_columns(event: &BusinessEvent) -> Vec<&'static str> {
     if event.has_amount() {
         columns.extend([AMOUNT, REFUND]);
     }
+    columns.extend(has_adjustments(event).then_some(IS_ADJUSTMENT));
     columns
+}
+
+/// Whether an order can have a line for the rest of its total, which is no row of any table.
+fn has_adjustments(event: &BusinessEvent) -> bool {
+    let mut lines = event.sources.iter().filter_map(|one| one.lines.as_ref());
+    lines.any(|one| one.amount.is_some()) && event.has_lines() && !event.has_property(IS_ADJUSTMENT)
 }
 
 /// Whether every scan of a table merges its runs, to find the last version of each key.
@@ -100,12 +107,17 @@ pub(super) fn groups_sql(
         }
     };
     let amount = sum(&format!("coalesce({AMOUNT}, {REFUND})"));
+    let count = if has_adjustments(event) {
+        format!("count(CASE WHEN NOT {IS_ADJUSTMENT} THEN 1 END)")
+    } else {
+        "count(*)".to_owned()
+    };
     let mut groups = Vec::new();
     for branch in branches {
         // A constant among the keys would make the aggregation depend on the order of its rows.
         groups.push(format!(
             "SELECT {CLASS}, {} AS source, CASE WHEN {CLASS} = '{UNCLASSIFIED}' THEN {STATUS} END \
-             AS unlisted, count(*) AS line_count, {amount} AS total {} GROUP BY 1, 3",
+             AS unlisted, {count} AS line_count, {amount} AS total {} GROUP BY 1, 3",
             string_literal(source_name(event, branch).as_str()),
             from(branch)
         ));

@@ -209,6 +209,8 @@ pub struct LoadOptions {
     pub comparisons: Vec<Normalization>,
     /// The one of those types of which a person has at most one value.
     pub unique: Option<Name>,
+    /// Those of them whose values many people share, as they do a till.
+    pub devices: Vec<Name>,
     /// Whether identifier columns also stay in a table that is made.
     pub keep_ids: bool,
     /// Types of columns of a table that is made, instead of guesses.
@@ -285,6 +287,7 @@ impl LoadOptions {
             ids: Vec::new(),
             comparisons: Vec::new(),
             unique: None,
+            devices: Vec::new(),
             keep_ids: false,
             types: Vec::new(),
             exclude: Vec::new(),

@@ -276,8 +276,6 @@ pub struct LoadOutcome {
     pub unique_type: Option<Name>,
     /// Warnings about the table's rows.
     pub warnings: Vec<String>,
-    /// Rows that a later row of the same file replaces, if the key has a product or a store.
-    pub repeated_rows: u64,
     /// The rows without a parent, in the table or in its children.
     pub waiting: Vec<crate::WaitingChildren>,
     /// The key scope of the table that was created.

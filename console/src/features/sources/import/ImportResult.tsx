@@ -16,7 +16,6 @@ import { ConsentNotice } from "../../consent-columns/ConsentNotice";
 import { LoadEffect } from "../LoadEffect";
 import { NextSteps } from "../NextSteps";
 import { RejectedLink } from "../RejectedLink";
-import { RepeatedRows } from "../RepeatedRows";
 import { TagsFailure } from "../TagsFailure";
 import { useT } from "../texts";
 import type { Imported } from "./run";
@@ -111,9 +110,6 @@ export function ImportResult({ model, imported }: Props) {
     <>
       {imported.map((one) => (
         <TagsFailure key={`${one.source} ${one.table}`} of={one} />
-      ))}
-      {imported.map(({ source, table, effect }) => (
-        <RepeatedRows key={`${source} ${table}`} file={source} effect={effect} />
       ))}
       {table && can("define") && (
         <Proposal key={role} loaded={{ table, role, onReject }} hints={hints} />

@@ -1,6 +1,6 @@
 //! Checks a sample of a file before it is loaded. A loader holds the file if the sample has an
-//! unclassified status or a new spelling of consent, would remove stored values, or repeats stored
-//! rows.
+//! unclassified status or a new spelling of consent, would remove stored values, or repeats or
+//! hides stored rows.
 
 use std::time::Duration;
 
@@ -13,12 +13,12 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
 };
 use tagma_delivery::consent::ConsentColumn;
-use tagma_load::CHECKED_ROWS_MAX;
+use tagma_load::{CHECKED_ROWS_MAX, Replacements};
 use tokio::time::timeout;
 
 use super::{
     statuses::{StatusColumns, unclassified},
-    stored_matches::{lost_columns, repeated_rows},
+    stored_matches::{lost_columns, repeated_rows, replaced_rows},
 };
 use crate::{
     error::{Error, Result},
@@ -50,6 +50,7 @@ pub(crate) struct RowVerdict {
     pub(crate) unclassified: Option<Message>,
     pub(crate) lost_columns: Vec<Name>,
     pub(crate) repeated_rows: u64,
+    pub(crate) replaced: Replacements,
     pub(crate) uncompared: Option<String>,
 }
 
@@ -93,6 +94,9 @@ pub(crate) async fn check_rows(
     let compared = if table.kind == TableKind::Events {
         let repeated = limited(repeated_rows(context, table, &rows, &sample.key)).await;
         repeated.map(|count| verdict.repeated_rows = count)
+    } else if table.kind == TableKind::Keyed && !sample.key.is_empty() {
+        let replaced = limited(replaced_rows(context, table, &rows)).await;
+        replaced.map(|found| verdict.replaced = found)
     } else {
         let lost = limited(lost_columns(context, table, &rows, sample.omitted_columns)).await;
         lost.map(|columns| verdict.lost_columns = columns)

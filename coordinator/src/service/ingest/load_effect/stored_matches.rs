@@ -11,7 +11,7 @@ use tagma_core::{
     schema::{Name, TableKind, TableSchema},
     sql_text::{count_in, quoted},
 };
-use tagma_load::names_a_version;
+use tagma_load::{RecordColumns, RecordDifference, Replacements, names_a_version};
 
 use super::{
     estimate::estimate_people,
@@ -201,6 +201,47 @@ async fn has_values(context: &Context, table: &Name, columns: &[Name]) -> Result
     Ok(Vec::from_iter(
         (0..columns.len()).map(|column| count_in(&row, column) > 0),
     ))
+}
+
+/// How `rows` differ from the stored rows with their keys, also outside the caller's row scope.
+/// Only visible columns are compared, and customers only for a caller who may count them.
+#[tagma_macros::boxed]
+pub(super) async fn replaced_rows(
+    context: &Context,
+    table: &TableSchema,
+    rows: &RecordBatch,
+) -> Result<Replacements> {
+    let own = latest_point(context).await?;
+    let compared = RecordColumns::of(&own.named_table(table.name.as_str())?);
+    let layout = RowLayout::new(table, compared.all().cloned().collect());
+    let system = &context.acting_for(Arc::default());
+    let point = latest_point(system).await?;
+    let people = estimate_people(system, &point, table, rows).await?;
+    let planned = layout.planned_rows(rows, &people)?;
+    let stored = layout.stored_rows(system, &point, &planned, &people);
+    let stored = stored.await?;
+    let width = table.key.len();
+    let by_key = BTreeMap::from_iter(stored.iter().map(|row| (&row.values[..width], row)));
+    let mut found = Replacements::default();
+    for new in &planned {
+        let Some(old) = by_key.get(&new.values[..width]) else {
+            continue;
+        };
+        let differs = |columns: &[Name]| {
+            let positions = columns.iter().filter_map(|name| layout.position(name));
+            let mut pairs = positions.map(|at| (&old.values[at], &new.values[at]));
+            pairs.any(|(before, after)| before != after && !before.is_null() && !after.is_null())
+        };
+        let owners = old.owner.zip(new.owner);
+        let owners = owners.filter(|_| context.caller.sees_statistics());
+        found.add(RecordDifference {
+            customer: owners.map(|(before, after)| before != after),
+            time: differs(&compared.time),
+            store: differs(&compared.stores),
+            amount: differs(&compared.amounts),
+        });
+    }
+    Ok(found)
 }
 
 /// The number of `rows` that an events table has, unless chance explains them. A row is the same if

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tagma_client::{Connection, Failure, request_id};
-use tagma_core::{ErrorKind, business_event::StatusClass, catalog::Origin};
+use tagma_core::{ErrorKind, catalog::Origin};
 use tagma_proto::pb::catalog::v1::{
     ApplyRequest, BusinessEventPreview, DeleteBusinessEventRequest, ListBusinessEventsRequest,
     PreviewBusinessEventRequest, ProposalQuestion, ProposeBusinessEventRequest,
@@ -12,12 +12,9 @@ use tagma_proto::pb::catalog::v1::{
 use super::{
     concepts::save_concepts,
     output::{event_json, print_proposal},
+    statuses::{ClassArgs, STATUSES_HEADING, check_classified},
 };
-use crate::{
-    commands::deleted::Deleted,
-    console::Console,
-    output::{Grid, text},
-};
+use crate::{commands::deleted::Deleted, console::Console, output::Grid};
 
 /// Propose, confirm and inspect business events, such as a purchase
 #[derive(Debug, clap::Subcommand)]
@@ -64,7 +61,7 @@ pub(crate) struct ProposeArgs {
     /// Save the proposal; a new event stays unconfirmed
     #[arg(long)]
     save: bool,
-    /// Save the proposal as confirmed; rejected while it has open questions
+    /// Save the proposal as confirmed; rejected while it has open questions or unknown statuses
     #[arg(long)]
     confirm: bool,
     #[command(flatten)]
@@ -84,20 +81,10 @@ pub(crate) struct ClassifyArgs {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Statuses (each can be repeated; '' is a missing status)")]
+#[command(next_help_heading = STATUSES_HEADING)]
 struct StatusArgs {
-    /// Status of lines that count
-    #[arg(long, value_name = "STATUS")]
-    counted: Vec<String>,
-    /// Status of lines that may count later
-    #[arg(long, value_name = "STATUS")]
-    pending: Vec<String>,
-    /// Status of lines that never count
-    #[arg(long, value_name = "STATUS")]
-    cancelled: Vec<String>,
-    /// Status of lines that were paid and fully refunded
-    #[arg(long, value_name = "STATUS")]
-    refunded: Vec<String>,
+    #[command(flatten)]
+    classes: ClassArgs,
     /// Source, or table of refunds, that has these statuses [default: all sources]
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
@@ -110,25 +97,8 @@ pub(crate) fn parse_answer(text: &str) -> Result<(String, String), &'static str>
 
 impl StatusArgs {
     fn choices(&self) -> Result<Vec<StatusChoice>, Failure> {
-        let mut choices: Vec<StatusChoice> = Vec::new();
-        for (class, values) in [
-            (StatusClass::Counted, &self.counted),
-            (StatusClass::Pending, &self.pending),
-            (StatusClass::Cancelled, &self.cancelled),
-            (StatusClass::Refunded, &self.refunded),
-        ] {
-            for value in values {
-                if choices.iter().any(|choice| choice.value == text(value)) {
-                    return Err(Failure::Usage(format!("status `{value}` is given twice")));
-                }
-                choices.push(StatusChoice {
-                    source: self.source.clone().unwrap_or_default(),
-                    value: text(value),
-                    status_class: class.name().to_owned(),
-                });
-            }
-        }
-        Ok(choices)
+        self.classes
+            .choices(self.source.as_deref().unwrap_or_default())
     }
 }
 
@@ -208,6 +178,10 @@ async fn propose(
     let mut index = None;
     if args.save || args.confirm {
         check_answered(response.preview.as_ref(), &response.questions)?;
+        if args.confirm {
+            let totals = response.preview.iter().flat_map(|one| &one.statuses);
+            check_classified(totals, "row", "rows")?;
+        }
         for concept in concepts {
             check_answered(concept.preview.as_ref(), &concept.questions)?;
         }

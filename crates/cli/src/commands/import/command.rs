@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{
+    catalog::v1::StatusChoice,
     cluster::v1::StatusRequest,
     ingest::v1::{ProposeImportRequest, ProposeImportResponse},
     segment::v1::CountRequest,
@@ -20,12 +21,13 @@ use super::{
     questions::{ask_open_question, confirm},
     rollback::ImportChanges,
     source::ImportSource,
+    statuses::{check_sampled_statuses, classify_saved},
     tables::load_tables,
 };
 use crate::{
     commands::event::{
-        concept_json, describe_concepts, describe_preview, describe_questions, parse_answer,
-        save_changes, save_concepts,
+        ClassArgs, concept_json, describe_concepts, describe_preview, describe_questions,
+        parse_answer, save_changes, save_concepts,
     },
     confirmation::is_interactive,
     console::Console,
@@ -73,6 +75,8 @@ pub(crate) struct ImportArgs {
     /// Load files that would be held because of the rows that they delete
     #[arg(long, conflicts_with = "out")]
     allow_deletions: bool,
+    #[command(flatten)]
+    classes: ClassArgs,
 }
 
 /// What the steps of an import share.
@@ -83,6 +87,8 @@ pub(super) struct ImportSession<'a> {
     /// Whether the user replies to questions. Otherwise, the assumed answers apply.
     pub(super) is_interactive: bool,
     pub(super) allows_deletions: bool,
+    /// The classes that the flags give to statuses, whichever table has them.
+    pub(super) classes: Vec<StatusChoice>,
 }
 
 /// Runs a step that Ctrl-C can end at any point.
@@ -104,6 +110,7 @@ pub(crate) async fn run(
     let mut session = ImportSession {
         is_interactive: !args.yes && !args.dry_run && is_interactive(console),
         allows_deletions: args.allow_deletions,
+        classes: args.classes.choices("")?,
         connection,
         console,
         stop,
@@ -126,7 +133,10 @@ pub(crate) async fn run(
         return session.console.json(&report).map(drop);
     }
     warn_of_default_zone(&mut session).await?;
+    let classified = check_sampled_statuses(&session, &source, &model, &answers);
     if args.dry_run {
+        let stop_reason = classified.err().map(|failure| failure.to_string());
+        session.console.warn(Vec::from_iter(stop_reason));
         return unless_stopped(stop, dry_run(&mut session, &source, &model, report)).await;
     }
     if !args.yes && !session.is_interactive {
@@ -134,9 +144,11 @@ pub(crate) async fn run(
         let rule = "nothing was imported: without a terminal, add --yes to accept the proposal";
         return Err(Failure::Usage(rule.to_owned()));
     }
+    classified.map_err(|failure| Failure::invalid(format!("{failure}\nnothing was imported")))?;
     if session.is_interactive && !confirm(&mut session, "Load these tables?").await? {
         return Err(Failure::Interrupted("nothing was imported".to_owned()));
     }
+    classify_saved(&mut session, &source, &model).await?;
     let mut changes = ImportChanges::default();
     let imported = import(
         &mut session,

@@ -12,6 +12,7 @@ mod purchase;
 mod questions;
 mod rollback;
 mod source;
+mod statuses;
 mod tables;
 
 pub(crate) use self::command::{ImportArgs, run};

@@ -3,24 +3,20 @@
 use std::collections::BTreeMap;
 
 use tagma_client::{Connection, Failure};
-use tagma_core::{
-    ErrorKind,
-    business_event::{StatusClass, UNCLASSIFIED},
-};
+use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     catalog::v1::{
         BusinessEvent, ListBusinessEventsRequest, PreviewBusinessEventRequest,
-        ProposeBusinessEventRequest, ProposeBusinessEventResponse, StatusChoice, StatusTotal,
+        ProposeBusinessEventRequest, ProposeBusinessEventResponse,
     },
     ingest::v1::ProposeImportResponse,
 };
 
 use super::{
-    command::ImportSession,
-    questions::{ask_open_question, choose},
+    command::ImportSession, questions::ask_open_question, statuses::choose_classes,
     tables::is_new_table,
 };
-use crate::{commands::event::all_questions, console::Console, output::quantity};
+use crate::{commands::event::all_questions, console::Console};
 
 pub(super) async fn confirmed_purchase(
     connection: &Connection,
@@ -138,23 +134,15 @@ pub(super) async fn propose_purchase(
         request.answers.insert(key, value);
         proposal = propose(session, &request, &mut hints).await?;
     }
+    let mut choices = choose_classes(session, model, &proposal, saved.is_some()).await?;
+    if !choices.is_empty() {
+        request.statuses.append(&mut choices);
+        proposal = propose(session, &request, &mut hints).await?;
+    }
     if proposal.preview.is_none() {
         proposal.preview = saved_figures(session, saved).await.preview;
-        return Ok(proposal);
     }
-    let totals = proposal
-        .preview
-        .iter()
-        .flat_map(|preview| &preview.statuses);
-    let mut choices = Vec::new();
-    for status in totals.filter(|status| status.status_class == UNCLASSIFIED) {
-        choices.extend(classify(session, status).await?);
-    }
-    if choices.is_empty() {
-        return Ok(proposal);
-    }
-    request.statuses.append(&mut choices);
-    propose(session, &request, &mut hints).await
+    Ok(proposal)
 }
 
 /// The figures of an unchanged purchase. A caller may load without the permission to read them.
@@ -210,35 +198,4 @@ async fn propose(
         }
         proposal => Ok(proposal?),
     }
-}
-
-/// The class that the user chooses, or else the suggested one. `None`: it stays unclassified.
-async fn classify(
-    session: &mut ImportSession<'_>,
-    status: &StatusTotal,
-) -> Result<Option<StatusChoice>, Failure> {
-    let mut class = status.suggested_class.as_str();
-    if session.is_interactive {
-        let classes = [
-            UNCLASSIFIED,
-            StatusClass::Counted.name(),
-            StatusClass::Pending.name(),
-            StatusClass::Cancelled.name(),
-            StatusClass::Refunded.name(),
-        ];
-        let question = format!(
-            "Which class has the status `{}` of `{}` ({})?",
-            status.value.as_deref().unwrap_or("NULL"),
-            status.source,
-            quantity(status.rows, "row", "rows")
-        );
-        let assumed = classes.iter().position(|one| *one == class).unwrap_or(0);
-        class = classes[choose(session, &question, &classes, assumed).await?];
-    }
-    let is_classified = !class.is_empty() && class != UNCLASSIFIED;
-    Ok(is_classified.then(|| StatusChoice {
-        source: status.source.clone(),
-        value: status.value.clone(),
-        status_class: class.to_owned(),
-    }))
 }

@@ -467,6 +467,7 @@ impl LoadArgs {
             ids: self.ids.clone(),
             comparisons: self.comparisons.clone(),
             unique: None,
+            devices: Vec::new(),
             keep_ids: self.keep_ids,
             time: self.time.clone(),
             event: self.event.clone(),

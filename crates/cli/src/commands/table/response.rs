@@ -73,7 +73,7 @@ pub(super) struct ColumnAnswer {
     /// What its values look like; absent: nothing is said.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pattern: Option<String>,
-    /// Absent if none is declared.
+    /// The level in effect. Absent if neither the table nor a tag declares one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) sensitivity: Option<String>,
     /// Absent if none is defined.
@@ -92,7 +92,7 @@ impl From<&Table> for TableAnswer {
             name: column.name.clone(),
             r#type: column.r#type.clone(),
             pattern: text(&column.pattern),
-            sensitivity: text(&column.sensitivity),
+            sensitivity: text(&column.raised_sensitivity).or(text(&column.sensitivity)),
             display_name: text(&column.display_name),
         });
         Self {

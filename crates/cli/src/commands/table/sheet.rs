@@ -68,7 +68,7 @@ pub(super) fn patterns(table: &TableAnswer, last: Option<&LoadAnswer>) -> Option
     has_any.then_some(grid)
 }
 
-/// The columns that declare a sensitivity; `None` if there are none.
+/// The columns that have a sensitivity; `None` if there are none.
 pub(super) fn sensitivities(table: &TableAnswer) -> Option<Grid> {
     let mut grid = Grid::new(&["column", "sensitivity"]);
     for column in &table.columns {

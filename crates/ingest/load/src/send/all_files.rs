@@ -83,11 +83,6 @@ impl Run<'_> {
         let planned = self.plan(scanned, table).await?;
         self.hold_reused_keys(&planned, table).await?;
         let stop = &self.session.stop;
-        if self.options.finds_duplicates {
-            for (file, _) in &planned {
-                self.check_repeated_keys(file, table).await?;
-            }
-        }
         let mut extra_numbers = None;
         if self.options.finds_duplicates && self.done.unique_type.is_none() {
             let counting = ExtraNumbers::before_load(connection, self.options);

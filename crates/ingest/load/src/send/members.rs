@@ -12,10 +12,7 @@ use tagma_proto::pb::{
     access::v1::WhoAmIRequest, catalog::v1::ListIdentifierTypesRequest, cluster::v1::StatusRequest,
 };
 
-use super::{
-    load_files::{Run, Scanned},
-    sample::unreadable,
-};
+use super::load_files::{Run, Scanned};
 use crate::{
     LoadEvent, LoadOptions, LoadReport, Normalization,
     query::{QueryOptions, numbers},
@@ -86,28 +83,27 @@ impl Run<'_> {
             if values.len() >= SAMPLED_VALUES {
                 break;
             }
-            let Some(mut batches) = self.batches(file, table) else {
+            let Some(batches) = self.batches(file, table) else {
                 continue;
             };
             let column = column.clone();
-            let read = tokio::task::spawn_blocking(move || {
-                while values.len() < SAMPLED_VALUES
-                    && let Ok(Some(batch)) = batches.next()
-                    && let Some(found) = batch.column_by_name(column.as_str())
-                    && let Some(texts) = found.as_string_opt::<i32>()
-                {
-                    let texts = texts.iter().flatten().map(str::trim);
-                    let texts = texts.filter(|text| !text.is_empty()).take(SAMPLED_VALUES);
-                    values.extend(texts.map(str::to_owned));
-                }
-                values
+            let read = batches.sample(values, move |values, batch| {
+                let found = batch.column_by_name(column.as_str());
+                let Some(texts) = found.and_then(|found| found.as_string_opt::<i32>()) else {
+                    return false;
+                };
+                let texts = texts.iter().flatten().map(str::trim);
+                let texts = texts.filter(|text| !text.is_empty()).take(SAMPLED_VALUES);
+                values.extend(texts.map(str::to_owned));
+                values.len() < SAMPLED_VALUES
             });
-            values = read.await.map_err(unreadable)?;
+            values = read.await?;
         }
         Ok(values)
     }
 
-    /// Makes the member number of a new table unique, if its type is new and the rows agree.
+    /// Makes the member number of a new table unique, if its type is new and the rows agree. A
+    /// type that is only listed first, and has many contacts for each value, is a device instead.
     ///
     /// # Errors
     /// As for every call; those of inferring the table.
@@ -137,31 +133,43 @@ impl Run<'_> {
         let longest = scanned.iter().max_by_key(|file| file.scan.rows);
         let longest = longest.filter(|_| !contacts.is_empty());
         let mut shared = SharedContacts::default();
-        if let Some(mut batches) = longest.and_then(|file| self.batches(file, &table)) {
+        if let Some(batches) = longest.and_then(|file| self.batches(file, &table)) {
             let column = member.column.clone();
-            let read = tokio::task::spawn_blocking(move || {
-                let mut rows = 0;
-                while rows < KEY_ROWS_MAX
-                    && let Ok(Some(batch)) = batches.next()
-                {
-                    rows += batch.num_rows();
-                    shared.add_all(&batch, &column, &contacts);
-                }
-                shared
+            let contacts = contacts.clone();
+            let read = batches.sample(shared, move |shared, batch| {
+                shared.add_all(batch, &column, &contacts);
+                shared.rows < KEY_ROWS_MAX
             });
-            shared = read.await.map_err(unreadable)?;
+            shared = read.await?;
         }
-        if !shared.are_common() {
-            let name = member.identifier;
-            if options.ids.len() > 1 {
-                self.tell(LoadEvent::Note(&format!(
-                    "new identifier type `{name}` is unique: different values are different \
-                     people, even if they share a phone number"
-                )));
-            }
-            self.done.unique_type = Some(name.clone());
-            options.unique = Some(name);
+        let name = member.identifier;
+        if !ranking.is_named && shared.has_many_per_number(contacts.len()) {
+            self.tell(LoadEvent::Note(&format!(
+                "new identifier type `{name}` is no member number, because each value has many \
+                 people: it does not join them"
+            )));
+            options.devices.push(name);
+            return Box::pin(self.propose_unique(scanned, scans, options)).await;
         }
+        if shared.are_common() {
+            return Ok(());
+        }
+        if options.ids.len() > 1 {
+            self.tell(LoadEvent::Note(&format!(
+                "new identifier type `{name}` is unique: different values are different people, \
+                 even if they share a phone number"
+            )));
+        }
+        if shared.count() > 0 {
+            self.done.warnings.push(format!(
+                "several members share a value of `{}` (values: {}): it belongs to the first of \
+                 them, and the others cannot be reached or found by it",
+                Vec::from_iter(contacts.iter().map(Name::as_str)).join("` or `"),
+                thousands(shared.count() as u64)
+            ));
+        }
+        self.done.unique_type = Some(name.clone());
+        options.unique = Some(name);
         Ok(())
     }
 }

@@ -4,211 +4,236 @@
 //! another store or another day can count from 1 again. So in a table with `next_file: changes`
 //! and no version, a file is held if it uses a key for what looks like another row.
 
-use std::collections::HashMap;
-
-use arrow::{
-    array::{Array, ArrayRef, AsArray, RecordBatch},
-    compute::cast,
-    datatypes::{DataType, Int64Type},
-};
+use arrow::array::{Array, ArrayRef, RecordBatch};
 use tagma_client::{Failure, thousands};
 use tagma_core::{
-    ErrorKind, Message,
-    catalog::SAFE_DEFAULTS_LEVEL,
-    message,
-    schema::{DELETED_COLUMN, Name, NextFile, TableSchema},
+    ErrorKind, Message, message,
+    schema::{Name, NextFile, TableKind, TableSchema},
 };
-use tagma_proto::pb::ingest::v1::{ListRangeKeysRequest, ParentValues};
+use tagma_proto::pb::ingest::v1::CheckRowsRequest;
 
 use super::{
     load_files::{Run, Scanned},
     next_file::TableHistory,
+    row_check::wanted_checks,
+    row_sample::{CHECKED_ROWS_MAX, encode, select, without_deletions},
 };
 use crate::{
-    LoadMode,
-    read::computed_key::value_text,
+    LoadMode, RecordColumns, RecordDifference, Replacements,
     table::{
-        key_scope::supports_level,
+        next_file::names_a_store,
         plan::FilePlan,
-        row_key::{has_shared_column, hash_rows, names_a_version},
+        row_key::{has_shared_column, hash_rows},
     },
 };
 
-/// Of longer files, a sample of about this many keys is checked, which takes 150 MiB.
-const CHECKED_KEYS: u64 = 2_000_000;
-/// Likewise, for the keys of a file that are compared with the stored rows.
-const COMPARED_KEYS: u64 = 10_000;
-/// The server's query has a limit on its tokens, of which a value can take twelve.
-const VALUES_PER_REQUEST: usize = 800;
+/// Longer files are read several times, so that their keys take about 256 MiB.
+const ROWS_PER_PASS: u64 = 10_000_000;
+/// Of a longer file, this many evenly spaced rows are compared with the table, because every 2,000
+/// keys cost the server one scan.
+const COMPARED_ROWS_MAX: u64 = 200_000;
 
-/// The last row with a key.
+/// The hashes of one row. Those of its [`RecordColumns`] and its customer are 0 without a value.
 struct SeenRow {
-    file: usize,
-    hash: u64,
-    time: Option<i64>,
+    key: u64,
+    file: u32,
+    row: u32,
+    customer: u16,
+    time: u16,
+    store: u16,
+    amount: u16,
+}
+
+impl SeenRow {
+    fn difference(&self, other: &Self) -> RecordDifference {
+        let differs = |a: u16, b: u16| (a != 0 && b != 0).then_some(a != b);
+        RecordDifference {
+            customer: differs(self.customer, other.customer),
+            time: differs(self.time, other.time) == Some(true),
+            store: differs(self.store, other.store) == Some(true),
+            amount: differs(self.amount, other.amount) == Some(true),
+        }
+    }
 }
 
 /// How one file uses its keys.
-#[derive(Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct KeyUse {
+    rows: u64,
     /// Rows without a complete key.
     pub(super) keyless: u64,
-    /// Rows that replace a different row of the same file.
-    repeated: u64,
-    /// Rows that are compared with earlier files or with the table.
-    compared: u64,
-    /// Those of them that replace one of an earlier file or of the table.
-    replacing: u64,
-    /// Those of them with another time.
-    retimed: u64,
-    /// A sample of the keys that no earlier file has, as text.
-    sampled: Vec<Vec<String>>,
+    /// Rows that have the key of another row of the same file.
+    pub(super) repeated: u64,
+    /// Those of them that are no mere copy.
+    hidden: u64,
+    /// The rows that replace one of an earlier file.
+    replaced: Replacements,
 }
 
 impl KeyUse {
-    fn replace(&mut self, earlier: Option<i64>, later: Option<i64>) {
-        self.replacing += 1;
-        self.retimed += u64::from(earlier.zip(later).is_some_and(|(a, b)| a != b));
-    }
-
-    /// Why the file would hide rows. A few changed times are corrections or new appointments.
+    /// Why the file would hide rows.
     pub(super) fn conflict(&self) -> Option<Message> {
-        if self.repeated > 0 {
+        if self.hidden > 0 {
             return Some(message!(
                 "key_repeats_in_file",
                 "at least {rows} of its rows would replace a different row of the same file",
-                rows = thousands(self.repeated)
+                rows = thousands(self.hidden)
             ));
         }
-        (2 * self.retimed > self.replacing && 10 * self.retimed > self.compared).then(|| {
-            message!(
-                "key_has_other_time",
-                "at least {rows} of its rows would replace an earlier row with another time",
-                rows = thousands(self.retimed)
-            )
-        })
+        self.replaced.conflict(self.rows)
     }
 }
 
-/// The keys of the files of one command.
-pub(super) struct FileKeyUses {
-    key: Vec<Name>,
-    /// `None` also if it changes with the row, as `updated_at` does.
-    time: Option<Name>,
-    checked_one_in: u64,
-    compared_one_in: u64,
-    /// By the hash of the key.
-    seen: HashMap<u64, SeenRow>,
-    file: usize,
-    current: KeyUse,
+/// One pass over the files of a command, for the keys whose hash is `part` modulo `parts`.
+struct KeyPass {
+    table: TableSchema,
+    part: u64,
+    parts: u64,
+    seen: Vec<SeenRow>,
+    /// The position in `uses` of the file that is being read.
+    file: u32,
+    uses: Vec<KeyUse>,
 }
 
-impl FileKeyUses {
-    /// `rows` is the length of all files.
-    pub(super) fn new(key: &[Name], time: Option<&Name>, rows: u64) -> Self {
-        Self {
-            key: key.to_vec(),
-            time: time.filter(|name| !names_a_version(name)).cloned(),
-            checked_one_in: rows.div_ceil(CHECKED_KEYS).max(1),
-            compared_one_in: 1,
-            seen: HashMap::new(),
-            file: 0,
-            current: KeyUse::default(),
-        }
-    }
-
+impl KeyPass {
     fn add(&mut self, batch: &RecordBatch) {
-        let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
-        let Some(key) = self
-            .key
-            .iter()
-            .map(column)
-            .collect::<Option<Vec<ArrayRef>>>()
-        else {
-            self.current.keyless += batch.num_rows() as u64;
+        let batch = without_deletions(batch.clone(), &self.table);
+        let found = &mut self.uses[self.file as usize];
+        let key = columns_named(&batch, &self.table.key);
+        if key.len() < self.table.key.len() {
+            found.keyless += batch.num_rows() as u64;
             return;
-        };
-        let times = times_of(self.time.as_ref().and_then(column), batch.num_rows());
-        let deleted = batch.column_by_name(DELETED_COLUMN);
-        let deleted = deleted.and_then(|flags| flags.as_boolean_opt());
+        }
+        let compared = RecordColumns::of(&self.table);
+        let member = self.table.identifiers.iter().take(1);
+        let customers = short_hashes(&batch, member.map(|(_, column)| column));
+        let times = short_hashes(&batch, &compared.time);
+        let stores = short_hashes(&batch, &compared.stores);
+        let amounts = short_hashes(&batch, &compared.amounts);
         let hashes = hash_rows(&key).into_iter().zip(hash_rows(batch.columns()));
         for (row, (key_hash, hash)) in hashes.enumerate() {
+            if key_hash % self.parts != self.part {
+                continue;
+            }
             if key.iter().any(|values| values.is_null(row)) {
-                self.current.keyless += 1;
+                found.keyless += 1;
                 continue;
             }
-            let is_deletion = deleted.is_some_and(|flags| flags.is_valid(row) && flags.value(row));
-            if is_deletion || !key_hash.is_multiple_of(self.checked_one_in) {
-                continue;
-            }
-            let seen = SeenRow {
+            found.rows += 1;
+            self.seen.push(SeenRow {
+                key: key_hash,
                 file: self.file,
-                hash,
+                row: (hash >> 32) as u32,
+                customer: customers[row],
                 time: times[row],
-            };
-            match self.seen.insert(key_hash, seen) {
-                Some(earlier) if earlier.file == self.file => {
-                    self.current.repeated += u64::from(earlier.hash != hash);
-                }
-                Some(earlier) => {
-                    self.current.compared += 1;
-                    self.current.replace(earlier.time, times[row]);
-                }
-                None if (key_hash >> 32).is_multiple_of(self.compared_one_in) => {
-                    let texts = key.iter().filter_map(|one| value_text(one.as_ref(), row));
-                    self.current.sampled.push(texts.collect());
-                    self.current.compared += 1;
-                }
-                None => {}
-            }
+                store: stores[row],
+                amount: amounts[row],
+            });
         }
     }
 
-    /// Adds stored `rows`, which have the key columns and then the time.
-    fn compare(&self, rows: &RecordBatch, found: &mut KeyUse) {
-        let Some((time, key)) = rows.columns().split_last() else {
-            return;
-        };
-        let times = times_of(Some(time.clone()), rows.num_rows());
-        for (key_hash, stored) in hash_rows(key).into_iter().zip(times) {
-            // The server also lists other combinations of the values of several columns.
-            if let Some(seen) = self
-                .seen
-                .get(&key_hash)
-                .filter(|seen| seen.file == self.file)
-            {
-                found.replace(stored, seen.time);
+    /// Counts the keys of this part, and starts the next one.
+    fn finish_part(&mut self) {
+        // An order can have two equal lines of one product.
+        let mut others = self.table.key.iter().filter(|name| !names_a_store(name));
+        let has_product = others.any(|name| has_shared_column(std::slice::from_ref(name)));
+        self.seen
+            .sort_unstable_by_key(|one| (one.key, one.file, one.row));
+        for (earlier, later) in self.seen.iter().zip(self.seen.iter().skip(1)) {
+            if earlier.key != later.key {
+                continue;
+            }
+            let found = &mut self.uses[later.file as usize];
+            if earlier.file == later.file {
+                found.repeated += 1;
+                found.hidden += u64::from(has_product || earlier.row != later.row);
+            } else {
+                found.replaced.add(earlier.difference(later));
             }
         }
+        self.seen.clear();
+        self.part += 1;
     }
 }
 
-/// Days or microseconds.
-fn times_of(column: Option<ArrayRef>, rows: usize) -> Vec<Option<i64>> {
-    match column.and_then(|times| cast(&times, &DataType::Int64).ok()) {
-        Some(times) => times.as_primitive::<Int64Type>().iter().collect(),
-        None => vec![None; rows],
+/// Those of the columns `names` that `batch` has.
+fn columns_named<'n>(
+    batch: &RecordBatch,
+    names: impl IntoIterator<Item = &'n Name>,
+) -> Vec<ArrayRef> {
+    let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
+    names.into_iter().filter_map(column).collect()
+}
+
+/// For each row, a hash of the columns `names`, or 0 if none of them has a value.
+fn short_hashes<'n>(batch: &RecordBatch, names: impl IntoIterator<Item = &'n Name>) -> Vec<u16> {
+    let columns = columns_named(batch, names);
+    if columns.is_empty() {
+        return vec![0; batch.num_rows()];
+    }
+    let hashes = hash_rows(&columns).into_iter().enumerate();
+    Vec::from_iter(hashes.map(|(row, hash)| {
+        let has_value = columns.iter().any(|values| values.is_valid(row));
+        ((hash >> 48) as u16).max(1) * u16::from(has_value)
+    }))
+}
+
+/// The rows of a file that the server compares, with only the columns that it needs.
+struct ComparedRows {
+    table: TableSchema,
+    step: u64,
+    seen: u64,
+    batches: Vec<RecordBatch>,
+}
+
+impl ComparedRows {
+    fn add(&mut self, batch: &RecordBatch) {
+        let batch = without_deletions(batch.clone(), &self.table);
+        let compared = RecordColumns::of(&self.table);
+        let identifiers = self.table.identifiers.iter().map(|(_, column)| column);
+        let names = compared.all().chain(&self.table.key).chain(identifiers);
+        let position = |name: &Name| batch.schema_ref().index_of(name.as_str()).ok();
+        let mut positions = Vec::from_iter(names.filter_map(position));
+        positions.sort_unstable();
+        positions.dedup();
+        let rows = batch.project(&positions).expect("its own columns");
+        let numbers = self.seen..self.seen + rows.num_rows() as u64;
+        self.seen = numbers.end;
+        let kept = select(&rows, numbers.map(|row| row.is_multiple_of(self.step)));
+        for start in (0..kept.num_rows()).step_by(CHECKED_ROWS_MAX) {
+            let length = CHECKED_ROWS_MAX.min(kept.num_rows() - start);
+            self.batches.push(kept.slice(start, length));
+        }
     }
 }
 
 impl Run<'_> {
-    /// Reads the next file of a command.
+    /// How each of the files of a command uses the key of `table`, which must have one.
     ///
     /// # Errors
     /// An unreadable file; [`Failure::Interrupted`].
-    pub(super) async fn key_use(
+    pub(super) async fn key_uses(
         &self,
-        file: &Scanned,
-        plan: &FilePlan,
-        mut uses: FileKeyUses,
-    ) -> Result<(FileKeyUses, KeyUse), Failure> {
-        uses.file += 1;
-        uses.compared_one_in = (file.scan.rows / uses.checked_one_in)
-            .div_ceil(COMPARED_KEYS)
-            .max(1);
-        let (mut uses, _) = self.read_rows(file, plan, uses, FileKeyUses::add).await?;
-        let found = std::mem::take(&mut uses.current);
-        Ok((uses, found))
+        files: &[(&Scanned, FilePlan)],
+        table: &TableSchema,
+    ) -> Result<Vec<KeyUse>, Failure> {
+        let rows: u64 = files.iter().map(|(file, _)| file.scan.rows).sum();
+        let mut pass = KeyPass {
+            table: table.clone(),
+            part: 0,
+            parts: rows.div_ceil(ROWS_PER_PASS),
+            seen: Vec::new(),
+            file: 0,
+            uses: vec![KeyUse::default(); files.len()],
+        };
+        while pass.part < pass.parts {
+            for (position, (file, plan)) in (0..).zip(files) {
+                pass.file = position;
+                pass = self.read_rows(file, plan, pass, KeyPass::add).await?.0;
+            }
+            pass.finish_part();
+        }
+        Ok(pass.uses)
     }
 
     /// Checks the files before any is sent.
@@ -216,44 +241,47 @@ impl Run<'_> {
     /// # Errors
     /// As for every call; Conflict for a file whose keys would hide other rows.
     pub(super) async fn hold_reused_keys(
-        &self,
+        &mut self,
         planned: &[(&Scanned, FilePlan)],
         table: &TableSchema,
     ) -> Result<(), Failure> {
         let options = self.options;
+        let connection = self.session.connection;
+        // No detected key starts with a product or a store.
+        let first = table.key.get(..1);
         let is_checked = table.next_file == Some(NextFile::Changes)
-            && table.has_table_keys()
+            && table.kind == TableKind::Keyed
+            && (table.has_table_keys() || table.parent.is_some())
             && table.version.is_none()
-            && table.parent.is_none()
             && !table.has_computed_key()
-            && !has_shared_column(&table.key);
+            && first.is_some_and(|first| !has_shared_column(first));
         let is_confirmed = options.appends || options.allow_deletions;
         let is_new = self.done.has_detected_key;
         if !is_checked || is_confirmed || is_new || options.mode != LoadMode::Add {
             return Ok(());
         }
-        if !supports_level(self.session.connection, SAFE_DEFAULTS_LEVEL).await? {
+        let wanted = wanted_checks(connection, &table.name).await?;
+        if !wanted.enabled {
             return Ok(());
         }
-        let history = TableHistory::read(self.session.connection, &table.name).await?;
-        let rows = planned.iter().map(|(file, _)| file.scan.rows).sum();
-        let mut uses = FileKeyUses::new(&table.key, table.time.as_ref(), rows);
-        for (file, plan) in planned {
-            if history.completed(&file.scan).is_some() || history.is_resumed(&file.scan) {
-                continue;
+        let history = TableHistory::read(connection, &table.name).await?;
+        let mut files = planned.to_vec();
+        files.retain(|(file, _)| {
+            history.completed(&file.scan).is_none() && !history.is_resumed(&file.scan)
+        });
+        let uses = self.key_uses(&files, table).await?;
+        for ((file, plan), found) in files.iter().zip(uses) {
+            let mut conflict = found.conflict();
+            if conflict.is_none() && wanted.has_rows && table.parent.is_none() {
+                conflict = self.compare_stored(file, plan, table).await?;
             }
-            let mut found;
-            (uses, found) = self.key_use(file, plan, uses).await?;
-            if uses.time.is_some() {
-                self.compare_stored(table, &uses, &mut found).await?;
-            }
-            if let Some(reason) = found.conflict() {
+            if let Some(reason) = conflict {
                 let message = message!(
                     "key_reused",
                     "`{file}` was not loaded: table `{table}` keeps one row for each `{key}`, and \
                      {reason}. If these are separate rows, first extend the key or choose `--kind \
-                     events` with `tagma table convert`; if they are newer versions, load the file \
-                     with --append",
+                     events` with `tagma table convert`; if they are newer versions, use `tagma \
+                     load --append`",
                     file = file.scan.file.display(),
                     table = &table.name,
                     key = Vec::from_iter(table.key.iter().map(Name::as_str)).join(", "),
@@ -265,45 +293,44 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Why the file would hide stored rows.
     async fn compare_stored(
-        &self,
+        &mut self,
+        file: &Scanned,
+        plan: &FilePlan,
         table: &TableSchema,
-        uses: &FileKeyUses,
-        found: &mut KeyUse,
-    ) -> Result<(), Failure> {
-        let keys_per_request = VALUES_PER_REQUEST / table.key.len().max(1);
-        for keys in std::mem::take(&mut found.sampled).chunks(keys_per_request) {
-            let lists = (0..table.key.len()).map(|position| ParentValues {
-                values: keys
-                    .iter()
-                    .filter_map(|key| key.get(position))
-                    .cloned()
-                    .collect(),
-            });
-            let request = ListRangeKeysRequest {
+    ) -> Result<Option<Message>, Failure> {
+        let rows = ComparedRows {
+            table: table.clone(),
+            step: file.scan.rows.div_ceil(COMPARED_ROWS_MAX).max(1),
+            seen: 0,
+            batches: Vec::new(),
+        };
+        let (rows, _) = self.read_rows(file, plan, rows, ComparedRows::add).await?;
+        let mut found = Replacements::default();
+        let mut compared = 0;
+        for batch in rows.batches {
+            let (rows_ipc, count) = encode(&[batch]);
+            let request = CheckRowsRequest {
                 table: table.name.to_string(),
-                keys: lists.collect(),
-                ..ListRangeKeysRequest::default()
+                rows_ipc: rows_ipc.into(),
+                key: table.key.iter().map(Name::to_string).collect(),
+                ..CheckRowsRequest::default()
             };
-            let page = match self.session.connection.list_range_keys(request).await {
-                Ok(page) => page,
-                // The caller may not see all rows.
-                Err(error)
-                    if matches!(
-                        error.kind,
-                        ErrorKind::PermissionDenied | ErrorKind::NotFound
-                    ) =>
-                {
-                    return Ok(());
-                }
-                Err(error) => return Err(error.into()),
-            };
-            if !page.rows_ipc.is_empty() {
-                let rows = tagma_cells::from_ipc(page.rows_ipc);
-                let rows = rows.map_err(|error| Failure::internal("ListRangeKeys", error))?;
-                uses.compare(&rows, found);
+            let response = self.session.connection.check_rows(request).await?;
+            if !response.uncompared.is_empty() {
+                self.done.warnings.push(format!(
+                    "the keys of `{}` were not compared with the stored rows: {}",
+                    file.scan.file.display(),
+                    response.uncompared
+                ));
+                break;
             }
+            compared += count;
+            found.replacing += response.replacing_rows;
+            found.retimed += response.retimed_rows;
+            found.separate += response.separate_rows;
         }
-        Ok(())
+        Ok(found.conflict(compared))
     }
 }

@@ -298,10 +298,11 @@ fn lost_values(response: &CheckRowsResponse, table: &TableSchema) -> Option<Mess
         message!(
             "file_omits_values",
             "it lacks `{columns}`, and its rows would replace rows of table `{table}` that have \
-             values there. Load complete rows, or accept null values with --exclude {flags}",
+             values there. Load complete rows, or accept null values with `tagma load --table \
+             {table} --exclude {flags}`",
             columns = columns.join("`, `"),
             table = table.name,
-            flags = columns.join(" and --exclude ")
+            flags = columns.join(" --exclude ")
         )
     })
 }

@@ -35,13 +35,13 @@ pub(super) fn without_deletions(rows: RecordBatch, table: &TableSchema) -> Recor
     }
 }
 
-fn select(rows: &RecordBatch, flags: impl Iterator<Item = bool>) -> RecordBatch {
+pub(super) fn select(rows: &RecordBatch, flags: impl Iterator<Item = bool>) -> RecordBatch {
     let flags = BooleanArray::from(Vec::from_iter(flags));
     filter_record_batch(rows, &flags).expect("one flag for each row")
 }
 
 /// One batch as an Arrow IPC stream, and its number of rows. It is thinned until it fits a request.
-fn encode(batches: &[RecordBatch]) -> (Vec<u8>, u64) {
+pub(super) fn encode(batches: &[RecordBatch]) -> (Vec<u8>, u64) {
     let Some(first) = batches.first() else {
         return (Vec::new(), 0);
     };

@@ -11,10 +11,10 @@ use tagma_core::{
 use super::{
     load_files::{Run, Scanned},
     one_file::open_chunks,
-    reused_keys::FileKeyUses,
+    reused_keys::KeyUse,
 };
 use crate::{
-    LoadError, LoadEvent, LoadMode, LoadOptions,
+    LoadEvent, LoadOptions,
     read::{
         chunk::{Chunks, arrow_schema},
         scan::Scan,
@@ -24,13 +24,10 @@ use crate::{
         next_file::row_key_name,
         plan::{self, FilePlan},
         related,
-        row_key::{KeyFinder, RepeatedKeys, has_shared_column, hash_rows},
+        row_key::{KeyFinder, has_shared_column, hash_rows},
         schema,
     },
 };
-
-/// A longer file is read several times to check a detected key, so that this takes 256 MiB at most.
-const CHECKED_ROWS_PER_PASS: u64 = 32_000_000;
 
 /// The valid rows of a file.
 pub(super) struct Batches {
@@ -39,9 +36,24 @@ pub(super) struct Batches {
 }
 
 impl Batches {
-    pub(super) fn next(&mut self) -> Result<Option<RecordBatch>, LoadError> {
-        let read = self.chunks.next()?;
-        Ok(read.map(|read| read.sift(&arrow_schema(&self.plan)).good))
+    /// Passes the first rows to `add`, while it returns true. An error of the file is reported when
+    /// it is loaded.
+    pub(super) async fn sample<T: Send + 'static>(
+        mut self,
+        mut state: T,
+        add: impl Fn(&mut T, &RecordBatch) -> bool + Send + 'static,
+    ) -> Result<T, Failure> {
+        let read = tokio::task::spawn_blocking(move || {
+            let schema = arrow_schema(&self.plan);
+            while let Ok(Some(read)) = self.chunks.next() {
+                if !add(&mut state, &read.sift(&schema).good) {
+                    break;
+                }
+            }
+            state
+        });
+        let read = read.await;
+        read.map_err(|error| Failure::internal("cannot read the file", error))
     }
 }
 
@@ -94,19 +106,15 @@ impl Run<'_> {
         for (position, file) in scanned.iter().enumerate() {
             let left = SCOPE_ROWS_MAX.saturating_sub(owners.rows());
             let until = owners.rows() + left.div_ceil((scanned.len() - position) as u64);
-            let Some(mut batches) = self.batches(file, table) else {
+            let Some(batches) = self.batches(file, table).filter(|_| left > 0) else {
                 continue;
             };
             let table = table.clone();
-            let read = tokio::task::spawn_blocking(move || {
-                while owners.rows() < until
-                    && let Ok(Some(batch)) = batches.next()
-                {
-                    owners.add(&table, &batch);
-                }
-                owners
+            let read = batches.sample(owners, move |owners, batch| {
+                owners.add(&table, batch);
+                owners.rows() < until
             });
-            owners = read.await.map_err(unreadable)?;
+            owners = read.await?;
         }
         Ok(owners)
     }
@@ -157,30 +165,26 @@ impl Run<'_> {
         }
         let mut by_link = options.clone();
         by_link.key.clone_from(&link);
-        let table = schema::infer(&by_link, scans)?;
+        let mut table = schema::infer(&by_link, scans)?;
         let longest = scanned.iter().max_by_key(|file| file.scan.rows);
-        let Some(mut batches) = longest.and_then(|file| self.batches(file, &table)) else {
+        let Some(batches) = longest.and_then(|file| self.batches(file, &table)) else {
             return Ok(Vec::new());
         };
-        let mut finder = KeyFinder::for_table(&batches.plan, &table);
-        let read = tokio::task::spawn_blocking(move || {
-            let mut parents = Vec::new();
-            while finder.wants_rows()
-                && let Ok(Some(batch)) = batches.next()
-            {
-                let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
-                parents.extend(hash_rows(&Vec::from_iter(link.iter().filter_map(column))));
-                finder.add(&batch);
-            }
-            finder.finish_child(&link, parents)
+        let state = (KeyFinder::for_table(&batches.plan, &table), Vec::new());
+        let names = link.clone();
+        let read = batches.sample(state, move |(finder, parents), batch| {
+            let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
+            parents.extend(hash_rows(&Vec::from_iter(names.iter().filter_map(column))));
+            finder.add(batch);
+            finder.wants_rows()
         });
-        let key = read.await.map_err(unreadable)?;
+        let (finder, parents) = read.await?;
+        let key = finder.finish_child(&link, parents);
         if key.is_empty() {
             return Ok(key);
         }
         let columns = Vec::from_iter(key.iter().map(Name::as_str)).join("` with `");
-        for file in scanned {
-            let repeated = self.repeated_keys(file, &table, &key).await?;
+        for (file, KeyUse { repeated, .. }) in self.try_key(scanned, &mut table, &key).await? {
             if repeated > 0 {
                 return Err(Failure::invalid(format!(
                     "`{}`: `{columns}` cannot be the key, because {} of its rows would replace an \
@@ -197,72 +201,21 @@ impl Run<'_> {
         Ok(key)
     }
 
-    /// Warns if a file repeats a key such as an order and a product. The text is that of the
-    /// import's warning about a sample, so that equal counts are printed once.
-    ///
-    /// # Errors
-    /// [`Failure::Interrupted`].
-    pub(super) async fn check_repeated_keys(
-        &mut self,
-        file: &Scanned,
-        table: &TableSchema,
-    ) -> Result<(), Failure> {
-        // Rows with versions are meant to be replaced.
-        let can_hide_rows = table.has_table_keys()
-            && table.version.is_none()
-            && table.key.len() > 1
-            && has_shared_column(&table.key);
-        if !can_hide_rows || self.options.mode == LoadMode::Delete {
-            return Ok(());
-        }
-        let repeats = self.repeated_keys(file, table, &table.key).await?;
-        if repeats == 0 {
-            return Ok(());
-        }
-        let key = Vec::from_iter(table.key.iter().map(Name::as_str)).join(", ");
-        let path = &file.scan.file;
-        let name = path.file_name().unwrap_or(path.as_os_str());
-        self.done.repeated_rows += repeats;
-        self.done.warnings.push(format!(
-            "`{}` keeps one row for each key ({key}), and `{}` repeats a key in at least {repeats} \
-             of its rows: if these are separate rows, extend the key with `tagma table convert`",
-            table.name,
-            name.to_string_lossy()
-        ));
-        Ok(())
-    }
-
-    /// The number of rows in the whole file that have the `key` of an earlier row.
-    async fn repeated_keys(
+    /// Gives a new table a detected `key`, and returns how each file that fits the table uses it.
+    async fn try_key<'s>(
         &self,
-        file: &Scanned,
-        table: &TableSchema,
+        scanned: &'s [Scanned],
+        table: &mut TableSchema,
         key: &[Name],
-    ) -> Result<u64, Failure> {
-        let parts = file.scan.rows.div_ceil(CHECKED_ROWS_PER_PASS);
-        let mut count = 0;
-        for part in 0..parts {
-            let Some(mut batches) = self.batches(file, table) else {
-                break;
-            };
-            let key = key.to_vec();
-            let stop = self.session.stop.clone();
-            let read = tokio::task::spawn_blocking(move || {
-                let mut repeated = RepeatedKeys::new(part, parts);
-                while !stop.is_cancelled()
-                    && let Ok(Some(batch)) = batches.next()
-                {
-                    repeated.add(&key, &batch);
-                }
-                repeated.finish()
-            });
-            count += read.await.map_err(unreadable)?;
-            if self.session.stop.is_cancelled() {
-                let message = "interrupted before anything was sent".to_owned();
-                return Err(Failure::Interrupted(message));
-            }
+    ) -> Result<Vec<(&'s Scanned, KeyUse)>, Failure> {
+        let mut files = Vec::new();
+        for file in scanned {
+            let plan = plan::plan(&file.scan, self.options, table, Zone::UTC);
+            files.extend(plan.ok().map(|plan| (file, plan)));
         }
-        Ok(count)
+        table.key = key.to_vec();
+        let uses = self.key_uses(&files, table).await?;
+        Ok(files.into_iter().map(|(file, _)| file).zip(uses).collect())
     }
 
     /// Makes a table of dated rows `keyed`, if its kind is left open and a key identifies the rows
@@ -296,20 +249,11 @@ impl Run<'_> {
         if key.is_empty() || has_shared_column(&key) {
             return Ok(());
         }
-        let rows = scanned.iter().map(|file| file.scan.rows).sum();
-        let mut uses = FileKeyUses::new(&key, table.time.as_ref(), rows);
-        for file in scanned {
-            let Ok(plan) = plan::plan(&file.scan, self.options, &table, Zone::UTC) else {
-                continue;
-            };
-            let found;
-            (uses, found) = self.key_use(file, &plan, uses).await?;
+        for (_, found) in self.try_key(scanned, &mut table, &key).await? {
             if found.keyless > 0 || found.conflict().is_some() {
                 return Ok(());
             }
         }
-        drop(uses);
-        table.key.clone_from(&key);
         if scanned.len() > 1
             && self.key_owners(scanned, &table).await?.scope(&table).0 == KeyScope::Person
         {
@@ -334,22 +278,14 @@ impl Run<'_> {
         table: &TableSchema,
     ) -> Result<Vec<Name>, Failure> {
         let longest = scanned.iter().max_by_key(|file| file.scan.rows);
-        let Some(mut batches) = longest.and_then(|file| self.batches(file, table)) else {
+        let Some(batches) = longest.and_then(|file| self.batches(file, table)) else {
             return Ok(Vec::new());
         };
-        let mut finder = KeyFinder::for_table(&batches.plan, table);
-        let read = tokio::task::spawn_blocking(move || {
-            while finder.wants_rows()
-                && let Ok(Some(batch)) = batches.next()
-            {
-                finder.add(&batch);
-            }
-            finder.finish()
+        let finder = KeyFinder::for_table(&batches.plan, table);
+        let read = batches.sample(finder, |finder, batch| {
+            finder.add(batch);
+            finder.wants_rows()
         });
-        read.await.map_err(unreadable)
+        Ok(read.await?.finish())
     }
-}
-
-pub(super) fn unreadable(error: tokio::task::JoinError) -> Failure {
-    Failure::internal("cannot read the file", error)
 }

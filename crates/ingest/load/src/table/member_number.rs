@@ -1,6 +1,6 @@
 //! The ranking of a load's identifier types, and whether its rows allow a unique member number.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use arrow::array::{Array, RecordBatch};
 use tagma_core::schema::{
@@ -35,9 +35,14 @@ pub(crate) fn outline(
             given.map(|rule| rule.normalizer)
         }
     };
+    let role = if options.devices.contains(name) {
+        IdentifierRole::Device
+    } else {
+        IdentifierRole::of(name, normalizer)
+    };
     IdentifierOutline {
         name: name.clone(),
-        role: IdentifierRole::of(name, normalizer),
+        role,
         priority: stored.and_then(|stored| u16::try_from(stored.priority).ok()),
     }
 }
@@ -58,10 +63,14 @@ pub(crate) fn ranking(options: &LoadOptions, known: &[IdentifierType]) -> Identi
 pub(crate) struct SharedContacts {
     /// By the hash of a contact: that of its first number, and whether it has had another.
     contacts: HashMap<u64, (u64, bool)>,
+    /// The hashes of the numbers that have a contact.
+    numbers: HashSet<u64>,
+    pub(crate) rows: usize,
 }
 
 impl SharedContacts {
     pub(crate) fn add_all(&mut self, batch: &RecordBatch, member: &Name, contacts: &[Name]) {
+        self.rows += batch.num_rows();
         for contact in contacts {
             self.add(batch, member, contact);
         }
@@ -78,13 +87,24 @@ impl SharedContacts {
             if members.is_valid(row) && contacts.is_valid(row) {
                 let (first, is_shared) = self.contacts.entry(hash).or_insert((number, false));
                 *is_shared |= *first != number;
+                self.numbers.insert(number);
             }
         }
     }
 
+    /// The number of contacts with several numbers.
+    pub(crate) fn count(&self) -> usize {
+        self.contacts.values().filter(|(_, shared)| *shared).count()
+    }
+
+    /// Whether the average number has at least two more contacts than there are `columns` of them.
+    pub(crate) fn has_many_per_number(&self, columns: usize) -> bool {
+        !self.numbers.is_empty() && self.contacts.len() >= (columns + 2) * self.numbers.len()
+    }
+
     /// Whether so many are shared that the source issues a number per order or per visit.
     pub(crate) fn are_common(&self) -> bool {
-        let shared = self.contacts.values().filter(|(_, shared)| *shared).count();
+        let shared = self.count();
         shared >= SHARED_MIN && shared * 100 >= self.contacts.len() * SHARED_PERCENT_MIN
     }
 }

@@ -18,6 +18,7 @@ pub(super) mod next_file;
 pub(super) mod normalization;
 pub(super) mod plan;
 pub(super) mod related;
+pub(super) mod replacements;
 pub(super) mod row_key;
 pub(super) mod schema;
 pub(super) mod sensitivity;

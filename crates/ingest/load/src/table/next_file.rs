@@ -98,15 +98,18 @@ fn is_state(column: &ColumnShape) -> bool {
         && !CODE_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
-fn is_store(column: &ColumnShape) -> bool {
-    let name = column.name.as_str();
+/// Whether a column is named like a store.
+pub(crate) fn names_a_store(name: &Name) -> bool {
+    let name = name.as_str();
     let is_store_word = |word: &str| {
         let mut rests = STORE_WORDS.iter().filter_map(|one| word.strip_prefix(one));
         rests.any(|rest| matches!(rest, "" | "name") || CODE_ENDINGS.contains(&rest))
     };
-    let is_named = CHINESE_STORE_WORDS.iter().any(|word| name.contains(word))
-        || name.split('_').any(is_store_word);
-    is_named
+    CHINESE_STORE_WORDS.iter().any(|word| name.contains(word)) || name.split('_').any(is_store_word)
+}
+
+fn is_store(column: &ColumnShape) -> bool {
+    names_a_store(&column.name)
         && column.column_type == ColumnType::Text
         && column.nulls == 0
         && column.distinct <= STORES_MAX

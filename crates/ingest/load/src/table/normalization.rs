@@ -65,6 +65,9 @@ pub(crate) fn keys(options: &LoadOptions, identifier: &Name) -> String {
     if options.unique.as_ref() == Some(identifier) {
         keys.push_str("unique: true\n");
     }
+    if options.devices.contains(identifier) {
+        keys.push_str("sharing_limit: 1\n");
+    }
     let is_plain = find(options, identifier).is_none_or(|one| one.normalizer == Normalizer::Trim);
     if is_plain {
         keys += &format!("blocked: {}\n", serde_json::json!(GUEST_NAMES));

@@ -9,9 +9,7 @@ use arrow::{
     array::{Array, ArrayRef, AsArray, RecordBatch},
     row::{RowConverter, SortField},
 };
-use tagma_core::schema::{
-    ColumnType, DELETED_COLUMN, Name, TableSchema, proposal::KeyRole as Role,
-};
+use tagma_core::schema::{ColumnType, Name, TableSchema, proposal::KeyRole as Role};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{key_scope::SCOPE_ROWS_MAX, plan::FilePlan};
@@ -253,50 +251,6 @@ impl ReplacedRows {
                 self.count += u64::from(earlier.is_some_and(|earlier| earlier != row));
             }
         }
-    }
-}
-
-/// Counts the rows of a file that have the key of an earlier row, with 8 bytes for each row. To
-/// limit that memory, one instance takes only the keys whose hash is `part` modulo `parts`.
-pub(crate) struct RepeatedKeys {
-    part: u64,
-    parts: u64,
-    hashes: Vec<u64>,
-}
-
-impl RepeatedKeys {
-    pub(crate) fn new(part: u64, parts: u64) -> Self {
-        Self {
-            part,
-            parts,
-            hashes: Vec::new(),
-        }
-    }
-
-    /// Ignores deletions, and the rows without a complete key, which a load rejects. `key` must not
-    /// be empty.
-    pub(crate) fn add(&mut self, key: &[Name], batch: &RecordBatch) {
-        let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
-        let columns: Option<Vec<ArrayRef>> = key.iter().map(column).collect();
-        let Some(columns) = columns else {
-            return;
-        };
-        let deleted = batch.column_by_name(DELETED_COLUMN);
-        let deleted = deleted.and_then(|column| column.as_boolean_opt());
-        for (row, hash) in hash_rows(&columns).into_iter().enumerate() {
-            let is_deletion = deleted.is_some_and(|one| one.is_valid(row) && one.value(row));
-            let has_key = columns.iter().all(|one| one.is_valid(row));
-            if hash % self.parts == self.part && has_key && !is_deletion {
-                self.hashes.push(hash);
-            }
-        }
-    }
-
-    pub(crate) fn finish(mut self) -> u64 {
-        let rows = self.hashes.len();
-        self.hashes.sort_unstable();
-        self.hashes.dedup();
-        (rows - self.hashes.len()) as u64
     }
 }
 

@@ -118,29 +118,3 @@ fn only_a_different_row_with_the_same_key_counts_as_replaced() {
     };
     assert_eq!((replaced("table"), replaced("person")), (2, 1));
 }
-
-#[test]
-fn repeated_keys_are_counted_once_in_any_number_of_parts() {
-    let batch = |orders: Vec<&str>, skus: Vec<Option<&str>>| {
-        let orders: ArrayRef = Arc::new(StringArray::from(orders));
-        let skus: ArrayRef = Arc::new(StringArray::from(skus));
-        RecordBatch::try_from_iter([("order_id", orders), ("sku", skus)]).expect("equal lengths")
-    };
-    let batches = [
-        batch(vec!["1", "1", "2"], vec![Some("tea"), Some("cup"), None]),
-        batch(vec!["1", "2", "2"], vec![Some("tea"), Some("tea"), None]),
-        batch(vec!["1", "2"], vec![Some("tea"), Some("tea")]),
-    ];
-    let key = ["order_id", "sku"].map(|name| Name::new(name).expect("a name"));
-    for parts in 1..=3 {
-        let mut count = 0;
-        for part in 0..parts {
-            let mut repeated = RepeatedKeys::new(part, parts);
-            for batch in &batches {
-                repeated.add(&key, batch);
-            }
-            count += repeated.finish();
-        }
-        assert_eq!(count, 3, "{parts} parts");
-    }
-}

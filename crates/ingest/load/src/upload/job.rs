@@ -10,8 +10,8 @@ use tagma_core::{Diagnostic, ErrorKind, ErrorReason, schema::NextFile};
 use tagma_proto::pb::{
     common::v1::ErrorDetail,
     ingest::v1::{
-        DuplicateRows, LoadFigure, LoadUploadRequest, RangeChange, ReplaceTableResponse,
-        UndoLoadRequest, Upload, UploadFailure, UploadProgress, UploadReport, UploadStep,
+        DuplicateRows, LoadUploadRequest, RangeChange, ReplaceTableResponse, UndoLoadRequest,
+        Upload, UploadFailure, UploadProgress, UploadReport, UploadStep,
     },
 };
 use tokio::sync::watch;
@@ -193,14 +193,7 @@ impl LoadJob {
     }
 
     async fn loaded(&self, mut outcome: LoadOutcome, notes: Vec<String>) -> JobOutcome {
-        let mut effect = measure_effect(&self.connection, &self.target.table, &outcome).await;
-        if outcome.repeated_rows > 0 {
-            effect.push(LoadFigure {
-                name: "repeated".to_owned(),
-                after: Some(outcome.repeated_rows.to_string()),
-                ..LoadFigure::default()
-            });
-        }
+        let effect = measure_effect(&self.connection, &self.target.table, &outcome).await;
         let report = outcome.loads.pop().unwrap_or_default();
         let guests = (report.guests > 0)
             .then(|| format!("rows stored as guests: {}", thousands(report.guests)));

@@ -22,6 +22,9 @@ use super::{
     words::{self, data_columns, is_code, is_number, is_text, is_time, position_in},
 };
 
+/// In fewer rows, every order can have the same status by chance.
+const SINGLE_STATUS_ROWS_MIN: u64 = 20;
+
 /// A source, with the evidence for its properties and links.
 pub(super) struct DerivedSource {
     pub(super) source: EventSource,
@@ -384,6 +387,7 @@ impl<'a> SourceDraft<'a, '_> {
         let mut names = words::STATUS.columns(table, is_code);
         names.extend(words::POSSIBLE_STATUS.columns(table, is_text));
         let mut found: Vec<(&Name, Statuses)> = Vec::new();
+        let mut single = None;
         for name in names {
             let values = self.host.values(&table.name, name).await?;
             let classes = texts(&values).filter_map(|value| {
@@ -399,8 +403,18 @@ impl<'a> SourceDraft<'a, '_> {
             let rows = &self.sample.rows;
             let is_filled = rows.is_empty() || self.sample.filled(name, rows) > 0;
             if is_status && is_filled && values.len() <= VALUES_MAX {
+                if let [(Some(only), SINGLE_STATUS_ROWS_MIN..)] = values.as_slice() {
+                    single = Some(only.clone()).filter(|_| status.classes.is_empty());
+                }
                 found.push((name, status));
             }
+        }
+        // If every order has one status, there are sales only if it counts.
+        if let [(_, status)] = found.as_mut_slice()
+            && single.is_some()
+            && !self.is_refund_table
+        {
+            status.classes.insert(single, StatusClass::Counted);
         }
         // Another column may cancel rows that the first one counts.
         let is_doubtful = found.split_first().is_some_and(|((first, status), rest)| {

@@ -1,16 +1,10 @@
-//! Checks the keys that are guessed from files, and warns of rows that an existing key would hide.
+//! Checks the keys that are guessed from files.
 //!
 //! A sample shows only that a key has not repeated yet. An order can get a second line, payment or
 //! refund, or the same product twice, and a load keeps one row per key. So the names of its columns
 //! must support a guessed key. Without one, a load computes a key that keeps every row.
 
-use std::collections::BTreeSet;
-
-use tagma_core::{Message, schema::TableSchema};
-
 use super::{
-    TableSample,
-    documents::column_named,
     orders,
     roles::{Decision, SourceRole},
     source::Source,
@@ -153,33 +147,4 @@ impl KeyCheck<'_, '_> {
         let is_number = field.phrase.has(LINE_NUMBER) && !field.counts_rows();
         self.is_line_id(column) || (is_number && !self.is_link(column))
     }
-}
-
-/// The warning for a file whose sampled rows repeat the key of its existing table.
-pub(super) fn repeated_key_warning(table: &TableSchema, sample: &TableSample) -> Option<Message> {
-    // Rows with versions are meant to be replaced.
-    if !table.has_table_keys() || table.version.is_some() {
-        return None;
-    }
-    let mut columns = Vec::new();
-    for name in &table.key {
-        columns.push(&column_named(sample, name)?.values);
-    }
-    let mut seen = BTreeSet::new();
-    let mut repeats = 0_usize;
-    for row in 0..columns.first()?.len() {
-        let key = Vec::from_iter(columns.iter().map(|values| values[row].as_str()));
-        if !key.contains(&"") && !seen.insert(key) {
-            repeats += 1;
-        }
-    }
-    if repeats == 0 {
-        return None;
-    }
-    let key = Vec::from_iter(table.key.iter().map(ToString::to_string)).join(", ");
-    Some(Message::from(format!(
-        "`{}` keeps one row for each key ({key}), and `{}` repeats a key in at least {repeats} of \
-         its rows: if these are separate rows, extend the key with `tagma table convert`",
-        table.name, sample.source
-    )))
 }

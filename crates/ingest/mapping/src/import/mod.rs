@@ -23,7 +23,7 @@ pub use self::model::{
     ColumnLink, ImportModel, PlannedIdentifier, PlannedTable, SkippedSource, TableLink,
 };
 pub use self::propose::{ImportRequest, propose};
-pub use self::purchase::{PurchaseHints, concept_hints, purchase_hints};
+pub use self::purchase::{PurchaseHints, concept_hints, purchase_hints, unclassified_statuses};
 pub use self::sample::{ColumnSample, TableSample};
 pub use self::source::is_secret;
 

@@ -9,7 +9,7 @@ use tagma_core::{
 
 use super::{
     ColumnLink, ImportModel, PlannedTable, SkippedSource, TableLink, TableSample,
-    keys::{correct_guessed_keys, repeated_key_warning},
+    keys::correct_guessed_keys,
     links::link_sources,
     orders::{self, LoadedTable, PURCHASE_TOPIC},
     people,
@@ -72,9 +72,6 @@ pub fn propose(request: &ImportRequest<'_>) -> ServiceResult<ImportModel> {
         let mut table = new_table(&sources, &decisions, position);
         if let Some(existing) = source.existing {
             keep_definition(&mut table, existing, request.tables);
-            let samples = source.samples.iter().map(|one| &request.samples[*one]);
-            let warnings = samples.filter_map(|sample| repeated_key_warning(existing, sample));
-            model.warnings.extend(warnings);
         }
         loaded.push(LoadedTable { source, table });
     }

@@ -9,7 +9,7 @@ use std::{
 use async_trait::async_trait;
 use tagma_core::{
     Value,
-    business_event::{Definitions, EventSource, StatusClass},
+    business_event::{BusinessEvent, Definitions, EventSource, StatusClass},
     document::{Document, ToDocument, parse_documents},
     error::ServiceResult as Result,
     schema::{Name, TableSchema},
@@ -22,7 +22,8 @@ use super::{
 };
 use crate::events::{
     ConceptProposal, ConceptRequest, Host, Proposal, ProposalRequest, Proposals, Question,
-    StatusChoice, VALUES_MAX, ValueCounts, classify, propose_concepts, suggested_class, words,
+    StatusChoice, StatusTotal, VALUES_MAX, ValueCounts, classify, propose_concepts, status_column,
+    suggested_class, words,
 };
 
 /// The inputs for proposing the purchase after the loads.
@@ -34,6 +35,8 @@ pub struct PurchaseHints {
     pub statuses: Vec<StatusChoice>,
     /// The unconfirmed purchase as the samples suggest it. Empty: there is none.
     pub yaml: String,
+    /// See [`unclassified_statuses`].
+    pub unclassified: Vec<StatusTotal>,
 }
 
 /// The hints for `model.purchase_tables`. They are empty if the samples give no purchase: the
@@ -67,6 +70,7 @@ pub async fn purchase_hints(model: &ImportModel, samples: &[TableSample]) -> Res
     }
     classify(&mut proposal.event, &statuses)?;
     Ok(PurchaseHints {
+        unclassified: unclassified_statuses(model, samples, &proposal.event),
         answers: request.answers,
         statuses,
         yaml: proposal.event.to_document().to_yaml(),
@@ -89,6 +93,33 @@ pub async fn concept_hints(model: &ImportModel, samples: &[TableSample]) -> Vec<
     let found = found.unwrap_or_default();
     let purchase = found.purchase.map(ConceptProposal::from);
     purchase.into_iter().chain(found.concepts).collect()
+}
+
+/// The sampled statuses that `event` has no class for, with their numbers of orders as `rows`. A
+/// source is omitted if only its loaded rows can show which statuses need one.
+pub fn unclassified_statuses(
+    model: &ImportModel,
+    samples: &[TableSample],
+    event: &BusinessEvent,
+) -> Vec<StatusTotal> {
+    let host = SampleHost { model, samples };
+    let mut found = Vec::new();
+    for part in event.parts() {
+        let Some(status) = &part.status else {
+            continue;
+        };
+        let mut counts = host.orders_by_status(part).unwrap_or_default();
+        counts.retain(|value, _| !status.classes.contains_key(value));
+        found.extend(counts.into_iter().map(|(value, rows)| StatusTotal {
+            source: part.table.clone(),
+            value,
+            class: None,
+            suggested: None,
+            rows,
+            amount: None,
+        }));
+    }
+    found
 }
 
 /// The codes and labels in a comment such as `0->待付款；1->待发货` or `0: unpaid, 1: paid`.
@@ -232,6 +263,36 @@ impl SampleHost<'_> {
             }
             _ => None,
         }
+    }
+
+    /// `None` if the samples lack a status, or not all of their rows belong to `part`.
+    fn orders_by_status(&self, part: &EventSource) -> Option<BTreeMap<Option<String>, u64>> {
+        let name = status_column(part).filter(|_| part.filter.is_none())?;
+        let mut orders = BTreeMap::new();
+        for &position in &self.table(&part.table)?.samples {
+            let sample = &self.samples[position];
+            let statuses = column_named(sample, name)?;
+            let sampled = BTreeSet::from_iter(statuses.values.iter().filter(|one| !one.is_empty()));
+            if !sample.is_complete && statuses.distinct_count > sampled.len() as u64 {
+                return None;
+            }
+            let numbers = part.occurrence.iter();
+            let numbers = Vec::from_iter(numbers.filter_map(|one| column_named(sample, one)));
+            for (row, status) in statuses.values.iter().enumerate() {
+                let number = Vec::from_iter(numbers.iter().map(|one| &one.values[row]));
+                let alone = number.is_empty().then_some((position, row));
+                let known = orders.entry((number, alone)).or_insert(None);
+                // A flat export may have the status only on the first row of each order.
+                if !status.is_empty() {
+                    *known = Some(status.clone());
+                }
+            }
+        }
+        let mut counts = BTreeMap::new();
+        for status in orders.into_values() {
+            *counts.entry(status).or_insert(0) += 1;
+        }
+        Some(counts)
     }
 
     fn status_choices(

@@ -83,6 +83,8 @@ pub struct IdentifierRanking {
     pub priorities: Vec<(Name, u16)>,
     /// The likeliest member number.
     pub member_number: Option<Name>,
+    /// Whether its name says so. Otherwise it was only listed first.
+    pub is_named: bool,
     /// Whether that is new and stronger than the identifiers that people share. Otherwise `unique`
     /// would drop the member number from a row, and keep the shared identifier.
     pub can_be_unique: bool,
@@ -127,6 +129,7 @@ pub fn rank_identifiers(
     IdentifierRanking {
         priorities,
         member_number: member.map(|one| one.name.clone()),
+        is_named: member.is_some_and(is_named),
         can_be_unique: member.is_some_and(|one| one.priority.is_none())
             && strongest.all(|one| is_number(one) && !of_table.contains(one)),
     }

@@ -114,21 +114,14 @@ fn undated_lines_do_not_become_one_row_per_customer() {
 }
 
 #[test]
-fn a_file_that_repeats_the_key_of_its_table_causes_a_warning() {
+fn a_file_that_repeats_the_key_of_its_table_keeps_that_key() {
     let document = json!({"table": "sales", "kind": "keyed", "key": ["order_id", "sku"],
         "key_scope": "table", "identifiers": {"member": "customer_id"},
         "columns": {"order_id": "int", "sku": "text"}});
     let Document::Table(table) = parse_json_document(document, &[]).unwrap() else {
         panic!("not a table");
     };
-    let proposal = |rows: &str| {
-        let file = sample("sales.csv", &format!("order_id,sku,customer_id; {rows}"));
-        propose_with(&[file], &[], std::slice::from_ref(&table)).unwrap()
-    };
-    assert!(proposal("3,B,7; 4,B,7").warnings.is_empty());
-    let found = proposal("3,A,7; 4,B,7; 4,B,7");
+    let file = sample("sales.csv", "order_id,sku,customer_id; 3,A,7; 4,B,7; 4,B,7");
+    let found = propose_with(&[file], &[], &[table]).unwrap();
     assert_eq!(joined(&found.tables[0].key), "order_id,sku");
-    assert_eq!(found.warnings.len(), 1);
-    let warning = &found.warnings[0].text;
-    assert!(warning.contains("at least 1 of its rows"), "{warning}");
 }
