@@ -57,6 +57,7 @@ export function screens(oneid: string): Record<string, string> {
     tasks: paths.tasks(),
     channels: paths.channels(),
     coupons: paths.coupons(),
+    replies: paths.replies(),
     "sending-rules": paths.sendingRules(),
     "saved-messages": paths.messages(),
     inbox: withFragment(paths.channels(), { inbox: "sandbox" }),

@@ -108,7 +108,7 @@ const destinations: Destination[] = [
     group: "engagement",
     icon: Plug,
     permission: "deliver",
-    covers: /^\/(channels|messages|coupons|sending)/,
+    covers: /^\/(channels|messages|coupons|replies|sending)/,
   },
   { id: "sources", group: "data", icon: Database, permission: "upload", covers: /^\/sources/ },
   {

@@ -36,6 +36,7 @@ export const GUIDES: Record<string, [page: string, chineseSection?: string]> = {
   channels: ["reference/channels"],
   messages: ["guides/saved-messages"],
   coupons: ["guides/coupons"],
+  replies: ["guides/consent"],
   "sending-rules": ["guides/delivery-policy"],
   tasks: ["guides/staff-tasks"],
   sources: ["start/data-engineer"],

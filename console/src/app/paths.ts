@@ -51,6 +51,7 @@ export const paths = {
   messages: () => "/messages",
   coupons: () => "/coupons",
   couponPool: (name: string) => `/coupons/${part(name)}`,
+  replies: () => "/replies",
   sendingRules: () => "/sending-rules",
   tasks: () => "/tasks",
   wecom: () => "/wecom",

@@ -48,6 +48,7 @@ const screens: [paths: string[], permission: Permission | undefined, load: Load]
   [["/channels"], "deliver", () => import("@/features/channels/Screen")],
   [["/messages"], "deliver", () => import("@/features/saved-messages/Screen")],
   [["/coupons", "/coupons/$name"], "deliver", () => import("@/features/coupons/Screen")],
+  [["/replies"], "deliver", () => import("@/features/channels/Replies")],
   [["/sending-rules"], "deliver", () => import("@/features/channels/SendingRules")],
   [["/tasks"], "tasks", () => import("@/features/tasks/Screen")],
   [["/wecom"], "lookup", () => import("@/features/wecom-sidebar/Screen")],

@@ -6,6 +6,7 @@ import {
   Divider,
   FileButton,
   Group,
+  List,
   Stack,
   Text,
   Textarea,
@@ -29,12 +30,13 @@ import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Loaded } from "@/ui/Loaded";
 import { Section } from "@/ui/Section";
 import { SidePanel } from "@/ui/SidePanel";
-import { addressesOf, firstTableRow } from "./addressList";
+import { addressesOf } from "./addressList";
 import type { ChannelDocument } from "./document";
 import { useT } from "./texts";
 
 const STATUSES = ["opted_in", "opted_out"] as const;
 const ADDRESSES_PER_CALL = 20_000;
+const LINES_SHOWN = 20;
 
 type Status = (typeof STATUSES)[number];
 
@@ -157,12 +159,12 @@ interface ConsentList {
 type RecordedList = Awaited<ReturnType<typeof recordList>>;
 
 async function recordList(list: ConsentList) {
-  const total = { list, recorded: 0n, unusable: 0n, skipped: 0n };
+  const total = { list, recorded: 0n, skipped: 0n, notUnderstood: [] as string[] };
   for (let start = 0; start < list.addresses.length; start += ADDRESSES_PER_CALL) {
     const addresses = list.addresses.slice(start, start + ADDRESSES_PER_CALL);
     const response = await write(ChannelService.method.setConsent, { ...list, addresses });
     total.recorded += response.recorded;
-    total.unusable += response.unusable;
+    total.notUnderstood.push(...response.unusablePositions.flatMap((at) => addresses[at] ?? []));
     total.skipped += response.skipped;
   }
   return total;
@@ -219,6 +221,21 @@ function SkippedRefusals({ result, onOverridden }: SkippedProps) {
   );
 }
 
+function NotUnderstood({ lines }: { lines: string[] }) {
+  const t = useT();
+  if (lines.length === 0) return null;
+  return (
+    <Stack gap="xs">
+      <Problem text={t("consent.unusable", { count: lines.length })} />
+      <List size="sm">
+        {[...new Set(lines)].slice(0, LINES_SHOWN).map((line) => (
+          <List.Item key={line}>{line.slice(0, 80)}</List.Item>
+        ))}
+      </List>
+    </Stack>
+  );
+}
+
 export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose(): void }) {
   const t = useT();
   const recordT = useRecordT();
@@ -228,7 +245,6 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
   const [result, setResult] = useState<RecordedList>();
   const resetFile = useRef<() => void>(null);
   const addresses = addressesOf(text);
-  const tableRow = firstTableRow(addresses);
   // One typed address is what a customer has told staff. A file is a list, however short.
   const source = addresses.length > 1 || text === fileText ? "import" : "staff";
   async function read(file: File | null) {
@@ -241,7 +257,10 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
   async function record(status: Status) {
     const total = await recordList({ channel: channel.name, status, source, addresses });
     setResult(total);
-    if (total.unusable === 0n) setText("");
+    // What remains can be corrected and recorded, and is still part of a list.
+    const rest = total.notUnderstood.join("\n");
+    setText(rest);
+    setFileText(source === "import" ? rest : undefined);
   }
   return (
     <SidePanel
@@ -255,7 +274,6 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
         <Textarea
           label={t("consent.addresses")}
           description={t("consent.addressesNote")}
-          error={tableRow && t("consent.tableRow", { line: tableRow.slice(0, 60) })}
           rows={8}
           value={text}
           onChange={({ target }) => setText(target.value)}
@@ -272,7 +290,7 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
             <Button
               key={status}
               variant="default"
-              disabled={addresses.length === 0 || tableRow !== undefined}
+              disabled={addresses.length === 0}
               onClick={() => setAsked(status)}
             >
               {t(`record.${status}`)}
@@ -283,9 +301,7 @@ export function ConsentPanel({ channel, onClose }: { channel: Channel; onClose()
         {result && result.skipped > 0n && (
           <SkippedRefusals result={result} onOverridden={setResult} />
         )}
-        <Problem
-          text={Boolean(result?.unusable) && t("consent.unusable", { count: result?.unusable })}
-        />
+        {result && <NotUnderstood lines={result.notUnderstood} />}
       </Stack>
       {asked && (
         <ConfirmDialog

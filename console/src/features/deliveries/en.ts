@@ -353,6 +353,7 @@ export const en = {
   "field.real_coupons": "Use up real coupon codes",
   "field.sign_name": "Signature",
   "field.callback_token": "Callback token",
+  "field.vendor_handles_replies": "The vendor handles opt-out replies",
   "field.variable_chars": "Characters per variable",
   "field.reply_address": "Field with a reply’s sender",
   "field.reply_text": "Field with a reply’s text",

@@ -335,6 +335,7 @@ export const zh: Translation<typeof en> = {
   "field.real_coupons": "消耗真实券码",
   "field.sign_name": "短信签名",
   "field.callback_token": "回调 Token",
+  "field.vendor_handles_replies": "由服务商处理退订回复",
   "field.variable_chars": "每个变量的字数上限",
   "field.reply_address": "回复中的号码字段",
   "field.reply_text": "回复中的内容字段",

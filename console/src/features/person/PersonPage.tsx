@@ -24,6 +24,9 @@ const ConsentHistory = lazy(() => import("@/features/consent-record/ConsentHisto
 const PersonConsent = lazy(() => import("@/features/channels/Consent"));
 const PersonPrivacy = lazy(() => import("@/features/privacy/PersonPrivacy"));
 const PersonPurposes = lazy(() => import("@/features/purposes/PersonPurposes"));
+const PersonReplies = lazy(async () => ({
+  default: (await import("@/features/channels/Replies")).PersonReplies,
+}));
 const PersonTags = lazy(() => import("@/features/manual-tags/PersonTags"));
 
 const TABS = ["profile", "manual", "timeline", "identity", "consent"] as const;
@@ -88,6 +91,7 @@ export function PersonPage({ oneid }: { oneid: string }) {
             <Suspense fallback={<Loading />}>
               {tab === "manual" && <PersonTags oneid={person.oneid} />}
               {tab === "consent" && <ConsentHistory oneid={person.oneid} />}
+              {tab === "consent" && can("deliver") && <PersonReplies oneid={person.oneid} />}
               {tab === "consent" && can("deliver") && <PersonPurposes oneid={person.oneid} />}
               {tab === "consent" && can("deliver") && <PersonConsent oneid={person.oneid} />}
             </Suspense>

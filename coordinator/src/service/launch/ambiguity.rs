@@ -1,5 +1,5 @@
-//! Rejects a launch whose messages would depend on a guess: the time zone of quiet hours, or what
-//! cancels the row that a journey follows.
+//! Rejects a launch whose messages would depend on a guess: the time zone of quiet hours, what
+//! cancels the row that a journey follows, or who handles the replies to an SMS.
 
 use tagma_core::{
     ErrorKind,
@@ -8,7 +8,10 @@ use tagma_core::{
     message,
     schema::TableKind,
 };
-use tagma_delivery::{campaign::CampaignSpec, spec::ChannelDocument};
+use tagma_delivery::{
+    campaign::{CampaignSpec, Step},
+    spec::ChannelDocument,
+};
 
 use super::Launch;
 use crate::{
@@ -22,11 +25,13 @@ use crate::{
 /// Invalid, with the setting that is missing.
 #[tagma_macros::boxed]
 pub(crate) async fn reject_ambiguous(context: &Context, launch: Launch<'_>) -> Result<()> {
-    let channels = match launch {
-        Launch::Delivery(spec) => vec![spec.channel.as_str()],
+    let (channels, messages) = match launch {
+        Launch::Delivery(spec) => (vec![spec.channel.as_str()], vec![spec.clone()]),
         Launch::Campaign(spec) => {
             check_cancel(context.view().await.visible(), spec)?;
-            spec.channels()
+            let messages = spec.steps.iter().flat_map(Step::messages);
+            let messages = Vec::from_iter(messages.map(|message| spec.delivery(message)));
+            (spec.channels(), messages)
         }
         _ => return Ok(()),
     };
@@ -34,6 +39,9 @@ pub(crate) async fn reject_ambiguous(context: &Context, launch: Launch<'_>) -> R
     // The launch itself reports an unknown channel.
     for channel in channels.iter().flat_map(|name| engine.channel_view(name)) {
         check_quiet_hours(&context.catalog(), &channel.document)?;
+    }
+    for message in &messages {
+        engine.check_replies_arrive(message)?;
     }
     Ok(())
 }

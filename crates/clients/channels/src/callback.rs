@@ -1,6 +1,10 @@
-//! Requests that a service sends to Tagma, and the receipts and opt-outs in them.
+//! Requests that a service sends to Tagma, and the receipts, replies and opt-outs in them.
 
-use crate::{ChannelError, FieldInfo, Secret, Status, signature::constant_time_eq};
+use tagma_core::catalog::SAFE_DEFAULTS_LEVEL;
+
+use crate::{
+    ChannelError, FieldInfo, FieldType, Secret, Status, TextReply, signature::constant_time_eq,
+};
 
 /// The setting that [`Callback::check_token`] compares.
 pub(crate) const URL_TOKEN: FieldInfo = FieldInfo::new(
@@ -8,6 +12,14 @@ pub(crate) const URL_TOKEN: FieldInfo = FieldInfo::new(
     "The `token` parameter of the callback URL",
 )
 .secret();
+
+/// The setting that allows marketing SMS on a channel without callbacks.
+pub(crate) const VENDOR_HANDLES_REPLIES: FieldInfo = FieldInfo::new(
+    "vendor_handles_replies",
+    "The vendor stops messages to those who reply with a refusal, so no callbacks are needed",
+)
+.of_type(FieldType::Bool)
+.since(SAFE_DEFAULTS_LEVEL);
 
 /// An HTTP request to a channel's callback URL. It is not yet verified.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -85,6 +97,8 @@ pub enum CallbackEvent {
         /// The normalized address.
         address: String,
     },
+    /// A person has written back.
+    Reply(TextReply),
     /// A person has followed or unfollowed an account, or added or removed a staff member.
     Reachability {
         /// The normalized address.

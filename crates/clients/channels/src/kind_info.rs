@@ -3,8 +3,11 @@
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
+use tagma_core::document::flag_value;
 
-use crate::{Channel, ChannelError, Medium, Sms, callback::URL_TOKEN, settings::Settings};
+use crate::{
+    Channel, ChannelError, Medium, Sms, callback::VENDOR_HANDLES_REPLIES, settings::Settings,
+};
 
 /// The feature level of the settings for a service's limits, replies and signed callbacks.
 pub(crate) const SERVICE_LIMITS_LEVEL: u32 = 8;
@@ -50,10 +53,12 @@ impl KindInfo {
         matches!(self.name, "dingtalk_robot" | "feishu_robot")
     }
 
-    /// Whether it has callbacks that a channel must turn on with `callback_token`.
-    pub fn has_optional_callbacks(&self) -> bool {
-        let mut names = self.settings.iter().map(|field| field.name);
-        names.any(|name| name == URL_TOKEN.name)
+    /// Whether replies have no effect on a channel with these settings, unless its account has a
+    /// `callback_token`.
+    pub fn needs_callback_token(&self, settings: &Map<String, Value>) -> bool {
+        let name = VENDOR_HANDLES_REPLIES.name;
+        self.settings.iter().any(|field| field.name == name)
+            && settings.get(name).and_then(flag_value) != Some(true)
     }
 
     /// The fields that are keys of `settings`.

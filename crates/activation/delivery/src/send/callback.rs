@@ -46,6 +46,15 @@ impl Report {
                 (Some(target), address, Some(status), notice)
             }
             CallbackEvent::OptOut { address } => (None, Some(address), None, Some(Notice::OptOut)),
+            CallbackEvent::Reply(reply) => {
+                let refuses = reply.meaning == tagma_channels::ReplyMeaning::Refusal;
+                (
+                    None,
+                    Some(reply.address),
+                    None,
+                    refuses.then_some(Notice::OptOut),
+                )
+            }
             CallbackEvent::Reachability { .. } | CallbackEvent::Welcome { .. } => {
                 (None, None, None, None)
             }

@@ -1,6 +1,6 @@
 //! Compares a send with what its channel declares: limits on variables and rate, and callbacks.
 //!
-//! Only what the service is certain to reject is a warning of the launch check. The rest are
+//! Only what the service is certain to reject is a warning of the launch check. Other limits are
 //! suggestions, which a strict policy does not demand. A channel that cannot be opened has neither,
 //! because the launch itself reports that.
 
@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use futures::TryStreamExt;
 use serde_json::Value as Json;
 use tagma_channels::{Medium, Mode, VariableLimit};
-use tagma_core::{Message, message};
+use tagma_core::{Message, catalog::SAFE_DEFAULTS_LEVEL, message};
 
 use super::{Composer, PerMessage, preview::display};
 use crate::{
-    Engine, Result,
+    Engine, Error, Result,
     spec::{ChannelDocument, DeliverySpec},
 };
 
@@ -134,24 +134,36 @@ impl Engine {
         Ok(suggestions)
     }
 
-    /// Proposes callbacks if the replies to a marketing SMS cannot reach Tagma. An e-mail needs
-    /// none to opt out, because it has Tagma's link.
-    pub fn callback_suggestion(&self, spec: &DeliverySpec) -> Option<Message> {
-        let channel = self.open_channel(&spec.channel).ok()?;
+    /// Rejects a marketing SMS whose replies would opt nobody out. An e-mail needs no callbacks,
+    /// because it has Tagma's link.
+    ///
+    /// # Errors
+    /// Invalid, unless a channel of the account has callbacks or the vendor handles replies.
+    pub fn check_replies_arrive(&self, spec: &DeliverySpec) -> Result<()> {
+        let Ok(channel) = self.open_channel(&spec.channel) else {
+            return Ok(());
+        };
         let needs_callbacks = spec.purpose().is_marketing()
             && channel.kind.mode == Mode::Send
-            && channel.kind.has_optional_callbacks()
-            && channel.document.medium() == Medium::Sms;
-        if !needs_callbacks {
-            return None;
+            && channel
+                .kind
+                .needs_callback_token(&channel.document.settings)
+            && channel.document.medium() == Medium::Sms
+            && self.host.feature_level() >= SAFE_DEFAULTS_LEVEL;
+        if !needs_callbacks
+            || self
+                .account_channels(&channel)?
+                .iter()
+                .any(has_callback_token)
+        {
+            return Ok(());
         }
-        let documents = self.account_channels(&channel).ok()?;
-        let suggestion = message!(
-            "launch_no_callbacks",
-            "channel `{channel}` receives no callbacks, so a reply such as STOP opts nobody out: \
-             set its `callback_token`, and turn them on at the service",
+        Err(Error::invalid(message!(
+            "sms_needs_replies",
+            "channel `{channel}` receives no replies, so STOP would opt nobody out: set its \
+             `callback_token` and turn callbacks on at the vendor, or set `vendor_handles_replies` \
+             if the vendor stops messages to those who refuse",
             channel = channel.name()
-        );
-        (!documents.iter().any(has_callback_token)).then_some(suggestion)
+        )))
     }
 }

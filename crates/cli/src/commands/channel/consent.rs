@@ -13,6 +13,7 @@ use tagma_proto::pb::delivery::v1::SetConsentRequest;
 use super::{
     consent_columns::{self, BindArgs, UnbindArgs},
     consent_show::{self, ShowArgs},
+    replies::{self, DecideArgs, RepliesArgs},
 };
 use crate::{
     args::{parse_person, resolve_person},
@@ -31,6 +32,8 @@ pub(crate) enum ConsentVerb {
     Load(Box<LoadArgs>),
     Show(ShowArgs),
     Lift(LiftArgs),
+    Replies(RepliesArgs),
+    Decide(DecideArgs),
     /// List the columns that are bound as marketing consent, or look like it
     Columns,
     Bind(BindArgs),
@@ -48,7 +51,7 @@ pub(crate) enum ConsentVerb {
 pub(crate) struct SetArgs {
     #[command(flatten)]
     consent: ConsentArgs,
-    /// Addresses, such as phone numbers
+    /// Addresses, such as phone numbers, or identifiers, such as member numbers
     #[arg(value_name = "ADDRESS", required_unless_present = "people")]
     addresses: Vec<String>,
     /// Person whose address is meant: TYPE:VALUE or oneid:N; can be repeated
@@ -139,6 +142,8 @@ struct RecordedAnswer<'a> {
     recorded: u64,
     unusable: u64,
     skipped: u64,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    not_understood: Vec<&'a String>,
 }
 
 /// Records or reads consent.
@@ -174,6 +179,8 @@ pub(crate) async fn run(
         ConsentVerb::Unbind(args) => consent_columns::unbind(args, connection, console).await,
         ConsentVerb::Show(args) => consent_show::show(args, connection, console).await,
         ConsentVerb::Lift(args) => lift(args, connection, console).await,
+        ConsentVerb::Replies(args) => replies::list(args, connection, console).await,
+        ConsentVerb::Decide(args) => replies::decide(args, connection, console).await,
     }
 }
 
@@ -264,6 +271,7 @@ async fn record(
         recorded: 0,
         unusable: 0,
         skipped: 0,
+        not_understood: Vec::new(),
     };
     let mut chunks = addresses.chunks(ADDRESSES_PER_CALL);
     // The people go with the first call, which is made even if there are no addresses.
@@ -281,6 +289,12 @@ async fn record(
         answer.recorded += response.recorded;
         answer.unusable += response.unusable;
         answer.skipped += response.skipped;
+        let positions = response.unusable_positions.iter();
+        let lines = positions.filter_map(|position| chunk.get(*position as usize));
+        answer.not_understood.extend(lines);
+    }
+    for line in &answer.not_understood {
+        console.note(&format!("not understood: {line:?}"));
     }
     // A script must not take a lost opt-out for a recorded one.
     if answer.recorded + answer.skipped == 0 && answer.unusable > 0 {

@@ -6,6 +6,7 @@ mod consent_show;
 mod contacts;
 mod inbox;
 mod list;
+mod replies;
 mod verb;
 
 pub(crate) use self::consent::{ConsentVerb, read_column, run as run_consent};

@@ -7,11 +7,11 @@ use tagma_core::message;
 use url::Url;
 
 use crate::{
-    Callback, CallbackEvent, CallbackReply, ChannelError, FieldInfo, ReceiptTarget, Secret,
-    SendOptions, Status,
+    Callback, CallbackEvent, CallbackReply, ChannelError, FieldInfo, ReceiptTarget, ReplyMeaning,
+    Secret, SendOptions, Status, TextReply,
     callback::URL_TOKEN,
     kind_info::SERVICE_LIMITS_LEVEL,
-    kinds::{phone, replies::is_opt_out},
+    kinds::phone,
     settings::{Settings, scalar},
     signature::sha256_hex,
 };
@@ -139,8 +139,8 @@ fn tencent_event(entry: &Value) -> Option<CallbackEvent> {
         Some("SUCCESS") => Status::Delivered,
         Some(_) => Status::Failed("undelivered".to_owned()),
         None => {
-            let opts_out = is_opt_out(&address, entry["text"].as_str()?);
-            return opts_out.then_some(CallbackEvent::OptOut { address });
+            let text = entry["text"].as_str()?;
+            return Some(TextReply::new(address, text, scalar(&entry["time"])).into());
         }
     };
     Some(CallbackEvent::Receipt {
@@ -155,9 +155,13 @@ fn twilio_event(fields: &BTreeMap<String, String>) -> Option<CallbackEvent> {
     let status = match (field("MessageStatus"), field("ErrorCode")) {
         ("" | "received", _) => {
             let address = phone::international(field("From"), "")?;
-            // `OptOutType` covers the keywords that the account has defined.
-            let opts_out = field("OptOutType") == "STOP" || is_opt_out(&address, field("Body"));
-            return opts_out.then_some(CallbackEvent::OptOut { address });
+            let mut reply =
+                TextReply::new(address, field("Body"), fields.get("MessageSid").cloned());
+            // This covers the keywords that the account has defined.
+            if field("OptOutType") == "STOP" {
+                reply.meaning = ReplyMeaning::Refusal;
+            }
+            return Some(reply.into());
         }
         ("delivered" | "read", _) => Status::Delivered,
         ("sent", _) => Status::Accepted,
@@ -208,16 +212,14 @@ impl ReplyFields {
                 "the request lacks the fields that `reply_address` and `reply_text` name"
             )));
         }
-        let mut addresses = Vec::new();
-        for (address, text) in replies {
-            if is_opt_out(&address, &text) {
-                let is_bare = address.bytes().all(|byte| byte.is_ascii_digit());
-                addresses.extend((self.is_international && is_bare).then(|| format!("+{address}")));
-                addresses.push(address);
-            }
-        }
-        let opt_out = |address| CallbackEvent::OptOut { address };
-        Ok(addresses.into_iter().map(opt_out).collect())
+        let events = replies.into_iter().map(|(address, text)| {
+            let is_bare = address.bytes().all(|byte| byte.is_ascii_digit());
+            CallbackEvent::Reply(TextReply {
+                may_lack_plus: self.is_international && is_bare,
+                ..TextReply::new(address, &text, None)
+            })
+        });
+        Ok(events.collect())
     }
 
     /// Finds the address and text of each object that has both. The parser limits the depth.

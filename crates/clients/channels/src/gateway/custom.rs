@@ -17,7 +17,8 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Environment, FieldInfo, FieldType, KindInfo, Medium, Mode,
-    kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook, settings::Settings, sms,
+    callback::VENDOR_HANDLES_REPLIES, kind_info::SERVICE_LIMITS_LEVEL, kinds::webhook,
+    settings::Settings, sms,
 };
 
 const METHODS: &[&str] = &["POST", "PUT", "PATCH", "GET", "DELETE"];
@@ -86,6 +87,7 @@ pub(crate) static SEND: KindInfo = KindInfo {
         sms::SMS,
         sms::SIGN_NAME,
         callbacks::TOKEN,
+        VENDOR_HANDLES_REPLIES,
         FieldInfo::new(
             "reply_address",
             "The callback's field with the sender of a reply"

@@ -16,7 +16,8 @@ use super::{
 };
 use crate::{
     AddressType, ChannelError, Escape, FieldInfo, FieldType, KindInfo, Medium, Message, Mode, Rate,
-    Secret, VariableLimit, kinds::webhook, settings::Settings, sms, variables::VARIABLE_CHARS,
+    Secret, VariableLimit, callback::VENDOR_HANDLES_REPLIES, kinds::webhook, settings::Settings,
+    sms, variables::VARIABLE_CHARS,
 };
 
 const TEXT: FieldInfo = FieldInfo::new("text", "The message")
@@ -54,6 +55,7 @@ pub(crate) static TENCENT_SMS: KindInfo = KindInfo {
         FieldInfo::new("region", "Default: ap-guangzhou"),
         VARIABLE_CHARS,
         callbacks::TOKEN,
+        VENDOR_HANDLES_REPLIES,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,
         FieldInfo::TIMEOUT,
@@ -88,6 +90,7 @@ pub(crate) static TWILIO_SMS: KindInfo = KindInfo {
         )
         .of_type(FieldType::Integer),
         callbacks::TOKEN,
+        VENDOR_HANDLES_REPLIES,
         webhook::CONCURRENCY,
         FieldInfo::ENDPOINT,
         FieldInfo::TIMEOUT,

@@ -10,14 +10,14 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use async_trait::async_trait;
 use serde_json::{Value, json};
 
-use super::{clock, phone::mainland_mobile, replies::is_opt_out};
+use super::{clock, phone::mainland_mobile};
 use crate::{
     AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, FieldInfo,
     FieldType, KindInfo, Limits, Medium, Message, Mode, Rate, ReceiptTarget, Secret, Sent, Status,
-    VariableLimit,
-    callback::URL_TOKEN,
+    TextReply, VariableLimit,
+    callback::{URL_TOKEN, VENDOR_HANDLES_REPLIES},
     http::{Http, Reply},
-    settings::Settings,
+    settings::{Settings, scalar},
     signature::{AliyunRequest, sha256_hex},
     variables::VARIABLE_CHARS,
 };
@@ -45,6 +45,7 @@ pub(crate) static KIND: KindInfo = KindInfo {
         FieldInfo::new("sign_name", "The approved signature (签名)").required(),
         VARIABLE_CHARS,
         URL_TOKEN,
+        VENDOR_HANDLES_REPLIES,
         FieldInfo::new(
             "account",
             "A name for the Aliyun account; channels with the same name share opt-outs",
@@ -259,8 +260,8 @@ fn classify(code: &str, reply: &Reply) -> ChannelError {
 fn event(entry: &Value) -> Option<CallbackEvent> {
     let address = mainland_mobile(entry["phone_number"].as_str()?)?;
     let Some(delivered) = entry["success"].as_bool() else {
-        let opts_out = is_opt_out(&address, entry["content"].as_str()?);
-        return opts_out.then_some(CallbackEvent::OptOut { address });
+        let id = scalar(&entry["sequence_id"]).or_else(|| scalar(&entry["send_time"]));
+        return Some(TextReply::new(address, entry["content"].as_str()?, id).into());
     };
     let key = entry["out_id"].as_str().filter(|key| !key.is_empty())?;
     Some(CallbackEvent::Receipt {

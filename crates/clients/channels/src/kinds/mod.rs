@@ -7,6 +7,5 @@ pub(crate) mod files;
 pub(crate) mod jpush;
 pub(crate) mod kafka;
 pub(crate) mod phone;
-pub(crate) mod replies;
 pub(crate) mod sandbox;
 pub(crate) mod webhook;

@@ -10,7 +10,7 @@ use super::clock;
 use crate::{
     AddressType, Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, Escape,
     FieldInfo, FieldType, KindInfo, Limits, Medium, Member, Mode, ReceiptTarget, Sent, SetChange,
-    SetChanged, Status,
+    SetChanged, Status, TextReply,
     http::Http,
     settings::Settings,
     signature::{WebhookKey, constant_time_eq},
@@ -146,9 +146,21 @@ struct Events {
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Event {
-    Delivered { id: String },
-    Failed { id: String, reason: Option<String> },
-    OptOut { address: String },
+    Delivered {
+        id: String,
+    },
+    Failed {
+        id: String,
+        reason: Option<String>,
+    },
+    OptOut {
+        address: String,
+    },
+    Reply {
+        address: String,
+        text: String,
+        id: Option<String>,
+    },
 }
 
 impl Webhook {
@@ -289,7 +301,8 @@ impl Channel for Webhook {
         })?;
         let Events { events } = serde_json::from_slice(&request.body).map_err(|_| {
             ChannelError::Invalid(
-                "the body must hold `events` of the types delivered, failed and opt_out".into(),
+                "the body must hold `events` of the types delivered, failed, opt_out and reply"
+                    .into(),
             )
         })?;
         let receipt = |id, status| {
@@ -307,6 +320,9 @@ impl Channel for Webhook {
             Event::OptOut { address } => self
                 .normalize(&address)
                 .map(|address| CallbackEvent::OptOut { address }),
+            Event::Reply { address, text, id } => self
+                .normalize(&address)
+                .map(|address| TextReply::new(address, &text, id).into()),
         });
         Ok(CallbackReply {
             content_type: "application/json",

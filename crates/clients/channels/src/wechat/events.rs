@@ -5,7 +5,10 @@ use super::{
     envelope::{Envelope, reply},
     xml::XmlFields,
 };
-use crate::{Callback, CallbackEvent, CallbackReply, ChannelError, ReceiptTarget, Status};
+use crate::{
+    Callback, CallbackEvent, CallbackReply, ChannelError, ReceiptTarget, ReplyMeaning, Status,
+    TextReply,
+};
 
 /// Responds to the check of the URL, which is a GET, or decodes an event.
 pub(super) fn receive(
@@ -28,6 +31,14 @@ pub(super) fn receive(
 
 fn decode(event: &XmlFields) -> Option<CallbackEvent> {
     let address = opaque_id(event.text("FromUserName"));
+    if event.text("MsgType") == "text" {
+        let id = event.text("MsgId").to_owned();
+        let reply = TextReply::new(address?, event.text("Content"), Some(id));
+        // Followers type the account's own keywords and chat with its service staff, so a text
+        // that is not recognized is no reaction to marketing.
+        let is_clear = matches!(reply.meaning, ReplyMeaning::Refusal | ReplyMeaning::OptIn);
+        return is_clear.then(|| reply.into());
+    }
     let failed = |reason: &str| Status::Failed(reason.to_owned());
     let status = match event.text("Event") {
         // Only a follower causes `SCAN` or uses the menu, which makes up for a missed `subscribe`.

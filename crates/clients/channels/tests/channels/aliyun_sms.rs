@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::json;
 use tagma_channels::{
     Batch, Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Secret, Status,
-    signature::AliyunRequest,
+    TextReply, signature::AliyunRequest,
 };
 use tagma_fake_channels::{
     Fault, Request, Server,
@@ -258,7 +258,7 @@ fn reports_and_replies_need_the_token() {
     let sms = channel(&server, KEY_SECRET);
     let body = json!([
         {"phone_number": "8613800000000", "success": true, "biz_id": "1^0", "out_id": "k"},
-        {"phone_number": PHONES[1], "content": " TD "},
+        {"phone_number": PHONES[1], "content": " TD ", "sequence_id": 7},
         {"phone_number": PHONES[2], "content": "谢谢"},
     ]);
     let callback = |query: &str| {
@@ -274,9 +274,12 @@ fn reports_and_replies_need_the_token() {
         address: Some(PHONES[0].to_owned()),
         status: Status::Delivered,
     };
-    let opt_out = CallbackEvent::OptOut {
-        address: PHONES[1].to_owned(),
-    };
-    assert_eq!(callback("token=t0ken").unwrap().events, [receipt, opt_out]);
+    let reply = |phone: &str, text, id| TextReply::new(phone.to_owned(), text, id).into();
+    let expected = [
+        receipt,
+        reply(PHONES[1], " TD ", Some("7".to_owned())),
+        reply(PHONES[2], "谢谢", None),
+    ];
+    assert_eq!(callback("token=t0ken").unwrap().events, expected);
     assert!(callback("token=other").is_err() && callback("").is_err());
 }

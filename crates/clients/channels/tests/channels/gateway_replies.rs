@@ -4,7 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use serde_json::{Value, json};
 use tagma_channels::{
-    Callback, CallbackEvent, Channel, ReceiptTarget, SendOptions, Status, validate_settings,
+    Callback, CallbackEvent, Channel, ReceiptTarget, ReplyMeaning, SendOptions, Status,
+    validate_settings,
 };
 use tagma_fake_channels::{
     Server,
@@ -36,9 +37,15 @@ fn post(body: &str) -> Callback {
     }
 }
 
-fn opt_out(address: &str) -> Vec<CallbackEvent> {
-    let address = address.to_owned();
-    vec![CallbackEvent::OptOut { address }]
+/// The senders of the replies that are refusals.
+fn refusing(events: Vec<CallbackEvent>) -> Vec<String> {
+    let senders = events.into_iter().filter_map(|event| match event {
+        CallbackEvent::Reply(reply) if reply.meaning == ReplyMeaning::Refusal => {
+            Some(reply.address)
+        }
+        _ => None,
+    });
+    senders.collect()
 }
 
 #[test]
@@ -61,7 +68,8 @@ fn a_gateways_reply_is_found_in_json_a_form_or_the_query() {
         in_query,
     ] {
         let reply = channel.callback(&request).unwrap();
-        assert_eq!((&*reply.body, reply.events), ("OK", opt_out("13800000000")));
+        assert_eq!(reply.body, "OK");
+        assert_eq!(refusing(reply.events), ["13800000000"]);
     }
     assert_eq!(channel.callback(&post("")).unwrap().events, []);
     let error = channel.callback(&post("phone=1&msg=TD")).unwrap_err();
@@ -77,15 +85,15 @@ fn a_gateways_reply_is_found_in_json_a_form_or_the_query() {
 fn twilios_keywords_opt_out_but_an_answer_of_one_letter_does_not() {
     let server = Server::start(Gateway::default());
     let channel = twilio(&server);
-    let events = |body: &str| channel.callback(&post(body)).unwrap().events;
+    let senders = |body: &str| refusing(channel.callback(&post(body)).unwrap().events);
     for text in ["STOP", "Stop all", "quit.", "Opt-out", "退订"] {
-        assert_eq!(events(&twilio_reply(ANN, text)), opt_out(ANN), "{text}");
+        assert_eq!(senders(&twilio_reply(ANN, text)), [ANN], "{text}");
     }
     for text in ["N", "R", "START", "Is there a bus stop?"] {
-        assert_eq!(events(&twilio_reply(ANN, text)), [], "{text}");
+        assert!(senders(&twilio_reply(ANN, text)).is_empty(), "{text}");
     }
     let custom = format!("{}&OptOutType=STOP", twilio_reply(ANN, "ALTO"));
-    assert_eq!(events(&custom), opt_out(ANN));
+    assert_eq!(senders(&custom), [ANN]);
     assert_eq!(channel.callback(&post("")).unwrap().body, "<Response/>");
 }
 

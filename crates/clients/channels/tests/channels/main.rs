@@ -13,6 +13,7 @@ mod kafka;
 mod links;
 mod message_values;
 mod python;
+mod replies;
 mod support;
 mod templates;
 mod vendors;

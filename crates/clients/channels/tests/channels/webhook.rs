@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use serde_json::{Value, json};
 use tagma_channels::{
-    Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Secret, Status,
+    Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Secret, Status, TextReply,
     signature::WebhookKey,
 };
 use tagma_fake_channels::{
@@ -216,6 +216,7 @@ fn callbacks_need_a_current_signature() {
         {"type": "delivered", "id": "m1"},
         {"type": "failed", "id": "m2", "reason": "a@example.com bounced"},
         {"type": "opt_out", "address": " a "},
+        {"type": "reply", "address": "b", "text": "Not again", "id": "r1"},
     ]});
     let body = events.to_string().into_bytes();
     let headers = webhook::signed_headers("e1", &body);
@@ -237,6 +238,7 @@ fn callbacks_need_a_current_signature() {
         receipt("m1", Status::Delivered),
         receipt("m2", failed("rejected")),
         opt_out,
+        TextReply::new("b".to_owned(), "Not again", Some("r1".to_owned())).into(),
     ];
     assert_eq!(channel.callback(&signed).unwrap().events, expected);
 

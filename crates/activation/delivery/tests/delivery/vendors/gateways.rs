@@ -34,13 +34,21 @@ async fn tencents_receipts_and_replies_reach_all_channels_of_the_application() {
     (0..3).for_each(|number| cluster.people().add_contact(number, &phone(number), "amy"));
     let mut without_token = document("tencent_sms", &server);
     without_token["settings"]["callback_token"] = "".into();
-    cluster.channel("main", without_token).await;
+    cluster.channel("main", without_token.clone()).await;
     let spec = Cluster::spec(json!({}));
-    let suggestion = cluster.engine().callback_suggestion(&spec).unwrap();
-    assert!(suggestion.text.contains("`callback_token`"));
+    let check = |spec| cluster.engine().check_replies_arrive(spec);
+    let error = check(&spec).unwrap_err();
+    assert!(error.to_string().contains("`callback_token`"), "{error}");
+    let service = Cluster::spec(json!({"purpose": "service"}));
+    assert_eq!(check(&service), Ok(()));
+    let mut handled = without_token.clone();
+    handled["settings"]["vendor_handles_replies"] = true.into();
+    cluster.channel("main", handled).await;
+    assert_eq!(check(&spec), Ok(()));
+    cluster.channel("main", without_token).await;
     let receiver = document("tencent_sms", &server);
     cluster.channel("receiver", receiver.clone()).await;
-    assert_eq!(cluster.engine().callback_suggestion(&spec), None);
+    assert_eq!(check(&spec), Ok(()));
 
     cluster.channel("main", receiver).await;
     let (id, _) = send(&cluster, "main", "tencent_sms").await;

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use tagma_channels::{Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Status};
+use tagma_channels::{
+    Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Status, TextReply,
+};
 use tagma_fake_channels::{
     Server,
     wechat::{
@@ -127,6 +129,23 @@ fn decode(name: &str, field: &str, value: &str) -> Vec<CallbackEvent> {
         });
     assert!(mass == template && mass == subscribe && mass.body == "success");
     mass.events
+}
+
+#[test]
+fn only_a_followers_clear_words_are_a_reply() {
+    let events = |text: &str| {
+        let fields = [
+            ("FromUserName", "ann"),
+            ("MsgType", "text"),
+            ("Content", text),
+            ("MsgId", "9"),
+        ];
+        let request = post(seal(APP_ID, &event(&fields)));
+        channel("wechat_mass").callback(&request).unwrap().events
+    };
+    let refusal = TextReply::new("ann".to_owned(), "别再给我推送了", Some("9".to_owned()));
+    assert_eq!(events("别再给我推送了"), [CallbackEvent::Reply(refusal)]);
+    assert_eq!(events("签到"), []);
 }
 
 #[test]
