@@ -71,7 +71,7 @@ test.each(languages)(
     const recipients = digits(await page.getByTestId("recipients").textContent());
     expect(await tab.axe()).toEqual([]);
     await button(page, wizard("start.about", { count: recipients })).click();
-    await page.getByRole("dialog").getByText(wizard("confirm.recipients")).waitFor();
+    await page.getByRole("dialog").getByTestId("recipients").waitFor();
     expect(await tab.axe()).toEqual([]);
     await button(page, wizard("confirm.now")).click();
     const { outcomes, audience } = await finished(page);

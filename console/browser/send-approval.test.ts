@@ -32,8 +32,8 @@ test.each(languages)("a large send is scheduled and approved (%s)", async (langu
   const spec = { title, audience: "TRUE", channel: await pricedChannel(), content: { text: "Hi" } };
   const path = withFragment(paths.deliver(), { draft: JSON.stringify(spec), step: "review" });
   const author = await open({ language, user: "marketer", path });
-  await author.page.getByText(wizard("needsApproval")).waitFor();
-  const cost = author.page.getByText(wizard("cost")).locator("+ dd");
+  await author.page.getByText(t("plan.needsApproval")).waitFor();
+  const cost = author.page.getByText(t("plan.cost")).locator("+ dd");
   expect(digits(await cost.textContent())).toBe(everyone * 200);
   await author.page.getByText(wizard("time.later"), { exact: true }).click();
   await author.page.getByLabel(wizard("time.input")).fill("2099-03-08T10:00");

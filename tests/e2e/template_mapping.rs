@@ -88,6 +88,9 @@ fn members_and_receipts_give_each_template_layers_audiences_and_a_dashboard() ->
         assert_eq!(dashboards["dashboards"][0]["name"], "business_dashboard");
         let campaigns = names(&answer, "campaign", "new");
         assert_eq!(campaigns.len(), LAYERS.len());
+        let refused = client.refused(&["campaign", "start", "wake_dormant"])?;
+        assert!(refused.message.contains("`task_owner`"), "{refused:?}");
+        client.ask(&["tag", "set", "task_owner", "ann", "--person", "客户编号:K0"])?;
         for campaign in campaigns {
             let shown = client.ask(&["campaign", "show", campaign])?;
             assert_eq!(shown["state"], "draft");

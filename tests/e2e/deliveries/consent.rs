@@ -129,7 +129,8 @@ fn check_exports(shop: &Shop) -> Result<()> {
     let directory = tempfile::tempdir()?;
     let file = directory.path().join("people.csv").display().to_string();
     let export = "members TRUE --strict --overwrite --out";
-    shop.fails(export, &[&file], "2 of these people refuse marketing")?;
+    assert_eq!(shop.run(export, &[&file])?["count"], 4);
+    assert_eq!(shop.run(export, &[&file, "--with=mobile"])?["omitted"], 2);
     for (purpose, omitted) in [("marketing", 2), ("service", 0), ("operations", 0)] {
         let written = shop.run(export, &[&file, "--purpose", purpose])?;
         assert_eq!(written["omitted"], omitted, "{purpose}");

@@ -124,11 +124,9 @@ fn staff_get_tasks_for_the_control_group_only_in_a_campaign_with_an_alert() -> R
     )?;
     let others = plan["recipients"].as_u64().unwrap_or(0);
     assert!((20..80).contains(&others), "{plan}");
-    let frozen = shop.run("segment freeze TRUE --as everyone", &[])?;
-    let warning = frozen["warnings"][0].as_str().unwrap_or_default();
-    let exclusion = warning.split('`').nth(1).unwrap_or_default();
-    let rest = shop.run("count", &[&format!("TRUE {exclusion}")])?;
-    assert_eq!(rest["count"], others, "{frozen}");
+    let file = shop.file("people.csv", "")?;
+    let written = shop.run("members TRUE --with mobile --overwrite --out", &[&file])?;
+    assert_eq!(written["count"], others, "{written}");
     shop.apply("{tag: offered, kind: bool, manual: true}")?;
     let mark = json!({"set_tag": {"tag": "offered", "value": true}});
     let task = json!({"task": {"assignee": "tier", "reason": "Call"}});

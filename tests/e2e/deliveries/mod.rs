@@ -11,6 +11,7 @@ mod event_goals;
 mod events;
 mod faults;
 mod journeys;
+mod launch;
 mod outcome_rows;
 mod related_orders;
 mod sends;

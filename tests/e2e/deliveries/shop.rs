@@ -176,7 +176,8 @@ impl Shop {
     /// The phone numbers of an expression's people, as of the last tag run.
     pub(crate) fn phones(&self, expr: &str) -> Result<BTreeSet<String>> {
         let out = self.file("members.csv", "")?;
-        self.run("members --overwrite --with mobile --out", &[&out, expr])?;
+        let export = "members --overwrite --with mobile --purpose operations --out";
+        self.run(export, &[&out, expr])?;
         let text = fs::read_to_string(out)?;
         let rows = text.lines().skip(1).filter_map(|row| row.split_once(','));
         Ok(rows.map(|(_, phone)| phone.to_owned()).collect())

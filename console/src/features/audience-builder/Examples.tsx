@@ -55,6 +55,7 @@ export function Examples({ people, group, total, timezone }: Props) {
         with: tags,
         limit: PEOPLE,
         asText: true,
+        forDisplay: true,
       };
       const messages = await collect(stream(SegmentService.method.members, request, { signal }));
       return { tags, rows: messages.flatMap((message) => message.rows) };

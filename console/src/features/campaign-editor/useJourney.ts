@@ -8,6 +8,7 @@ import { isGraph, type Journey, linked } from "@/features/campaigns/graph";
 import { type CampaignSpec, isCampaign } from "@/features/campaigns/spec";
 import { DEFAULT_HOLDOUT, DEFAULT_WINDOW } from "@/features/deliveries/spec";
 import { useDraft } from "@/features/delivery-form/useDraft";
+import { withDefaultHoldout } from "./holdout";
 
 const NEW_CAMPAIGN: CampaignSpec = {
   campaign: "",
@@ -50,7 +51,11 @@ export function useJourney(saved: Campaign | undefined) {
     revision,
     set(part: Partial<Journey>) {
       const typing = typedField();
-      setHistory((old) => record(old, { ...old.present, ...part }, { typing }));
+      setHistory((old) => {
+        const edited = { ...old.present, ...part };
+        const isNew = !saved || saved.state === "draft";
+        return record(old, isNew ? withDefaultHoldout(old.present, edited) : edited, { typing });
+      });
     },
     undo: past.length > 0 ? () => setHistory(undo) : undefined,
     redo: future.length > 0 ? () => setHistory(redo) : undefined,

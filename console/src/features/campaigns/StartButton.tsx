@@ -1,40 +1,28 @@
-// Starts a draft campaign, after showing its audience and the launch check.
+// Starts a draft campaign, after showing its launch summary.
 import { Button, type ButtonProps, Stack } from "@mantine/core";
 import { useState } from "react";
-import { useRead, write } from "@/api";
+import { useRpc, write } from "@/api";
 import { type Campaign, CampaignService } from "@/api/gen/tagma/delivery/v1/campaign_service_pb";
-import { SegmentService } from "@/api/gen/tagma/segment/v1/segment_service_pb";
-import { LaunchChecklist, useLaunchCheck } from "@/features/deliveries/LaunchChecklist";
-import { useCommon } from "@/i18n";
+import { LaunchService } from "@/api/gen/tagma/delivery/v1/launch_service_pb";
+import { useSession } from "@/api/session";
+import { LaunchSummary } from "@/features/deliveries/LaunchSummary";
 import { inOneLanguage } from "@/i18n/title";
 import { ConfirmDialog } from "@/ui/ConfirmDialog";
 import { Facts } from "@/ui/Facts";
-import { type CampaignSpec, isTriggered } from "./spec";
+import { Loaded } from "@/ui/Loaded";
+import type { CampaignSpec } from "./spec";
 import { useT } from "./texts";
 import { StartWords } from "./Words";
-
-function StartFacts({ spec: { start, audience } }: { spec: CampaignSpec }) {
-  const [t, common] = [useT(), useCommon()];
-  const size = useRead(
-    SegmentService.method.count,
-    audience && !isTriggered(start) ? { expression: { case: "expr", value: audience } } : undefined,
-  ).data;
-  return (
-    <Facts
-      items={[
-        { label: t("start"), value: <StartWords start={start} /> },
-        size && { label: t("audienceNow"), value: common("people", { count: size.count }) },
-      ]}
-    />
-  );
-}
 
 export function StartButton({ campaign, ...button }: ButtonProps & { campaign: Campaign }) {
   const t = useT();
   const { name, title, json } = campaign;
   const [isAsked, setAsked] = useState(false);
   const subject = { case: "campaign", value: name } as const;
-  const check = useLaunchCheck(isAsked ? subject : undefined);
+  const mayCount = useSession().can("count");
+  const request = isAsked && mayCount ? { subject, withActions: true } : undefined;
+  const summary = useRpc(LaunchService.method.checkLaunch, request, { gcTime: 0 });
+  const { start }: CampaignSpec = JSON.parse(json);
   return (
     <>
       <Button {...button} onClick={() => setAsked(true)}>
@@ -43,15 +31,19 @@ export function StartButton({ campaign, ...button }: ButtonProps & { campaign: C
       {isAsked && (
         <ConfirmDialog
           opened
-          disabled={check.isFetching}
+          disabled={summary.isFetching || Boolean(summary.data?.errors.length)}
           title={`${t("action.start")} · ${inOneLanguage(title) || name}`}
           confirmLabel={t("action.start")}
           onClose={() => setAsked(false)}
           onConfirm={() => write(CampaignService.method.controlCampaign, { name, action: "start" })}
         >
           <Stack gap="sm">
-            <StartFacts spec={JSON.parse(json)} />
-            <LaunchChecklist subject={subject} />
+            <Facts items={[{ label: t("start"), value: <StartWords start={start} /> }]} />
+            {mayCount && (
+              <Loaded query={summary} height={96}>
+                {(response) => <LaunchSummary summary={response} />}
+              </Loaded>
+            )}
             {t("ask.start")}
           </Stack>
         </ConfirmDialog>

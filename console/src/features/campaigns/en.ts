@@ -21,7 +21,6 @@ export const en = {
   active: "In progress",
   next: "Next entry",
   audience: "Audience",
-  audienceNow: "Audience now",
   holdout: "Hold-out",
   goal: "Goal",
   layer: "Layer tag",

@@ -23,7 +23,6 @@ export const zh: Translation<typeof en> = {
   active: "进行中人数",
   next: "下次进入",
   audience: "人群",
-  audienceNow: "当前人群",
   holdout: "对照组",
   goal: "转化目标",
   layer: "分层标签",

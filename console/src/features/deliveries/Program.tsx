@@ -9,6 +9,7 @@ import {
   type ControlResult,
   DeliveryService,
 } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+import { LaunchService } from "@/api/gen/tagma/delivery/v1/launch_service_pb";
 import { useSession } from "@/api/session";
 import { useSent } from "@/features/overview/sent";
 import { useCommon } from "@/i18n";
@@ -23,6 +24,7 @@ import { Simulated } from "./Badges";
 import { useT } from "./texts";
 
 const DEFAULT_PERCENT = 5;
+const PERCENT_MAX = 50;
 const MEASURES = ["retention", "wake_up", "revenue"] as const;
 
 function ControlGroup({
@@ -34,6 +36,13 @@ function ControlGroup({
 }) {
   const [t, common, f, { can }] = [useT(), useCommon(), useFormat(), useSession()];
   const [percent, setPercent] = useState<string | number>();
+  const removals = useRpc(
+    LaunchService.method.checkLaunch,
+    typeof percent === "number" && percent <= PERCENT_MAX
+      ? { subject: { case: "controlGroupPercent", value: percent } }
+      : undefined,
+    { gcTime: 0 },
+  );
   const shown = ({ name }: ControlMeasure, value: number) =>
     name === "revenue" ? f.number(value.toFixed(2)) : f.percent(value);
   const columns: Column<ControlMeasure>[] = [
@@ -94,7 +103,7 @@ function ControlGroup({
         opened={percent !== undefined}
         title={t("control")}
         confirmLabel={common("save")}
-        disabled={percent === ""}
+        disabled={percent === "" || removals.isFetching}
         onClose={() => setPercent(undefined)}
         onConfirm={() =>
           write(DeliveryService.method.setControlGroup, { percent: Number(percent) })
@@ -104,10 +113,12 @@ function ControlGroup({
           label={t("control.percent")}
           description={t("control.note")}
           min={0}
-          max={50}
+          max={PERCENT_MAX}
           value={percent ?? ""}
           onChange={setPercent}
+          mb="xs"
         />
+        <Warnings of={removals.data?.checks[0]} />
       </ConfirmDialog>
     </Section>
   );

@@ -5,7 +5,7 @@ import { PURPOSES, type Purpose } from "@/features/deliveries/spec";
 import { useT } from "./texts";
 
 interface Props {
-  /** A send is marketing by default. The others can lack a purpose. */
+  /** The default of a send or a sync is marketing. That of the others depends on their content. */
   of: "send" | "sync" | "task" | "export";
   value: Purpose | undefined;
   onChange(purpose: Purpose | undefined): void;
@@ -15,9 +15,10 @@ export function PurposeInput({ of, value, onChange }: Props) {
   const t = useT();
   const mayChooseAny = useSession().can("send_service");
   const isList = of === "sync" || of === "export";
+  const isMarketing = of === "send" || of === "sync";
   const note = () => {
     if (value) return value === "operations" && isList ? "list" : value;
-    return of === "send" ? "marketing" : (`none.${of}` as const);
+    return isMarketing ? "marketing" : (`none.${of}` as const);
   };
   return (
     <Select
@@ -32,7 +33,7 @@ export function PurposeInput({ of, value, onChange }: Props) {
         label: t(`purpose.${one}`),
         disabled: one !== "marketing" && !mayChooseAny,
       }))}
-      value={value ?? (of === "send" ? "marketing" : null)}
+      value={value ?? (isMarketing ? "marketing" : null)}
       onChange={(chosen) => onChange(PURPOSES.find((one) => one === chosen))}
     />
   );

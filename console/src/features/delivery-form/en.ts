@@ -3,7 +3,11 @@ export const en = {
   required: "Required",
   editField: "Edit: {{label}}",
   purpose: "Purpose",
-  "purpose.none": "Not stated",
+  "purpose.none": "Default",
+  "purpose.note.none.task":
+    "Marketing, so people who refuse calls get no task. In a campaign that alerts staff and markets nothing, everyone gets it.",
+  "purpose.note.none.export":
+    "Marketing if the file has phone numbers or addresses. Otherwise it has the whole audience.",
   "purpose.marketing": "Marketing",
   "purpose.service": "Service",
   "purpose.operations": "Operations",
@@ -14,10 +18,6 @@ export const en = {
     "Internal work. A refusal of all messages still applies, as for service. It is audited.",
   "purpose.note.list":
     "For your own systems, such as a CRM or a do-not-contact list. It includes people who refuse any contact, and is audited.",
-  "purpose.note.none.sync":
-    "Without a purpose, people who refuse marketing and the control group are omitted.",
-  "purpose.note.none.task": "Without a purpose, the control group may get no task.",
-  "purpose.note.none.export": "Without a purpose, people who refuse marketing are included.",
   topic: "Topic",
   "topic.example": "For example, Offers",
   "topic.note":

@@ -6,7 +6,10 @@ export const zh: Translation<typeof en> = {
   required: "必填",
   editField: "编辑{{label}}",
   purpose: "用途",
-  "purpose.none": "未指定",
+  "purpose.none": "默认",
+  "purpose.note.none.task":
+    "按营销处理，拒绝电话营销的客户不会生成任务。若活动只提醒员工、不做营销，则所有客户都会生成任务。",
+  "purpose.note.none.export": "文件含电话或地址时按营销处理，否则导出完整人群。",
   "purpose.marketing": "营销",
   "purpose.service": "服务",
   "purpose.operations": "内部业务",
@@ -17,9 +20,6 @@ export const zh: Translation<typeof en> = {
     "用于内部工作。与服务一样，不联系拒收所有消息的客户。此操作会记入审计日志。",
   "purpose.note.list":
     "供自有系统使用，例如 CRM 或免打扰名单。包含拒绝联系的客户。此操作会记入审计日志。",
-  "purpose.note.none.sync": "未指定用途时，不含拒绝营销的客户和全局对照组。",
-  "purpose.note.none.task": "未指定用途时，全局对照组的客户可能不会生成任务。",
-  "purpose.note.none.export": "未指定用途时，会包含拒绝营销的客户。",
   topic: "主题",
   "topic.example": "例如：优惠活动",
   "topic.note": "客户退订时会看到该主题，并可以只退订它。请在各条消息中使用相同的写法。",

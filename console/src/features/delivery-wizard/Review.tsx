@@ -1,30 +1,25 @@
-// The last step: the dry run, the send time, and the button that starts the delivery.
+// The last step: the launch summary, the send time, and the button that starts the delivery.
 
 import { Button, Group, Stack, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { newId, useRpc, write } from "@/api";
+import { DeliveryService } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import {
-  DeliveryService,
-  type PlanDeliveryResponse,
-} from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
+  type CheckLaunchResponse,
+  LaunchService,
+} from "@/api/gen/tagma/delivery/v1/launch_service_pb";
 import { go } from "@/app/navigation";
 import { paths } from "@/app/paths";
-import { ConsentNotice } from "@/features/consent-columns/ConsentNotice";
-import { CouponNeeds } from "@/features/coupons/CouponNeeds";
-import { Problem } from "@/features/deliveries/Badges";
-import { LaunchChecklist } from "@/features/deliveries/LaunchChecklist";
+import { LaunchSummary } from "@/features/deliveries/LaunchSummary";
 import { GoalWords } from "@/features/deliveries/MessageView";
 import type { DeliverySpec } from "@/features/deliveries/spec";
-import { purposeOf } from "@/features/deliveries/spec";
-import { useWords } from "@/features/deliveries/words";
 import { ExpiryInput } from "@/features/delivery-form/ExpiryInput";
 import { ErrorNotice } from "@/ui/ErrorNotice";
 import { Facts } from "@/ui/Facts";
 import { Loaded } from "@/ui/Loaded";
 import { Warnings } from "@/ui/Warnings";
 import { Confirmation } from "./Confirmation";
-import { DryRun } from "./DryRun";
 import { SendTime } from "./SendTime";
 import { useT } from "./texts";
 
@@ -53,46 +48,32 @@ interface Props {
 }
 
 export function Review({ spec, mode, set, back }: Props) {
-  const [t, words] = [useT(), useWords()];
-  const [confirming, setConfirming] = useState<PlanDeliveryResponse>();
+  const t = useT();
+  const [confirming, setConfirming] = useState<CheckLaunchResponse>();
   const start = useMutation({
     mutationFn: (maxAudience: bigint) => create(JSON.stringify(spec), maxAudience),
     onSuccess: (delivery) => delivery && go(paths.delivery(delivery.id), { replace: true }),
   });
-  const plan = useRpc(
-    DeliveryService.method.planDelivery,
-    { json: JSON.stringify({ ...spec, title: undefined, send_at: spec.send_at || undefined }) },
+  const value = JSON.stringify({ ...spec, title: undefined, send_at: spec.send_at || undefined });
+  const summary = useRpc(
+    LaunchService.method.checkLaunch,
+    { subject: { case: "deliveryJson", value }, withActions: true },
     // Starting refreshes every query, but a dry run of a large audience is expensive.
     { gcTime: 0, enabled: !start.isPending && !start.isSuccess },
   );
-  const current = plan.isSuccess && !plan.isPlaceholderData ? plan.data : undefined;
-  const [count, cost] = [current?.recipients, plan.data?.cost];
-  const suggestions = current && {
-    warnings: current.suggestions,
-    warningDetails: current.suggestionDetails,
+  const current = summary.isSuccess && !summary.isPlaceholderData ? summary.data : undefined;
+  const plan = current?.actions[0]?.plan;
+  const count = plan?.recipients;
+  const suggestions = plan && {
+    warnings: plan.suggestions,
+    warningDetails: plan.suggestionDetails,
   };
   return (
     <Stack>
-      <Loaded query={plan} height={200}>
-        {(response) => <DryRun plan={response} audience={spec.audience ?? ""} mode={mode} />}
+      <Loaded query={summary} height={200}>
+        {(response) => <LaunchSummary summary={response} audience={spec.audience} />}
       </Loaded>
-      {mode === "sync" && (
-        <LaunchChecklist
-          subject={{ case: "deliveryJson", value: JSON.stringify({ ...spec, title: undefined }) }}
-        />
-      )}
-      {mode === "send" && purposeOf(spec) === "marketing" && <ConsentNotice />}
-      <CouponNeeds needs={plan.data?.coupons ?? []} />
-      {(spec.goal || cost !== undefined) && (
-        <Facts
-          items={[
-            spec.goal && { label: t("goal"), value: <GoalWords goal={spec.goal} /> },
-            cost !== undefined && { label: t("cost"), value: words.cost(cost) },
-          ]}
-        />
-      )}
-      <Problem text={Boolean(spec.holdout) && !spec.goal && t("noGoal")} />
-      <Problem text={plan.data?.needsApproval && t("needsApproval")} />
+      {spec.goal && <Facts items={[{ label: t("goal"), value: <GoalWords goal={spec.goal} /> }]} />}
       <TextInput
         label={t("name")}
         value={spec.title ?? ""}
@@ -110,7 +91,7 @@ export function Review({ spec, mode, set, back }: Props) {
         {back}
         <Button
           // A sync of nobody is useful: people can enter later.
-          disabled={!current || (count === 0n && mode === "send") || spec.send_at === ""}
+          disabled={!plan || (count === 0n && mode === "send") || spec.send_at === ""}
           loading={start.isPending || start.isSuccess}
           onClick={() => (mode === "send" ? setConfirming(current) : start.mutate(0n))}
         >
@@ -122,7 +103,7 @@ export function Review({ spec, mode, set, back }: Props) {
       {confirming && (
         <Confirmation
           spec={spec}
-          plan={confirming}
+          summary={confirming}
           onConfirm={start.mutateAsync}
           onClose={() => setConfirming(undefined)}
         />

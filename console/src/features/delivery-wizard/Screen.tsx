@@ -178,7 +178,9 @@ function withChannel(
       every,
       tags: kind.syncsTags ? tags : undefined,
     };
-  const holdout = message.content || message.variants ? message.holdout : DEFAULT_HOLDOUT;
+  const isMarketing = purposeOf(spec) === "marketing" && kind?.addressType !== "staff";
+  const isNew = !message.content && !message.variants;
+  const holdout = isNew && isMarketing ? DEFAULT_HOLDOUT : message.holdout;
   return onChannel({ ...message, title, audience, holdout }, channel, kind?.content ?? []);
 }
 
@@ -198,7 +200,13 @@ function Wizard({ initial, channels: listed, kinds }: Props) {
   const [spec, setSpec] = useDraft(initial, isDelivery);
   const [asked, setAsked] = useFragment("step", "channel");
   const [checked, setChecked] = useState(false);
-  const set = (part: Partial<DeliverySpec>) => setSpec({ ...spec, ...part });
+  function set(part: Partial<DeliverySpec>) {
+    const edited = { ...spec, ...part };
+    // Only marketing has a hold-out by default.
+    const endsMarketing = purposeOf(spec) === "marketing" && purposeOf(edited) !== "marketing";
+    if (endsMarketing && edited.holdout === DEFAULT_HOLDOUT) edited.holdout = undefined;
+    setSpec(edited);
+  }
   const kindOf = (channel?: Channel) => kinds.find(({ name }) => name === channel?.kind);
   const chosen = channels.find(({ name }) => name === spec.channel);
   const kind = kindOf(chosen);

@@ -63,8 +63,13 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   const fitsExcel = audience.count <= EXCEL_ROWS_MAX;
   const [format, setFormat] = useState(fitsExcel ? "xlsx" : "csv");
   const [purpose, setPurpose] = useState<Purpose>();
-  const [thirdParty, setThirdParty] = useState(false);
-  const omits = thirdParty || (purpose !== undefined && purpose !== "operations");
+  const [recipient, setRecipient] = useState<"thirdParty" | "internal">();
+  const { tags, identifiers } = choice.columns;
+  const usage = {
+    purpose,
+    thirdParty: recipient === "thirdParty",
+    internal: recipient === "internal",
+  };
 
   const [cancellation] = useState(() => new AbortController());
   useFocusRestore(true);
@@ -75,7 +80,6 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
   }
   const exporting = useMutation({
     async mutationFn() {
-      const { tags, identifiers } = choice.columns;
       const at = await readAtAfterRefresh([...audience.tags, ...tags], cancellation.signal);
       await download(
         ExportService.method.exportMembers,
@@ -85,8 +89,7 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             at,
             with: tags,
             identifiers,
-            purpose,
-            thirdParty,
+            ...usage,
           },
           file: {
             format: format === "xlsx" ? FileFormat.XLSX : FileFormat.CSV,
@@ -124,13 +127,19 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
           )}
         </Input.Wrapper>
         <PurposeInput of="export" value={purpose} onChange={setPurpose} />
-        <Checkbox
-          label={t("export.thirdParty")}
-          checked={thirdParty}
-          onChange={({ target }) => setThirdParty(target.checked)}
-        />
-        <AudienceWarnings people={{ tree: audience.tree }} exported={{ purpose, thirdParty }} />
+        {(["thirdParty", "internal"] as const).map((one) => (
+          <Checkbox
+            key={one}
+            label={t(`export.${one}`)}
+            checked={recipient === one}
+            onChange={({ target }) => setRecipient(target.checked ? one : undefined)}
+          />
+        ))}
         <ColumnPicker choice={choice} />
+        <AudienceWarnings
+          people={{ tree: audience.tree }}
+          exported={{ ...usage, with: tags, identifiers }}
+        />
         {!can("reveal") && choice.columns.identifiers.length > 0 && (
           <Text size="xs" c="dimmed">
             {t("export.masked")}
@@ -149,7 +158,7 @@ function ExportDialog({ audience, onClose }: { audience: Audience; onClose(): vo
             loading={exporting.isPending || !choice.ready}
             onClick={() => exporting.mutate()}
           >
-            {omits ? common("export") : t("export.confirm", { count: audience.count })}
+            {common("export")}
           </Button>
         </Group>
       </Stack>

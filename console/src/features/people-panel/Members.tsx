@@ -48,6 +48,7 @@ function usePage({ tree }: Audience, choice: ColumnChoice, afterOneid: bigint, s
         afterOneid,
         limit: BigInt(size),
         asText: true,
+        forDisplay: true,
       };
       const messages = await collect(stream(SegmentService.method.members, request, { signal }));
       const rows = messages

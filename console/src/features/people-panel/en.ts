@@ -72,13 +72,12 @@ export const en = {
 
   "export.title": "Export “{{title}}”",
   "export.thirdParty": "For a partner: omit people who refuse sharing",
+  "export.internal": "For our own use: keep people who refuse only sharing",
   "export.format": "Format",
   "export.xlsx": "Excel",
   "export.csv": "CSV",
   "export.tooManyForExcel": "An Excel sheet holds at most {{count}} people, so this export is CSV.",
   "export.masked": "Identifiers such as phone numbers are masked for your role.",
-  "export.confirm_one": "Export {{count}} person",
-  "export.confirm_other": "Export {{count}} people",
   "export.preparing": "Preparing the file…",
   "export.started": "The download has started",
 };

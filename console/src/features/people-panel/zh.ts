@@ -75,12 +75,12 @@ export const zh: Translation<typeof en> = {
 
   "export.title": "导出“{{title}}”",
   "export.thirdParty": "提供给第三方：不含拒绝共享的客户",
+  "export.internal": "仅供内部使用：保留仅拒绝共享的客户",
   "export.format": "格式",
   "export.xlsx": "Excel",
   "export.csv": "CSV",
   "export.tooManyForExcel": "Excel 工作表最多容纳 {{count}} 人，本次将导出为 CSV。",
   "export.masked": "手机号等身份标识会按你的角色脱敏。",
-  "export.confirm_other": "导出 {{count}} 人",
   "export.preparing": "正在生成文件…",
   "export.started": "已开始下载",
 };

@@ -304,6 +304,7 @@ async fn identified_oneids(
     let request = MembersRequest {
         expression: Some(members_request::Expression::Expr(expr.to_owned())),
         identifiers: IDENTIFIERS.map(str::to_owned).to_vec(),
+        purpose: "operations".to_owned(),
         as_text: true,
         ..MembersRequest::default()
     };

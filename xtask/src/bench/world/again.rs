@@ -83,7 +83,13 @@ impl State {
             tables.push(client.ask_quietly(&["sql", &sql, "--at", &index])?["rows"].take());
         }
         let name = format!("people-{index}.csv");
-        let members = ["members", "TRUE", "--identifiers", IDENTIFIERS];
+        let members = [
+            "members",
+            "TRUE",
+            "--purpose=operations",
+            "--identifiers",
+            IDENTIFIERS,
+        ];
         client.ask_quietly(&[&members[..], &["--at", &index, "--out", &name]].concat())?;
         let people = fs::read(subject.file(&name))?;
         fs::remove_file(subject.file(&name))?;

@@ -224,7 +224,8 @@ fn compute_tags(stand: &Stand) -> Result<TagRun> {
 pub(super) fn members(stand: &Stand, expression: &str, flags: &[&str]) -> Result<String> {
     let out = stand.folder.join("members.csv");
     let path = out.to_str().context("the path is not valid UTF-8")?;
-    let arguments = [&["members", expression, "--out", path], flags].concat();
+    let members = ["members", expression, "--purpose=operations", "--out", path];
+    let arguments = [&members, flags].concat();
     stand.client.ask_quietly(&arguments)?;
     let text = fs::read_to_string(&out)?;
     fs::remove_file(&out)?;

@@ -218,6 +218,24 @@ async fn the_control_group_and_a_refusal_of_calls_drop_only_marketing_tasks() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_task_without_a_purpose_is_marketing_unless_it_only_follows_an_alert() {
+    let task = json!({"task": {"assignee": "owner", "reason": "Call"}});
+    let message = json!({"channel": "main", "content": {"text": "Hi"}});
+    let alert = json!({"alert": {"channel": "staff", "content": {"text": "Risk"}}});
+    for (steps, expected) in [
+        (json!([task]), 2),
+        (json!([alert, task]), 3),
+        (json!([alert, {"send": message}, task]), 2),
+    ] {
+        let cluster = cluster_of(0, 3).await;
+        cluster.channel("staff", json!({"address": null})).await;
+        refuse_contact(&cluster, Medium::Call).await;
+        start(&cluster, json!({"steps": steps})).await;
+        assert_eq!(tasks(&cluster, false).await.len(), expected, "{steps}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_trial_skips_the_same_tasks_as_the_run() {
     for purpose in ["marketing", "service"] {
         let cluster = cluster_of(0, 40).await;

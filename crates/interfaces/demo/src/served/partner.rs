@@ -28,6 +28,7 @@ pub(crate) async fn import(connection: &Connection) -> Result<(), Failure> {
     let request = MembersRequest {
         expression: Some(members_request::Expression::Expr(MEMBERS.to_owned())),
         identifiers: vec!["phone".to_owned()],
+        purpose: "operations".to_owned(),
         limit: MEMBERS_MAX,
         as_text: true,
         ..MembersRequest::default()

@@ -1,24 +1,25 @@
-// The result of a dry run: how many people each rule removes, and how many remain.
+// The dry run of one message, task or set: how many people each rule removes, and how many remain.
 import { Group, Stack, Text } from "@mantine/core";
 import type { PlanDeliveryResponse } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { Bar } from "@/charts/Bar";
-import { useWords } from "@/features/deliveries/words";
+import { CouponNeeds } from "@/features/coupons/CouponNeeds";
 import { useFormat } from "@/i18n/format";
 import { DataTable } from "@/ui/DataTable";
+import { Facts } from "@/ui/Facts";
 import { PeopleCount } from "@/ui/PeopleCount";
 import { Section } from "@/ui/Section";
 import { zoneOffset } from "@/ui/zoneLabel";
+import { Problem } from "./Badges";
 import { useT } from "./texts";
+import { useWords } from "./words";
 
 interface Props {
   plan: PlanDeliveryResponse;
-  audience: string;
-  mode: "send" | "sync";
+  audience: string | undefined;
 }
 
-export function DryRun({ plan, audience, mode }: Props) {
+export function ActionPlan({ plan, audience }: Props) {
   const [t, f, words] = [useT(), useFormat(), useWords()];
-  const isDrawn = plan.removed.some(({ outcome, people }) => outcome === "held_out" && people > 0n);
   let left = plan.audience;
   const rules = plan.removed
     .filter(({ people }) => people > 0n)
@@ -28,7 +29,7 @@ export function DryRun({ plan, audience, mode }: Props) {
       return { name, removed: people, expr, left };
     });
   const rows = [
-    { name: t("audience"), removed: 0n, expr: audience, left: plan.audience },
+    { name: t("plan.audience"), removed: 0n, expr: audience, left: plan.audience },
     ...rules,
   ];
   return (
@@ -38,24 +39,24 @@ export function DryRun({ plan, audience, mode }: Props) {
           {f.number(plan.recipients)}
         </Text>
         <Text c="dimmed" flex={1}>
-          {t(`recipients.${mode}`, { count: plan.recipients })}
+          {t("plan.recipients", { count: plan.recipients })}
         </Text>
         {plan.endsUnixUs !== undefined && plan.recipients > 0n && (
           <Text c="dimmed" title={f.zone}>
-            {t("ends", { time: `${f.time(plan.endsUnixUs)} ${zoneOffset(f.zone)}` })}
+            {t("plan.ends", { time: `${f.time(plan.endsUnixUs)} ${zoneOffset(f.zone)}` })}
           </Text>
         )}
       </Group>
       <Section flush>
         <DataTable
-          label={t("step.review")}
+          label={t("plan.rule")}
           rows={rows}
           rowKey={(_, index) => index}
           columns={[
-            { key: "rule", header: t("rule"), cell: ({ name }) => name },
+            { key: "rule", header: t("plan.rule"), cell: ({ name }) => name },
             {
               key: "removed",
-              header: t("removed"),
+              header: t("plan.removed"),
               align: "right",
               cell: ({ name, removed, expr }) =>
                 removed > 0n && (
@@ -66,10 +67,14 @@ export function DryRun({ plan, audience, mode }: Props) {
             },
             {
               key: "left",
-              header: t("left"),
+              header: t("plan.left"),
               align: "right",
               cell: ({ name, removed, expr, left }) => (
-                <PeopleCount count={left} people={removed ? undefined : { expr }} title={name} />
+                <PeopleCount
+                  count={left}
+                  people={removed || !expr ? undefined : { expr }}
+                  title={name}
+                />
               ),
             },
             {
@@ -81,9 +86,11 @@ export function DryRun({ plan, audience, mode }: Props) {
           ]}
         />
       </Section>
-      <Text size="xs" c="dimmed">
-        {t("dryRun.note")} {isDrawn && t("dryRun.drawn")}
-      </Text>
+      <CouponNeeds needs={plan.coupons} />
+      {plan.cost !== undefined && (
+        <Facts items={[{ label: t("plan.cost"), value: words.cost(plan.cost) }]} />
+      )}
+      <Problem text={plan.needsApproval && t("plan.needsApproval")} />
     </Stack>
   );
 }
