@@ -4,7 +4,6 @@ import { paths } from "@/app/paths";
 import { useT as useAppT } from "@/app/texts";
 import { useT as useEventsT } from "@/features/business-events/texts";
 import { useT as useCampaignsT } from "@/features/campaigns/texts";
-import { useT as useConsentT } from "@/features/consent-columns/texts";
 import { useT as useDeliveriesT } from "@/features/deliveries/texts";
 import { useT as useOverviewT } from "@/features/overview/texts";
 import { useT as useTemplatesT } from "@/features/project-templates/texts";
@@ -16,7 +15,6 @@ import { chainExport } from "./harness/chainFiles";
 
 const app = useAppT.in("zh");
 const campaigns = useCampaignsT.in("zh");
-const consent = useConsentT.in("zh");
 const events = useEventsT.in("zh");
 const overview = useOverviewT.in("zh");
 const sources = useSourcesT.in("zh");
@@ -67,9 +65,6 @@ async function confirmConcepts({ page, button, check }: User, expected: Figures)
   expect(await numbersIn(total(events("total.consumed")))).toEqual([expected.allConsumed]);
   await button(events("propose.confirm")).click();
   await page.getByText(events("propose.allDone")).waitFor();
-  await button(consent("setUp")).click();
-  await button(consent("enforce")).click();
-  await page.getByTestId("consent").waitFor({ state: "detached" });
   await check("confirmed");
 }
 

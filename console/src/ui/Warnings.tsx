@@ -15,7 +15,7 @@ export const hasActions = (detail: Diagnostic | undefined) =>
 
 /** A warning that can be resolved here has display names and buttons instead of the server's text. */
 export function Warning({ text, detail }: { text: string; detail: Diagnostic | undefined }) {
-  if (detail?.id === "consent_unbound") {
+  if (detail?.id === "consent_undecided") {
     const { table = "", column = "" } = detail.arguments;
     return (
       <Suspense fallback={text}>

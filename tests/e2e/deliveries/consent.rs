@@ -28,7 +28,7 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     let reached = |flags: &[&str]| shop.run(SEND, flags).map(|_| shop.take_addresses());
     load("M0,Yes\nM1,yes\nM2,no\n")?;
     let proposed = shop.run("consent columns", &[])?["columns"][0].take();
-    assert_eq!(proposed["state"], "unbound");
+    assert_eq!(proposed["state"], "bound");
     assert_eq!(proposed["agrees"], json!(["yes"]));
 
     let typo = "consent bind preferences.marketing_consent --blank refuses --agrees yse";
@@ -75,6 +75,8 @@ fn a_bound_column_stops_marketing_and_an_old_file_does_not_undo_a_withdrawal() -
     shop.fails(lift, &[], "is still bound")?;
     let unbound = shop.run("consent unbind preferences.marketing_consent", &[])?;
     assert!(unbound.to_string().contains("(accounts: 1)"), "{unbound}");
+    shop.fails(SEND, &[], "may record consent")?;
+    shop.run("consent unbind preferences.marketing_consent --ignore", &[])?;
     assert_eq!(reached(&[])?, [0, 1, 3].map(phone));
     assert_eq!(shop.run(lift, &[])?["lifted"], 1);
     assert_eq!(reached(&[])?.len(), 4);

@@ -5,6 +5,7 @@ mod authors;
 mod campaigns;
 mod changing_rows;
 mod consent;
+mod consent_columns;
 mod coupons;
 mod erasure;
 mod event_goals;

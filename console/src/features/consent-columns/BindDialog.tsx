@@ -1,5 +1,5 @@
 // Decides whether a column is enforced as marketing consent, and what its values mean.
-import { Checkbox, Select, Stack } from "@mantine/core";
+import { Checkbox, Select, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useWrite } from "@/api";
 import {
@@ -59,6 +59,12 @@ function Meaning({
         data={MEDIA.map((one) => ({ value: one, label: t(mediumKey(one)) }))}
         value={value.medium}
         onChange={(medium) => medium && set({ medium })}
+      />
+      <TextInput
+        label={t("topic")}
+        description={t("topic.note")}
+        value={value.topic}
+        onChange={({ target }) => set({ topic: target.value })}
       />
       <Checkbox
         label={t("latest")}

@@ -1,4 +1,4 @@
-// The columns that are enforced as marketing consent, or look like it.
+// The columns that are enforced as marketing consent, or hold marketing.
 import { Badge, Group, Select, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { useTables } from "@/api/catalog";
@@ -30,7 +30,11 @@ export function ConsentColumns() {
           return (
             <Group key={keyOf(one)} gap="xs">
               <Text flex="1 1 200px">{title(one)}</Text>
-              {state === "bound" && <Text c="dimmed">{t(mediumKey(one.medium))}</Text>}
+              {state === "bound" && (
+                <Text c="dimmed">
+                  {t(mediumKey(one.medium))} {one.topic}
+                </Text>
+              )}
               <Badge color={COLORS[state]}>{t(`state.${state}`)}</Badge>
               <BindButton {...one} />
             </Group>

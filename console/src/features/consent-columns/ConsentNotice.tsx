@@ -1,4 +1,4 @@
-// Warns of columns that look like marketing consent and are not enforced.
+// Names the columns that may be consent, and hold marketing until a user decides.
 import { TriangleAlert } from "lucide-react";
 import ui from "@/ui/ui.module.css";
 import { useConsentColumns } from "./columns";

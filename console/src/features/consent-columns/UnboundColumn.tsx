@@ -1,4 +1,4 @@
-// The warning about one column that is not enforced, with the button that resolves it.
+// The notice of one column that holds marketing, with the button that resolves it.
 import BindButton from "./BindButton";
 import { type ColumnName, useColumnTitle } from "./columns";
 import { useT } from "./texts";

@@ -15,8 +15,12 @@ export default {
   lift_needs_reason: "请填写解除拒绝的原因，不超过 500 字节",
   address_is_computed:
     "渠道“{channel}”的地址来自计算得到的标签，且不是身份标识，合并客户时可能丢失退订记录。请改用数据表字段作为地址",
-  consent_unbound: "“{table}”的“{column}”像是营销授权，但尚未生效，未同意的客户仍会收到消息",
-  consent_unbound_hidden: "有一个你无权查看的字段像是营销授权，但尚未生效。请联系管理员设置",
+  consent_undecided:
+    "“{table}”的“{column}”可能是营销授权，营销信息暂停发送。请在发送规则中启用该字段，或标记为不是营销授权",
+  consent_undecided_hidden:
+    "有一个敏感字段可能是营销授权，营销信息暂停发送。请有权查看的用户在发送规则中确认其含义",
+  consent_respelled:
+    "“{column}”出现了新的取值 {values}，且没有一行表示同意，这些客户都会被视为拒绝营销。请在营销授权中添加表示同意的取值，或将表示拒绝的取值改为“拒绝”",
   service_sync: "人群同步不能设为服务通知，请改为指定用途",
   service_with_purpose: "service 是 purpose: service 的简写，两者只需填写一个",
   purpose_needs_upgrade: "请先完成并确认升级，再指定用途",

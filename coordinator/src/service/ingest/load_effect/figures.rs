@@ -347,7 +347,7 @@ fn refusing_sql(table: &TableSchema, consent: &ConsentColumn) -> String {
     if let Some(time) = time.filter(|_| table.kind != TableKind::Attributes) {
         order += &format!(", {} DESC NULLS LAST", quoted(time));
     }
-    let mut agreeing = Vec::from_iter(consent.agrees.iter().map(|value| string_literal(value)));
+    let mut agreeing = Vec::from_iter(consent.agreeing_values().into_iter().map(string_literal));
     if consent.blank_agrees {
         agreeing.push(string_literal(""));
     }

@@ -1,0 +1,106 @@
+//! No refusal in a column is lost, whichever way its row comes or fails.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::shop::{Shop, phone};
+
+const SEND: &str = "deliver TRUE --wait --channel hook --content text=Hi";
+
+fn table(shop: &Shop, columns: &str) -> Result<()> {
+    shop.channel("hook", "webhook", "")?;
+    let document = format!(
+        "table: preferences\nkind: attributes\nadd_columns: true\n\
+         identifiers: {{member_no: member_no}}\ncolumns: {{{columns}}}"
+    );
+    shop.apply(&document).map(drop)
+}
+
+fn reached(shop: &Shop) -> Result<Vec<String>> {
+    shop.run(SEND, &[])?;
+    Ok(shop.take_addresses())
+}
+
+fn is_held(shop: &Shop, rows: &str, reason: &str) -> Result<()> {
+    let file = shop.file("held.csv", rows)?;
+    shop.fails("load --table preferences", &[&file], reason)
+}
+
+#[test]
+fn a_clear_column_is_in_force_and_a_doubtful_one_holds_marketing() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    table(&shop, "is_vip: bool")?;
+    let load = |rows: &str| shop.load("preferences", rows);
+    load("member_no,is_vip,accepts_marketing\nM0,false,yes\nM1,true,no\nM2,false,\n")?;
+    assert_eq!(reached(&shop)?, [0, 2, 3].map(phone));
+
+    let header = "member_no,is_vip,accepts_marketing,同意健康提醒";
+    let loaded = load(&format!("{header}\nM0,,,是\nM2,,,否\n"))?;
+    assert!(loaded.to_string().contains("marketing is held"), "{loaded}");
+    shop.fails(SEND, &[], "bind preferences.同意健康提醒 --agrees")?;
+    shop.run(SEND, &["--service"])?;
+    assert_eq!(shop.take_addresses().len(), 4);
+    shop.run("consent bind preferences.同意健康提醒 --agrees 是", &[])?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+
+    load(&format!(
+        "{header},plan\nM0,,,,active\nM3,,,,unsubscribed\n"
+    ))?;
+    shop.fails(SEND, &[], "unbind preferences.plan --ignore")?;
+    shop.run("consent unbind preferences.plan --ignore", &[])?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+
+    // The refusals outlast their table, which is not needed for them.
+    shop.run("table delete preferences --yes", &[])?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+    Ok(())
+}
+
+#[test]
+fn a_no_counts_in_a_rejected_row() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    table(&shop, "born: date, accepts_marketing: text")?;
+    let load = |rows: &str| {
+        let rows = format!("member_no,born,accepts_marketing\n{rows}");
+        shop.load("preferences", &rows)
+    };
+    // M9 is not loaded yet, and the line of M2 has a field too many.
+    load("M0,1990-01-02,yes\nM1,1988-02-30,no\nM9,never,no\nM2,May,1990,no\nM3,never,yes\n")?;
+    shop.load("customers", &format!("member_no,phone\nM9,{}\n", phone(9)))?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+    load("M1,1988-02-28,no\n")?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+    Ok(())
+}
+
+#[test]
+fn a_renamed_or_respelled_column_holds_its_file() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    table(&shop, "accepts_marketing: text")?;
+    let load = |rows: &str| {
+        let rows = format!("member_no,accepts_marketing\n{rows}");
+        shop.load("preferences", &rows)
+    };
+    load("M0,yes\nM1,yes\nM2,yes\nM3,no\n")?;
+    load("M0,Y\nM1,TRUE\nM2,是\n")?;
+    assert_eq!(reached(&shop)?, [0, 1, 2].map(phone));
+
+    let rename = "--rename mktg=accepts_marketing";
+    is_held(&shop, "member_no,mktg\nM0,yes\n", rename)?;
+    // The plain no of a held file counts, and its unknown values do not.
+    let rows = "M0,ja\nM1,ja\nM2,no\n";
+    is_held(
+        &shop,
+        &format!("member_no,accepts_marketing\n{rows}"),
+        "'ja'",
+    )?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
+
+    let bind = "consent bind preferences.accepts_marketing --agrees yes --agrees ja";
+    shop.run(bind, &[])?;
+    load(rows)?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
+    let listed = shop.run("consent columns", &[])?;
+    assert_eq!(listed["columns"][0]["agrees"], json!(["ja", "yes"]));
+    Ok(())
+}
