@@ -332,3 +332,20 @@ identifier: member
     assert_eq!(north.ask(&["count", "TRUE"])?["count"], 1);
     Ok(())
 }
+
+#[test]
+fn a_scoped_load_hides_no_order_outside_its_scope() -> Result<()> {
+    let store = Store::empty(&[])?;
+    let orders = |name: &str, rows: &str| {
+        store.file(name, &format!("order_no,member,paid_at,amount\n{rows}"))
+    };
+    let south = orders("south.csv", "1,a,2026-03-01,10\n2,b,2026-03-02,20\n")?;
+    let create = ["--id=member", "--time=paid_at", "--create"];
+    let load = ["load", &south, "--table=orders"];
+    store.admin.ask(&[&load[..], &create[..]].concat())?;
+    let scoped = store.session(&["--role=engineer", "--scope=FALSE"])?;
+    let north = orders("north.csv", "1,x,2026-03-08,70\n")?;
+    let held = scoped.fails("conflict", &["load", &north, "--table=orders"])?;
+    assert!(held.contains("with another time"), "{held}");
+    Ok(())
+}

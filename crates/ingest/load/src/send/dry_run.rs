@@ -14,16 +14,12 @@ use super::{
     load_files::{Run, Scanned},
     next_file::{TableHistory, is_complete_list, is_range},
     omitted::check_missing,
-    one_file::open_chunks,
     range::combined,
+    sample::Batches,
 };
 use crate::{
     LoadEvent, LoadMode, LoadOptions, NamedFile, Session,
-    read::{
-        chunk::{arrow_schema, stream},
-        clears::Clears,
-        source::Source,
-    },
+    read::{chunk::stream, clears::Clears, source::Source},
     table::{
         plan::{self, FilePlan},
         target,
@@ -164,26 +160,15 @@ impl Run<'_> {
         &self,
         file: &Scanned,
         plan: &FilePlan,
-        mut state: T,
+        state: T,
         add: fn(&mut T, &RecordBatch),
     ) -> Result<(T, u64), Failure> {
-        let mut chunks = open_chunks(&file.source, &file.scan, plan)?;
-        let schema = arrow_schema(plan);
-        let stop = self.session.stop.clone();
-        let reading = tokio::task::spawn_blocking(move || -> Result<(T, u64), Failure> {
-            let mut rejected = 0;
-            while let Some(read) = chunks.next()? {
-                if stop.is_cancelled() {
-                    let message = "interrupted before the file was sent".to_owned();
-                    return Err(Failure::Interrupted(message));
-                }
-                rejected += read.rejected.len() as u64;
-                add(&mut state, &read.sift(&schema).good);
-            }
-            Ok((state, rejected))
+        let batches = Batches::open(self.session, &file.source, &file.scan, plan)?;
+        let reading = batches.read(state, move |state, batch| {
+            add(state, batch);
+            true
         });
-        let read = reading.await;
-        read.map_err(|error| Failure::internal("cannot read the file", error))?
+        reading.await
     }
 }
 

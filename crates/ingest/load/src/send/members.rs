@@ -87,7 +87,7 @@ impl Run<'_> {
                 continue;
             };
             let column = column.clone();
-            let read = batches.sample(values, move |values, batch| {
+            let read = batches.read(values, move |values, batch| {
                 let found = batch.column_by_name(column.as_str());
                 let Some(texts) = found.and_then(|found| found.as_string_opt::<i32>()) else {
                     return false;
@@ -97,7 +97,7 @@ impl Run<'_> {
                 values.extend(texts.map(str::to_owned));
                 values.len() < SAMPLED_VALUES
             });
-            values = read.await?;
+            values = read.await?.0;
         }
         Ok(values)
     }
@@ -136,11 +136,11 @@ impl Run<'_> {
         if let Some(batches) = longest.and_then(|file| self.batches(file, &table)) {
             let column = member.column.clone();
             let contacts = contacts.clone();
-            let read = batches.sample(shared, move |shared, batch| {
+            let read = batches.read(shared, move |shared, batch| {
                 shared.add_all(batch, &column, &contacts);
                 shared.rows < KEY_ROWS_MAX
             });
-            shared = read.await?;
+            shared = read.await?.0;
         }
         let name = member.identifier;
         if !ranking.is_named && shared.has_many_per_number(contacts.len()) {

@@ -13,6 +13,7 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::CheckRowsRequest;
 
 use super::{
+    held_refusals::send_refusals,
     load_files::{Run, Scanned},
     next_file::TableHistory,
     row_check::wanted_checks,
@@ -255,9 +256,8 @@ impl Run<'_> {
             && table.version.is_none()
             && !table.has_computed_key()
             && first.is_some_and(|first| !has_shared_column(first));
-        let is_confirmed = options.appends || options.allow_deletions;
         let is_new = self.done.has_detected_key;
-        if !is_checked || is_confirmed || is_new || options.mode != LoadMode::Add {
+        if !is_checked || options.appends || is_new || options.mode != LoadMode::Add {
             return Ok(());
         }
         let wanted = wanted_checks(connection, &table.name).await?;
@@ -276,6 +276,10 @@ impl Run<'_> {
                 conflict = self.compare_stored(file, plan, table).await?;
             }
             if let Some(reason) = conflict {
+                let consent = &wanted.consent_columns;
+                for (file, plan) in &files {
+                    send_refusals(self.session, file, plan, table, consent).await?;
+                }
                 let message = message!(
                     "key_reused",
                     "`{file}` was not loaded: table `{table}` keeps one row for each `{key}`, and \

@@ -13,16 +13,13 @@ use tagma_proto::pb::ingest::v1::{CheckRowsRequest, CheckRowsResponse, ListLoads
 use super::{
     held_refusals::send_refusals,
     load_files::{Run, Scanned},
-    one_file::open_chunks,
     row_sample::{SpacedRows, StatusRows, without_deletions},
+    sample::Batches,
     staged::PlannedSource,
 };
 use crate::{
     DuplicateRows, LoadMode, Session,
-    read::{
-        chunk::{Chunks, arrow_schema, message_of},
-        scan::Scan,
-    },
+    read::{chunk::message_of, scan::Scan},
     table::{missing_columns::absent_columns, plan::FilePlan, row_key::KeyFinder},
 };
 
@@ -81,39 +78,22 @@ impl FileSample {
     }
 
     /// Reads as much of a file as the samples need.
-    async fn read(
-        mut self,
-        session: &Session<'_>,
-        mut chunks: Box<dyn Chunks>,
-        plan: &FilePlan,
-        table: &TableSchema,
-    ) -> Result<Self, Failure> {
-        let schema = arrow_schema(plan);
+    async fn read(self, batches: Batches, table: &TableSchema) -> Result<Self, Failure> {
         let table = table.clone();
-        let stop = session.stop.clone();
-        let reading = tokio::task::spawn_blocking(move || -> Result<Self, Failure> {
-            while self.wants_rows()
-                && let Some(read) = chunks.next()?
-            {
-                if stop.is_cancelled() {
-                    let message = "interrupted before the file was sent".to_owned();
-                    return Err(Failure::Interrupted(message));
-                }
-                let rows = without_deletions(read.sift(&schema).good, &table);
-                if let Some(sample) = &mut self.rows {
-                    sample.add(&rows);
-                }
-                if let Some(finder) = &mut self.finder {
-                    finder.add(&rows);
-                }
-                if self.statuses.wants_rows() {
-                    self.statuses.add(&rows);
-                }
+        let reading = batches.read(self, move |sample, batch| {
+            let rows = without_deletions(batch.clone(), &table);
+            if let Some(spaced) = &mut sample.rows {
+                spaced.add(&rows);
             }
-            Ok(self)
+            if let Some(finder) = &mut sample.finder {
+                finder.add(&rows);
+            }
+            if sample.statuses.wants_rows() {
+                sample.statuses.add(&rows);
+            }
+            sample.wants_rows()
         });
-        let read = reading.await;
-        read.map_err(|error| Failure::internal("cannot read the file", error))?
+        Ok(reading.await?.0)
     }
 }
 
@@ -163,10 +143,8 @@ pub(crate) async fn check_statuses(
     if !sample.wants_rows() {
         return Ok(());
     }
-    let chunks = open_chunks(&page.source, &page.scan, &page.plan)?;
-    let sample = sample
-        .read(session, chunks, &page.plan, &page.table)
-        .await?;
+    let batches = Batches::open(session, &page.source, &page.scan, &page.plan)?;
+    let sample = sample.read(batches, &page.table).await?;
     let request = CheckRowsRequest {
         table: page.table.name.to_string(),
         status_rows_ipc: sample.statuses.finish().into(),
@@ -256,8 +234,8 @@ impl Run<'_> {
         };
         let mut report = RepeatReport::default();
         if sample.wants_rows() {
-            let chunks = open_chunks(&file.source, scan, plan)?;
-            sample = sample.read(self.session, chunks, plan, table).await?;
+            let batches = Batches::open(self.session, &file.source, scan, plan)?;
+            sample = sample.read(batches, table).await?;
             let key = sample.finder.map(|one| one.finish()).unwrap_or_default();
             let (rows_ipc, sampled) = sample.rows.map(|one| one.finish()).unwrap_or_default();
             let request = CheckRowsRequest {

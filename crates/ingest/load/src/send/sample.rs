@@ -7,6 +7,7 @@ use tagma_core::{
     schema::{DELETED_COLUMN, KeyScope, Name, NextFile, TableKind, TableSchema},
     time::Zone,
 };
+use tokio_util::sync::CancellationToken;
 
 use super::{
     load_files::{Run, Scanned},
@@ -14,10 +15,11 @@ use super::{
     reused_keys::KeyUse,
 };
 use crate::{
-    LoadEvent, LoadOptions,
+    LoadEvent, LoadOptions, Session,
     read::{
         chunk::{Chunks, arrow_schema},
         scan::Scan,
+        source::Source,
     },
     table::{
         key_scope::{KeyOwners, SCOPE_ROWS_MAX, supports_level, supports_row_changes, unsupported},
@@ -33,27 +35,50 @@ use crate::{
 pub(super) struct Batches {
     chunks: Box<dyn Chunks>,
     plan: FilePlan,
+    stop: CancellationToken,
 }
 
 impl Batches {
-    /// Passes the first rows to `add`, while it returns true. An error of the file is reported when
-    /// it is loaded.
-    pub(super) async fn sample<T: Send + 'static>(
+    pub(super) fn open(
+        session: &Session<'_>,
+        source: &Source,
+        scan: &Scan,
+        plan: &FilePlan,
+    ) -> Result<Self, Failure> {
+        Ok(Self {
+            chunks: open_chunks(source, scan, plan)?,
+            plan: plan.clone(),
+            stop: session.stop.clone(),
+        })
+    }
+
+    /// Passes the rows to `add` while it returns true. Returns `state` with the number of invalid
+    /// rows so far.
+    ///
+    /// # Errors
+    /// An unreadable file; [`Failure::Interrupted`].
+    pub(super) async fn read<T: Send + 'static>(
         mut self,
         mut state: T,
         add: impl Fn(&mut T, &RecordBatch) -> bool + Send + 'static,
-    ) -> Result<T, Failure> {
-        let read = tokio::task::spawn_blocking(move || {
+    ) -> Result<(T, u64), Failure> {
+        let reading = tokio::task::spawn_blocking(move || -> Result<(T, u64), Failure> {
             let schema = arrow_schema(&self.plan);
-            while let Ok(Some(read)) = self.chunks.next() {
+            let mut rejected = 0;
+            while let Some(read) = self.chunks.next()? {
+                if self.stop.is_cancelled() {
+                    let message = "interrupted before the file was sent".to_owned();
+                    return Err(Failure::Interrupted(message));
+                }
+                rejected += read.rejected.len() as u64;
                 if !add(&mut state, &read.sift(&schema).good) {
                     break;
                 }
             }
-            state
+            Ok((state, rejected))
         });
-        let read = read.await;
-        read.map_err(|error| Failure::internal("cannot read the file", error))
+        let read = reading.await;
+        read.map_err(|error| Failure::internal("cannot read the file", error))?
     }
 }
 
@@ -62,8 +87,7 @@ impl Run<'_> {
     pub(super) fn batches(&self, file: &Scanned, table: &TableSchema) -> Option<Batches> {
         // The time zone does not change which values are equal.
         let plan = plan::plan(&file.scan, self.options, table, Zone::UTC).ok()?;
-        let chunks = open_chunks(&file.source, &file.scan, &plan).ok()?;
-        Some(Batches { chunks, plan })
+        Batches::open(self.session, &file.source, &file.scan, &plan).ok()
     }
 
     /// The key scope of a new table: as the options say, or else as its rows allow.
@@ -110,11 +134,11 @@ impl Run<'_> {
                 continue;
             };
             let table = table.clone();
-            let read = batches.sample(owners, move |owners, batch| {
+            let read = batches.read(owners, move |owners, batch| {
                 owners.add(&table, batch);
                 owners.rows() < until
             });
-            owners = read.await?;
+            owners = read.await?.0;
         }
         Ok(owners)
     }
@@ -172,13 +196,13 @@ impl Run<'_> {
         };
         let state = (KeyFinder::for_table(&batches.plan, &table), Vec::new());
         let names = link.clone();
-        let read = batches.sample(state, move |(finder, parents), batch| {
+        let read = batches.read(state, move |(finder, parents), batch| {
             let column = |name: &Name| batch.column_by_name(name.as_str()).cloned();
             parents.extend(hash_rows(&Vec::from_iter(names.iter().filter_map(column))));
             finder.add(batch);
             finder.wants_rows()
         });
-        let (finder, parents) = read.await?;
+        let (finder, parents) = read.await?.0;
         let key = finder.finish_child(&link, parents);
         if key.is_empty() {
             return Ok(key);
@@ -282,10 +306,10 @@ impl Run<'_> {
             return Ok(Vec::new());
         };
         let finder = KeyFinder::for_table(&batches.plan, table);
-        let read = batches.sample(finder, |finder, batch| {
+        let read = batches.read(finder, |finder, batch| {
             finder.add(batch);
             finder.wants_rows()
         });
-        Ok(read.await?.finish())
+        Ok(read.await?.0.finish())
     }
 }
