@@ -1,6 +1,7 @@
 //! CallbackService. Its callers are anonymous: the engine verifies a signature or a token.
 
 use tagma_channels::Callback;
+use tagma_delivery::channel::UnsubscribeScope;
 use tagma_proto::pb::delivery::v1 as pb;
 
 use crate::{
@@ -35,10 +36,15 @@ pub(super) async fn receive(
 
 pub(super) async fn get_unsubscription(
     context: &Context,
-    _request: pb::GetUnsubscriptionRequest,
+    request: pb::GetUnsubscriptionRequest,
 ) -> Result<pb::GetUnsubscriptionResponse> {
-    LeaderEngine::get(context).await.map_err(for_public)?;
-    Ok(pb::GetUnsubscriptionResponse::default())
+    let engine = LeaderEngine::get(context).await.map_err(for_public)?;
+    let found = engine.unsubscription(&request.token);
+    let found = found.map_err(|error| for_public(error.into()))?;
+    Ok(pb::GetUnsubscriptionResponse {
+        medium: found.medium.name().to_owned(),
+        topic: found.topic,
+    })
 }
 
 pub(super) async fn unsubscribe(
@@ -46,8 +52,15 @@ pub(super) async fn unsubscribe(
     request: pb::UnsubscribeRequest,
 ) -> Result<pb::UnsubscribeResponse> {
     let engine = LeaderEngine::get(context).await.map_err(for_public)?;
+    let scope = if request.all_channels {
+        UnsubscribeScope::Everything
+    } else if request.all_topics {
+        UnsubscribeScope::Medium
+    } else {
+        UnsubscribeScope::Topic
+    };
     engine
-        .unsubscribe(&request.token, request.all_channels)
+        .unsubscribe(&request.token, scope)
         .await
         .map_err(|error| for_public(error.into()))?;
     Ok(pb::UnsubscribeResponse {})

@@ -11,7 +11,7 @@ use tagma_core::{
 use tagma_delivery::{
     ChannelView, Consent,
     channel::{ConsentChange, with_stored_settings},
-    consent::{Source, StatementView},
+    consent::{ConsentChange, Source, StatementView},
 };
 use tagma_proto::{message_detail, pb::delivery::v1 as pb};
 
@@ -133,10 +133,15 @@ pub(super) async fn set_consent(
         status => {
             let consent: Consent = status.parse()?;
             let count = addresses.len() + people.len();
+            let overrides = request.override_refusals && consent == Consent::OptedIn;
+            if overrides {
+                context.caller.require(Permission::ManagePolicy)?;
+            }
             let change = ConsentChange {
                 consent,
                 source: Source::of_request(&request.source, consent, count)?,
-                overrides_refusals: request.override_refusals,
+                topic: &request.topic,
+                overrides: overrides.then_some(request.reason.as_str()),
             };
             engine
                 .change_consent(&author, channel, change, addresses, &people)
@@ -148,6 +153,7 @@ pub(super) async fn set_consent(
         unusable: counts.unusable,
         skipped: counts.skipped,
         without_consent: counts.without_consent,
+        unusable_positions: counts.unusable_positions,
     })
 }
 
@@ -190,6 +196,7 @@ fn statement(view: StatementView) -> pb::ConsentStatement {
         reason: view.reason,
         undone: view.is_undone,
         unordered: view.is_unordered,
+        topic: view.topic,
     }
 }
 
@@ -199,27 +206,25 @@ pub(super) async fn get_consent(
 ) -> Result<pb::GetConsentResponse> {
     let engine = LeaderEngine::get(context).await?;
     let (channel, address) = (&request.channel, &request.address);
-    let (consent, suppression, history) = if address.is_empty() {
+    let (consent, suppression) = if address.is_empty() {
         let (author, person) = (context.author(), person(request.oneid)?);
         context.spend_people(&[person]).await?;
         (
             engine.person_consent(&author, channel, person).await?,
             engine.person_suppression(&author, channel, person).await?,
-            engine.channel_history(&author, channel, person).await?,
         )
     } else {
         context.authorize_addresses()?;
         (
             engine.address_consent(channel, address).await?,
             engine.address_suppression(channel, address).await?,
-            engine.address_history(channel, address).await?,
         )
     };
     Ok(pb::GetConsentResponse {
-        status: consent.map_or("none", Consent::name).to_owned(),
+        status: consent.status.map_or("none", Consent::name).to_owned(),
         suppression: suppression.map_or("", |one| one.cause.name()).to_owned(),
         suppressed_unix_us: suppression.map(|one| one.time),
-        history: history.into_iter().map(statement).collect(),
+        history: consent.history.into_iter().map(statement).collect(),
     })
 }
 

@@ -1,7 +1,9 @@
-//! Finds the stored tags and segments whose results change at feature level 9, and pauses the
-//! campaigns and deliveries that read them. A user confirms the new meaning by resuming them.
+//! Finds the stored tags and segments whose results change at feature level 9, and the people whom
+//! marketing can newly reach. It pauses the campaigns and deliveries concerned, and a user confirms
+//! the change by resuming them.
 //!
-//! The review reads only definitions, so it can name one whose result is the same on today's data.
+//! Tags and segments are judged by their definitions, so one can be named whose result is the same
+//! on today's data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,9 +17,11 @@ use tagma_core::{
     segment::{Expr, parse},
 };
 use tagma_delivery::{
-    campaign::{self, CampaignState},
+    campaign::{self, CampaignState, Step},
+    consent::may_have_refusals,
     inputs::DeliveryInputs,
     list_runnable,
+    spec::DeliverySpec,
 };
 use tagma_host::CatalogScope;
 use tagma_sql::analyse::summarize_tag;
@@ -29,6 +33,8 @@ use crate::{
 
 /// The record with the changes of the last upgrade.
 const RECORD_KEY: &str = "upgrade/changes";
+
+const LISTED_PEOPLE_MAX: usize = 100;
 
 /// A definition whose result changes, or a campaign or delivery that the upgrade pauses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +51,8 @@ pub(crate) struct UpgradeChange {
 pub(crate) enum ChangedKind {
     Tag,
     Segment,
+    /// Who may get marketing on a channel, or from staff.
+    Consent,
     Campaign,
     Delivery,
 }
@@ -55,6 +63,7 @@ impl ChangedKind {
         match self {
             Self::Tag => "tag",
             Self::Segment => "segment",
+            Self::Consent => "consent",
             Self::Campaign => "campaign",
             Self::Delivery => "delivery",
         }
@@ -67,9 +76,28 @@ pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
     let lineage = context.lineage_of(&catalog).await;
     let changed = ChangedDefinitions::find(&catalog, &lineage);
     let mut changes = changed.list();
-    let mut add = |kind, name, inputs: DeliveryInputs| {
+    let reachable = newly_reachable(context, &catalog).await?;
+    changes.extend(reachable.iter().map(|(channel, cause)| {
+        UpgradeChange {
+            kind: ChangedKind::Consent,
+            name: if channel.is_empty() {
+                "staff tasks"
+            } else {
+                channel
+            }
+            .to_owned(),
+            cause: cause.clone(),
+        }
+    }));
+    let cause_of_inputs = |inputs: DeliveryInputs| {
         let mut exprs = inputs.0.iter().filter_map(|text| parse(text).ok());
-        let cause = exprs.find_map(|expr| changed.cause_of_expr(&expr, changed.zone));
+        exprs.find_map(|expr| changed.cause_of_expr(&expr, changed.zone))
+    };
+    let cause_of_send = |spec: &DeliverySpec| {
+        let cause = reachable.get(&spec.channel).cloned();
+        cause.filter(|_| spec.purpose().is_marketing())
+    };
+    let mut add = |kind, name, cause: Option<Message>| {
         changes.extend(cause.map(|cause| UpgradeChange { kind, name, cause }));
     };
     for stored in campaign::list(catalog.records.iter())? {
@@ -77,18 +105,48 @@ pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
             let mut spec = stored.live_spec;
             // A goal changes the report, but reaches no more people.
             spec.goal = None;
-            let inputs = DeliveryInputs::of_campaign(&spec);
-            add(ChangedKind::Campaign, spec.name, inputs);
+            let mut messages = spec.steps.iter().flat_map(Step::messages);
+            let mut tasks = spec.steps.iter().filter_map(|step| step.task.as_ref());
+            let has_calls = tasks.any(|task| spec.task_purpose(task).is_marketing());
+            let cause = cause_of_inputs(DeliveryInputs::of_campaign(&spec))
+                .or_else(|| messages.find_map(|one| cause_of_send(&spec.delivery(one))))
+                .or_else(|| reachable.get("").filter(|_| has_calls).cloned());
+            add(ChangedKind::Campaign, spec.name.clone(), cause);
         }
     }
     for mut delivery in list_runnable(catalog.records.iter())? {
-        if delivery.reads_audience_again {
-            delivery.spec.goal = None;
-            let inputs = DeliveryInputs::of_delivery(&delivery.spec);
-            add(ChangedKind::Delivery, delivery.id, inputs);
-        }
+        delivery.spec.goal = None;
+        let inputs = delivery
+            .reads_audience_again
+            .then(|| DeliveryInputs::of_delivery(&delivery.spec));
+        let by_consent = cause_of_send(&delivery.spec).filter(|_| delivery.is_active);
+        let cause = inputs.and_then(cause_of_inputs).or(by_consent);
+        add(ChangedKind::Delivery, delivery.id, cause);
     }
     Ok(changes)
+}
+
+/// For each channel with any, who can newly get its marketing. The empty name is for staff tasks.
+async fn newly_reachable(
+    context: &Context,
+    catalog: &Catalog,
+) -> Result<BTreeMap<String, Message>> {
+    if !may_have_refusals(catalog) {
+        return Ok(BTreeMap::new());
+    }
+    let found = LeaderEngine::get(context).await?.newly_reachable().await?;
+    let causes = found.into_iter().map(|(channel, people)| {
+        let listed = people.iter().take(LISTED_PEOPLE_MAX);
+        let cause = message!(
+            "upgrade_reaches_more",
+            "an agreement now counts in every column and channel of its medium, so marketing can \
+             reach more people ({count}; up to 100 OneIDs: {oneids})",
+            count = people.len(),
+            oneids = Vec::from_iter(listed.map(ToString::to_string)).join(", ")
+        );
+        (channel, cause)
+    });
+    Ok(causes.collect())
 }
 
 /// Pauses the campaigns and deliveries among `changes`. One that is paused keeps its reason.
@@ -101,7 +159,7 @@ pub(super) async fn pause(context: &Context, changes: &[UpgradeChange]) -> Resul
             cause = change.cause
         );
         match change.kind {
-            ChangedKind::Tag | ChangedKind::Segment => {}
+            ChangedKind::Tag | ChangedKind::Segment | ChangedKind::Consent => {}
             ChangedKind::Campaign => {
                 let engine = LeaderEngine::get(context).await?;
                 if engine.campaign(&change.name)?.state == CampaignState::Running {

@@ -18,10 +18,10 @@ use arrow::{
 use bytes::Bytes;
 use tagma_core::{
     ErrorKind, LogIndex, OneId, RowSeq, ShardId, Term, Value,
-    catalog::{CONSENT_TABLE_KEY, Catalog, Expected, LoadInfo, RecordChange},
+    catalog::{CONSENT_TABLE_KEY, Catalog, Expected, LoadInfo, RecordChange, SAFE_DEFAULTS_LEVEL},
     groups::marks_of,
     limits::PERSON_BYTES_MAX,
-    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableSchema},
+    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableKind, TableSchema},
     time::{Zone, zone},
 };
 use tagma_delivery::consent::{
@@ -308,7 +308,12 @@ impl RowDecoder {
             };
             let ranks = self.table.version.as_ref().or(self.table.time.as_ref());
             let ranks = ranks.and_then(named);
-            let keys = Vec::from_iter(self.table.key.iter().filter_map(named));
+            let times = occurrence_time(&self.table).and_then(named);
+            let mut keys = Vec::from_iter(self.table.key.iter().filter_map(named));
+            // 0.5.0 compares the keys of all rows.
+            if self.catalog.level >= SAFE_DEFAULTS_LEVEL && !needs_key(&self.table) {
+                keys.clear();
+            }
             let ids = batch.column_by_name(ids_name);
             let ids = ids.and_then(|ids| ids.as_binary_opt::<i32>());
             let seqs = numbers(&batch, seq_name).map_err(malformed)?;
@@ -320,8 +325,10 @@ impl RowDecoder {
                     .filter(|ids| ids.is_valid(row))
                     .map(|ids| ids.value(row));
                 rows.push(ConsentRow {
-                    holder,
-                    origin,
+                    holder: Some(holder),
+                    origin: Some(origin),
+                    is_versioned: self.table.version.is_some(),
+                    occurred: times.map_or(Ok(Value::Null), |times| cell(times, row))?,
                     accounts: self.accounts(holder, origin, marks.unwrap_or_default())?,
                     key: key_hash(&keys, row)?,
                     value: cell(values, row)?,
@@ -355,6 +362,30 @@ impl RowDecoder {
         }
         Ok(accounts)
     }
+}
+
+fn is_identifier(table: &TableSchema, column: &Name) -> bool {
+    let mut identifiers = table.identifiers.iter();
+    identifiers.any(|(_, source)| source.as_str() == column.as_str())
+}
+
+/// The column with the time of a row, if each row is an occurrence such as an order. A row whose key
+/// names its person describes that person instead.
+fn occurrence_time(table: &TableSchema) -> Option<&Name> {
+    let has_own_key = !table.key.iter().any(|one| is_identifier(table, one));
+    let has_occurrences = match table.kind {
+        TableKind::Keyed => has_own_key,
+        kind => kind == TableKind::Events,
+    };
+    table.time.as_ref().filter(|_| has_occurrences)
+}
+
+/// Whether only its key tells a row's versions from the other rows of its account.
+fn needs_key(table: &TableSchema) -> bool {
+    if occurrence_time(table).is_some() {
+        return table.version.is_some();
+    }
+    !table.key.iter().all(|one| is_identifier(table, one))
 }
 
 fn key_hash(columns: &[&ArrayRef], row: usize) -> Result<u64> {

@@ -32,7 +32,11 @@ pub(crate) async fn person_consent(
     let mut found = Vec::new();
     for view in engine.list_channels()? {
         let channel = view.document.name.as_str();
-        let status = match engine.person_consent(&author, channel, person).await {
+        let status = match engine
+            .person_consent(&author, channel, person)
+            .await
+            .map(|one| one.status)
+        {
             Ok(Some(consent)) => consent.name(),
             Ok(None) => continue,
             Err(_) => "unknown",

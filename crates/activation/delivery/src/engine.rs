@@ -19,9 +19,7 @@ use tokio::{
 
 use crate::{
     DeliveryState, Error, Host, Person, Result, campaign,
-    channel::{
-        AccountOptOuts, ChannelState, OpenChannel, Reachability, SharedCaps, keep_tokens_alive,
-    },
+    channel::{ChannelState, OpenChannel, Reachability, SharedCaps, keep_tokens_alive},
     consent,
     coupon::Coupons,
     delivery::progress_key,
@@ -52,9 +50,8 @@ pub struct Engine {
     pub(crate) channel_states: Mutex<HashMap<String, Arc<ChannelState>>>,
     pub(crate) open_channels: Mutex<HashMap<String, Arc<OpenChannel>>>,
     pub(crate) grants: Arc<Grants>,
-    pub(crate) account_opt_outs: OnceCell<Arc<AccountOptOuts>>,
     pub(crate) reachability: Reachability,
-    pub(crate) consent_records: consent::Records,
+    pub(crate) consent_record: OnceCell<Arc<consent::Record>>,
     pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
     /// Locked before the members of a set.
     pub(crate) withdrawals: tokio::sync::Mutex<BTreeMap<SetName, SetWithdrawal>>,
@@ -93,9 +90,8 @@ impl Engine {
             channel_states: Mutex::default(),
             open_channels: Mutex::default(),
             grants: Arc::default(),
-            account_opt_outs: OnceCell::new(),
             reachability: Reachability::default(),
-            consent_records: consent::Records::default(),
+            consent_record: OnceCell::new(),
             sets: Mutex::default(),
             withdrawals: tokio::sync::Mutex::default(),
             purge_state: tokio::sync::Mutex::default(),

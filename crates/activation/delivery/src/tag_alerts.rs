@@ -16,6 +16,7 @@ use crate::{
     Engine, Error, Result,
     channel::{UnsubscribeLinks, Usage},
     codec::{from_record, to_json},
+    consent::Contact,
     spec::{AlertLanguage, ChannelDocument},
 };
 
@@ -104,14 +105,14 @@ impl Engine {
         let address =
             address.ok_or_else(|| Error::invalid("`tag_alerts` has an invalid address"))?;
         let hash = channel.hash(&address);
-        let consent = self.consent(channel.name()).await?;
-        if consent.forbids_address(&channel, &address, true) {
+        let consent = self.address_gate(Contact::on(&channel, true, "")).await?;
+        if consent.forbids_address(&channel, &address) {
             return Ok(());
         }
         let mut unsubscribe_url = None;
         if channel.kind.needs_unsubscribe_url() {
             unsubscribe_url =
-                Some(UnsubscribeLinks::new(&*self.host, channel.name())?.url(hash, None));
+                Some(UnsubscribeLinks::new(&*self.host, channel.name(), None)?.url(hash, None));
         }
         let now = self.tick();
         if channel.allowance(now, 1).is_err() {

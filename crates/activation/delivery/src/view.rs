@@ -87,7 +87,7 @@ pub struct Suppression {
 }
 
 /// The result of recording consent.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConsentCounts {
     /// Addresses whose consent was recorded.
     pub recorded: u64,
@@ -97,6 +97,8 @@ pub struct ConsentCounts {
     pub skipped: u64,
     /// People or addresses that still get no marketing after a lift, for lack of an agreement.
     pub without_consent: u64,
+    /// The positions of the request's addresses that the channel cannot use.
+    pub unusable_positions: Vec<u32>,
 }
 
 /// A message in a sandbox channel, rendered with the person's current tags.

@@ -241,7 +241,15 @@ impl CampaignSpec {
 
     /// The delivery that sends a step's message. The campaign holds people out when they enter.
     pub fn delivery(&self, message: &Message) -> DeliverySpec {
+        let is_its_fallback = |own: &&Message| {
+            own.fallback
+                .as_deref()
+                .is_some_and(|one| std::ptr::eq(one, message))
+        };
+        let mut all = self.steps.iter().flat_map(Step::messages);
+        let inherited = all.find(is_its_fallback).and_then(|own| own.topic.clone());
         DeliverySpec {
+            topic: message.topic.clone().or(inherited),
             channel: message.channel.clone(),
             content: message.content.clone(),
             variants: message.variants.clone(),

@@ -83,6 +83,10 @@ pub struct Message {
     /// What it is for, as in a delivery.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<DeliveryPurpose>,
+    /// Its topic, as in a delivery. `None` in a fallback: that of its message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::spec::optional_text")]
+    pub topic: Option<String>,
     /// Short for `purpose: service`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "tagma_core::document::flag")]

@@ -2,10 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use tagma_core::{
-    OneId, Value,
-    outbound::{DeliveryPurpose, Medium},
-};
+use tagma_core::{OneId, Value, outbound::DeliveryPurpose};
 
 use super::{
     CampaignSpec, SetTag, Step, TaskSpec, WaitFor, WaitUntil,
@@ -440,8 +437,7 @@ impl Engine {
         }
         let task = step.task.as_ref();
         if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
-            let refusing = self.refusing(Medium::Call, people).await?;
-            omitted.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
+            omitted.extend(self.refusing_calls(people, true).await?);
         }
         Ok(omitted)
     }

@@ -1,22 +1,24 @@
-//! Opt-outs, bounces and complaints that a service reports, which apply to all channels of the
-//! same account: an account has one callback URL, and one sender's reputation.
-//!
-//! They are copied to each channel that exists, so they survive a change of its settings. Opt-outs
-//! are also stored under `account-opt-outs/all`, for channels that join the account later.
+//! What a service reports about its recipients. An opt-out or an opt-in is a statement. A bounce or
+//! a complaint also suppresses the address on all channels of the same account, which has one
+//! callback URL and one sender's reputation.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 use serde_json::Value as Json;
 use tagma_channels::{CallbackEvent, DEFAULT_TAG_GROUP, Status};
-use tagma_core::{ErrorKind, OneId, catalog::BUSINESS_EVENTS_LEVEL};
+use tagma_core::{
+    ErrorKind, OneId,
+    catalog::{BUSINESS_EVENTS_LEVEL, SAFE_DEFAULTS_LEVEL},
+};
 
 use super::OpenChannel;
 use crate::{
-    Engine, Host, Result, SuppressionCause,
-    consent::{Choice, Medium, Source, Statement},
+    Engine, Result, SuppressionCause,
+    consent::{Address, Choice, Medium, Source, Target},
+    erasure::is_placeholder,
     spec::ChannelDocument,
-    storage::{AddressHash, KeyLog},
+    storage::AddressHash,
 };
 
 /// The settings, of any kind, that name an account.
@@ -34,6 +36,10 @@ const ACCOUNT_SETTINGS: [&str; 7] = [
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Notice {
     OptOut,
+    /// A reply that may be an opt-out.
+    Unclear,
+    /// A reply such as START.
+    OptIn,
     Bounce,
     /// A mailbox has failed permanently, but may exist. Repeated, it counts as a bounce.
     Failure,
@@ -60,17 +66,19 @@ impl Notice {
         }
     }
 
-    fn opts_out(self) -> bool {
-        matches!(self, Self::OptOut | Self::Complaint)
-    }
-
-    /// Where its opt-out comes from. A provider of e-mail reports the use of its own link.
-    fn source(self, channel: &OpenChannel) -> Source {
-        match self {
+    /// What it says about consent. A provider of e-mail reports the use of its own link.
+    fn statement(self, channel: &OpenChannel, level: u32) -> Option<(Choice, Source)> {
+        let source = match self {
+            Self::Bounce | Self::Failure => return None,
+            Self::OptIn => return Some((Choice::Agreed, Source::Reply)),
             Self::Complaint => Source::Complaint,
-            _ if channel.document.medium() == Medium::Email => Source::Link,
-            _ => Source::Reply,
-        }
+            // 0.5.0 knows no such source, and staff can lift their own opt-outs.
+            Self::Unclear if level < SAFE_DEFAULTS_LEVEL => Source::Staff,
+            Self::Unclear => Source::UnclearReply,
+            Self::OptOut if channel.document.medium() == Medium::Email => Source::Link,
+            Self::OptOut => Source::Reply,
+        };
+        Some((Choice::Refused, source))
     }
 }
 
@@ -84,49 +92,6 @@ pub(crate) enum NoticeSubject {
         address: AddressHash,
         oneid: OneId,
     },
-}
-
-impl NoticeSubject {
-    fn holder(&self, channel: &OpenChannel) -> Option<OneId> {
-        match self {
-            Self::Address(address) => channel.holder(address),
-            Self::Entry { oneid, .. } => Some(*oneid),
-        }
-    }
-}
-
-/// The time of each opt-out that a service has reported, by a hash of the account and the address.
-pub(crate) struct AccountOptOuts {
-    pub(super) log: KeyLog<i64>,
-    key: [u8; 32],
-}
-
-impl AccountOptOuts {
-    pub(super) async fn load(host: &dyn Host) -> Result<Arc<Self>> {
-        Ok(Arc::new(Self {
-            log: KeyLog::load(host, "account-opt-outs/all".to_owned()).await?,
-            key: host.keyed_hash("delivery.account", &[]),
-        }))
-    }
-
-    fn hash(&self, channel: &OpenChannel, address: &str) -> Option<AddressHash> {
-        self.hash_in(&channel.client.account()?, address)
-    }
-
-    fn hash_in(&self, account: &str, address: &str) -> Option<AddressHash> {
-        let text = format!("{account}\n{address}");
-        let hash = blake3::keyed_hash(&self.key, text.as_bytes());
-        hash.as_bytes().first_chunk().copied().map(AddressHash)
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.log.values().is_empty()
-    }
-
-    pub(super) fn contains(&self, channel: &OpenChannel, address: &str) -> bool {
-        let hash = self.hash(channel, address);
-        hash.is_some_and(|hash| self.log.values().contains_key(&hash))
-    }
 }
 
 /// Whether the settings that name an account are equal. Kinds share an account only by a name.
@@ -162,22 +127,16 @@ impl Engine {
         account: &str,
         events: &[CallbackEvent],
     ) -> Result<()> {
-        let host = &*self.host;
+        let writer = self
+            .statement_writer("", Choice::Refused, Source::Reply)
+            .await?;
         for event in events {
-            let CallbackEvent::OptOut { address } = event else {
-                continue;
-            };
-            let all = self
-                .account_opt_outs
-                .get_or_try_init(|| AccountOptOuts::load(host))
-                .await?;
-            if let Some(hash) = all.hash_in(account, address) {
-                all.log.update(hash, |_| Some(host.now()));
+            if let CallbackEvent::OptOut { address } = event {
+                let address = Address::exact(format!("{account}\n{address}"), true);
+                writer.write(Target::Address(&address), None, false);
             }
-            all.log.save(host).await?;
-            host.archive_consent().await?;
         }
-        Ok(())
+        writer.finish().await
     }
 
     /// The WeCom tag groups, or the WeChat tags, that syncs write in the account with this ID.
@@ -223,85 +182,87 @@ impl Engine {
         Ok(documents)
     }
 
-    /// Applies notices to all channels of the account at once, and then makes them durable.
+    /// Applies notices at once, and then makes them durable.
     pub(crate) async fn record_notices(
         &self,
         channel: &OpenChannel,
         notices: &[(Notice, NoticeSubject)],
     ) -> Result<()> {
-        if notices.is_empty() {
+        let mut last = None;
+        for (notice, subject) in notices {
+            let Some((choice, source)) = notice.statement(channel, self.host.feature_level())
+            else {
+                continue;
+            };
+            let place = match subject {
+                NoticeSubject::Address(_) => channel.name(),
+                NoticeSubject::Entry { channel, .. } => channel,
+            };
+            let writer = self.statement_writer(place, choice, source).await?;
+            match subject {
+                NoticeSubject::Address(address) => {
+                    let addresses = std::slice::from_ref(address);
+                    writer.write_addresses(channel, addresses).await?;
+                }
+                NoticeSubject::Entry { address, oneid, .. } => {
+                    let person = Some(*oneid).filter(|one| !is_placeholder(*one));
+                    writer.write(Target::Hash(*address), person, false);
+                }
+            }
+            last = Some(writer);
+        }
+        let suppressed = self.suppress(channel, notices).await;
+        if let Some(writer) = last {
+            writer.finish().await?;
+        }
+        match suppressed {
+            // During an upgrade they apply in memory, and a later save includes them.
+            Err(error) if error.kind() == ErrorKind::Incompatible => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Applies bounces and complaints to all channels of the account that know the address.
+    async fn suppress(
+        &self,
+        channel: &OpenChannel,
+        notices: &[(Notice, NoticeSubject)],
+    ) -> Result<()> {
+        let is_about_delivery =
+            |notice| matches!(notice, Notice::Bounce | Notice::Failure | Notice::Complaint);
+        if !notices.iter().any(|one| is_about_delivery(one.0)) {
             return Ok(());
         }
-        let (host, now) = (&*self.host, self.host.now());
+        let host = &*self.host;
+        let now = host.now();
         let documents = self.account_channels(channel)?;
-        let books = documents.iter().map(|one| self.consent(one.name.as_str()));
-        let books = try_join_all(Vec::from_iter(books)).await?;
-        let opt_outs = &books[0].account_opt_outs;
+        let all = documents
+            .iter()
+            .map(|one| self.suppressions(one.name.as_str()));
+        let all = try_join_all(Vec::from_iter(all)).await?;
         for (notice, subject) in notices {
-            for (document, book) in documents.iter().zip(&books) {
-                let Some((address, person)) = self.locate(document, *notice, subject) else {
-                    continue;
+            for (document, own) in documents.iter().zip(&all) {
+                let address = match subject {
+                    NoticeSubject::Address(address) => self.address_hash(document, address),
+                    NoticeSubject::Entry {
+                        channel, address, ..
+                    } if channel == document.name.as_str() => *address,
+                    NoticeSubject::Entry { .. } => continue,
                 };
-                if notice.opts_out() {
-                    let said = Statement::new(Choice::Refused, notice.source(channel), now, "");
-                    book.set(address, &said, person);
-                    book.assign(address, &said, || subject.holder(channel));
-                }
                 match notice {
-                    Notice::Bounce => book.suppress(address, SuppressionCause::Bounce, now),
+                    Notice::Bounce => own.suppress(address, SuppressionCause::Bounce, now),
+                    Notice::Complaint => own.suppress(address, SuppressionCause::Complaint, now),
                     Notice::Failure if host.feature_level() >= BUSINESS_EVENTS_LEVEL => {
-                        book.count_failure(address, now);
-                    }
-                    Notice::Complaint if person.is_none() => {
-                        book.suppress(address, SuppressionCause::Complaint, now);
+                        own.count_failure(address, now);
                     }
                     _ => {}
                 }
             }
-            if let (Notice::OptOut | Notice::Complaint, NoticeSubject::Address(address)) =
-                (notice, subject)
-                && let Some(hash) = opt_outs.hash(channel, address)
-            {
-                opt_outs.log.update(hash, |_| Some(now));
-            }
         }
-        try_join_all(Vec::from_iter(books.iter().map(|book| book.save(host)))).await?;
-        for book in &books {
-            book.failures.save(host).await?;
+        for own in &all {
+            own.failures.save(host).await?;
+            own.addresses.save(host).await?;
         }
-        let suppressions = books.iter().map(|book| book.suppressions.save(host));
-        let suppressions = try_join_all(Vec::from_iter(suppressions));
-        match futures::try_join!(suppressions, opt_outs.log.save(host)) {
-            // During an upgrade they apply in memory, and a later save includes them.
-            Err(error) if error.kind() == ErrorKind::Incompatible => Ok(()),
-            Ok(_) if notices.iter().any(|one| one.0.opts_out()) => host.archive_consent().await,
-            result => result.map(drop),
-        }
-    }
-
-    /// The hash of a subject on one channel. Where the address is unknown, a complaint applies to
-    /// the person instead, whose OneID is then returned too.
-    fn locate(
-        &self,
-        document: &ChannelDocument,
-        notice: Notice,
-        subject: &NoticeSubject,
-    ) -> Option<(AddressHash, Option<OneId>)> {
-        match subject {
-            NoticeSubject::Address(address) => {
-                let channel = self.open_channel(document.name.as_str()).ok();
-                let channel = channel.filter(|_| notice == Notice::OptOut);
-                let owner = channel.and_then(|channel| channel.owner(address));
-                Some((self.address_hash(document, address), owner))
-            }
-            NoticeSubject::Entry {
-                channel, address, ..
-            } if channel == document.name.as_str() => Some((*address, None)),
-            NoticeSubject::Entry { .. } if !notice.opts_out() => None,
-            NoticeSubject::Entry { oneid, .. } => {
-                let other = self.open_channel(document.name.as_str()).ok()?;
-                Some((other.placeholder(*oneid), Some(*oneid)))
-            }
-        }
+        Ok(())
     }
 }

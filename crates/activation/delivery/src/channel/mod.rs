@@ -2,10 +2,8 @@
 
 mod account;
 mod budget;
-mod calls;
 mod caps;
 mod consent;
-mod consent_changes;
 mod documents;
 mod keep_alive;
 mod last_test;
@@ -18,18 +16,20 @@ mod suppression;
 mod token_records;
 mod unsubscribe;
 
-pub(crate) use self::account::{AccountOptOuts, Notice, NoticeSubject};
+pub(crate) use self::account::{Notice, NoticeSubject};
 pub(crate) use self::budget::Usage;
-pub(crate) use self::consent::{CONSENT_PREFIX, ConsentBook, Identity, check_request_size};
-pub use self::consent_changes::ConsentChange;
+pub(crate) use self::consent::{AddressGate, Identity};
 pub(crate) use self::documents::destination;
 pub use self::documents::{
     list, stage_delete, stage_document, stage_secrets, with_stored_settings,
 };
 pub(crate) use self::keep_alive::keep_tokens_alive;
-pub(crate) use self::open::{ChannelState, OpenChannel, Recipient};
+pub(crate) use self::open::{
+    ChannelState, OpenChannel, Recipient, canonical, hash_key, hash_text, placeholder,
+};
 pub(crate) use self::reachability::Reachability;
 pub(crate) use self::shared_caps::SharedCaps;
 pub use self::sidebar::{Sidebar, SidebarSettings};
 pub(crate) use self::token_records::are_restored as has_restored_tokens;
 pub(crate) use self::unsubscribe::UnsubscribeLinks;
+pub use self::unsubscribe::{UnsubscribeScope, Unsubscription};

@@ -4,12 +4,17 @@ use std::{sync::Arc, time::Instant};
 
 use parking_lot::Mutex;
 use tagma_channels::{AddressType, Channel, ChannelError, KindInfo, Limits};
-use tagma_core::{LogIndex, OneId, Value};
+use tagma_core::{LogIndex, OneId, Value, message};
 use tokio::sync::OnceCell;
 
-use super::{ConsentBook, Identity, Usage, budget::Window, caps::RecentMessages, documents};
+use super::{
+    Identity, Usage, budget::Window, caps::RecentMessages, documents, suppression::Suppressions,
+};
 use crate::{
-    AddressRules, Engine, Field, Person, Result, spec::ChannelDocument, storage::AddressHash,
+    AddressRules, Engine, Error, Field, Host, Person, Result,
+    consent::{ADDRESS_BYTES_MAX, Address, Subject},
+    spec::ChannelDocument,
+    storage::AddressHash,
 };
 
 /// What all deliveries on a channel share. It outlives changes of the channel's document.
@@ -20,7 +25,7 @@ pub(crate) struct ChannelState {
     pub(crate) reserving: tokio::sync::Mutex<()>,
     pub(crate) recent: Mutex<RecentMessages>,
     pub(crate) usage: Mutex<Usage>,
-    pub(super) consent: OnceCell<Arc<ConsentBook>>,
+    pub(super) suppressions: OnceCell<Arc<Suppressions>>,
 }
 
 /// One revision of a channel.
@@ -88,7 +93,7 @@ impl Engine {
             windows: Window::all(&document.rate, &limits.rates),
             state: self.channel_state(name)?,
             is_held: self.is_copy(),
-            hash_key: self.hash_key(name),
+            hash_key: hash_key(&*self.host, name),
             address_rules: self.host.address_rules(),
             client,
             limits,
@@ -98,18 +103,13 @@ impl Engine {
         Ok(channel)
     }
 
-    fn hash_key(&self, channel: &str) -> [u8; 32] {
-        self.host.keyed_hash("delivery.address", channel.as_bytes())
-    }
-
     /// As [`OpenChannel::hash`], also for a channel that cannot be opened.
     pub(crate) fn address_hash(&self, document: &ChannelDocument, address: &str) -> AddressHash {
-        hash_address(&self.hash_key(document.name.as_str()), document, address)
-    }
-
-    /// As [`OpenChannel::placeholder`], also for a channel that cannot be opened.
-    pub(super) fn placeholder(&self, channel: &str, oneid: OneId) -> AddressHash {
-        placeholder(&self.hash_key(channel), oneid)
+        hash_address(
+            &hash_key(&*self.host, document.name.as_str()),
+            document,
+            address,
+        )
     }
 
     /// Drops a channel's client, so that its secrets are read again.
@@ -118,16 +118,25 @@ impl Engine {
     }
 }
 
+/// The key of a channel's hashes. The empty name has that of the vendors' accounts.
+pub(crate) fn hash_key(host: &dyn Host, channel: &str) -> [u8; 32] {
+    match channel {
+        "" => host.keyed_hash("delivery.account", &[]),
+        name => host.keyed_hash("delivery.address", name.as_bytes()),
+    }
+}
+
 fn hash_address(key: &[u8; 32], document: &ChannelDocument, address: &str) -> AddressHash {
     let canonical = document.address.as_ref().and_then(|_| canonical(address));
     hash_text(key, canonical.as_deref().unwrap_or(address))
 }
 
-fn placeholder(key: &[u8; 32], oneid: OneId) -> AddressHash {
+/// Stands in for the address of a person who has none.
+pub(crate) fn placeholder(key: &[u8; 32], oneid: OneId) -> AddressHash {
     hash_text(key, &format!("\n{oneid}"))
 }
 
-fn hash_text(key: &[u8; 32], text: &str) -> AddressHash {
+pub(crate) fn hash_text(key: &[u8; 32], text: &str) -> AddressHash {
     let mut bytes = [0; 8];
     bytes.copy_from_slice(&blake3::keyed_hash(key, text.as_bytes()).as_bytes()[..8]);
     AddressHash(bytes)
@@ -135,7 +144,7 @@ fn hash_text(key: &[u8; 32], text: &str) -> AddressHash {
 
 /// The one spelling of an e-mail address or a phone number. Kinds that accept any text do not
 /// normalize it, and an opt-out in another spelling than the data's would be void.
-fn canonical(address: &str) -> Option<String> {
+pub(crate) fn canonical(address: &str) -> Option<String> {
     if address.contains('@') {
         return Some(address.to_lowercase());
     }
@@ -179,31 +188,35 @@ impl OpenChannel {
         hash_address(&self.hash_key, &self.document, address)
     }
 
-    /// The hash of a national phone number's international form. [`Self::hash`] knows no regions,
-    /// and stored hashes keep it from changing, so consent is kept under both.
-    pub(super) fn international_hash(&self, address: &str) -> Option<AddressHash> {
-        let rules = self.address_rules.as_ref()?;
-        let is_number = matches!(self.kind.address, AddressType::Any | AddressType::Phone)
-            && self.document.address.is_some()
-            && !address.contains(char::is_alphabetic)
-            && canonical(address).is_none();
-        is_number
-            .then(|| rules.phone(address))?
-            .map(|phone| self.hash(&phone))
+    /// Normalizes an address that a user or a service has given.
+    pub(crate) fn usable_address(&self, text: &str) -> Result<String> {
+        let text = Some(text).filter(|text| text.len() <= ADDRESS_BYTES_MAX);
+        text.and_then(|text| self.client.normalize(text))
+            .ok_or_else(|| {
+                Error::invalid(message!(
+                    "unusable_address",
+                    "the channel cannot use this address"
+                ))
+            })
     }
 
-    /// Whose opt-out that of an address is, if addresses come from a tag. A tag has only its
-    /// current value, so the opt-out would otherwise be lost in a merge.
-    pub(super) fn owner(&self, address: &str) -> Option<OneId> {
-        self.document
-            .address
-            .as_ref()
-            .filter(|source| !source.contains('.'))?;
-        self.holder(address)
+    /// A normalized address, as the record of consent knows it.
+    pub(crate) fn address(&self, text: String, is_current: bool) -> Address {
+        if self.document.address.is_none() {
+            return Address::exact(text, is_current);
+        }
+        let may_be_phone = matches!(self.kind.address, AddressType::Any | AddressType::Phone);
+        let rules = self.address_rules.as_deref().filter(|_| may_be_phone);
+        Address::new(text, rules, is_current)
+    }
+
+    /// The unknown person at a normalized address.
+    pub(crate) fn subject_at(&self, address: &str) -> Subject {
+        Subject::default().with_addresses([self.address(address.to_owned(), true)])
     }
 
     /// The person whom a normalized address identifies.
-    pub(super) fn holder(&self, address: &str) -> Option<OneId> {
+    pub(crate) fn holder(&self, address: &str) -> Option<OneId> {
         if self.document.address.is_none() {
             return OneId::from_i64(address.parse().ok()?);
         }
@@ -236,11 +249,6 @@ impl OpenChannel {
         }
     }
 
-    /// Stands in for the address of a person who has none, so that they can still opt out.
-    pub(super) fn placeholder(&self, oneid: OneId) -> AddressHash {
-        placeholder(&self.hash_key, oneid)
-    }
-
     /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.
     pub(crate) fn identify(
         &self,
@@ -266,21 +274,15 @@ impl OpenChannel {
             )
         };
         let staff = Some(next()).filter(|staff| self.document.staff.is_some() && !staff.is_null());
-        let international = others
-            .iter()
-            .chain(&address)
-            .filter_map(|one| self.international_hash(one));
+        let current = address.iter().map(|own| self.address(own.clone(), true));
+        let others = others.into_iter().map(|other| self.address(other, false));
         let identity = Identity {
-            address: address
-                .as_ref()
-                .map_or_else(|| self.placeholder(person.oneid), |own| self.hash(own)),
-            other_addresses: others
-                .iter()
-                .map(|other| self.hash(other))
-                .chain(international)
-                .collect(),
+            address: address.as_ref().map_or_else(
+                || placeholder(&self.hash_key, person.oneid),
+                |own| self.hash(own),
+            ),
             oneid: person.oneid,
-            aliases: aliases.to_vec(),
+            subject: Subject::new(person.oneid, aliases).with_addresses(current.chain(others)),
         };
         let address = address.filter(|_| staff.is_some() == self.document.staff.is_some());
         let staff = staff.map(Value::to_text);

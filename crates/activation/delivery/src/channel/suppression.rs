@@ -2,17 +2,30 @@
 //!
 //! A suppression is separate from consent, so that loading a list of opt-ins does not lift it.
 
+use std::sync::Arc;
+
 use tagma_core::{OneId, time::MICROS_PER_DAY};
 
-use super::{ConsentBook, OpenChannel, consent::check_request_size};
-use crate::{ConsentCounts, Engine, Result, Suppression, SuppressionCause, storage::AddressHash};
+use super::OpenChannel;
+use crate::{
+    ConsentCounts, Engine, Result, Suppression, SuppressionCause,
+    consent::{Subject, check_request_size},
+    storage::{AddressHash, KeyLog},
+};
 
 /// So many failures of a mailbox count as a hard bounce.
 const FAILURES_MAX: u8 = 3;
 /// After this time without a failure, the count starts again.
 const FAILURE_MEMORY: i64 = 90 * MICROS_PER_DAY;
 
-impl ConsentBook {
+/// Those of one channel.
+pub(crate) struct Suppressions {
+    pub(super) addresses: KeyLog<Suppression>,
+    /// How often each mailbox has failed, and when it last did.
+    pub(super) failures: KeyLog<(u8, i64)>,
+}
+
+impl Suppressions {
     /// Counts at most one failure a day, because reports and messages can be repeated.
     pub(super) fn count_failure(&self, address: AddressHash, now: i64) {
         let old = self.failures.values().get(&address).copied();
@@ -28,25 +41,29 @@ impl ConsentBook {
         }
     }
 
-    /// Whether a normalized address has opted out or complained, for a message to no known person.
-    pub(crate) fn forbids_address(
-        &self,
-        channel: &OpenChannel,
-        address: &str,
-        is_marketing: bool,
-    ) -> bool {
-        let cause = self.suppression(channel.hash(address)).map(|one| one.cause);
-        self.is_spelling_out(channel, address, is_marketing)
-            || cause == Some(SuppressionCause::Complaint)
+    fn get(&self, address: AddressHash) -> Option<Suppression> {
+        self.addresses.values().get(&address).copied()
     }
 
-    pub(super) fn suppression(&self, address: AddressHash) -> Option<Suppression> {
-        self.suppressions.values().get(&address).copied()
+    /// A complaint about any of a subject's addresses, or else a bounce of the current one.
+    pub(super) fn of_subject(
+        &self,
+        channel: &OpenChannel,
+        subject: &Subject,
+    ) -> Option<Suppression> {
+        if self.addresses.values().is_empty() {
+            return None;
+        }
+        let found = subject.addresses.iter().filter_map(|address| {
+            let found = self.get(channel.hash(&address.text));
+            found.filter(|one| address.is_current || one.cause == SuppressionCause::Complaint)
+        });
+        found.max_by_key(|one| one.cause == SuppressionCause::Complaint)
     }
 
     /// A bounce does not replace a complaint.
     pub(super) fn suppress(&self, address: AddressHash, cause: SuppressionCause, time: i64) {
-        self.suppressions.update(address, |old| {
+        self.addresses.update(address, |old| {
             let complaint = old.filter(|old| old.cause == SuppressionCause::Complaint);
             complaint.or(Some(Suppression { cause, time }))
         });
@@ -54,6 +71,28 @@ impl ConsentBook {
 }
 
 impl Engine {
+    pub(crate) async fn suppressions(&self, channel: &str) -> Result<Arc<Suppressions>> {
+        let host = &*self.host;
+        let load = || async {
+            Ok(Arc::new(Suppressions {
+                addresses: KeyLog::load(host, format!("suppression/{channel}")).await?,
+                failures: KeyLog::load(host, format!("mailbox-failures/{channel}")).await?,
+            }))
+        };
+        let state = self.channel_state(channel)?;
+        state.suppressions.get_or_try_init(load).await.cloned()
+    }
+
+    pub(crate) async fn save_suppressions(&self) -> Result<()> {
+        let states = self.channel_states.lock().clone();
+        for state in states.into_values() {
+            if let Some(suppressions) = state.suppressions.get() {
+                suppressions.addresses.save(&*self.host).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// The suppression of an address.
     #[tagma_macros::boxed]
     pub async fn address_suppression(
@@ -62,9 +101,9 @@ impl Engine {
         address: &str,
     ) -> Result<Option<Suppression>> {
         let channel = self.open_channel(channel)?;
-        let book = self.consent(channel.name()).await?;
+        let suppressions = self.suppressions(channel.name()).await?;
         let address = channel.client.normalize(address);
-        Ok(address.and_then(|address| book.suppression(channel.hash(&address))))
+        Ok(address.and_then(|address| suppressions.get(channel.hash(&address))))
     }
 
     /// The suppression that keeps messages from a person.
@@ -76,9 +115,9 @@ impl Engine {
         oneid: OneId,
     ) -> Result<Option<Suppression>> {
         let channel = self.open_channel(channel)?;
-        let book = self.consent(channel.name()).await?;
-        let person = self.identities(author, &channel, &[oneid]).await?.pop();
-        Ok(person.and_then(|person| book.person_suppression(&person)))
+        let suppressions = self.suppressions(channel.name()).await?;
+        let person = self.subjects_on(author, &channel, &[oneid]).await?.pop();
+        Ok(person.and_then(|person| suppressions.of_subject(&channel, &person)))
     }
 
     /// Lifts the suppression of addresses, and of all addresses of people, on every channel of the
@@ -96,15 +135,15 @@ impl Engine {
         let (addresses, unusable) = self.resolve(author, &channel, addresses, people).await?;
         let mut was_suppressed = vec![false; addresses.len()];
         for document in self.account_channels(&channel)? {
-            let book = self.consent(document.name.as_str()).await?;
+            let suppressions = self.suppressions(document.name.as_str()).await?;
             for (address, was_suppressed) in addresses.iter().zip(&mut was_suppressed) {
                 let hash = self.address_hash(&document, address);
-                if book.suppression(hash).is_some() {
-                    book.suppressions.update(hash, |_| None);
+                if suppressions.get(hash).is_some() {
+                    suppressions.addresses.update(hash, |_| None);
                     *was_suppressed = true;
                 }
             }
-            book.suppressions.save(&*self.host).await?;
+            suppressions.addresses.save(&*self.host).await?;
         }
         let recorded = was_suppressed.into_iter().map(u64::from).sum();
         Ok(ConsentCounts {
@@ -124,12 +163,11 @@ impl Engine {
     ) -> Result<(Vec<String>, u64)> {
         let normalize = |address: &String| Vec::from_iter(channel.client.normalize(address));
         let mut items = Vec::from_iter(addresses.iter().map(normalize));
-        if !people.is_empty() {
-            for person in self.host.read(author, people, &channel.fields()).await? {
-                items.push(person.map_or(Vec::new(), |one| channel.all_addresses(&one)));
-            }
+        for person in self.subjects_on(author, channel, people).await? {
+            items.push(person.addresses.into_iter().map(|one| one.text).collect());
         }
-        let unusable = items.iter().filter(|item| item.is_empty()).count();
+        let usable = items.iter().filter(|item| !item.is_empty()).count();
+        let unusable = addresses.len() + people.len() - usable;
         Ok((items.concat(), unusable as u64))
     }
 }

@@ -13,8 +13,8 @@ use tagma_core::{
     schema::Name,
 };
 
-use super::{Choice, Medium, Proposal, RECORD_PREFIX, proposal::Wording, unbound_columns};
-use crate::{Engine, Error, Host, Result, channel::CONSENT_PREFIX};
+use super::{Choice, Medium, Proposal, proposal::Wording, unbound_columns};
+use crate::{Engine, Error, Host, Result};
 
 const PREFIX: &str = "consent-column/";
 const FORMER_PREFIX: &str = "consent-unbound/";
@@ -197,25 +197,17 @@ impl ConsentColumn {
     }
 }
 
-/// Changes when a binding or its record does, or its table gets rows. Empty without bindings.
+/// Changes when a binding does, or its table gets rows. Empty without bindings.
 pub(crate) fn data_version(host: &dyn Host) -> Vec<u64> {
     let catalog = host.node().catalog();
     let mut version = Vec::new();
     let former = catalog.records_under(FORMER_PREFIX);
     for (name, record) in catalog.records_under(PREFIX).chain(former) {
         let table = name.split('.').next().and_then(|name| Name::new(name).ok());
-        let refusals = catalog.records.get(&format!("{RECORD_PREFIX}{name}"));
         version.push(record.revision.0);
-        version.extend(refusals.map(|record| record.revision.0));
         version.extend(table.map(|table| catalog.rows_of(&table).rows));
     }
     version
-}
-
-/// Whether any person can refuse marketing, in a column or on a channel.
-pub fn may_have_refusals(catalog: &Catalog) -> bool {
-    let mut prefixes = [PREFIX, FORMER_PREFIX, CONSENT_PREFIX].into_iter();
-    prefixes.any(|prefix| catalog.records_under(prefix).next().is_some())
 }
 
 impl Engine {

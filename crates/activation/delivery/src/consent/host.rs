@@ -7,22 +7,26 @@ use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name, time::Zone};
 use super::{ConsentColumn, Statement, StatementView};
 use crate::Result;
 
-/// A stored row of a bound column's table, even one that is replaced or expired.
+/// A row of a bound column's table, even one that is replaced, expired or rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsentRow {
-    /// The OneID under which it is stored.
-    pub holder: OneId,
-    /// The OneID under which it arrived, which a split gives back.
-    pub origin: OneId,
+    /// The OneID under which it is stored. `None`: it was rejected.
+    pub holder: Option<OneId>,
+    /// The OneID under which it arrived, which a split gives back. `None`: it has no known person.
+    pub origin: Option<OneId>,
     /// The hashes of the identifiers that it names, strongest first. The first one is its account.
     /// Never empty: without identifiers, it has a hash of `origin`.
     pub accounts: Vec<u64>,
-    /// A hash of its key; 0 in a table without one.
+    /// A hash of its key; 0 if its account and `occurred` tell it from the other rows.
     pub key: u64,
     /// The value of the bound column.
     pub value: Value,
     /// Its version, or else its time.
     pub rank: Value,
+    /// Whether `rank` is a version, which changes with the value.
+    pub is_versioned: bool,
+    /// Its time, if it is an occurrence such as an order. Null if it describes its account.
+    pub occurred: Value,
     /// Its place in the order of arrival.
     pub seq: i64,
     /// When it arrived; 0 if that is unknown.

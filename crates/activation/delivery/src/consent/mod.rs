@@ -1,15 +1,24 @@
-//! The record of consent: what each account and address that has ever refused has said (ADR 137).
+//! Consent: one record of statements, and one rule that decides by it (ADR 137).
 //!
-//! Bound columns and channels write the same statements, and one rule decides which refusals are in
-//! effect. `channel::ConsentBook` applies those of addresses.
+//! Columns (`sweep`), and links, replies, staff and programs (`changes`), only write statements to
+//! the `record`. `lookup` collects those of a person, and `rule` judges them.
 
-mod accounts;
+mod changes;
 mod column;
+mod contacts;
 mod history;
 mod host;
+mod lifts;
+mod lookup;
+mod migration;
+mod order;
+mod packed;
+mod previous_release;
 mod proposal;
 mod record;
+mod rule;
 mod statement;
+mod subject;
 mod sweep;
 mod table;
 mod view;
@@ -17,17 +26,23 @@ mod watch;
 
 pub use tagma_core::outbound::Medium;
 
-pub use self::accounts::Lift;
+pub use self::changes::ConsentChange;
+pub(crate) use self::changes::{Target, check_request_size};
+pub use self::column::ConsentColumn;
 pub(crate) use self::column::data_version;
-pub use self::column::{ConsentColumn, may_have_refusals};
 pub(crate) use self::history::History;
 pub use self::host::{ConsentHost, ConsentRow, LoadRows, TableVersion};
+pub use self::lifts::Lift;
+pub(crate) use self::lookup::ConsentRules;
 pub use self::proposal::{Proposal, unbound_columns};
-pub(crate) use self::record::{RECORD_PREFIX, Record, Records};
+pub use self::record::may_have_refusals;
+pub(crate) use self::record::{RECORD_KEY, Record};
+pub(crate) use self::rule::{Contact, Reach};
 pub(crate) use self::statement::Statement;
-pub use self::statement::{Choice, Source};
+pub use self::statement::{Choice, Source, check_topic};
+pub use self::subject::ADDRESS_BYTES_MAX;
+pub(crate) use self::subject::{Address, Subject};
 pub use self::table::is_table_behind;
 pub(crate) use self::table::run;
-pub(crate) use self::view::Scope;
-pub use self::view::StatementView;
+pub use self::view::{ChannelConsent, StatementView};
 pub(crate) use self::watch::RefusalWatch;

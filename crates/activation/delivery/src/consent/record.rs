@@ -1,7 +1,7 @@
-//! The histories of one scope, stored under `consent-record/SCOPE`.
+//! The record of consent: the histories of all accounts and addresses.
 //!
-//! A scope is a channel's name or `TABLE.COLUMN`. Its keys are hashes of addresses or identifiers,
-//! which no merge, undo or restore changes. Below [`CONSENT_LEVEL`] it is kept only in memory.
+//! An account's key is the hash of its identifier, and an address's key is its hash on the channel
+//! where the statement was made. No merge, undo or restore changes either.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,197 +9,265 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tagma_core::{LogIndex, OneId, catalog::CONSENT_LEVEL};
-use tokio::sync::OnceCell;
-
-use super::{History, Source, Statement, sweep::Progress};
-use crate::{
-    Engine, ErasedPeople, Host, Result,
-    storage::{AddressHash, KeyLog},
+use tagma_core::{
+    OneId,
+    catalog::{Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
+    time::MICROS_PER_SECOND,
 };
 
-pub(crate) const RECORD_PREFIX: &str = "consent-record/";
+use super::{
+    Choice, ConsentColumn, History, Medium, Source, Statement, migration, packed::PackedHistories,
+    previous_release::Mirror, sweep::SweepState,
+};
+use crate::{
+    Engine, ErasedPeople, Host, Result,
+    channel::{hash_key, placeholder},
+    storage::{AddressHash, KeyMap, MapLog},
+};
 
-/// The records that this term has loaded.
-#[derive(Default)]
-pub(crate) struct Records {
-    by_scope: Mutex<BTreeMap<String, Arc<OnceCell<Arc<Record>>>>>,
-    /// Held during a sweep of the bound columns.
-    pub(super) sweeping: tokio::sync::Mutex<()>,
-}
+/// Any other record with this prefix is another cluster's, and is merged into [`RECORD_KEY`].
+const PREFIX: &str = "consent-statements/";
+pub(crate) const RECORD_KEY: &str = "consent-statements/all";
 
 pub(crate) struct Record {
-    pub(super) log: KeyLog<History>,
+    host: Arc<dyn Host>,
+    pub(super) log: MapLog<PackedHistories>,
     /// Held during every change of `log`.
-    index: Mutex<Index>,
-    /// For a column: up to where its rows are recorded, and its undone loads are marked.
-    pub(super) progress: Mutex<Option<Progress>>,
-    pub(super) marked_undos: Mutex<Option<LogIndex>>,
+    pub(super) changes: Mutex<Changes>,
+    channels: Mutex<Arc<Vec<KnownChannel>>>,
+    /// For each column.
+    pub(super) sweeps: Mutex<BTreeMap<String, SweepState>>,
+    /// Held during a sweep of the bound columns.
+    pub(super) sweeping: tokio::sync::Mutex<()>,
+    /// The stored records whose statements `log` has. Its next save deletes them.
+    merged: tokio::sync::Mutex<BTreeSet<String>>,
+    pub(super) mirror: Mirror,
 }
 
 #[derive(Default)]
-struct Index {
-    by_person: BTreeSet<(OneId, AddressHash)>,
+pub(super) struct Changes {
+    pub(super) count: u64,
     /// The keys whose rows in the table of consent are outdated.
-    unpublished: BTreeSet<AddressHash>,
+    pub(super) unpublished: BTreeSet<AddressHash>,
+    /// The keys that may have an agreement whose order is unknown.
+    pub(super) unordered: BTreeSet<AddressHash>,
+    /// Hashes of the merged people whose rows have all been recorded since their last merge.
+    pub(super) completed: BTreeSet<u64>,
+}
+
+/// A channel on which statements were made. It may have been deleted since.
+#[derive(Clone)]
+pub(super) struct KnownChannel {
+    pub(super) name: Arc<str>,
+    pub(super) medium: Option<Medium>,
+    pub(super) hash_key: [u8; 32],
+}
+
+fn is_agreeing_row(statement: &Statement) -> bool {
+    statement.is_row() && statement.choice == Choice::Agreed
+}
+
+/// Whether any person can refuse marketing, in a column or on a channel.
+pub fn may_have_refusals(catalog: &Catalog) -> bool {
+    let mut prefixes = migration::PREFIXES.into_iter().chain([PREFIX]);
+    prefixes.any(|prefix| catalog.records_under(prefix).next().is_some())
+        || !ConsentColumn::enforced(catalog).is_ok_and(|columns| columns.is_empty())
 }
 
 impl Record {
-    async fn load(host: &dyn Host, scope: &str) -> Result<Arc<Self>> {
-        let log: KeyLog<History> = KeyLog::load(host, format!("{RECORD_PREFIX}{scope}")).await?;
-        let mut index = Index::default();
-        for (key, history) in log.values().iter() {
-            index
-                .by_person
-                .extend(history.person.map(|one| (one, *key)));
-        }
-        let record = Self {
-            log,
-            index: Mutex::new(index),
-            progress: Mutex::new(Progress::stored(host, scope)),
-            marked_undos: Mutex::default(),
+    async fn load(engine: &Engine) -> Result<Arc<Self>> {
+        let host = &*engine.host;
+        let mut record = Self {
+            host: engine.host.clone(),
+            log: MapLog::load(host, RECORD_KEY.to_owned()).await?,
+            changes: Mutex::default(),
+            channels: Mutex::default(),
+            sweeps: Mutex::default(),
+            sweeping: tokio::sync::Mutex::default(),
+            merged: tokio::sync::Mutex::default(),
+            mirror: Mirror::default(),
         };
-        record.mark_rolled_back(host.now());
+        for kind in record.log.values().kinds() {
+            record.note_channel(kind);
+        }
+        let unordered = record.log.values().keys_with(is_agreeing_row, |_| true);
+        record.changes.lock().unordered.extend(unordered);
+        *record.merged.get_mut() = migration::import(engine, &record).await?;
+        record.mirror.changed.lock().clear();
         Ok(Arc::new(record))
     }
 
-    /// A restore rolls back the sweep's progress with the rows, but keeps the statements. Those
-    /// beyond the progress must be marked before the next sweep passes their arrival numbers.
-    fn mark_rolled_back(&self, now: i64) {
-        let progress = *self.progress.lock();
-        let is_due = |one: &Statement| {
-            one.source == Source::Column && progress.is_none_or(|swept| !swept.covers(one))
-        };
-        for key in self.keys(|one| one.statements.iter().any(is_due)) {
-            self.change(key, None, now, |history| {
-                for statement in &mut history.statements {
-                    statement.is_rolled_back |= is_due(statement);
+    /// Adds the statements of other clusters' records. Their OneIDs can be other people's here, so
+    /// the people are found again by their accounts and addresses, if they had any.
+    async fn merge_copies(&self) -> Result<()> {
+        let host = &*self.host;
+        for (name, _) in host.records(PREFIX) {
+            if name == RECORD_KEY {
+                continue;
+            }
+            let mut merged = self.merged.lock().await;
+            if merged.contains(&name) {
+                continue;
+            }
+            let copy: MapLog<PackedHistories> = MapLog::load(host, name.clone()).await?;
+            let copy = copy.values();
+            for key in copy.all_keys() {
+                for mut one in copy.get(key).unwrap_or_default().statements {
+                    let hash_key = hash_key(host, &one.place);
+                    one.person = one.person.filter(|it| placeholder(&hash_key, *it) == key);
+                    self.change(key, |history| history.merge(&one));
                 }
+            }
+            merged.insert(name);
+        }
+        Ok(())
+    }
+
+    fn note_channel(&self, statement: &Statement) {
+        let mut channels = self.channels.lock();
+        let is_known =
+            |one: &KnownChannel| one.name == statement.place && one.medium == statement.medium;
+        if !statement.is_in_column() && !channels.iter().any(is_known) {
+            Arc::make_mut(&mut channels).push(KnownChannel {
+                name: statement.place.clone(),
+                medium: statement.medium,
+                hash_key: hash_key(&*self.host, &statement.place),
             });
         }
     }
 
-    /// Assigns a key's history to a person, if it has one that belongs to no person.
-    pub(crate) fn assign_if_unowned(&self, key: AddressHash, person: OneId, now: i64) {
-        if self.read(key, |one| one.person.is_none()) == Some(true) {
-            self.change(key, Some(person), now, |_| ());
-        }
+    pub(super) fn channels(&self) -> Arc<Vec<KnownChannel>> {
+        self.channels.lock().clone()
     }
 
-    /// A function of a key's history, if it has one.
-    pub(crate) fn read<T>(&self, key: AddressHash, read: impl FnOnce(&History) -> T) -> Option<T> {
-        self.log.values().get(&key).map(read)
+    pub(super) fn get(&self, key: AddressHash) -> Vec<Statement> {
+        self.log.values().get(key).unwrap_or_default().statements
     }
 
-    /// The keys whose history satisfies a condition.
-    pub(super) fn keys(&self, is_wanted: impl Fn(&History) -> bool) -> Vec<AddressHash> {
-        let values = self.log.values();
-        Vec::from_iter(
-            values
-                .iter()
-                .filter(|one| is_wanted(one.1))
-                .map(|one| *one.0),
-        )
+    /// The keys that have a statement of a wanted kind, as [`PackedHistories::kinds`] has them.
+    pub(super) fn keys(&self, is_kind: impl Fn(&Statement) -> bool) -> Vec<AddressHash> {
+        self.log.values().keys_with(is_kind, |_| true)
     }
 
-    /// The keys that last belonged to a OneID.
-    pub(crate) fn keys_of(&self, person: OneId) -> Vec<AddressHash> {
-        let range = (person, AddressHash::from(0))..=(person, AddressHash::from(u64::MAX));
-        Vec::from_iter(self.index.lock().by_person.range(range).map(|one| one.1))
+    /// The time of a new statement. It follows all others, and every stored row, even if this
+    /// node's clock is behind.
+    pub(super) fn next_time(&self) -> i64 {
+        let now = self.host.now().max(self.host.node().catalog().stamp);
+        now.max(self.log.values().latest + 1)
     }
 
-    /// Edits a history, which starts empty, and assigns it to `person` if that is known. Takes
-    /// effect at once, and is durable after [`Self::save`]. Returns whether anything changed.
-    pub(crate) fn change(
-        &self,
-        key: AddressHash,
-        person: Option<OneId>,
-        now: i64,
-        edit: impl FnOnce(&mut History),
-    ) -> bool {
-        let mut index = self.index.lock();
-        let old = self.read(key, History::clone).unwrap_or_default();
+    /// Edits a history, which starts empty. Takes effect at once, and is durable after
+    /// [`Self::save`]. Returns whether anything changed.
+    pub(super) fn change(&self, key: AddressHash, edit: impl FnOnce(&mut History)) -> bool {
+        let mut changes = self.changes.lock();
+        let old = self.log.values().get(key).unwrap_or_default();
         let mut new = old.clone();
         edit(&mut new);
-        new.person = person.or(old.person);
-        if new == old || new.statements.is_empty() {
+        if new == old {
             return false;
         }
-        if let Some(former) = old.person {
-            index.by_person.remove(&(former, key));
+        changes.count += 1;
+        if new.statements.iter().any(|one| one.person.is_some()) {
+            changes.unpublished.insert(key);
         }
-        index.by_person.extend(new.person.map(|one| (one, key)));
-        index.unpublished.insert(key);
-        new.changed = now;
-        new.statements.shrink_to_fit();
-        self.log.update(key, |_| Some(new));
+        if new.statements.iter().any(is_agreeing_row) {
+            changes.unordered.insert(key);
+        }
+        new.statements.iter().for_each(|one| self.note_channel(one));
+        new.changed_s = self.host.now() / MICROS_PER_SECOND;
+        self.log
+            .set(key, Some(new).filter(|new| !new.statements.is_empty()));
+        self.mirror.note(&*self.host, key);
         true
     }
 
-    pub(super) fn unpublished_count(&self) -> usize {
-        self.index.lock().unpublished.len()
+    /// Edits each statement of a history.
+    pub(super) fn change_each(&self, key: AddressHash, edit: impl FnMut(&mut Statement)) -> bool {
+        self.change(key, |history| history.statements.iter_mut().for_each(edit))
     }
 
-    pub(super) fn take_unpublished(&self) -> BTreeSet<AddressHash> {
-        std::mem::take(&mut self.index.lock().unpublished)
+    pub(super) async fn save(&self) -> Result<()> {
+        self.write(false).await.map(drop)
     }
 
-    pub(super) fn add_unpublished(&self, keys: impl IntoIterator<Item = AddressHash>) {
-        self.index.lock().unpublished.extend(keys);
+    /// As [`Self::save`], and the statements also survive a restore.
+    pub(super) async fn archive(&self) -> Result<()> {
+        self.save().await?;
+        self.host.archive_consent().await
     }
 
-    pub(crate) async fn save(&self, host: &dyn Host) -> Result<()> {
-        if host.feature_level() < CONSENT_LEVEL {
-            return Ok(());
+    /// `compacts`: whether no replaced statement may stay stored. Returns whether it rewrote any.
+    async fn write(&self, compacts: bool) -> Result<bool> {
+        let host = &*self.host;
+        if host.feature_level() < SAFE_DEFAULTS_LEVEL {
+            return self.mirror.write(host, self, compacts).await;
         }
-        self.log.save(host).await
+        self.mirror.stop().await;
+        let merged = self.merged.lock().await.clone();
+        self.log.save(host).await?;
+        if !merged.is_empty() {
+            let deletions = merged.iter();
+            let deletions = deletions.map(|key| RecordChange::delete(key, Expected::Any));
+            host.commit(deletions.collect()).await?;
+            self.merged.lock().await.retain(|key| !merged.contains(key));
+        }
+        Ok(compacts && self.log.compact(host).await?)
     }
 
-    /// Removes the histories of erased people, and the free text of the histories without a person,
-    /// which can be theirs too. Returns whether it wrote.
-    pub(crate) async fn remove_erased(
-        &self,
-        host: &dyn Host,
-        erased: &dyn ErasedPeople,
-    ) -> Result<bool> {
-        self.index.lock().by_person.retain(|(person, key)| {
-            let is_erased = erased.contains(*person);
-            if is_erased {
-                self.log.update(*key, |_| None);
-            }
-            !is_erased
-        });
+    /// Removes the statements of erased people. What their addresses have refused or agreed to
+    /// stays, without its person and source. The free text of statements without a person is
+    /// removed too, because it can be theirs. Returns whether it wrote.
+    pub(crate) async fn remove_erased(&self, erased: &dyn ErasedPeople) -> Result<bool> {
+        let is_erased = |person: Option<OneId>| person.is_some_and(|one| erased.contains(one));
         let has_reason = |one: &Statement| !one.reason.is_empty();
-        for key in self.keys(|one| one.person.is_none() && one.statements.iter().any(has_reason)) {
-            self.change(key, None, host.now(), |history| {
-                for statement in &mut history.statements {
-                    statement.reason = Box::default();
-                }
-            });
+        let mut keys = self.log.values().keys_with(|_| true, is_erased);
+        keys.extend(self.log.values().keys_with(has_reason, |one| one.is_none()));
+        let anonymize = |one: &mut Statement| {
+            let was_erased = is_erased(one.person);
+            if was_erased {
+                one.person = None;
+                one.source = Source::Unknown;
+                one.author = Arc::default();
+            }
+            if one.person.is_none() {
+                one.reason = Arc::default();
+            }
+            !was_erased || !(one.is_in_column() || one.is_lifted || one.choice == Choice::Lifted)
+        };
+        for key in keys {
+            self.change(key, |history| history.statements.retain_mut(anonymize));
         }
-        if host.feature_level() < CONSENT_LEVEL {
-            return Ok(false);
-        }
-        self.log.compact(host).await
+        self.write(true).await
     }
 }
 
 impl Engine {
-    pub(crate) async fn consent_record(&self, scope: &str) -> Result<Arc<Record>> {
-        let cell = {
-            let mut cells = self.consent_records.by_scope.lock();
-            cells.entry(scope.to_owned()).or_default().clone()
-        };
-        let record = cell.get_or_try_init(|| Record::load(&*self.host, scope));
-        record.await.cloned()
+    pub(crate) async fn consent_record(&self) -> Result<Arc<Record>> {
+        let record = self.consent_record.get_or_try_init(|| Record::load(self));
+        let record = record.await?;
+        record.merge_copies().await?;
+        Ok(record.clone())
     }
 
-    /// The scopes that have a record, stored or in memory.
-    pub(crate) fn consent_scopes(&self) -> BTreeSet<String> {
-        let stored = self.host.records(RECORD_PREFIX).into_iter();
-        let mut scopes =
-            BTreeSet::from_iter(stored.map(|one| one.0[RECORD_PREFIX.len()..].to_owned()));
-        scopes.extend(self.consent_records.by_scope.lock().keys().cloned());
-        scopes
+    /// Loads the record and the suppressions, so that an opt-out applies while the store is down,
+    /// and saves what a failed request has left in memory.
+    #[tagma_macros::boxed]
+    pub async fn maintain_consent(&self) -> Result<()> {
+        let mut saved = self.save_consent().await;
+        for channel in self.list_channels()? {
+            let name = channel.document.name.as_str();
+            saved = saved.and(self.suppressions(name).await.map(drop));
+        }
+        match saved {
+            // Suppressions are saved once an upgrade has finished.
+            Err(error) if error.kind() == tagma_core::ErrorKind::Incompatible => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Saves the statements and the suppressions that are in memory.
+    pub(crate) async fn save_consent(&self) -> Result<()> {
+        self.consent_record().await?.save().await?;
+        self.save_suppressions().await
     }
 }

@@ -1,4 +1,5 @@
-//! Copies the refusals of bound columns into the record.
+//! Copies the rows of bound columns into the record: the refusals, and the agreements of people who
+//! have refused.
 //!
 //! A sweep reads the rows that all people got since the last one. Readers do not wait for it: while
 //! it lags, they record the rows of their own people first.
@@ -7,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    LogIndex, OneId, RowSeq,
-    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
+    LogIndex, OneId, RowSeq, ShardId,
+    catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     schema::Name,
 };
 
@@ -23,7 +24,7 @@ const PEOPLE_PER_READ: usize = 16_384;
 
 /// The record has all refusals of the rows up to `index`, except those that have moved since.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Progress {
+struct Progress {
     index: LogIndex,
     version: TableVersion,
     /// A hash of the values that agree.
@@ -33,29 +34,16 @@ pub(super) struct Progress {
     has_gaps: bool,
 }
 
+/// Up to where a column's rows are recorded, and its undone loads are marked.
+#[derive(Clone, Copy, Default)]
+pub(super) struct SweepState {
+    progress: Option<Progress>,
+    marked_undos: Option<LogIndex>,
+}
+
 impl Progress {
-    pub(super) fn stored(host: &dyn Host, scope: &str) -> Option<Self> {
+    fn stored(host: &dyn Host, scope: &str) -> Option<Self> {
         codec::from_record(&host.record(&format!("{PROGRESS_PREFIX}{scope}"))?).ok()
-    }
-
-    /// Whether the row of a statement had arrived when the sweep began.
-    pub(super) fn covers(self, statement: &Statement) -> bool {
-        RowSeq(statement.seq).index() <= self.index
-    }
-
-    fn current(host: &dyn Host, column: &ConsentColumn) -> Option<Self> {
-        let (version, index) = host.consent().version(column)?;
-        Some(Self {
-            index,
-            version,
-            binding: hash_of(&column.agrees),
-            has_gaps: false,
-        })
-    }
-
-    fn is_reached_by(self, record: &Record) -> bool {
-        let own = record.progress.lock().filter(|own| !own.has_gaps);
-        own.is_some_and(|own| own.version == self.version && own.binding == self.binding)
     }
 }
 
@@ -68,94 +56,127 @@ pub(super) fn unswept_rows(catalog: &Catalog, column: &ConsentColumn) -> u64 {
     catalog.rows_of(&column.table).rows.saturating_sub(swept)
 }
 
-pub(super) fn hash_of(value: &impl Serialize) -> u64 {
+/// A hash of bindings. It changes with feature level 9, whose rule needs more facts of each row.
+pub(super) fn hash_of(host: &dyn Host, value: &impl Serialize) -> u64 {
     let hash = blake3::hash(codec::to_json(value).as_bytes());
-    u64::from_be_bytes(hash.as_bytes().first_chunk().copied().unwrap_or_default())
+    let hash = u64::from_be_bytes(hash.as_bytes().first_chunk().copied().unwrap_or_default());
+    hash ^ u64::from(host.feature_level() >= SAFE_DEFAULTS_LEVEL)
 }
 
-/// A bound column and its record.
+/// Records the rows of one bound column.
 pub(super) struct Recorder<'a> {
-    pub(super) host: &'a dyn Host,
-    pub(super) column: &'a ConsentColumn,
-    pub(super) record: &'a Record,
+    host: &'a dyn Host,
+    record: &'a Record,
+    column: &'a ConsentColumn,
+    scope: String,
 }
 
-impl Recorder<'_> {
-    /// Makes the record current for `oneids`, which must include the people's aliases.
-    pub(super) async fn update(&self, mut oneids: Vec<OneId>) -> Result<()> {
-        let current = Progress::current(self.host, self.column);
-        let Some(current) = current.filter(|one| !one.is_reached_by(self.record)) else {
-            return Ok(());
-        };
-        oneids.sort_unstable();
-        oneids.dedup();
-        if *self.record.marked_undos.lock() != Some(current.version.reset) {
-            self.mark_undone(current.version.reset);
+impl<'a> Recorder<'a> {
+    pub(super) fn new(host: &'a dyn Host, record: &'a Record, column: &'a ConsentColumn) -> Self {
+        Self {
+            host,
+            record,
+            column,
+            scope: column.scope(),
         }
-        for holders in oneids.chunks(PEOPLE_PER_READ) {
-            self.record_rows_of(holders, None).await?;
+    }
+
+    fn state<T>(&self, access: impl FnOnce(&mut SweepState) -> T) -> T {
+        let mut all = self.record.sweeps.lock();
+        access(all.entry(self.scope.clone()).or_insert_with(|| SweepState {
+            progress: Progress::stored(self.host, &self.scope),
+            marked_undos: None,
+        }))
+    }
+
+    /// The progress that a sweep would reach now, unless the record has it. Marks undone loads.
+    fn due_progress(&self) -> Option<Progress> {
+        let (version, index) = self.host.consent().version(self.column)?;
+        let binding = hash_of(self.host, &self.column.agrees);
+        let state = self.state(|state| *state);
+        let is_current =
+            |own: Progress| !own.has_gaps && own.version == version && own.binding == binding;
+        if state.progress.is_some_and(is_current) {
+            return None;
+        } else if state.marked_undos != Some(version.reset) {
+            self.mark_undone();
+            self.state(|state| state.marked_undos = Some(version.reset));
+        }
+        Some(Progress {
+            index,
+            version,
+            binding,
+            has_gaps: false,
+        })
+    }
+
+    /// Makes the record current for `oneids`, which must include the people's aliases.
+    pub(super) async fn update(&self, oneids: &BTreeSet<OneId>) -> Result<()> {
+        if self.due_progress().is_some() {
+            for holders in Vec::from_iter(oneids.iter().copied()).chunks(PEOPLE_PER_READ) {
+                self.record_rows_of(holders, None).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Records all rows of `oneids`, also their agreements.
+    pub(super) async fn complete(&self, oneids: &BTreeSet<OneId>) -> Result<()> {
+        for holders in Vec::from_iter(oneids.iter().copied()).chunks(PEOPLE_PER_READ) {
+            let rows = self.host.consent().stored_rows(self.column, holders, None);
+            self.record_rows(rows.await?).await?;
         }
         Ok(())
     }
 
     async fn sweep(&self) -> Result<()> {
-        let current = Progress::current(self.host, self.column);
-        let Some(current) = current.filter(|one| !one.is_reached_by(self.record)) else {
+        let Some(current) = self.due_progress() else {
             return Ok(());
         };
-        let last = *self.record.progress.lock();
-        let known = last
+        let known = self
+            .state(|state| state.progress)
             .filter(|last| last.version.reset == current.version.reset)
             .filter(|last| last.binding == current.binding)
             .map(|last| last.index);
-        if known.is_none() {
-            self.mark_undone(current.version.reset);
-        }
         let last_move = self.host.consent().last_move();
-        for (shard, size) in self.host.consent().shard_sizes() {
-            for start in (0..size).step_by(PEOPLE_PER_READ) {
-                let ordinals = (start..size).take(PEOPLE_PER_READ);
-                let holders = Vec::from_iter(ordinals.map(|ordinal| OneId::new(shard, ordinal)));
-                self.record_rows_of(&holders, known).await?;
-            }
+        for holders in all_oneids(self.host, &BTreeMap::new(), PEOPLE_PER_READ) {
+            self.record_rows_of(&holders, known).await?;
         }
-        *self.record.progress.lock() = Some(Progress {
+        let progress = Progress {
             has_gaps: self.host.consent().last_move() != last_move,
             ..current
-        });
+        };
+        self.state(|state| state.progress = Some(progress));
         Ok(())
     }
 
     async fn save(&self) -> Result<()> {
-        let scope = self.column.scope();
-        let progress = *self.record.progress.lock();
-        self.record.save(self.host).await?;
+        let progress = self.state(|state| state.progress);
+        self.record.save().await?;
         if self.host.feature_level() < CONSENT_LEVEL
-            || progress == Progress::stored(self.host, &scope)
+            || progress == Progress::stored(self.host, &self.scope)
         {
             return Ok(());
         }
         self.host.archive_consent().await?;
-        let key = format!("{PROGRESS_PREFIX}{scope}");
+        let key = format!("{PROGRESS_PREFIX}{}", self.scope);
         let change = RecordChange::put(key, Expected::Any, codec::to_json(&progress));
         self.host.commit(vec![change]).await.map(drop)
     }
 
-    fn mark_undone(&self, reset: LogIndex) {
+    fn mark_undone(&self) {
         let loads = self.host.consent().undone_loads(&self.column.table);
-        let is_due = |one: &Statement| !one.is_undone && loads.iter().any(|it| it.contains(one));
-        for key in self.record.keys(|one| one.statements.iter().any(is_due)) {
-            self.record.change(key, None, self.host.now(), |history| {
-                for statement in &mut history.statements {
-                    statement.is_undone |= is_due(statement);
-                }
+        let is_live = |one: &Statement| *one.place == self.scope && one.is_row() && !one.is_undone;
+        for key in self.record.keys(|one| !loads.is_empty() && is_live(one)) {
+            self.record.change_each(key, |one| {
+                one.is_undone |= is_live(one) && loads.iter().any(|load| load.contains(one));
             });
         }
-        *self.record.marked_undos.lock() = Some(reset);
     }
 
     fn is_recorded(&self, account: u64) -> bool {
-        self.record.read(account.into(), |_| ()).is_some()
+        let statements = self.record.get(account.into());
+        statements.iter().any(|one| *one.place == self.scope)
     }
 
     fn refuses(&self, row: &ConsentRow) -> bool {
@@ -163,31 +184,55 @@ impl Recorder<'_> {
         value.is_some_and(|value| self.column.choice(&value) == Choice::Refused)
     }
 
+    /// Whether a row refuses, or can end a refusal of its account or of its holder's `aliases`.
+    fn matters(&self, row: &ConsentRow, aliases: &[OneId]) -> bool {
+        let can_end = |one: &Statement| {
+            let is_later_order = !row.occurred.is_null() && row.arrived > one.recorded;
+            one.choice == Choice::Refused
+                && (one.is_row() || (is_later_order && !one.source.needs_opt_in()))
+        };
+        let oneids = aliases.iter().chain(&row.holder);
+        let mut keys = oneids.flat_map(|oneid| self.record.log.values().keys_of(*oneid));
+        self.refuses(row)
+            || row.accounts.iter().any(|one| self.is_recorded(*one))
+            || keys.any(|key| self.record.get(key).iter().any(can_end))
+    }
+
     async fn record_rows_of(&self, holders: &[OneId], known: Option<LogIndex>) -> Result<()> {
         let source = self.host.consent();
         let mut rows = source.stored_rows(self.column, holders, known).await?;
+        let holders = BTreeSet::from_iter(rows.iter().filter_map(|row| row.holder));
+        let holders = Vec::from_iter(holders);
+        if holders.is_empty() {
+            return Ok(());
+        }
+        let aliases = self.host.aliases(&holders).await?;
+        let aliases = BTreeMap::from_iter(holders.into_iter().map(Some).zip(aliases));
+        let wanted = rows
+            .iter()
+            .filter(|row| self.matters(row, &aliases[&row.holder]));
+        let wanted = BTreeSet::from_iter(wanted.map(|row| row.holder));
+        rows.retain(|row| wanted.contains(&row.holder));
         if known.is_some() {
-            // An account's first refusal is compared with its earlier agreements.
-            let is_first =
-                |row: &&ConsentRow| self.refuses(row) && !self.is_recorded(row.accounts[0]);
-            let first = BTreeSet::from_iter(rows.iter().filter(is_first).map(|row| row.holder));
+            // An account's first recorded row is compared with its earlier ones.
+            let first = rows.iter().filter(|row| !self.is_recorded(row.accounts[0]));
+            let first = BTreeSet::from_iter(first.map(|row| row.holder));
             rows.retain(|row| !first.contains(&row.holder));
-            let first = Vec::from_iter(first);
+            let first = Vec::from_iter(first.into_iter().flatten());
             rows.extend(source.stored_rows(self.column, &first, None).await?);
         }
-        let erased = self.host.erased().await?;
-        rows.retain(|row| !erased.contains(row.origin));
-        rows.sort_unstable_by_key(|row| row.seq);
-        self.record_rows(&rows);
-        Ok(())
+        self.record_rows(rows).await
     }
 
-    fn record_rows(&self, rows: &[ConsentRow]) {
+    async fn record_rows(&self, mut rows: Vec<ConsentRow>) -> Result<()> {
+        let erased = self.host.erased().await?;
+        rows.retain(|row| !row.origin.is_some_and(|person| erased.contains(person)));
+        rows.sort_by_key(|row| row.seq);
         let mut by_account: BTreeMap<u64, Vec<&ConsentRow>> = BTreeMap::new();
-        for row in rows.iter().filter(|row| self.refuses(row)) {
+        for row in &rows {
             by_account.entry(row.accounts[0]).or_default();
         }
-        for row in rows {
+        for row in &rows {
             // An agreement also answers the refusal of a row that named only its phone number.
             let named = if self.refuses(row) { 1 } else { usize::MAX };
             for account in row.accounts.iter().take(named) {
@@ -197,20 +242,33 @@ impl Recorder<'_> {
             }
         }
         let zone = self.host.consent().table_zone(&self.column.table);
-        let now = self.host.now();
         for (account, rows) in by_account {
-            let own = rows.iter().rfind(|row| row.accounts[0] == account);
-            let person = own.map(|row| row.origin);
             let rows = rows.iter();
             let statements = rows.filter_map(|row| Statement::of_row(row, self.column, zone));
-            self.record
-                .change(AddressHash::from(account), person, now, |history| {
-                    for statement in statements {
-                        history.add_row(&statement);
-                    }
-                });
+            self.record.change(AddressHash::from(account), |history| {
+                statements.for_each(|statement| history.add_row(&statement));
+            });
         }
+        Ok(())
     }
+}
+
+/// The OneIDs that were given out after the first `skipped` of each shard, `size` at a time.
+pub(super) fn all_oneids(
+    host: &dyn Host,
+    skipped: &BTreeMap<ShardId, u32>,
+    size: usize,
+) -> impl Iterator<Item = Vec<OneId>> + use<> {
+    let shards = host.consent().shard_sizes().into_iter();
+    let ranges = shards.map(|(shard, end)| (shard, skipped.get(&shard).map_or(0, |it| *it)..end));
+    Vec::from_iter(ranges)
+        .into_iter()
+        .flat_map(move |(shard, range)| {
+            let end = range.end;
+            range.step_by(size).map(move |start| {
+                Vec::from_iter((start..end).take(size).map(|one| OneId::new(shard, one)))
+            })
+        })
 }
 
 impl Engine {
@@ -218,21 +276,14 @@ impl Engine {
     /// durable. Call it before rows are removed.
     #[tagma_macros::boxed]
     pub async fn record_column_refusals(&self, table: Option<&Name>) -> Result<()> {
-        let _sweeping = self.consent_records.sweeping.lock().await;
+        let record = self.consent_record().await?;
+        let _sweeping = record.sweeping.lock().await;
         let mut result = Ok(());
-        let mut columns = ConsentColumn::enforced(&self.host.node().catalog())?;
+        let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
         columns.retain(|column| table.is_none_or(|table| column.table == *table));
         for column in &columns {
+            let recorder = Recorder::new(&*self.host, &record, column);
             let swept = async {
-                let record = self.consent_record(&column.scope()).await?;
-                if column.is_ignored {
-                    return record.save(&*self.host).await;
-                }
-                let recorder = Recorder {
-                    host: &*self.host,
-                    column,
-                    record: &record,
-                };
                 recorder.sweep().await?;
                 recorder.save().await
             };
@@ -240,5 +291,24 @@ impl Engine {
             result = result.and(swept.await);
         }
         result
+    }
+
+    /// Durably records the refusals among rows that the table of a bound column has rejected.
+    #[tagma_macros::boxed]
+    pub async fn record_rejected_rows(
+        &self,
+        column: &ConsentColumn,
+        rows: &[ConsentRow],
+    ) -> Result<()> {
+        let record = self.consent_record().await?;
+        let recorder = Recorder::new(&*self.host, &record, column);
+        let mut rows = rows.to_vec();
+        rows.retain(|row| recorder.refuses(row) && !row.accounts.is_empty());
+        let seq = RowSeq::end_of(self.host.node().catalog().applied).0 - 1;
+        for row in rows.iter_mut().filter(|row| row.seq == 0) {
+            row.seq = seq;
+        }
+        recorder.record_rows(rows).await?;
+        record.archive().await
     }
 }

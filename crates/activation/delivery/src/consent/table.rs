@@ -4,21 +4,21 @@
 //! restore or a failover everything that has changed since is written again.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::Duration,
 };
 
 use tagma_core::{
-    LogIndex, OneId, ShardId,
+    OneId, ShardId,
     catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
     time::MICROS_PER_SECOND,
 };
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ConsentColumn, RECORD_PREFIX, Record, Scope,
-    sweep::{hash_of, unswept_rows},
+    Choice, ConsentColumn, ConsentRules, Contact, Statement, Subject,
+    sweep::{all_oneids, hash_of, unswept_rows},
 };
 use crate::{Engine, Host, READ_PEOPLE_MAX, Result, job::CHECK_INTERVAL, storage::AddressHash};
 
@@ -26,8 +26,8 @@ use crate::{Engine, Host, READ_PEOPLE_MAX, Result, job::CHECK_INTERVAL, storage:
 /// keep the shards busy.
 const PAUSE_FACTOR: u32 = 3;
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-const KEYS_PER_WRITE: usize = 20_000;
-/// This record exists while the table lacks more keys than one write has.
+const PEOPLE_PER_WRITE: usize = 20_000;
+/// This record exists while the table lacks more people than one write has.
 const BACKLOG_KEY: &str = "consent-table/backlog";
 /// A change can be stamped this long before it is applied.
 const STAMP_LAG: i64 = 2 * MICROS_PER_SECOND;
@@ -57,7 +57,8 @@ impl Position {
 /// the catalog, so any coordinator can warn of it.
 pub fn is_table_behind(catalog: &Catalog) -> bool {
     let columns = ConsentColumn::bound(catalog).unwrap_or_default();
-    let is_unswept = |column: &ConsentColumn| unswept_rows(catalog, column) > KEYS_PER_WRITE as u64;
+    let is_unswept =
+        |column: &ConsentColumn| unswept_rows(catalog, column) > PEOPLE_PER_WRITE as u64;
     catalog.records.contains_key(BACKLOG_KEY) || columns.iter().any(is_unswept)
 }
 
@@ -85,15 +86,11 @@ pub(crate) async fn run(engine: Arc<Engine>) {
 }
 
 async fn keep_sweeping(engine: &Engine) {
-    let mut checked = BTreeMap::new();
     let mut pause = CHECK_INTERVAL;
     loop {
         sleep(pause).await;
         let started = Instant::now();
-        let mut result = engine.record_column_refusals(None).await;
-        if result.is_ok() {
-            result = engine.assign_kept_refusals(&mut checked).await;
-        }
+        let result = engine.record_column_refusals(None).await;
         pause = (started.elapsed() * PAUSE_FACTOR).clamp(CHECK_INTERVAL, PAUSE_MAX);
         engine.note_step("record of consent", result.as_ref().err());
     }
@@ -112,13 +109,13 @@ async fn keep_assigning(engine: &Engine) {
     }
 }
 
-/// Finds the people of opt-outs whose address identified no person when it refused. A row of the
-/// table needs a person, and the record has only hashes, so it reads the people's addresses.
+/// Finds the people of refusals that have none, or whose person an undo or a restore has removed.
+/// The record has only hashes, so it reads the people's addresses and accounts.
 #[derive(Default)]
 struct OwnerSearch {
-    /// The revisions of the records when the last search began.
-    version: Vec<LogIndex>,
-    /// The number of opt-outs without a person after the last search.
+    /// The record's number of changes when the last search began.
+    version: Option<u64>,
+    /// The number of refusals without a person after the last search.
     unowned: usize,
     /// The number of OneIDs of each shard that it has read.
     sizes: BTreeMap<ShardId, u32>,
@@ -126,46 +123,40 @@ struct OwnerSearch {
 
 impl OwnerSearch {
     async fn advance(&mut self, engine: &Engine) -> Result<()> {
-        let sizes = BTreeMap::from_iter(engine.host.consent().shard_sizes());
-        let records = engine.host.records(RECORD_PREFIX);
-        let version = Vec::from_iter(records.iter().map(|(_, record)| record.revision));
+        let host = &*engine.host;
+        let record = engine.consent_record().await?;
+        let sizes = BTreeMap::from_iter(host.consent().shard_sizes());
+        let version = Some(record.changes.lock().count);
         if version == self.version && sizes == self.sizes {
             return Ok(());
         }
-        let unowned = unowned_opt_outs(engine).await?;
+        let refuses = |one: &Statement| one.choice == Choice::Refused && !one.is_lifted;
+        let find_unowned = || record.log.values().keys_with(refuses, |one| one.is_none());
+        let mut unowned = find_unowned();
+        let has_lost_people = host.last_undo().is_some()
+            || host.node().catalog().provenance().backed_up_at.is_some()
+            || record.log.values().kinds().any(|one| one.is_undone);
+        let has_refusals = record.log.values().kinds().any(refuses);
         if unowned.len() > self.unowned {
             self.sizes.clear();
-        } else if unowned.is_empty() {
+        } else if unowned.is_empty() && !(has_lost_people && has_refusals) {
             self.sizes.clone_from(&sizes);
         }
-        for (&shard, &size) in &sizes {
-            let first = self.sizes.get(&shard).copied().unwrap_or_default();
-            for start in (first..size).step_by(READ_PEOPLE_MAX) {
-                let ordinals = (start..size).take(READ_PEOPLE_MAX);
-                let people = Vec::from_iter(ordinals.map(|ordinal| OneId::new(shard, ordinal)));
-                // Reading a person's addresses assigns their opt-outs.
-                engine.opted_out_anywhere(&people, true).await?;
-            }
+        for oneids in all_oneids(host, &self.sizes, READ_PEOPLE_MAX) {
+            let people = engine.existing_people("", &oneids).await?;
+            let rules = engine.consent_rules(Contact::anywhere(true)).await?;
+            let mut subjects = engine.subjects(&rules, &people).await?;
+            rules.assign(host, &mut subjects).await?;
         }
         // Those that have arrived during the search need another one.
-        let remaining = unowned_opt_outs(engine).await?;
-        self.unowned = remaining.intersection(&unowned).count();
+        let mut remaining = find_unowned();
+        remaining.sort_unstable();
+        unowned.retain(|key| remaining.binary_search(key).is_ok());
+        self.unowned = unowned.len();
         self.version = version;
         self.sizes = sizes;
         Ok(())
     }
-}
-
-/// The keys of the channels' opt-outs that are in effect and belong to no known person.
-async fn unowned_opt_outs(engine: &Engine) -> Result<HashSet<AddressHash>> {
-    let mut keys = HashSet::new();
-    let mut scopes = engine.consent_scopes();
-    scopes.retain(|scope| !scope.contains('.'));
-    for scope in scopes {
-        let record = engine.consent_record(&scope).await?;
-        keys.extend(record.keys(|one| one.person.is_none() && one.sources().next().is_some()));
-    }
-    Ok(keys)
 }
 
 async fn keep_publishing(engine: &Engine) {
@@ -185,57 +176,47 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
     if host.feature_level() < CONSENT_LEVEL || !catalog.pending_undos.is_empty() {
         return Ok(());
     }
-    let new = Position {
-        time: host.now(),
-        bindings: hash_of(&ConsentColumn::enforced(&catalog)?),
-    };
-    let mut records = Vec::new();
-    for scope in engine.column_scopes()? {
-        records.push((engine.consent_record(&scope.name).await?, scope));
-    }
-    let recorded = engine.consent_scopes();
-    for channel in engine.list_channels()? {
-        let scope = Scope::of_channel(&channel.document);
-        if recorded.contains(&scope.name) {
-            records.push((engine.consent_record(&scope.name).await?, scope));
-        }
-    }
-    records.retain(|(record, scope)| !scope.is_channel || !record.log.values().is_empty());
-    if records.is_empty() {
+    let rules = engine.consent_rules(Contact::anywhere(true)).await?;
+    let record = &rules.record;
+    let refuses = |one: &Statement| one.choice == Choice::Refused;
+    if rules.columns.is_empty() && !record.log.values().kinds().any(refuses) {
         return Ok(());
     }
+    let new = Position {
+        time: host.now(),
+        bindings: hash_of(host, &rules.columns),
+    };
     let is_open = position.is_some();
     let old = match position.take() {
         Some(old) => old,
         None => Position::parse(&host.consent().open_table().await?).unwrap_or_default(),
     };
-    let mut has_written = old.bindings != new.bindings;
-    for (record, scope) in &records {
-        if !scope.is_channel && old.bindings != new.bindings {
-            record.add_unpublished(record.keys(|_| true));
-        } else if !is_open {
-            record.add_unpublished(record.keys(|one| one.changed >= old.time - STAMP_LAG));
-        }
-        let mut keys = Vec::from_iter(record.take_unpublished());
-        if keys.len() > KEYS_PER_WRITE {
-            set_backlog(host, true).await?;
-        }
-        // In the order of hashes, every write would read and change all chunks of all shards.
-        keys.sort_by_cached_key(|key| record.read(*key, |history| history.person));
-        for keys in keys.chunks(KEYS_PER_WRITE) {
-            write(engine, record, scope, keys, old).await?;
-            has_written = true;
-        }
+    let has_new_bindings = old.bindings != new.bindings;
+    let mut keys = Vec::from_iter(std::mem::take(&mut record.changes.lock().unpublished));
+    if has_new_bindings || !is_open {
+        let since_s = (old.time - STAMP_LAG) / MICROS_PER_SECOND;
+        let is_due = |key: &AddressHash| {
+            let history = record.log.values().get(*key);
+            has_new_bindings || history.is_some_and(|history| history.changed_s >= since_s)
+        };
+        keys.extend(record.keys(|_| true).into_iter().filter(is_due));
     }
+    let statements = keys.into_iter().flat_map(|key| record.get(key));
+    // In the order of hashes, every write would read and change all chunks of all shards.
+    let people = Vec::from_iter(BTreeSet::from_iter(statements.filter_map(|one| one.person)));
+    if people.len() > PEOPLE_PER_WRITE {
+        set_backlog(host, true).await?;
+    }
+    for people in people.chunks(PEOPLE_PER_WRITE) {
+        write(engine, &rules, people, old).await?;
+    }
+    let has_written = has_new_bindings || !people.is_empty();
     if has_written {
         host.consent().write_table(&[], &new.to_text()).await?;
     }
     *position = Some(if has_written { new } else { old });
     // The next pass finds what has arrived during a long one.
-    if records
-        .iter()
-        .all(|(record, _)| record.unpublished_count() <= KEYS_PER_WRITE)
-    {
+    if record.changes.lock().unpublished.len() <= PEOPLE_PER_WRITE {
         set_backlog(host, false).await?;
     }
     Ok(())
@@ -243,18 +224,27 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
 
 async fn write(
     engine: &Engine,
-    record: &Record,
-    scope: &Scope,
-    keys: &[AddressHash],
+    rules: &ConsentRules,
+    people: &[OneId],
     position: Position,
 ) -> Result<()> {
-    let mut rows = Vec::new();
-    for key in keys {
-        let found = record.read(*key, |one| one.person.zip(Some(scope.views(*key, one))));
-        if let Some((person, views)) = found.flatten() {
-            rows.extend(views.into_iter().map(|view| (person, view)));
+    let host = &*engine.host;
+    let aliases = host.aliases(people).await?;
+    let subjects = people.iter().zip(&aliases);
+    let mut subjects = Vec::from_iter(subjects.map(|(one, others)| Subject::new(*one, others)));
+    if rules.columns.len() > 1 {
+        // This records their agreements in other columns. A deleted column still has its history.
+        let _standings = rules.standings(host, &mut subjects).await.ok();
+    }
+    let mut rows = BTreeMap::new();
+    for subject in &subjects {
+        let standing = rules.standing(subject);
+        for said in standing.shown().filter(|one| one.is_own) {
+            let view = standing.view(said);
+            let row = said.statement.person.map(|person| (person, view.clone()));
+            rows.extend(row.map(|row| ((view.account, view.position), row)));
         }
     }
-    let table = engine.host.consent();
-    table.write_table(&rows, &position.to_text()).await
+    let rows = Vec::from_iter(rows.into_values());
+    host.consent().write_table(&rows, &position.to_text()).await
 }

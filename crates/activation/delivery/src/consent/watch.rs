@@ -3,7 +3,7 @@
 use tagma_core::time::MICROS_PER_SECOND;
 
 use super::data_version;
-use crate::{Engine, Result, channel::CONSENT_PREFIX};
+use crate::{Engine, Result};
 
 /// The refusals of this period share one search.
 const BATCH_DELAY: i64 = 10 * MICROS_PER_SECOND;
@@ -37,11 +37,7 @@ impl RefusalWatch {
     async fn apply_refusals(&mut self, engine: &Engine) -> Result<()> {
         let host = &*engine.host;
         let mut version = data_version(host);
-        version.extend(
-            host.records(CONSENT_PREFIX)
-                .iter()
-                .map(|(_, record)| record.revision.0),
-        );
+        version.push(engine.consent_record().await?.changes.lock().count);
         version.extend(host.unpurged_erasure().map(|index| index.0));
         if version != self.applied {
             self.due.get_or_insert(host.now() + BATCH_DELAY);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_channels::Mode;
 use tagma_core::{
     ErrorKind, OneId,
-    catalog::{BUSINESS_EVENTS_LEVEL, Expected, GUARDS_LEVEL, RecordChange},
+    catalog::{BUSINESS_EVENTS_LEVEL, Expected, GUARDS_LEVEL, RecordChange, SAFE_DEFAULTS_LEVEL},
     message,
 };
 
@@ -62,6 +62,9 @@ impl Engine {
         self.check_inputs(spec)?;
         if spec.expires.is_some() {
             Error::require_level("expires", BUSINESS_EVENTS_LEVEL, self.host.feature_level())?;
+        }
+        if spec.topic.is_some() {
+            Error::require_level("topic", SAFE_DEFAULTS_LEVEL, self.host.feature_level())?;
         }
         let channel = self.open_channel(&spec.channel)?;
         self.check_content_level(channel.kind.name, spec)?;

@@ -109,6 +109,7 @@ impl Engine {
                 "refuses": one.refuses,
                 "source": one.source.name(),
                 "medium": one.medium.name(),
+                "topic": one.topic,
                 "purpose": one.purpose(),
                 "channel": one.channel,
                 "column": one.column,
@@ -133,7 +134,7 @@ impl Engine {
         for channel in self.list_channels()? {
             let name = channel.document.name.as_str();
             let read = async {
-                let consent = self.person_consent("", name, person).await?;
+                let consent = self.person_consent("", name, person).await?.status;
                 let mut status = consent.map(|one| one.name());
                 if consent != Some(Consent::OptedOut) && self.is_unreachable(name, person).await? {
                     status = Some(reason::UNREACHABLE);

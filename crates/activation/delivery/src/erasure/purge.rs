@@ -19,9 +19,8 @@ use crate::{
         journal::unchanged,
         state::{CONVERSIONS_PREFIX, TASKS_PREFIX, run_key},
     },
-    channel::CONSENT_PREFIX,
     codec,
-    consent::RECORD_PREFIX,
+    consent::RECORD_KEY,
     delivery::progress_key,
     storage::outbox,
     sync::{SetName, SetSlot},
@@ -198,22 +197,8 @@ impl Purge<'_> {
     async fn consent(&mut self) -> Result<()> {
         let (engine, erased) = (self.engine, self.erased);
         engine.save_consent().await?;
-        for (key, _) in engine.host.records(CONSENT_PREFIX) {
-            let rewrite = async {
-                let book = engine.consent(&key[CONSENT_PREFIX.len()..]).await?;
-                book.remove_erased(&*engine.host, erased).await
-            };
-            self.record(key.clone(), rewrite).await?;
-        }
-        for scope in engine.consent_scopes() {
-            let rewrite = async {
-                let record = engine.consent_record(&scope).await?;
-                record.remove_erased(&*engine.host, erased).await
-            };
-            self.record(format!("{RECORD_PREFIX}{scope}"), rewrite)
-                .await?;
-        }
-        Ok(())
+        let rewrite = async { engine.consent_record().await?.remove_erased(erased).await };
+        self.record(RECORD_KEY.to_owned(), rewrite).await
     }
 
     async fn sets(&mut self, is_overdue: bool) -> Result<()> {

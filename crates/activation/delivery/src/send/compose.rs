@@ -16,6 +16,7 @@ use super::values::{PerMessage, Values};
 use crate::{
     Engine, Error, Field, Host, Person, Result, bucket,
     channel::{OpenChannel, UnsubscribeLinks},
+    consent::{Contact, Reach},
     coupon::{MessageCodes, sample_code},
     link::TrackedLinks,
     reason,
@@ -34,8 +35,8 @@ pub(crate) struct Composer {
     address_fields: usize,
     /// Whether messages go to staff, so that a refusal of personalization does not apply.
     pub(super) is_alert: bool,
-    /// Whether consent columns do not apply.
-    pub(super) is_marketing: bool,
+    is_marketing: bool,
+    topic: String,
     /// What the templates read apart from tags.
     pub(crate) inputs: TemplateInputs,
     /// The pools from which messages take codes. A sandbox has none by default.
@@ -109,7 +110,7 @@ impl Composer {
                 .flatten()
                 .any(ContentTemplate::uses_unsubscribe_url);
         let links = needs_links
-            .then(|| UnsubscribeLinks::new(host, channel.name()))
+            .then(|| UnsubscribeLinks::new(host, channel.name(), spec.topic.as_deref()))
             .transpose()?;
         let mut fields = channel.fields();
         let address_fields = fields.len();
@@ -140,6 +141,7 @@ impl Composer {
             sample_codes: inputs.coupons.iter().map(sample).collect(),
             inputs,
             is_marketing: spec.purpose().is_marketing(),
+            topic: spec.topic.clone().unwrap_or_default(),
             is_alert: channel.kind.addresses_staff(),
             channel,
             fields,
@@ -152,6 +154,15 @@ impl Composer {
         })
     }
 
+    /// What consent is asked about.
+    pub(super) fn contact(&self) -> Contact {
+        let mut contact = Contact::on(&self.channel, self.is_marketing, &self.topic);
+        if self.is_alert {
+            contact.reach = Reach::Staff;
+        }
+        contact
+    }
+
     /// Removes the tags of those of `people` who refuse personalization, so that they get the
     /// default variant and each template's fallbacks. One value more than there are fields marks
     /// them. Returns those whom the channel must not get, each with the reason.
@@ -162,6 +173,10 @@ impl Composer {
     ) -> Result<HashMap<OneId, &'static str>> {
         let host = &*engine.host;
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
+        let read = Vec::from_iter(people.iter().map(|person| &**person));
+        let refusals = engine
+            .refusing_on(&self.channel, self.contact(), &read)
+            .await?;
         let is_personal = self.fields.len() > self.address_fields || !self.inputs.event.is_empty();
         if is_personal && !self.is_alert {
             let refusing = host.refusing(Purpose::Personalization, &oneids).await?;
@@ -179,12 +194,7 @@ impl Composer {
                 .into_iter()
                 .map(|one| (one, reason::SHARING_REFUSED)),
         );
-        if !self.is_alert && self.is_marketing {
-            let refusing = engine
-                .refusing(self.channel.document.medium(), &oneids)
-                .await?;
-            vetoes.extend(refusing.into_iter().map(|one| (one, reason::NO_CONSENT)));
-        }
+        vetoes.extend(refusals);
         Ok(vetoes)
     }
 

@@ -10,7 +10,7 @@ use tagma_core::OneId;
 use super::{Composer, PerMessage};
 use crate::{
     Outcome, Person,
-    channel::{ConsentBook, Identity, Reachability, SharedCaps},
+    channel::{AddressGate, Identity, Reachability, SharedCaps},
     is_held_out, reason,
     storage::AddressHash,
 };
@@ -26,7 +26,7 @@ pub(super) fn refusal_veto(
 /// The rules of one delivery at one time.
 pub(super) struct Gate<'a> {
     pub(super) composer: &'a Composer,
-    pub(super) consent: &'a ConsentBook,
+    pub(super) consent: &'a AddressGate,
     pub(super) reachability: &'a Reachability,
     pub(super) shared_caps: &'a SharedCaps,
     /// The delivery's ID, which determines its hold-out group.
@@ -62,8 +62,8 @@ pub(super) struct Decision {
 }
 
 impl Decision {
-    /// Applies a rule of the delivery's campaign, or a refusal of sharing. Having left the campaign
-    /// comes before the gate's own reasons, and the others after them, because they let a fallback
+    /// Applies a rule of the delivery's campaign, or a refusal. Having left the campaign and consent
+    /// come before the gate's own reasons, and the others after them, because they let a fallback
     /// be sent.
     pub(super) fn unless(self, veto: Option<&'static str>) -> Self {
         let is_skipped = matches!(self.verdict, Err((Outcome::Skipped, _)));
@@ -130,8 +130,7 @@ impl Gate<'_> {
         if !self.is_alert && earlier.has_person(person.oneid, aliases) {
             return Err(reason::MERGED);
         }
-        let is_marketing = self.composer.is_marketing;
-        let (identity, recipient) = self.consent.admit(channel, person, aliases, is_marketing)?;
+        let (identity, recipient) = self.consent.admit(channel, person, aliases)?;
         let staff = recipient.staff.as_deref();
         if self
             .reachability
@@ -173,9 +172,7 @@ impl Gate<'_> {
 
     /// The reason for which consent forbids the message, if it does.
     pub(super) fn forbids(&self, person: &Identity) -> Option<&'static str> {
-        let composer = self.composer;
-        self.consent
-            .forbids(&composer.channel, person, composer.is_marketing)
+        self.consent.forbids(&self.composer.channel, person)
     }
 }
 

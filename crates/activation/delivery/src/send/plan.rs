@@ -169,7 +169,8 @@ impl Engine {
         composer: &Composer,
         tally: &mut Tally,
     ) -> Result<()> {
-        let consent = self.current_rules(&composer.channel).await?;
+        self.check_contact(&composer.contact()).await?;
+        let consent = self.current_rules(composer).await?;
         let gate = Gate {
             composer,
             consent: &consent,

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     Engine, Error, InboxMessage, Outcome, Person, Preview, Result, TestSend,
-    channel::{ConsentBook, OpenChannel, Usage},
+    channel::{AddressGate, OpenChannel, Usage},
     delivery::Delivery,
     erasure::is_placeholder,
     job::rate_limited,
@@ -80,12 +80,13 @@ async fn send_one(channel: Arc<OpenChannel>, batch: Batch) -> (Outcome, tagma_co
 
 impl Engine {
     /// Loads a channel's caps, and returns its consent.
-    pub(super) async fn current_rules(&self, channel: &OpenChannel) -> Result<Arc<ConsentBook>> {
+    pub(super) async fn current_rules(&self, composer: &Composer) -> Result<AddressGate> {
+        let channel = &composer.channel;
         let _reserving = channel.state.reserving.lock().await;
         self.load_caps(channel).await?;
         self.reachability.load(&*self.host, channel).await?;
         drop(self.lock_shared_limits(channel, false).await?);
-        self.consent(channel.name()).await
+        self.address_gate(composer.contact()).await
     }
 
     async fn sample(
@@ -208,7 +209,7 @@ impl Engine {
             variant,
             veto,
         } = self.sample(author, spec, oneid, variant).await?;
-        let consent = self.current_rules(&composer.channel).await?;
+        let consent = self.current_rules(&composer).await?;
         let aliases = self
             .host
             .aliases(&[person.oneid])
@@ -276,12 +277,13 @@ impl Engine {
         let Some(address) = channel.client.normalize(&test.address) else {
             return skipped(reason::NO_ADDRESS);
         };
-        if let Some(veto) = sample.veto {
+        // The opt-outs that matter are those of the address that gets the message.
+        if let Some(veto) = sample.veto.filter(|veto| *veto != reason::OPTED_OUT) {
             return skipped(veto);
         }
         let hash = channel.hash(&address);
-        let consent = self.consent(channel.name()).await?;
-        let forbidden = consent.forbids_address(channel, &address, sample.composer.is_marketing);
+        let consent = self.address_gate(sample.composer.contact()).await?;
+        let forbidden = consent.forbids_address(channel, &address);
         if forbidden && !test.conceals_result {
             return skipped(reason::OPTED_OUT);
         }

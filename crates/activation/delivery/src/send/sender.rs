@@ -69,6 +69,8 @@ pub(crate) struct Sender {
     read_at: i64,
     /// The state of the consent columns before the last read.
     consent_version: Vec<u64>,
+    /// When the last read began.
+    consent_read_at: i64,
     pub(super) read_people: usize,
     step_rules: StepRules,
     pub(super) step_events: StepEvents,
@@ -179,7 +181,8 @@ impl Sender {
         composer: &Composer,
     ) -> Result<Next> {
         let now = engine.host.now();
-        let consent = engine.consent(composer.channel.name()).await?;
+        let mut consent = engine.address_gate(composer.contact()).await?;
+        consent.since = self.consent_read_at;
         let reachability = &engine.reachability;
         reachability.load(&*engine.host, &composer.channel).await?;
         let mut gate = Gate {
@@ -201,8 +204,10 @@ impl Sender {
         let is_outdated = consent_version != self.consent_version
             && (!composer.channel.limits.same_content || age > MICROS_PER_SECOND);
         if self.candidates.is_empty() || age > READ_LIFETIME || is_outdated {
+            engine.check_contact(&consent.rules.contact).await?;
             self.read(engine, &header.author, &gate).await?;
             self.consent_version = consent_version;
+            self.consent_read_at = now;
         }
         let round = self.reserve(engine, &mut gate).await?;
         let was_probing = self.isolation.is_probing();

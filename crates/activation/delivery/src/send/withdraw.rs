@@ -12,6 +12,7 @@ use tagma_core::{ErrorKind, Message, message};
 use super::receipts::{TASK_PERIOD, rebuild_batch};
 use crate::{
     Engine, Error, Outcome, READ_PEOPLE_MAX, Result,
+    consent::Contact,
     delivery::{Delivery, Header},
     erasure::is_placeholder,
     job::{Next, backoff, micros},
@@ -119,12 +120,12 @@ async fn reissue(engine: &Engine, delivery: &Delivery) -> Result<()> {
         }
         let mut oneids = Vec::from_iter(chunk.iter().map(|one| one.oneid));
         oneids.retain(|oneid| !is_placeholder(*oneid) && !erased.contains(*oneid));
-        let is_marketing = delivery.header.spec.purpose().is_marketing();
-        let mut refused = engine.opted_out(&channel, &oneids, is_marketing).await?;
-        if is_marketing {
-            refused.extend(engine.refusing(channel.document.medium(), &oneids).await?);
-        }
-        let allowed = &BTreeSet::from_iter(oneids) - &BTreeSet::from_iter(refused);
+        let spec = &delivery.header.spec;
+        let topic = spec.topic.as_deref().unwrap_or_default();
+        let contact = Contact::on(&channel, spec.purpose().is_marketing(), topic);
+        let rules = engine.consent_rules(contact).await?;
+        let refused = engine.refusing_oneids(&channel, &rules, &oneids).await?;
+        let allowed = &BTreeSet::from_iter(oneids) - &refused;
         times.extend(
             chunk
                 .iter()

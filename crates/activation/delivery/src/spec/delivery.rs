@@ -12,7 +12,7 @@ use tagma_core::{
 };
 
 use super::Span;
-use crate::{Error, Result};
+use crate::{Error, Result, consent::check_topic};
 
 const VARIANTS_MAX: usize = 100;
 const JSON_BYTES_MAX: usize = 256 << 10;
@@ -66,6 +66,10 @@ pub struct DeliverySpec {
     /// What it is for. See [`Self::purpose`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<DeliveryPurpose>,
+    /// What it is about, so that a customer can leave only that. `None`: it can be about any topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "optional_text")]
+    pub topic: Option<String>,
     /// Short for `purpose: service`, in a send.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "tagma_core::document::flag")]
@@ -238,6 +242,7 @@ impl DeliverySpec {
     /// Checks everything that depends on neither the channel nor the cluster.
     pub fn validate(&self) -> Result<()> {
         self.send_time(Zone::UTC)?;
+        self.topic.as_deref().map(check_topic).transpose()?;
         if self.service && self.purpose() != DeliveryPurpose::Service {
             return Err(Error::invalid(message!(
                 "service_with_purpose",

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize, Serializer, de::DeserializeOwned};
 
 use super::RecordWriter;
 use crate::{Host, Result, codec};
@@ -38,15 +38,63 @@ struct Body {
     base: usize,
 }
 
+/// How a [`MapLog`] holds its values in memory.
+pub(crate) trait KeyMap: Default {
+    type Value: DeserializeOwned;
+
+    /// `None` removes the value.
+    fn set(&mut self, key: AddressHash, value: Option<Self::Value>);
+    fn value(&self, key: AddressHash) -> Option<impl Serialize>;
+    fn count(&self) -> usize;
+    fn all_keys(&self) -> Vec<AddressHash>;
+}
+
+impl<V: Serialize + DeserializeOwned> KeyMap for HashMap<AddressHash, V> {
+    type Value = V;
+
+    fn set(&mut self, key: AddressHash, value: Option<V>) {
+        match value {
+            Some(value) => self.insert(key, value),
+            None => self.remove(&key),
+        };
+    }
+
+    fn value(&self, key: AddressHash) -> Option<impl Serialize> {
+        self.get(&key)
+    }
+
+    fn count(&self) -> usize {
+        self.len()
+    }
+
+    fn all_keys(&self) -> Vec<AddressHash> {
+        self.keys().copied().collect()
+    }
+}
+
 /// Changes take effect in memory at once, and are durable after [`Self::save`].
-pub(crate) struct KeyLog<V> {
-    memory: RwLock<Memory<V>>,
+pub(crate) struct MapLog<M> {
+    memory: RwLock<Memory<M>>,
     stored: tokio::sync::Mutex<Stored>,
 }
 
-struct Memory<V> {
-    values: HashMap<AddressHash, V>,
+pub(crate) type KeyLog<V> = MapLog<HashMap<AddressHash, V>>;
+
+struct Memory<M> {
+    values: M,
     changed: Vec<AddressHash>,
+}
+
+/// The content of one object. Each value is encoded before the next one is read.
+struct Entries<'a, M> {
+    values: &'a M,
+    keys: &'a [AddressHash],
+}
+
+impl<M: KeyMap> Serialize for Entries<'_, M> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.keys.iter().map(|key| (key, self.values.value(*key))))
+    }
 }
 
 struct Stored {
@@ -61,6 +109,16 @@ struct Stored {
 }
 
 impl<V: Serialize + DeserializeOwned> KeyLog<V> {
+    /// Replaces a value by a function of it. `None` stands for no value.
+    pub(crate) fn update(&self, hash: AddressHash, change: impl FnOnce(Option<V>) -> Option<V>) {
+        let mut memory = self.memory.write();
+        let value = change(memory.values.remove(&hash));
+        memory.values.set(hash, value);
+        memory.changed.push(hash);
+    }
+}
+
+impl<M: KeyMap> MapLog<M> {
     pub(crate) async fn load(host: &dyn Host, key: String) -> Result<Self> {
         let record = host.record(&key);
         Self::load_record(host, key, record).await
@@ -75,10 +133,10 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
         let body: Option<Body> = record.as_ref().map(codec::from_record).transpose()?;
         let base = body.unwrap_or_default().base;
         let writer = RecordWriter::new(key, record.as_ref());
-        let (mut values, mut tail_keys, mut base_entries) = (HashMap::new(), BTreeSet::new(), 0);
+        let (mut values, mut tail_keys, mut base_entries) = (M::default(), BTreeSet::new(), 0);
         let mut entries = 0;
         for (index, object) in writer.objects().iter().enumerate() {
-            let changes: Vec<(AddressHash, Option<V>)> = codec::load(host, object).await?;
+            let changes: Vec<(AddressHash, Option<M::Value>)> = codec::load(host, object).await?;
             entries += changes.len();
             if index < base {
                 base_entries += changes.len();
@@ -86,10 +144,7 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
                 tail_keys.extend(changes.iter().map(|change| change.0));
             }
             for (hash, value) in changes {
-                match value {
-                    Some(value) => values.insert(hash, value),
-                    None => values.remove(&hash),
-                };
+                values.set(hash, value);
             }
         }
         let (changed, unsaved) = (Vec::new(), BTreeSet::new());
@@ -98,7 +153,7 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
             base,
             base_entries,
             tail_keys,
-            is_compact: entries == values.len(),
+            is_compact: entries == values.count(),
             unsaved,
         };
         Ok(Self {
@@ -107,16 +162,14 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
         })
     }
 
-    pub(crate) fn values(&self) -> MappedRwLockReadGuard<'_, HashMap<AddressHash, V>> {
+    pub(crate) fn values(&self) -> MappedRwLockReadGuard<'_, M> {
         RwLockReadGuard::map(self.memory.read(), |memory| &memory.values)
     }
 
-    /// Replaces a value by a function of it. `None` stands for no value.
-    pub(crate) fn update(&self, hash: AddressHash, change: impl FnOnce(Option<V>) -> Option<V>) {
+    /// `None` removes the value.
+    pub(crate) fn set(&self, hash: AddressHash, value: Option<M::Value>) {
         let mut memory = self.memory.write();
-        if let Some(value) = change(memory.values.remove(&hash)) {
-            memory.values.insert(hash, value);
-        }
+        memory.values.set(hash, value);
         memory.changed.push(hash);
     }
 
@@ -139,12 +192,14 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
             return Ok(false);
         }
         let mut objects = stored.writer.objects().to_vec();
-        let compacts =
-            must_rewrite || objects.len().saturating_sub(stored.base) >= TAIL_OBJECTS_MAX;
-        let rewrites = must_rewrite || (compacts && stored.base_entries > 2 * self.values().len());
+        let compacts = must_rewrite
+            || objects.len().saturating_sub(stored.base) >= TAIL_OBJECTS_MAX
+            || stored.tail_keys.len() + stored.unsaved.len() >= OBJECT_ENTRIES;
+        let rewrites =
+            must_rewrite || (compacts && stored.base_entries > 2 * self.values().count());
         let keys: Vec<AddressHash> = if rewrites {
             objects.clear();
-            self.values().keys().copied().collect()
+            self.values().all_keys()
         } else if compacts {
             objects.truncate(stored.base);
             stored.tail_keys.union(&stored.unsaved).copied().collect()
@@ -172,9 +227,7 @@ impl<V: Serialize + DeserializeOwned> KeyLog<V> {
     }
 
     fn encode(&self, keys: &[AddressHash]) -> bytes::Bytes {
-        let values = self.values();
-        codec::encode(&Vec::from_iter(
-            keys.iter().map(|key| (key, values.get(key))),
-        ))
+        let values = &*self.values();
+        codec::encode(&Entries { values, keys })
     }
 }

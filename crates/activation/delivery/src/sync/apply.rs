@@ -13,7 +13,6 @@ use super::{
 };
 use crate::{
     Result,
-    channel::{ConsentBook, Identity},
     isolation::Remainder,
     job::{Next, rate_limited},
 };
@@ -21,25 +20,28 @@ use crate::{
 const CALLS_PER_COMMIT: usize = 10;
 
 /// Whether a change adds a member who has opted out since the comparison.
-fn is_forbidden(step: &Step<'_>, consent: &ConsentBook, change: &Change) -> bool {
-    let rules = SyncRules(step.delivery.header.spec.purpose);
-    change.is_addition
-        && rules.is_contact()
-        && consent.is_opted_out(
-            &Identity {
-                address: step.channel.hash(&change.member.address),
-                other_addresses: Vec::new(),
-                oneid: change.member.oneid,
-                aliases: Vec::new(),
-            },
-            rules.is_marketing(),
-        )
+fn is_forbidden(step: &Step<'_>, consent: &SyncRules, change: &Change) -> bool {
+    let since = consent.0.as_ref().map_or(0, |gate| gate.since);
+    let member = &change.member;
+    change.is_addition && consent.is_out(step.channel, &member.address, member.oneid, &[], since)
 }
 
 impl State {
+    async fn consent(&self, step: &Step<'_>) -> Result<SyncRules> {
+        let spec = &step.delivery.header.spec;
+        let mut rules = SyncRules::of(step.engine, step.channel, spec).await?;
+        if let Some(gate) = &mut rules.0 {
+            gate.since = self
+                .run
+                .as_ref()
+                .map_or(0, |run| run.difference.compared_at);
+        }
+        Ok(rules)
+    }
+
     /// Makes the next few calls of the run.
     pub(super) async fn apply(&mut self, step: &Step<'_>) -> Result<()> {
-        let consent = step.engine.consent(step.channel.name()).await?;
+        let consent = self.consent(step).await?;
         self.order_changes(step)?;
         {
             let _reserving = step.channel.state.reserving.lock().await;
@@ -61,7 +63,7 @@ impl State {
         let Step {
             engine, channel, ..
         } = *step;
-        let consent = engine.consent(channel.name()).await?;
+        let consent = self.consent(step).await?;
         let size = self.calls.front().map_or(0, |call| call.changes.len());
         let mut limits = channel.windows.iter().filter(|one| !one.counts_calls);
         if size > channel.limits.people_per_call || limits.any(|one| size as u64 > one.limit) {
@@ -132,7 +134,7 @@ impl State {
     }
 
     /// Moves the next changes into calls, and spends their budget.
-    fn plan_calls(&mut self, step: &Step<'_>, consent: &ConsentBook) {
+    fn plan_calls(&mut self, step: &Step<'_>, consent: &SyncRules) {
         let Some(run) = &mut self.run else { return };
         let (channel, now) = (step.channel, step.engine.host.now());
         let (changes, isolation) = (&mut run.difference.changes, &self.isolation);
@@ -171,7 +173,7 @@ impl State {
 
     /// Stores the planned calls, then their members as uncertain, and makes the calls until one
     /// does not succeed. A crash between the two commits leaves the members as they were.
-    async fn make_calls(&mut self, step: &Step<'_>, consent: &ConsentBook) -> Result<()> {
+    async fn make_calls(&mut self, step: &Step<'_>, consent: &SyncRules) -> Result<()> {
         self.save(step.engine, step.members).await?;
         self.calls
             .iter_mut()
@@ -219,7 +221,7 @@ impl State {
 
     /// Makes the first call. Returns whether it has a result. Otherwise it stays first, to be
     /// repeated, unless its changes need other calls.
-    async fn call(&mut self, step: &Step<'_>, consent: &ConsentBook) -> Result<bool> {
+    async fn call(&mut self, step: &Step<'_>, consent: &SyncRules) -> Result<bool> {
         if self.adds_excluded(step).await? {
             self.give_back_first(step);
             self.run = None;

@@ -12,8 +12,8 @@ use super::{
     tag_values::{fields, take_tags},
 };
 use crate::{
-    Engine, Result,
-    channel::{Identity, OpenChannel, Recipient},
+    Engine, READ_PEOPLE_MAX, Result,
+    channel::{AddressGate, Identity, OpenChannel, Recipient},
     delivery::Delivery,
     reason,
     spec::DeliverySpec,
@@ -51,6 +51,8 @@ pub(super) struct Change {
 
 /// The work of one run.
 pub(super) struct Difference {
+    /// When the comparison began.
+    pub(super) compared_at: i64,
     /// Removals first, and additions that were rejected before last.
     pub(super) changes: VecDeque<Change>,
     /// Changes that the service rejected alone, and that wait for their last try.
@@ -70,7 +72,10 @@ pub(crate) async fn scan_people(
     channel: &OpenChannel,
     mut visit: impl FnMut(Verdict, Option<Box<str>>) + Send,
 ) -> Result<()> {
-    let rules = SyncRules(spec.purpose);
+    let SyncRules(gate) = SyncRules::of(engine, channel, spec).await?;
+    if let Some(gate) = &gate {
+        engine.check_contact(&gate.rules.contact).await?;
+    }
     let control = engine.control_group_for(spec, false)?;
     engine.reachability.load(&*engine.host, channel).await?;
     // The pairs of a table are judged one by one, in `scan_members`.
@@ -82,7 +87,6 @@ pub(crate) async fn scan_people(
         }
         Ok((identity, to))
     };
-    let consent = engine.consent(channel.name()).await?;
     let mut pages = engine
         .host
         .scan(author, &spec.audience, &fields(channel, &spec.synced_tags))
@@ -92,7 +96,12 @@ pub(crate) async fn scan_people(
         let aliases = engine.aliases_of(&people).await?;
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let unshared = channel.document.unshared(&*engine.host, &oneids).await?;
-        let refusing = rules.refusing(engine, channel, &oneids).await?;
+        let mut refusing = HashMap::new();
+        if let Some(gate) = &gate {
+            let contact = gate.rules.contact.clone();
+            let page = Vec::from_iter(&people);
+            refusing = engine.refusing_on(channel, contact, &page).await?;
+        }
         for ((person, aliases), tags) in people.iter().zip(&aliases).zip(tags) {
             let verdict = if unshared.contains(&person.oneid) {
                 Err(reason::SHARING_REFUSED)
@@ -101,11 +110,14 @@ pub(crate) async fn scan_people(
                 .is_some_and(|group| group.contains(person.oneid))
             {
                 Err(reason::CONTROL_GROUP)
-            } else if refusing.contains(&person.oneid) {
-                Err(reason::NO_CONSENT)
+            } else if let Some(reason) = refusing.get(&person.oneid) {
+                Err(*reason)
+            } else if let Some(gate) = &gate {
+                gate.admit(channel, person, aliases).and_then(reachable)
             } else {
-                let admitted = rules.admit(&consent, channel, person, aliases);
-                admitted.and_then(reachable)
+                let (identity, recipient) = channel.identify(person, aliases);
+                let recipient = recipient.ok_or(reason::NO_ADDRESS);
+                recipient.and_then(|recipient| reachable((identity, recipient)))
             };
             visit(verdict.map_err(|reason| (reason, person.oneid)), tags);
         }
@@ -153,15 +165,19 @@ async fn scan_members(
     let Some((table, columns)) = pairs else {
         return Ok(opted_out);
     };
-    let consent = engine.consent(channel.name()).await?;
-    let rules = SyncRules(delivery.header.spec.purpose);
-    let needs_opt_in = channel.document.require_opt_in && rules.is_contact();
+    let rules = SyncRules::of(engine, channel, &delivery.header.spec).await?;
+    let opt_in_gate = rules.0.as_ref().filter(|_| channel.document.require_opt_in);
     let mut pages = engine.host.rows(author, audience, table, &columns).await?;
     while let Some(rows) = pages.try_next().await? {
+        let mut aliases = Vec::new();
+        for chunk in rows.chunks(READ_PEOPLE_MAX) {
+            aliases.extend(engine.aliases_of(chunk).await?);
+        }
         let members = rows
             .iter()
-            .filter(|row| !opted_out.contains(&row.oneid))
-            .filter_map(|row| {
+            .zip(&aliases)
+            .filter(|(row, _)| !opted_out.contains(&row.oneid))
+            .filter_map(|(row, aliases)| {
                 let address = channel.normalize(row.values.first()?)?;
                 let staff = Some(
                     row.values
@@ -170,8 +186,10 @@ async fn scan_members(
                         .to_text(),
                 );
                 let reachability = &engine.reachability;
-                let is_allowed = !rules.is_out(&consent, channel, &address)
-                    && (!needs_opt_in || consent.has_opted_in(channel.hash(&address)))
+                let has_opted_in =
+                    |gate: &AddressGate| gate.rules.has_opted_in(&channel.subject_at(&address));
+                let is_allowed = !rules.is_out(channel, &address, row.oneid, aliases, 0)
+                    && opt_in_gate.is_none_or(has_opted_in)
                     && !reachability.excludes(channel, &address, staff.as_deref());
                 is_allowed.then_some(Member {
                     oneid: row.oneid,
@@ -225,8 +243,7 @@ pub(super) async fn compute(
     };
     let mut omitted = BTreeMap::new();
     let opted_out = scan_members(engine, delivery, channel, &mut omitted, visit).await?;
-    let rules = SyncRules(delivery.header.spec.purpose);
-    let consent = engine.consent(channel.name()).await?;
+    let rules = SyncRules::of(engine, channel, &delivery.header.spec).await?;
     let erased = engine.host.erased().await?;
     let stored = members.log.values();
     let (mut changes, mut removals) = (VecDeque::new(), Vec::new());
@@ -240,8 +257,8 @@ pub(super) async fn compute(
             // A withdrawal removes them, also if this run is held.
             continue;
         }
-        let has_opted_out =
-            opted_out.contains(&member.oneid) || rules.is_out(&consent, channel, &member.address);
+        let has_opted_out = opted_out.contains(&member.oneid)
+            || rules.is_out(channel, &member.address, member.oneid, &[], 0);
         let may_be_absent = matches!(stored.0, Presence::AddRejected(_));
         let change = Change {
             key,
@@ -263,6 +280,7 @@ pub(super) async fn compute(
         changes.extend(removals.into_iter().chain(additions));
     }
     Ok(Difference {
+        compared_at: now,
         changes,
         suspects: Vec::new(),
         held_removals: if is_held { count } else { 0 },

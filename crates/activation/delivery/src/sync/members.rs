@@ -68,6 +68,8 @@ pub(super) struct Target {
     /// The purpose of that delivery, which decides who is removed after it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) purpose: Option<DeliveryPurpose>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) topic: Option<String>,
 }
 
 /// A set's members, loaded on demand. A sync that replaces a cancelled one continues from them.

@@ -1,69 +1,60 @@
 //! Which refusals keep a person out of a set, by the purpose of its sync.
 
-use std::collections::HashSet;
-
 use tagma_core::{
     OneId,
     outbound::{DeliveryPurpose, Medium},
 };
 
 use crate::{
-    Engine, Person, Result,
-    channel::{ConsentBook, Identity, OpenChannel, Recipient},
-    reason,
+    Engine, Result,
+    channel::{AddressGate, OpenChannel},
+    consent::{Contact, Reach, Subject},
+    spec::DeliverySpec,
 };
 
-/// The stated purpose of a sync. Without one, it is marketing of an unknown medium.
-#[derive(Clone, Copy)]
-pub(super) struct SyncRules(pub(super) Option<DeliveryPurpose>);
+/// The consent that applies to a set. `None`: it leads to no contact, so no refusal applies.
+pub(super) struct SyncRules(pub(super) Option<AddressGate>);
 
 impl SyncRules {
-    pub(super) fn is_marketing(self) -> bool {
-        self.0.is_none_or(DeliveryPurpose::is_marketing)
-    }
-
-    /// Whether the set leads to contact, so that opt-outs apply at all.
-    pub(super) fn is_contact(self) -> bool {
-        self.0 != Some(DeliveryPurpose::Operations)
-    }
-
-    /// Those of `people` whom a consent column keeps out.
-    pub(super) async fn refusing(
-        self,
+    /// Without a purpose, a sync is marketing that obeys the columns of every medium.
+    pub(super) async fn new(
         engine: &Engine,
         channel: &OpenChannel,
-        people: &[OneId],
-    ) -> Result<HashSet<OneId>> {
-        let medium = match self.0 {
-            None => channel.document.medium.unwrap_or(Medium::All),
-            Some(DeliveryPurpose::Marketing) => channel.document.medium(),
-            Some(_) => return Ok(HashSet::new()),
-        };
-        engine.refusing(medium, people).await
-    }
-
-    /// As [`ConsentBook::admit`].
-    pub(super) fn admit(
-        self,
-        consent: &ConsentBook,
-        channel: &OpenChannel,
-        person: &Person,
-        aliases: &[OneId],
-    ) -> Result<(Identity, Recipient), &'static str> {
-        if self.is_contact() {
-            return consent.admit(channel, person, aliases, self.is_marketing());
+        purpose: Option<DeliveryPurpose>,
+        topic: Option<&str>,
+    ) -> Result<Self> {
+        if purpose == Some(DeliveryPurpose::Operations) {
+            return Ok(Self(None));
         }
-        let (identity, recipient) = channel.identify(person, aliases);
-        Ok((identity, recipient.ok_or(reason::NO_ADDRESS)?))
+        let is_marketing = purpose.is_none_or(DeliveryPurpose::is_marketing);
+        let mut contact = Contact::on(channel, is_marketing, topic.unwrap_or_default());
+        if purpose.is_none() && contact.reach != Reach::Staff {
+            contact.column_medium = channel.document.medium.unwrap_or(Medium::All);
+        }
+        Ok(Self(Some(engine.address_gate(contact).await?)))
     }
 
-    /// Whether an opt-out keeps a normalized address out.
+    pub(super) async fn of(
+        engine: &Engine,
+        channel: &OpenChannel,
+        spec: &DeliverySpec,
+    ) -> Result<Self> {
+        Self::new(engine, channel, spec.purpose, spec.topic.as_deref()).await
+    }
+
+    /// Whether an opt-out from `since` on keeps a member out.
     pub(super) fn is_out(
-        self,
-        consent: &ConsentBook,
+        &self,
         channel: &OpenChannel,
         address: &str,
+        oneid: OneId,
+        aliases: &[OneId],
+        since: i64,
     ) -> bool {
-        self.is_contact() && consent.is_spelling_out(channel, address, self.is_marketing())
+        self.0.as_ref().is_some_and(|gate| {
+            let address = channel.address(address.to_owned(), true);
+            let member = Subject::new(oneid, aliases).with_addresses([address]);
+            gate.rules.has_opted_out(&member, since)
+        })
     }
 }

@@ -337,6 +337,7 @@ impl State {
                     (self.run, self.has_unsaved_calls) = (None, true);
                 }
                 let purpose = delivery.header.spec.purpose;
+                let topic = delivery.header.spec.topic.clone();
                 let (delivery, channel_revision) = (delivery.id.clone(), channel.revision);
                 members
                     .retarget(
@@ -346,6 +347,7 @@ impl State {
                             delivery,
                             channel_revision,
                             purpose,
+                            topic,
                         },
                     )
                     .await?;

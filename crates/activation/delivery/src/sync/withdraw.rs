@@ -19,8 +19,8 @@ use super::{
 };
 use crate::{
     DeliveryState, Engine, ErasedPeople, Error, READ_PEOPLE_MAX, Result,
-    channel::{CONSENT_PREFIX, OpenChannel, Usage, has_restored_tokens},
-    consent::data_version,
+    channel::{OpenChannel, Usage, has_restored_tokens},
+    consent::may_have_refusals,
     delivery::Delivery,
     job::{backoff, micros, rate_limited},
     storage::AddressHash,
@@ -114,9 +114,9 @@ impl Engine {
             let oneids = Vec::from_iter(chunk.iter().map(|one| one.1));
             let read = async {
                 let channel = self.open_channel(&set.channel)?;
-                let people = self.host.read("", &oneids, &channel.fields()).await?;
-                let own = people.iter().flatten();
-                let own = own.flat_map(|person| channel.all_addresses(person));
+                let people = self.subjects_on("", &channel, &oneids).await?;
+                let own = people.into_iter().flat_map(|person| person.addresses);
+                let own = own.map(|address| address.text);
                 Ok::<_, Error>(HashSet::<String>::from_iter(own))
             };
             let own = match read.await {
@@ -159,33 +159,24 @@ impl Engine {
 
     /// Schedules the removal of the members who have opted out, or refuse in a consent column.
     pub(crate) async fn find_refusing_members(&self, set: &SetName) -> Result<()> {
-        let host = &*self.host;
-        let has_choices = host
-            .record(&format!("{CONSENT_PREFIX}{}", set.channel))
-            .is_some();
-        let has_refusals = has_choices || !data_version(host).is_empty();
-        if !has_refusals || !self.has_sync_channel(set) {
+        if !may_have_refusals(&self.host.node().catalog()) || !self.has_sync_channel(set) {
             return Ok(());
         }
         let channel = self.open_channel(&set.channel)?;
-        let book = self.consent(channel.name()).await?;
         let mut withdrawals = self.withdrawals.lock().await;
         let members = self.lock_members(set).await?;
-        let rules = SyncRules(members.target.purpose);
-        if !rules.is_contact() {
+        let target = &members.target;
+        let rules = SyncRules::new(self, &channel, target.purpose, target.topic.as_deref()).await?;
+        let Some(gate) = &rules.0 else {
             return Ok(());
-        }
+        };
         let people = members.people().await?;
         let mut found = Vec::new();
         for chunk in people.chunks(READ_PEOPLE_MAX) {
             let oneids = Vec::from_iter(chunk.iter().map(|one| one.1));
-            let mut refusing = rules.refusing(self, &channel, &oneids).await?;
-            refusing.extend(
-                self.opted_out(&channel, &oneids, rules.is_marketing())
-                    .await?,
-            );
-            let is_out = |member: Member| rules.is_out(&book, &channel, &member.address);
-            for one in chunk {
+            let refusing = self.refusing_oneids(&channel, &gate.rules, &oneids).await?;
+            for (one, aliases) in chunk.iter().zip(self.host.aliases(&oneids).await?) {
+                let is_out = |it: Member| rules.is_out(&channel, &it.address, one.1, &aliases, 0);
                 if refusing.contains(&one.1) || members.get(one.0)?.is_some_and(is_out) {
                     found.push((one.0, one.1));
                 }

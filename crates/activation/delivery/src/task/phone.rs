@@ -54,8 +54,8 @@ impl Engine {
                     callable.push((task.oneid, phones));
                 }
             }
-            let found = self.phone_opt_outs(&callable, marketing).await?;
-            opted_out.extend(found.into_iter().map(|oneid| (oneid, marketing)));
+            let found = self.refusing_calls_at(&callable, marketing).await?;
+            opted_out.extend(found.into_keys().map(|oneid| (oneid, marketing)));
         }
         let states = tasks.iter().zip(phones).map(|(task, phones)| {
             if task.completed.is_some() {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use tagma_channels::{Callback, CallbackEvent};
-use tagma_delivery::Consent;
+use tagma_delivery::{Consent, channel::UnsubscribeScope};
 
 use crate::{
     checks::{check_send, summary},
@@ -58,7 +58,10 @@ async fn an_opt_out_wins_in_a_merge_and_survives_its_reversal() {
         .unwrap();
     cluster.people().merge(0, 1);
     assert_eq!(
-        engine.person_consent("", "main", oneid(1)).await,
+        engine
+            .person_consent("", "main", oneid(1))
+            .await
+            .map(|one| one.status),
         Ok(Some(Consent::OptedOut))
     );
     assert_eq!(reached(&cluster).await, [address(2)]);
@@ -76,8 +79,12 @@ async fn an_opt_out_wins_in_a_merge_and_survives_its_reversal() {
 
     cluster.channel("other", json!({})).await;
     assert_eq!(
-        cluster.engine().address_consent("other", &address(0)).await,
-        Ok(None)
+        cluster
+            .engine()
+            .address_consent("other", &address(0))
+            .await
+            .map(|one| one.status),
+        Ok(Some(Consent::OptedOut))
     );
 }
 
@@ -123,16 +130,26 @@ async fn an_unsubscribe_link_is_signed_and_follows_its_person() {
                 "A"
             },
         );
-        assert!(cluster.engine().unsubscribe(&changed, false).await.is_err());
         assert!(
             cluster
                 .engine()
-                .unsubscribe(&token[..index], false)
+                .unsubscribe(&changed, UnsubscribeScope::Topic)
+                .await
+                .is_err()
+        );
+        assert!(
+            cluster
+                .engine()
+                .unsubscribe(&token[..index], UnsubscribeScope::Topic)
                 .await
                 .is_err()
         );
     }
-    cluster.engine().unsubscribe(token, false).await.unwrap();
+    cluster
+        .engine()
+        .unsubscribe(token, UnsubscribeScope::Topic)
+        .await
+        .unwrap();
     cluster.restart();
     // The survivor's tag no longer shows the address that opted out.
     cluster.people().merge(0, 1);
@@ -156,7 +173,10 @@ async fn a_person_without_a_usable_address_can_opt_out() {
         .await
         .unwrap();
     assert_eq!(
-        engine.address_consent("main", &address(0)).await,
+        engine
+            .address_consent("main", &address(0))
+            .await
+            .map(|one| one.status),
         Ok(Some(Consent::OptedOut))
     );
     let view = cluster.finished(&cluster.deliver(json!({})).await).await;
@@ -224,7 +244,11 @@ async fn an_unsubscribe_link_can_stop_all_channels() {
         .text("text")
         .to_owned();
     let token = url.rsplit('/').next().unwrap();
-    cluster.engine().unsubscribe(token, true).await.unwrap();
+    cluster
+        .engine()
+        .unsubscribe(token, UnsubscribeScope::Everything)
+        .await
+        .unwrap();
     cluster.restart();
     assert_eq!(reached(&cluster).await, [address(1)]);
 }

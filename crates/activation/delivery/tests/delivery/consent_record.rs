@@ -7,8 +7,7 @@ use tagma_channels::{Callback, CallbackEvent};
 use tagma_core::{ErrorKind, catalog::CONSENT_LEVEL, schema::Name};
 use tagma_delivery::{
     Consent,
-    channel::ConsentChange,
-    consent::{ConsentColumn, Lift, LoadRows, Medium, Source, is_table_behind},
+    consent::{ConsentChange, ConsentColumn, Lift, LoadRows, Medium, Source, is_table_behind},
 };
 
 use crate::{
@@ -224,7 +223,11 @@ async fn refusals_without_a_person_are_found_for_exports_and_lose_their_reasons_
     assert_eq!(lift.await.unwrap().recorded, 1);
     let erasure = cluster.people().erase(1);
     crate::erasure::purge(&cluster, erasure, false).await;
-    let history = engine.address_history("main", &addresses[0]).await.unwrap();
+    let history = engine
+        .address_consent("main", &addresses[0])
+        .await
+        .unwrap()
+        .history;
     assert!(history.iter().all(|one| one.reason.is_empty()));
 
     cluster.people().add([7]);
@@ -366,7 +369,8 @@ async fn an_import_skips_refusals_and_a_lift_spares_replies() {
         let change = ConsentChange {
             consent,
             source: Source::Import,
-            overrides_refusals,
+            topic: "",
+            overrides: overrides_refusals.then_some("they have agreed again"),
         };
         let counts = engine
             .change_consent("", "main", change, addresses, &[])

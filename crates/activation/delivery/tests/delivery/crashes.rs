@@ -225,9 +225,12 @@ async fn acknowledged_consent_survives_kills_and_compaction() {
     for (number, consent) in expected.chain([(100, Consent::OptedIn), (100_099, Consent::OptedIn)])
     {
         assert_eq!(
-            engine.address_consent("main", &address(number)).await,
+            engine
+                .address_consent("main", &address(number))
+                .await
+                .map(|one| one.status),
             Ok(Some(consent))
         );
     }
-    assert!(cluster.records()["consent/main"].objects.len() <= 34);
+    assert!(cluster.records()["consent-statements/all"].objects.len() <= 34);
 }

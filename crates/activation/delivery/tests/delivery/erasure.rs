@@ -6,6 +6,7 @@ use serde_json::json;
 use tagma_core::{ErrorKind, LogIndex, Value, catalog::PurgeProgress};
 use tagma_delivery::{
     Action, Consent, DeliveryState, Result,
+    channel::UnsubscribeScope,
     task::{Task, TaskQuery, TaskViewer},
 };
 use tokio::time::sleep;
@@ -244,7 +245,11 @@ async fn an_old_link_opts_out_the_address_without_its_oneid() {
     let through = cluster.people().erase(0);
     purge(&cluster, through, false).await;
     let token = message.content.text("text").rsplit('/').next().unwrap();
-    cluster.engine().unsubscribe(token, false).await.unwrap();
+    cluster
+        .engine()
+        .unsubscribe(token, UnsubscribeScope::Topic)
+        .await
+        .unwrap();
     assert!(!has_oneid(&cluster, 0));
     cluster.people().add_contact(1, &address(0), "amy");
     let id = cluster.deliver(json!({})).await;

@@ -52,7 +52,10 @@ async fn stored_ledgers_consent_and_sets_keep_their_meaning() {
         (oneid(0), "a", "true")
     );
     assert_eq!(
-        engine.address_consent("main", &address(75)).await,
+        engine
+            .address_consent("main", &address(75))
+            .await
+            .map(|one| one.status),
         Ok(Some(Consent::OptedOut))
     );
     // The cap leaves only the held-out people.

@@ -6,8 +6,7 @@ use tagma_core::{catalog::Purpose, outbound::Medium, schema::Name};
 use tagma_delivery::{
     Action, Consent,
     campaign::{CampaignSpec, TrialInput},
-    channel::ConsentChange,
-    consent::{ConsentColumn, Source},
+    consent::{ConsentChange, ConsentColumn, Source},
     spec::ChannelDocument,
     task::PhoneState,
 };
@@ -135,7 +134,8 @@ async fn refuse_contact(cluster: &Cluster, medium: Medium) {
     let by_staff = ConsentChange {
         consent: Consent::OptedOut,
         source: Source::Staff,
-        overrides_refusals: false,
+        topic: "",
+        overrides: None,
     };
     let opt_out = engine.change_consent("", "main", by_staff, &addresses, &[]);
     opt_out.await.unwrap();

@@ -34,8 +34,10 @@ impl ConsentTables {
         let start = self.version.rows.cast_signed();
         for (seq, &(person, account, value, version)) in (start..).zip(rows) {
             self.rows.push(ConsentRow {
-                holder: oneid(person),
-                origin: oneid(person),
+                holder: Some(oneid(person)),
+                origin: Some(oneid(person)),
+                is_versioned: true,
+                occurred: Value::Null,
                 accounts: vec![account],
                 key: 0,
                 value: Value::Text(value.to_owned()),
@@ -68,7 +70,10 @@ impl Term {
         let people = &self.world.state.lock().people;
         let group = people.group(person);
         let rows = people.consent.rows.iter();
-        Vec::from_iter(rows.filter(|row| group.contains(&row.holder)).cloned())
+        Vec::from_iter(
+            rows.filter(|row| row.holder.is_some_and(|one| group.contains(&one)))
+                .cloned(),
+        )
     }
 }
 
@@ -112,7 +117,7 @@ impl ConsentHost for Term {
     ) -> Result<Vec<ConsentRow>> {
         let mut rows = self.consent_tables(|tables| tables.rows.clone());
         let start = known.unwrap_or_default().0.cast_signed();
-        rows.retain(|row| holders.contains(&row.holder) && row.seq >= start);
+        rows.retain(|row| row.holder.is_some_and(|one| holders.contains(&one)) && row.seq >= start);
         self.consent_tables(|tables| {
             rows.extend(tables.moved.iter().cloned());
             tables.moved.append(&mut tables.moving);

@@ -30,7 +30,7 @@ async fn opt_in(cluster: &Cluster, channel: &str, addresses: &[String]) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reply_applies_to_every_channel_of_its_account_also_a_broken_or_later_one() {
+async fn a_reply_applies_to_every_channel_of_its_medium_also_a_broken_or_later_one() {
     let (cluster, server) = (real_cluster(), Server::start(AliyunSms::default()));
     (0..3).for_each(|number| cluster.people().add_contact(number, &phone(number), "amy"));
     let with = |setting: &str, value: &str| {
@@ -52,15 +52,14 @@ async fn a_reply_applies_to_every_channel_of_its_account_also_a_broken_or_later_
     cluster.channel("broken", plain()).await;
     cluster.channel("later", plain()).await;
     let sent = async |channel| send(&cluster, channel, "aliyun_sms").await;
-    for channel in ["main", "second", "broken", "later"] {
+    for channel in ["main", "second", "broken", "later", "foreign"] {
         assert_eq!(sent(channel).await.1, "accepted 2, skipped/opted_out 1");
     }
-    assert_eq!(sent("foreign").await.1, "accepted 3");
 
-    // An opt-in covers only its own channel.
+    // So does an opt-in.
     opt_in(&cluster, "later", &[phone(1)]).await;
     cluster.restart();
-    assert_eq!(sent("second").await.1, "accepted 2, skipped/opted_out 1");
+    assert_eq!(sent("second").await.1, "accepted 3");
     let (id, outcomes) = sent("later").await;
     assert_eq!(outcomes, "accepted 3");
 
@@ -128,16 +127,11 @@ async fn bounces_and_complaints_suppress_an_address_until_that_is_lifted() {
         outcomes,
         "accepted 4, skipped/bounced 1, skipped/opted_out 1"
     );
-    // The complaint's opt-out remains where no opt-in followed.
-    let outcomes = send(&cluster, "second", "email").await.1;
-    assert_eq!(
-        outcomes,
-        "accepted 3, skipped/bounced 1, skipped/opted_out 2"
-    );
+    assert_eq!(send(&cluster, "second", "email").await.1, outcomes);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broken_channel_of_another_account_gets_no_opt_out() {
+async fn a_broken_channel_of_another_account_obeys_an_opt_out() {
     let (cluster, server) = (real_cluster(), Server::start(AliyunSms::default()));
     let mut foreign = document("aliyun_sms", &server);
     cluster.channel("main", foreign.clone()).await;
@@ -148,7 +142,13 @@ async fn a_broken_channel_of_another_account_gets_no_opt_out() {
     call_back(&cluster, "main", &post(aliyun_sms::reply(&phone(1), "R"))).await;
     cluster.channel("foreign", foreign).await;
     let engine = cluster.engine();
-    assert_eq!(engine.address_consent("foreign", &phone(1)).await, Ok(None));
+    assert_eq!(
+        engine
+            .address_consent("foreign", &phone(1))
+            .await
+            .map(|one| one.status),
+        Ok(Some(Consent::OptedOut))
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -163,6 +163,10 @@ async fn two_accounts_can_have_one_mail_server_and_user_name() {
     let complaint = reports::ses_complaint(&server.state().received[0]);
     call_back(&cluster, "main", &post(complaint)).await;
     let sent = async |channel| send(&cluster, channel, "email").await.1;
+    assert_eq!(sent("main").await, "skipped/opted_out 1");
+    // The opt-out covers the medium, and the suppression only the account.
+    assert_eq!(sent("foreign").await, "skipped/opted_out 1");
+    opt_in(&cluster, "main", &[address(0)]).await;
     assert_eq!(sent("main").await, "skipped/opted_out 1");
     assert_eq!(sent("foreign").await, "accepted 1");
 }

@@ -192,6 +192,10 @@ async fn a_removed_staff_member_gets_no_task_until_the_customer_returns() {
             expected == absent
         );
     }
-    let consent = cluster.engine().address_consent("main", "wm0").await;
+    let consent = cluster
+        .engine()
+        .address_consent("main", "wm0")
+        .await
+        .map(|one| one.status);
     assert_eq!(consent, Ok(None));
 }

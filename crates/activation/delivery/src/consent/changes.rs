@@ -1,0 +1,292 @@
+//! Opt-ins and opt-outs: the statements that links, replies, staff and programs write.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
+
+use tagma_core::{OneId, catalog::SAFE_DEFAULTS_LEVEL, message};
+
+use super::{
+    Address, Choice, Contact, Medium, Record, Source, Statement, Subject, check_topic,
+    lifts::checked_reason,
+};
+use crate::{
+    Consent, ConsentCounts, Engine, Error, READ_PEOPLE_MAX, Result,
+    channel::{OpenChannel, hash_key, hash_text, placeholder},
+    storage::AddressHash,
+};
+
+const ADDRESSES_MAX: usize = 100_000;
+
+/// An opt-in or an opt-out, and where it comes from.
+#[derive(Debug, Clone, Copy)]
+pub struct ConsentChange<'a> {
+    /// What is recorded.
+    pub consent: Consent,
+    /// Where it comes from.
+    pub source: Source,
+    /// The topic that it is limited to, or empty.
+    pub topic: &'a str,
+    /// Why the opt-ins of an import end earlier refusals. A list only repeats what was said once,
+    /// so by default it does not.
+    pub overrides: Option<&'a str>,
+}
+
+pub(crate) fn check_request_size(addresses: &[String], people: &[OneId]) -> Result<()> {
+    if addresses.len() > ADDRESSES_MAX || people.len() > READ_PEOPLE_MAX {
+        return Err(Error::invalid(message!(
+            "too_many_addresses",
+            "one request can name at most 100,000 addresses and 50,000 people"
+        )));
+    }
+    Ok(())
+}
+
+/// What a statement on a channel is about.
+#[derive(Clone, Copy)]
+pub(crate) enum Target<'a> {
+    Address(&'a Address),
+    /// An address of which only the channel's hash is known.
+    Hash(AddressHash),
+    /// The statement's person, who has no address.
+    Person,
+}
+
+/// Writes one opt-in or opt-out for any number of addresses. It takes effect at once, and is
+/// durable after [`Self::finish`].
+pub(crate) struct StatementWriter<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) record: Arc<Record>,
+    pub(super) statement: Statement,
+    hash_key: [u8; 32],
+}
+
+impl Engine {
+    /// A writer of statements that are made now on a channel, which may have been deleted. An empty
+    /// name stands for a vendor's account.
+    pub(crate) async fn statement_writer(
+        &self,
+        channel: &str,
+        choice: Choice,
+        source: Source,
+    ) -> Result<StatementWriter<'_>> {
+        let record = self.consent_record().await?;
+        let medium = self
+            .channel_view(channel)
+            .map(|view| view.document.medium());
+        Ok(StatementWriter {
+            engine: self,
+            statement: Statement {
+                choice,
+                source,
+                place: channel.into(),
+                medium: medium.ok().filter(|medium| *medium != Medium::All),
+                recorded: record.next_time(),
+                ..Statement::default()
+            },
+            record,
+            hash_key: hash_key(&*self.host, channel),
+        })
+    }
+}
+
+impl StatementWriter<'_> {
+    pub(crate) fn limit_to(&mut self, topic: &str) {
+        self.statement.topic = topic.into();
+    }
+
+    pub(crate) fn extend_to_all_media(&mut self) {
+        self.statement.medium = Some(Medium::All);
+    }
+
+    /// `is_inferred`: whether `person` only has the address, and may not have spoken.
+    pub(crate) fn write(&self, target: Target<'_>, person: Option<OneId>, is_inferred: bool) {
+        let statement = Statement {
+            person,
+            is_inferred: is_inferred && person.is_some(),
+            ..self.statement.clone()
+        };
+        if let Some(key) = target.key(&self.hash_key, person) {
+            self.record.change(key, |history| history.push(&statement));
+        }
+        self.copy_for_previous_release(target, &statement);
+    }
+
+    /// Writes a person's opt-out for all of their addresses, or their opt-in for the current one.
+    pub(crate) fn write_person(&self, person: &Subject) {
+        let oneid = person.oneids.first().copied();
+        if person.current_address().is_none() {
+            self.write(Target::Person, oneid, false);
+        }
+        for address in &person.addresses {
+            if address.is_current || self.statement.choice == Choice::Refused {
+                self.write(Target::Address(address), oneid, false);
+            }
+        }
+    }
+
+    /// Writes it for normalized addresses. An opt-out also stays with the person whom the address
+    /// identifies. An explicit opt-in is the word of the people who are reached at the address, and
+    /// so not of one who has refused there and has moved to another.
+    pub(crate) async fn write_addresses(
+        &self,
+        channel: &OpenChannel,
+        addresses: &[String],
+    ) -> Result<()> {
+        let is_inferred = channel.document.address.is_some();
+        if self.statement.choice == Choice::Refused || !self.statement.is_explicit() {
+            for text in addresses {
+                let address = channel.address(text.clone(), true);
+                let holder = self.statement.is_opt_out().then(|| channel.holder(text));
+                self.write(Target::Address(&address), holder.flatten(), is_inferred);
+            }
+            return Ok(());
+        }
+        let rules = self.engine.marketing_rules(channel).await?;
+        let candidates = Vec::from_iter(addresses.iter().map(|text| {
+            let mut refusals = rules.standing(&channel.subject_at(text)).all;
+            refusals.retain(|one| one.statement.is_opt_out());
+            let refusers = refusals.iter().filter_map(|one| one.statement.person);
+            let refusers = BTreeSet::from_iter(refusers);
+            let holder = channel.holder(text).filter(|one| !refusers.contains(one));
+            (refusers, holder)
+        }));
+        let all = candidates.iter().flat_map(|one| one.0.iter().chain(&one.1));
+        let all = Vec::from_iter(BTreeSet::from_iter(all.copied()));
+        let subjects = self.engine.subjects_on("", channel, &all).await?;
+        let by_oneid = subjects
+            .iter()
+            .flat_map(|it| it.oneids.iter().map(move |one| (*one, it)));
+        let by_oneid = HashMap::<OneId, &Subject>::from_iter(by_oneid);
+        for (text, (refusers, holder)) in addresses.iter().zip(candidates) {
+            let address = channel.address(text.clone(), true);
+            let speaks = |oneid: &OneId| {
+                // A merge, unlike a move, does not take an address from its person.
+                by_oneid.get(oneid).is_none_or(|person| {
+                    let current = person.current_address().map(Address::spelling);
+                    current == Some(address.spelling()) || person.oneids[0] != *oneid
+                })
+            };
+            let speakers = Vec::from_iter(refusers.into_iter().chain(holder).filter(speaks));
+            if speakers.is_empty() {
+                self.write(Target::Address(&address), None, false);
+            }
+            for speaker in speakers {
+                self.write(Target::Address(&address), Some(speaker), false);
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn finish(self) -> Result<()> {
+        self.record.archive().await
+    }
+}
+
+impl Target<'_> {
+    /// Its key on the channel with a hash key.
+    pub(super) fn key(self, hash_key: &[u8; 32], person: Option<OneId>) -> Option<AddressHash> {
+        match self {
+            Self::Address(address) => Some(hash_text(hash_key, address.spelling())),
+            Self::Hash(hash) => Some(hash),
+            Self::Person => person.map(|oneid| placeholder(hash_key, oneid)),
+        }
+    }
+}
+
+impl Engine {
+    /// As [`Self::change_consent`], for a choice that a program reports.
+    #[tagma_macros::boxed]
+    pub async fn set_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        consent: Consent,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
+        let change = ConsentChange {
+            consent,
+            source: Source::Api,
+            topic: "",
+            overrides: None,
+        };
+        self.change_consent(author, channel, change, addresses, people)
+            .await
+    }
+
+    /// Records the consent of addresses and of people. For a person, an opt-in covers the current
+    /// address, and an opt-out all of them.
+    #[tagma_macros::boxed]
+    pub async fn change_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        change: ConsentChange<'_>,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
+        check_request_size(addresses, people)?;
+        let channel = self.open_channel(channel)?;
+        if !change.topic.is_empty() {
+            check_topic(change.topic)?;
+            Error::require_level("topic", SAFE_DEFAULTS_LEVEL, self.host.feature_level())?;
+        }
+        let reason = change.overrides.map(checked_reason).transpose()?;
+        let rules = self.consent_rules(Contact::on(&channel, true, change.topic));
+        let rules = rules.await?;
+        let mut subjects = self.subjects_on(author, &channel, people).await?;
+        let agrees = change.consent == Consent::OptedIn;
+        let total = addresses.len() + people.len();
+        if agrees {
+            // An opt-in needs an address, or else a refusal that it answers.
+            let mut standings = rules.assign(&*self.host, &mut subjects).await?.into_iter();
+            subjects.retain(|person| {
+                let has_spoken = standings.next().is_some_and(|one| !one.all.is_empty());
+                has_spoken || person.current_address().is_some()
+            });
+        }
+        let choice = if agrees {
+            Choice::Agreed
+        } else {
+            Choice::Refused
+        };
+        let mut writer = self
+            .statement_writer(channel.name(), choice, change.source)
+            .await?;
+        writer.limit_to(change.topic);
+        writer.statement.author = author.into();
+        writer.statement.reason = reason.unwrap_or_default().into();
+        let mut counts = ConsentCounts::default();
+        let mut addresses = usable_addresses(&channel, addresses, &mut counts);
+        let usable = addresses.len() + subjects.len();
+        if agrees && !writer.statement.is_explicit() {
+            addresses.retain(|one| !rules.has_opted_out(&channel.subject_at(one), 0));
+            subjects.retain(|one| !rules.has_opted_out(one, 0));
+        }
+        writer.write_addresses(&channel, &addresses).await?;
+        subjects.iter().for_each(|one| writer.write_person(one));
+        writer.finish().await?;
+        counts.recorded = (addresses.len() + subjects.len()) as u64;
+        counts.skipped = usable as u64 - counts.recorded;
+        counts.unusable = (total - usable) as u64;
+        Ok(counts)
+    }
+}
+
+/// The normalized addresses of a request. Notes the others in `counts`.
+pub(super) fn usable_addresses(
+    channel: &OpenChannel,
+    addresses: &[String],
+    counts: &mut ConsentCounts,
+) -> Vec<String> {
+    let mut usable = Vec::new();
+    for (position, text) in (0..).zip(addresses) {
+        match channel.usable_address(text) {
+            Ok(address) => usable.push(address),
+            Err(_) => counts.unusable_positions.push(position),
+        }
+    }
+    usable
+}

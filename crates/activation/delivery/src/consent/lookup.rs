@@ -1,0 +1,345 @@
+//! `ConsentRules`: collects what the record and the bound columns say about people, for the rule.
+
+use std::{
+    collections::{BTreeSet, HashMap},
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
+    sync::Arc,
+};
+
+use tagma_core::{ErrorKind, OneId, catalog::SAFE_DEFAULTS_LEVEL};
+
+use super::{
+    Choice, ConsentColumn, Contact, Medium, Record, Statement, Subject,
+    rule::{Said, Standing},
+    sweep::Recorder,
+};
+use crate::{
+    Engine, Error, Host, READ_PEOPLE_MAX, Result, channel::hash_text, storage::AddressHash,
+};
+
+/// The record and the bindings, for one kind of contact.
+#[derive(Clone)]
+pub(crate) struct ConsentRules {
+    pub(super) record: Arc<Record>,
+    pub(crate) contact: Contact,
+    /// The bound and the former columns.
+    pub(super) columns: Vec<ConsentColumn>,
+    scopes: Vec<String>,
+    /// The vendors' accounts whose opt-outs apply, if the record has any.
+    vendor_accounts: Vec<String>,
+    /// As [`Standing::is_separate`].
+    pub(super) is_separate: bool,
+}
+
+impl Engine {
+    pub(crate) async fn consent_rules(&self, contact: Contact) -> Result<ConsentRules> {
+        let record = self.consent_record().await?;
+        let columns = ConsentColumn::enforced(&self.host.node().catalog())?;
+        let mut vendor_accounts = Vec::new();
+        if record.channels().iter().any(|one| one.name.is_empty()) {
+            for view in self.list_channels()? {
+                let name = view.document.name.as_str();
+                if contact.channel.is_empty() || contact.channel == name {
+                    let channel = self.open_channel(name).ok();
+                    vendor_accounts.extend(channel.and_then(|one| one.client.account()));
+                }
+            }
+        }
+        Ok(ConsentRules {
+            record,
+            contact,
+            scopes: columns.iter().map(ConsentColumn::scope).collect(),
+            columns,
+            vendor_accounts,
+            is_separate: self.host.feature_level() < SAFE_DEFAULTS_LEVEL,
+        })
+    }
+}
+
+impl ConsentRules {
+    /// Whether there is neither a binding nor a statement.
+    pub(super) fn is_empty(&self) -> bool {
+        self.columns.is_empty() && self.record.log.values().kinds().next().is_none()
+    }
+
+    /// The keys under which the channels have stored a subject's addresses, each with its address.
+    fn address_keys(&self, subject: &Subject) -> Vec<(AddressHash, Option<usize>)> {
+        let own = &self.contact;
+        let mut keys = Vec::new();
+        let channels = self.record.channels();
+        for (index, address) in subject.addresses.iter().enumerate() {
+            for channel in channels.iter() {
+                let key = |text: &str| (hash_text(&channel.hash_key, text), Some(index));
+                if channel.name.is_empty() {
+                    let accounts = self.vendor_accounts.iter();
+                    keys.extend(accounts.map(|one| key(&format!("{one}\n{}", address.text))));
+                } else if channel.medium.is_none_or(|it| it.covers(own.medium))
+                    || own.medium == Medium::Call
+                    || *channel.name == own.channel
+                {
+                    keys.extend(address.spellings().map(key));
+                }
+            }
+        }
+        keys
+    }
+
+    /// Judges a statement of a row by the current binding of its column.
+    fn apply_binding(&self, said: &mut Said) {
+        let one = &mut said.statement;
+        let Some(index) = self.scopes.iter().position(|scope| **scope == *one.place) else {
+            one.is_lifted |= one.is_row();
+            return;
+        };
+        let column = &self.columns[index];
+        if one.is_row() {
+            one.choice = column.choice(&one.value);
+        }
+        // A column that is no longer bound may never have meant consent.
+        let is_doubted = column.is_ignored && one.choice == Choice::Agreed;
+        one.medium = Some(column.medium).filter(|_| !is_doubted);
+        if !column.topic.is_empty() {
+            one.topic = column.topic.as_str().into();
+        }
+        said.latest_row = column.latest_row;
+    }
+
+    /// What the record has now, and the subject's values that it lacks.
+    pub(super) fn standing(&self, subject: &Subject) -> Standing {
+        let mut keys = self.address_keys(subject);
+        keys.extend(subject.accounts.iter().map(|key| (*key, None)));
+        let matched = keys.len();
+        let histories = self.record.log.values();
+        let own = subject
+            .oneids
+            .iter()
+            .flat_map(|one| histories.keys_of(*one));
+        keys.extend(own.map(|key| (key, None)));
+        let mut all: Vec<Said> = Vec::new();
+        let said = |key, statement: Statement, address: Option<usize>| {
+            let mut said = Said {
+                key,
+                is_own: statement
+                    .person
+                    .is_some_and(|one| subject.oneids.contains(&one)),
+                statement,
+                latest_row: false,
+                address,
+                is_current: address.is_some_and(|index| subject.addresses[index].is_current),
+            };
+            self.apply_binding(&mut said);
+            said
+        };
+        for (index, &(key, address)) in keys.iter().enumerate() {
+            if keys[..index].iter().all(|earlier| earlier.0 != key) {
+                let statements = histories.get(key).unwrap_or_default().statements;
+                let found = statements.into_iter().map(|one| said(key, one, address));
+                all.extend(found.filter(|one| index < matched || one.is_own));
+            }
+        }
+        for value in &subject.values {
+            let is_recorded = |one: &Said| {
+                let one = &one.statement;
+                (&one.place, one.choice) == (&value.place, value.choice)
+                    && (one.choice == Choice::Refused || !one.is_undone)
+            };
+            if !all.iter().any(is_recorded) {
+                all.push(said(AddressHash::default(), value.clone(), None));
+            }
+        }
+        Standing {
+            all,
+            has_person: !subject.oneids.is_empty(),
+            is_separate: self.is_separate,
+        }
+    }
+
+    /// The standing of an account's people, without what their other OneIDs have said.
+    pub(super) fn standing_of_account(&self, key: AddressHash) -> Standing {
+        let people = self
+            .record
+            .get(key)
+            .into_iter()
+            .filter_map(|one| one.person);
+        self.standing(&Subject {
+            oneids: Vec::from_iter(BTreeSet::from_iter(people)),
+            accounts: vec![key],
+            ..Subject::default()
+        })
+    }
+
+    /// The people whom consent forbids to contact, each with the reason. It fails if a bound column
+    /// cannot be read.
+    pub(crate) async fn refusing(
+        &self,
+        host: &dyn Host,
+        mut people: Vec<Subject>,
+    ) -> Result<HashMap<OneId, &'static str>> {
+        let standings = self.standings(host, &mut people).await?;
+        let reasons = standings
+            .iter()
+            .map(|one| one.decide(&self.contact, &self.columns));
+        let found = people.iter().zip(reasons);
+        let found = found.filter_map(|(person, reason)| Some((person.oneids[0], reason?)));
+        Ok(found.collect())
+    }
+
+    /// The complete standing of each person, for which the record is made current.
+    pub(super) async fn standings(
+        &self,
+        host: &dyn Host,
+        people: &mut [Subject],
+    ) -> Result<Vec<Standing>> {
+        let mut columns = Vec::from_iter(&self.columns);
+        columns.retain(|one| !one.is_ignored && self.contact.obeys(one) && !people.is_empty());
+        for column in &columns {
+            self.read_column(host, column, people).await?;
+        }
+        let mut standings = self.assign(host, people).await?;
+        let mut outdated = BTreeSet::new();
+        for column in columns {
+            let mut oneids = BTreeSet::new();
+            for (index, (person, standing)) in people.iter().zip(&standings).enumerate() {
+                if self.may_lack_agreement(person, standing, column) {
+                    oneids.extend(&person.oneids);
+                    outdated.insert(index);
+                }
+            }
+            Recorder::new(host, &self.record, column)
+                .complete(&oneids)
+                .await?;
+        }
+        for index in outdated {
+            let person = &people[index];
+            standings[index] = self.standing(person);
+            if person.oneids.len() > 1 {
+                let mut changes = self.record.changes.lock();
+                changes.completed.insert(self.completion(person));
+            }
+        }
+        Ok(standings)
+    }
+
+    /// Identifies a merged person's OneIDs, and the columns that are read for them.
+    fn completion(&self, person: &Subject) -> u64 {
+        let columns = self.columns.iter().zip(&self.scopes);
+        let read = columns.filter(|one| !one.0.is_ignored && self.contact.obeys(one.0));
+        let key = (&person.oneids, Vec::from_iter(read.map(|one| one.1)));
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(key)
+    }
+
+    /// Whether a column can have an agreement that ends a refusal, and that the sweep passed before
+    /// the refusal arrived, or before a merge made them one person's.
+    fn may_lack_agreement(
+        &self,
+        person: &Subject,
+        standing: &Standing,
+        column: &ConsentColumn,
+    ) -> bool {
+        let can_end = |one: &&Said| !one.statement.source.needs_opt_in() && one.refuses();
+        let mut refusals = standing.all.iter().filter(can_end).peekable();
+        if refusals.peek().is_none() {
+            return false;
+        }
+        let is_unrecorded = |one: &Said| {
+            one.key == AddressHash::default()
+                && one.agrees()
+                && *one.statement.place == column.scope()
+        };
+        let is_completed = || {
+            self.record
+                .changes
+                .lock()
+                .completed
+                .contains(&self.completion(person))
+        };
+        (person.oneids.len() > 1 && !is_completed())
+            || (refusals.any(|one| one.statement.is_row())
+                && standing.all.iter().any(is_unrecorded))
+    }
+
+    async fn read_column(
+        &self,
+        host: &dyn Host,
+        column: &ConsentColumn,
+        people: &mut [Subject],
+    ) -> Result<()> {
+        let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
+        // The values are read first, so that the record is at least as new as they are.
+        let values = host.consent().current_values(column, &oneids).await;
+        let values = values.map_err(|error| match error.kind() {
+            ErrorKind::NotFound => Error::invalid(column.missing()),
+            _ => error,
+        })?;
+        let blank = Statement {
+            place: column.scope().into(),
+            recorded: host.now(),
+            ..Statement::default()
+        };
+        for (person, value) in people.iter_mut().zip(&values) {
+            let value = ConsentColumn::normalize(value);
+            person.values.extend(value.map(|value| Statement {
+                choice: column.choice(&value),
+                person: Some(person.oneids[0]),
+                value: value.into(),
+                ..blank.clone()
+            }));
+        }
+        let all = BTreeSet::from_iter(people.iter().flat_map(|one| &one.oneids).copied());
+        Recorder::new(host, &self.record, column).update(&all).await
+    }
+
+    /// Gives people the refusals of their accounts and addresses that have no living person, and
+    /// returns their standings. An address can refuse before its person is loaded, and an account
+    /// can return under another OneID.
+    pub(super) async fn assign(
+        &self,
+        host: &dyn Host,
+        people: &mut [Subject],
+    ) -> Result<Vec<Standing>> {
+        if self.contact.obeys_columns() && self.record.log.values().kinds().any(Statement::is_row) {
+            let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
+            let accounts = host.consent().accounts(&oneids).await?;
+            for (person, accounts) in people.iter_mut().zip(accounts) {
+                person.accounts = accounts.into_iter().map(AddressHash::from).collect();
+            }
+        }
+        let mut standings = Vec::from_iter(people.iter().map(|one| self.standing(one)));
+        let foreign = standings.iter().flat_map(|one| &one.all);
+        let foreign = foreign.filter(|one| !one.is_own);
+        let foreign = BTreeSet::from_iter(foreign.filter_map(|one| one.statement.person));
+        let mut removed = BTreeSet::new();
+        for chunk in Vec::from_iter(foreign).chunks(READ_PEOPLE_MAX) {
+            let survivors = chunk.iter().zip(host.survivors(chunk).await?);
+            removed.extend(survivors.filter(|one| one.1.is_none()).map(|one| *one.0));
+        }
+        let is_orphan = |one: &Statement| one.person.is_none_or(|it| removed.contains(&it));
+        for (person, standing) in people.iter().zip(&mut standings) {
+            let mut has_changed = false;
+            for said in standing.all.iter().filter(|one| is_orphan(&one.statement)) {
+                let is_removed = said.statement.person.is_some();
+                if is_removed || said.statement.is_row() || standing.holds(said, None) {
+                    // An opt-in of a former address is its next user's.
+                    let takes_opt_ins = is_removed || said.is_current || said.statement.is_row();
+                    let is_taken = |one: &Statement| {
+                        is_orphan(one) && (takes_opt_ins || one.choice != Choice::Agreed)
+                    };
+                    has_changed |= self.give(said.key, person.oneids[0], is_taken);
+                }
+            }
+            if has_changed {
+                *standing = self.standing(person);
+            }
+        }
+        Ok(standings)
+    }
+
+    fn give(&self, key: AddressHash, person: OneId, is_taken: impl Fn(&Statement) -> bool) -> bool {
+        self.record.change_each(key, |one| {
+            if is_taken(one) {
+                one.person = Some(person);
+                one.is_inferred = !one.is_in_column();
+            }
+        })
+    }
+}
