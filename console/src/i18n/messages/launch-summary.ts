@@ -11,6 +11,7 @@ export default {
   launch_for_marketing: "营销",
   launch_for_service: "服务",
   launch_for_operations: "内部业务",
+  launch_topic: "主题：{topic}",
   launch_content: "{field:key}：{text}",
   launch_owner: "{owner}：{tasks:number} 个任务",
   launch_other_owners: "其他 {owners:number} 位负责人：{tasks:number} 个任务",

@@ -226,13 +226,16 @@ fn purpose(purpose: DeliveryPurpose) -> Message {
     }
 }
 
-/// The templates of a message and of its variants, or the tags of a sync.
+/// The topic, and the templates of a message and of its variants or the tags of a sync.
 fn contents(spec: &DeliverySpec) -> Vec<Message> {
     let line = |field: &str, value: &Json| match value {
         Json::String(text) => content(field, text),
         other => content(field, &other.to_string()),
     };
     let mut lines = Vec::new();
+    if let Some(topic) = &spec.topic {
+        lines.push(message!("launch_topic", "topic: {topic}", topic));
+    }
     for (field, value) in &spec.content {
         lines.push(line(field, value));
     }

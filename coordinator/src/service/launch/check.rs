@@ -212,10 +212,14 @@ impl Checker<'_> {
     }
 
     /// Notes that marketing goes out in a medium, which is unset if no column has consent for it.
-    fn marketing(&mut self, medium: Medium) -> Result<()> {
+    fn marketing(&mut self, medium: Medium, topic: Option<&str>) -> Result<()> {
         self.add("consent", None);
         let columns = ConsentColumn::bound(&self.context.catalog())?;
-        if !columns.iter().any(|column| column.medium.covers(medium)) {
+        let applies = |column: &ConsentColumn| {
+            let has_topic = column.topic.is_empty() || topic.is_none_or(|one| one == column.topic);
+            has_topic && column.medium.covers(medium)
+        };
+        if !columns.iter().any(applies) {
             self.add_unset("consent");
         }
         Ok(())
@@ -249,7 +253,7 @@ impl Checker<'_> {
         for step in &spec.steps {
             let task = step.task.as_ref();
             if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
-                self.marketing(Medium::Call)?;
+                self.marketing(Medium::Call, None)?;
             }
             for message in Vec::from_iter(step.messages()) {
                 let mut delivery = spec.delivery(message);
@@ -340,7 +344,7 @@ impl Checker<'_> {
         let channel = engine.channel_view(&spec.channel)?.document;
         let is_for_staff = is_alert || channel.kind_info()?.addresses_staff();
         if spec.purpose().is_marketing() && !is_for_staff && !channel.require_opt_in {
-            self.marketing(channel.medium())?;
+            self.marketing(channel.medium(), spec.topic.as_deref())?;
         }
         let consent = consent_warnings(self.context, &[spec]).await;
         if !consent.is_empty() {
