@@ -66,8 +66,12 @@ pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>
 /// The second location of the erasure log and the refusals. A copy has none, because a restore of
 /// the original would take its refusals for the latest.
 pub(crate) fn mirror(context: &Context) -> Option<Arc<Mirror>> {
-    let mirror = context.state::<ArchiveState>().mirror.get().cloned();
-    mirror.filter(|_| !context.catalog().provenance().is_copy)
+    configured_mirror(context).filter(|_| !context.catalog().provenance().is_copy)
+}
+
+/// As [`mirror`], also on a copy, which may only read it.
+pub(in crate::service) fn configured_mirror(context: &Context) -> Option<Arc<Mirror>> {
+    context.state::<ArchiveState>().mirror.get().cloned()
 }
 
 /// `None` while the cluster keeps no archive.

@@ -153,6 +153,43 @@ fn a_restore_with_the_hold_reaches_nothing_until_it_is_promoted() -> Result<()> 
     })
 }
 
+#[test]
+fn a_promoted_copy_has_the_refusals_that_its_original_has_mirrored() -> Result<()> {
+    let mirror = tempfile::tempdir()?;
+    let mirror = format!("--erasure-log-mirror={}", mirror.path().display());
+    let mut shop = Shop::new()?;
+    let [hosts, secrets] = shop.flags();
+    let flags = [hosts.as_str(), &secrets, &mirror, "--http=off"];
+    let mut production = Server::start_with(&flags)?;
+    shop.fill(production.client(), 4)?;
+    shop.channel("hook", "webhook", "")?;
+    let backups = production.folder().join("backups").display().to_string();
+    shop.run("backup create", &[&backups])?;
+    let key = format!("--key={}/identity.key", production.data().display());
+    let copy = Server::start_configured(&flags, Vec::new(), None, |data| {
+        let data = format!("--data={}", data.display());
+        let restore = "backup restore --hold --accept-risk";
+        shop.run(restore, &[&backups, &key, &data]).map(drop)
+    })?;
+
+    shop.apply(
+        "table: preferences\nkind: attributes\nidentifiers: {member_no: member_no}\n\
+         columns: {accepts_marketing: text}",
+    )?;
+    shop.load(
+        "preferences",
+        "member_no,accepts_marketing\nM0,yes\nM1,no\n",
+    )?;
+    shop.run("consent set hook opted_out", &[&phone(2)])?;
+    production.process().kill()?;
+    shop.client = copy.client().clone();
+    shop.run("consent set hook opted_out", &[&phone(3)])?;
+    ensure!(shop.run("cluster promote", &[])?["was_copy"] == true);
+    shop.run("deliver TRUE --wait --channel hook --content text=Hi", &[])?;
+    assert_eq!(shop.take_addresses(), [phone(0)]);
+    Ok(())
+}
+
 fn export_and_connector(lake: &Path, broker: &KafkaDouble) -> String {
     format!(
         "export: lake\ndestination: {{location: {}}}\ntags: all\n---\n\

@@ -10,6 +10,7 @@ use tagma_core::{
 use tagma_store::{Nonce, ObjectKind, encode_single};
 use tokio::{task::spawn_blocking, time::timeout};
 
+use super::promotion::adopt_refusals;
 use crate::{
     backup::{ErasureLog, erasure_log::append},
     clock::now_micros,
@@ -165,16 +166,19 @@ impl BackupService {
         Ok(was_held)
     }
 
-    /// Lets a copy reach outside, and returns whether the cluster was one.
+    /// Lets a copy reach outside, and returns whether the cluster was one. It first adopts the
+    /// refusals that its original has mirrored since.
     ///
     /// # Errors
-    /// Those of proposing.
+    /// Those of the mirror and of proposing. The cluster then stays a copy.
     pub(crate) async fn promote(&self) -> Result<bool> {
         self.context.leads().await;
         let mut provenance = self.context.catalog().provenance();
         let was_copy = std::mem::take(&mut provenance.is_copy);
         if was_copy {
-            let command = Command::ChangeRecords(vec![provenance.to_change()]);
+            let mut changes = adopt_refusals(&self.context, &mut provenance).await?;
+            changes.push(provenance.to_change());
+            let command = Command::ChangeRecords(changes);
             self.context.reaches(command.level()).await;
             propose_accepted(&self.context.raft, command, None).await?;
             super::erasure_log::mirror_again(&self.context).await;

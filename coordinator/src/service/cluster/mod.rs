@@ -10,6 +10,7 @@ pub(crate) mod integrity;
 pub(crate) mod jobs;
 pub(crate) mod log_purge;
 pub(crate) mod mixed_people;
+mod promotion;
 pub(super) mod registry;
 pub(crate) mod repair;
 mod scale;

@@ -280,7 +280,7 @@ fn account(identifier: &Attached) -> u64 {
     first_bits(&identifier.hash.0)
 }
 
-fn first_bits(hash: &[u8]) -> u64 {
+pub(super) fn first_bits(hash: &[u8]) -> u64 {
     u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default())
 }
 
@@ -369,9 +369,9 @@ fn is_identifier(table: &TableSchema, column: &Name) -> bool {
     identifiers.any(|(_, source)| source.as_str() == column.as_str())
 }
 
-/// The column with the time of a row, if each row is an occurrence such as an order. A row whose key
-/// names its person describes that person instead.
-fn occurrence_time(table: &TableSchema) -> Option<&Name> {
+/// The column with the time of a row, if each row is an occurrence such as an order. A row whose
+/// key names its person describes that person instead.
+pub(super) fn occurrence_time(table: &TableSchema) -> Option<&Name> {
     let has_own_key = !table.key.iter().any(|one| is_identifier(table, one));
     let has_occurrences = match table.kind {
         TableKind::Keyed => has_own_key,
@@ -381,14 +381,14 @@ fn occurrence_time(table: &TableSchema) -> Option<&Name> {
 }
 
 /// Whether only its key tells a row's versions from the other rows of its account.
-fn needs_key(table: &TableSchema) -> bool {
+pub(super) fn needs_key(table: &TableSchema) -> bool {
     if occurrence_time(table).is_some() {
         return table.version.is_some();
     }
     !table.key.iter().all(|one| is_identifier(table, one))
 }
 
-fn key_hash(columns: &[&ArrayRef], row: usize) -> Result<u64> {
+pub(super) fn key_hash(columns: &[&ArrayRef], row: usize) -> Result<u64> {
     if columns.is_empty() {
         return Ok(0);
     }

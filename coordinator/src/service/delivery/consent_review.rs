@@ -55,13 +55,16 @@ impl TableState {
     }
 }
 
+/// A result for each key, with the state of the table at which it was read.
+type Results<K, V> = Mutex<HashMap<K, (TableState, V)>>;
+
 /// What was read, so that the batches of a send need no query.
 #[derive(Default)]
 struct ReviewCache {
     /// The values of each table and column.
-    values: Mutex<HashMap<(Name, Name), (TableState, Arc<Vec<String>>)>>,
+    values: Results<(Name, Name), Arc<Vec<String>>>,
     /// For each table, the columns that had a word of consent in its sample.
-    worded: Mutex<HashMap<Name, (TableState, Vec<Name>)>>,
+    worded: Results<Name, Vec<Name>>,
 }
 
 async fn values_of(

@@ -201,6 +201,17 @@ impl RefusalCopy {
         Ok(found)
     }
 
+    /// The records that its cluster has changed since `copy` was made from it.
+    pub fn records_since(&self, copy: &Catalog) -> Vec<(String, Record)> {
+        if includes(copy, &self.catalog) || self.catalog.cluster_id() == copy.cluster_id() {
+            return Vec::new();
+        }
+        let included = copy.provenance().refusals.remove(self.catalog.cluster_id());
+        let mut changed = records(&self.catalog);
+        changed.retain(|(key, record)| key != PROVENANCE_KEY && Some(record.revision) > included);
+        changed
+    }
+
     async fn copy_objects(&self, target: &Store, backup: &Catalog) -> Result<()> {
         for key in &object_keys(&self.catalog) - &object_keys(backup) {
             copy(&self.store, &format!("{}{key}", self.prefix), target, &key).await?;

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use tagma_core::{OneId, time::MICROS_PER_DAY};
+use tagma_core::{OneId, catalog::Record, time::MICROS_PER_DAY};
 
 use super::OpenChannel;
 use crate::{
@@ -91,6 +91,19 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Adds the suppressions of a channel in another cluster. The objects of `record` must be in
+    /// this cluster's store.
+    #[tagma_macros::boxed]
+    pub async fn adopt_suppressions(&self, channel: &str, record: Record) -> Result<()> {
+        let host = &*self.host;
+        let own = self.suppressions(channel).await?;
+        let other = KeyLog::<Suppression>::load_record(host, String::new(), Some(record)).await?;
+        for (address, one) in other.values().iter() {
+            own.suppress(*address, one.cause, one.time);
+        }
+        own.addresses.save(host).await
     }
 
     /// The suppression of an address.

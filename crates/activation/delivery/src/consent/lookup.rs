@@ -192,6 +192,8 @@ impl ConsentRules {
     ) -> Result<Vec<Standing>> {
         let mut columns = Vec::from_iter(&self.columns);
         columns.retain(|one| !one.is_ignored && self.contact.obeys(one) && !people.is_empty());
+        let catalog = host.node().catalog();
+        columns.retain(|one| host.consent().version(one).is_some() || one.is_missed(&catalog));
         for column in &columns {
             self.read_column(host, column, people).await?;
         }

@@ -17,7 +17,7 @@ use tagma_core::{
 
 use super::{
     Choice, ConsentColumn, History, Medium, Source, Statement, migration, packed::PackedHistories,
-    previous_release::Mirror, sweep::SweepState,
+    previous_release::Mirror, sweep::SweepState, unbound_columns,
 };
 use crate::{
     Engine, ErasedPeople, Host, Result,
@@ -72,6 +72,7 @@ pub fn may_have_refusals(catalog: &Catalog) -> bool {
     let mut prefixes = migration::PREFIXES.into_iter().chain([PREFIX]);
     prefixes.any(|prefix| catalog.records_under(prefix).next().is_some())
         || !ConsentColumn::enforced(catalog).is_ok_and(|columns| columns.is_empty())
+        || !unbound_columns(catalog).is_ok_and(|columns| columns.is_empty())
 }
 
 impl Record {

@@ -181,6 +181,16 @@ impl Sender {
         composer: &Composer,
     ) -> Result<Next> {
         let now = engine.host.now();
+        let consent_version = data_version(&*engine.host);
+        let age = now - self.read_at;
+        // Grouping by content reads many people, so a busy table must not repeat it in each round.
+        let is_outdated = consent_version != self.consent_version
+            && (!composer.channel.limits.same_content || age > MICROS_PER_SECOND);
+        let must_read = self.candidates.is_empty() || age > READ_LIFETIME || is_outdated;
+        if must_read {
+            // It can bind a column, so it precedes the rules.
+            engine.check_contact(&composer.contact()).await?;
+        }
         let mut consent = engine.address_gate(composer.contact()).await?;
         consent.since = self.consent_read_at;
         let reachability = &engine.reachability;
@@ -198,13 +208,7 @@ impl Sender {
         if let Some(problem) = self.coupon_problem(engine, &gate).await? {
             return Ok(Next::Wait(now + MICROS_PER_SECOND, problem));
         }
-        let consent_version = data_version(&*engine.host);
-        let age = now - self.read_at;
-        // Grouping by content reads many people, so a busy table must not repeat it in each round.
-        let is_outdated = consent_version != self.consent_version
-            && (!composer.channel.limits.same_content || age > MICROS_PER_SECOND);
-        if self.candidates.is_empty() || age > READ_LIFETIME || is_outdated {
-            engine.check_contact(&consent.rules.contact).await?;
+        if must_read {
             self.read(engine, &header.author, &gate).await?;
             self.consent_version = consent_version;
             self.consent_read_at = now;

@@ -72,10 +72,11 @@ pub(crate) async fn scan_people(
     channel: &OpenChannel,
     mut visit: impl FnMut(Verdict, Option<Box<str>>) + Send,
 ) -> Result<()> {
-    let SyncRules(gate) = SyncRules::of(engine, channel, spec).await?;
-    if let Some(gate) = &gate {
+    if let SyncRules(Some(gate)) = SyncRules::of(engine, channel, spec).await? {
         engine.check_contact(&gate.rules.contact).await?;
     }
+    // The check can have bound a column.
+    let SyncRules(gate) = SyncRules::of(engine, channel, spec).await?;
     let control = engine.control_group_for(spec, false)?;
     engine.reachability.load(&*engine.host, channel).await?;
     // The pairs of a table are judged one by one, in `scan_members`.
