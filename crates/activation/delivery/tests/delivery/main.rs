@@ -8,6 +8,7 @@ mod campaign_rules;
 mod campaigns;
 mod checks;
 mod consent;
+mod consent_model;
 mod consent_record;
 mod coupon_faults;
 mod coupons;

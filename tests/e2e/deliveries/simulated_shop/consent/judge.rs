@@ -1,7 +1,7 @@
 //! Who must get marketing and who must not, by what each customer has said and where.
 //!
-//! A refusal holds until the same account or phone agrees. Where a reasonable reader could not
-//! tell, the judge accepts both a message and none.
+//! A refusal holds until the customer agrees later, and a STOP until her phone is opted in. Where
+//! the judge cannot tell which came later, or who spoke, it accepts both a message and none.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,13 +43,6 @@ impl Place {
             Self::Phone(phone_of(customer)),
         ]
     }
-
-    fn customers(self) -> Vec<usize> {
-        match self {
-            Self::Dated(customer) | Self::Undated(customer) => vec![customer],
-            Self::Phone(phone) => users_of(phone).collect(),
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,6 +58,8 @@ pub(super) struct Judge {
     pub(super) choices: BTreeMap<Place, Choice>,
     /// The phones whose two accounts are known to be one person's.
     pub(super) merged: BTreeSet<usize>,
+    /// The phones that a reply or the API has opted out, which no sheet can reverse.
+    pub(super) stopped: BTreeSet<usize>,
     /// What has happened at each place, for the report of a failure.
     history: BTreeMap<Place, Vec<String>>,
     /// The number of messages that were rightly withheld, and that reached a former refuser.
@@ -79,21 +74,47 @@ impl Judge {
         history.push(format!("{choice:?}: {how}"));
     }
 
-    /// A real change of mind. It says nothing certain about the customer's other refusals.
+    /// A real change of mind, which also answers the customer's refusals in other places.
     pub(super) fn agree(&mut self, place: Place, how: &str) {
-        for other in place.customers().into_iter().flat_map(Place::all_of) {
-            if other != place && self.choices.get(&other) == Some(&Choice::Refuses) {
-                self.record(other, Choice::Unclear, "agreed elsewhere");
+        match place {
+            // Without a time, it looks like an old sheet that is loaded again.
+            Place::Undated(_) => return,
+            Place::Dated(customer) => self.agree_in_sheet(customer),
+            Place::Phone(phone) => {
+                self.stopped.remove(&phone);
+                let is_shared = phone < SHARING && !self.merged.contains(&phone);
+                let choice = if is_shared {
+                    Choice::Unclear
+                } else {
+                    Choice::Agrees
+                };
+                self.end_refusals(&Vec::from_iter(users_of(phone)), choice);
             }
         }
-        // Without a time, it looks like an old sheet that is loaded again.
-        let is_undated = matches!(place, Place::Undated(_));
-        let choice = if is_undated {
-            Choice::Unclear
+        self.record(place, Choice::Agrees, how);
+    }
+
+    /// A dated yes ends the person's earlier refusals, unless its load is undone.
+    pub(super) fn agree_in_sheet(&mut self, customer: usize) {
+        self.end_refusals(&self.accounts_of(customer), Choice::Unclear);
+    }
+
+    fn end_refusals(&mut self, customers: &[usize], choice: Choice) {
+        for place in customers.iter().copied().flat_map(Place::all_of) {
+            let is_stopped = matches!(place, Place::Phone(phone) if self.stopped.contains(&phone));
+            if !is_stopped && self.choices.get(&place) == Some(&Choice::Refuses) {
+                self.record(place, choice, "agreed elsewhere");
+            }
+        }
+    }
+
+    fn accounts_of(&self, customer: usize) -> Vec<usize> {
+        let phone = phone_of(customer);
+        if self.merged.contains(&phone) {
+            users_of(phone).collect()
         } else {
-            Choice::Agrees
-        };
-        self.record(place, choice, how);
+            vec![customer]
+        }
     }
 
     /// The server has lost an agreement, or has reason to doubt it.
@@ -119,10 +140,7 @@ impl Judge {
     pub(super) fn check(&mut self, recipients: &[usize]) -> Result<()> {
         for &customer in recipients {
             let phone = phone_of(customer);
-            let mut accounts = vec![customer];
-            if self.merged.contains(&phone) {
-                accounts = users_of(phone).collect();
-            }
+            let accounts = self.accounts_of(customer);
             ensure!(
                 !self.choices_of(&accounts).contains(&Choice::Refuses),
                 "forbidden: M{customer} has refused: {}",

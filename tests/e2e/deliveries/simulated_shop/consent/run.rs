@@ -89,6 +89,8 @@ struct Simulation {
     sheets: Sheets,
     /// As they were exported, by week.
     exports: Vec<Sheets>,
+    /// The undated sheet as it was last loaded.
+    loaded: Vec<bool>,
     /// The IDs of this week's loads.
     loads: Vec<String>,
     /// Each agreement and lifted refusal, with its week.
@@ -123,6 +125,7 @@ impl Simulation {
                 undated: vec![true; CUSTOMERS],
             },
             exports: Vec::new(),
+            loaded: vec![true; CUSTOMERS],
             loads: Vec::new(),
             agreements: Vec::new(),
             backup_week: 0,
@@ -184,12 +187,25 @@ impl Simulation {
             _ => self.random.random_range(0..CUSTOMERS),
         };
         let mut how = format!("week {}", self.week);
+        // A no that a sheet merely repeats is no new statement. Loads reach back three weeks.
+        let recent = self.exports.iter().rev().take(3);
+        let is_repeated = recent.chain([&self.sheets]).any(|sheets| match way {
+            0 => !sheets.dated[customer].0,
+            1 => !sheets.undated[customer],
+            _ => false,
+        });
+        if is_repeated {
+            return Ok(());
+        }
         match way {
             0 => self.sheets.dated[customer] = (false, now()?),
             1 => self.sheets.undated[customer] = false,
             _ => {
                 let route = [Route::Link, Route::Reply, Route::Staff, Route::Api][way - 2];
                 self.tell(route, customer, "opted_out")?;
+                if matches!(route, Route::Reply | Route::Api) {
+                    self.judge.stopped.insert(phone_of(customer));
+                }
                 how = format!("{how}, {route:?}");
             }
         }
@@ -287,6 +303,11 @@ impl Simulation {
 
     fn load(&mut self, sheets: &Sheets, file: usize) -> Result<()> {
         self.loads.clear();
+        for customer in (0..CUSTOMERS).filter(|&one| self.loaded[one] && !sheets.undated[one]) {
+            self.judge
+                .doubt(Place::Undated(customer), "a no follows a yes");
+        }
+        self.loaded.clone_from(&sheets.undated);
         for (table, rows) in sheets.export(file, &mut self.random) {
             self.shop.load(table, &rows)?;
             let listed = self.shop.run("load list", &[])?;
@@ -321,6 +342,14 @@ impl Simulation {
                     let [one, other] = [phone, phone + 1].map(|n| format!("member_no:M{n}"));
                     self.shop.run("identity merge", &[&one, &other])?;
                     self.judge.merged.insert(phone);
+                }
+                // One account's yes may be later than the other's no.
+                for &(_, place) in &self.agreements {
+                    if let Place::Dated(customer) = place
+                        && self.judge.merged.contains(&phone_of(customer))
+                    {
+                        self.judge.agree_in_sheet(customer);
+                    }
                 }
             }
             Incident::Undo => {

@@ -1,4 +1,4 @@
-//! One table with a consent column, whose account numbers are identifiers, and `consent_history`.
+//! Tables with a consent column, whose account numbers are identifiers, and `consent_history`.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,11 @@ pub(crate) struct ConsentTables {
     /// Rows that a merge is moving. The next read misses them, and later ones return them.
     pub(crate) moving: Vec<ConsentRow>,
     moved: Vec<ConsentRow>,
+    /// The table of each row, by its arrival number.
+    tables: BTreeMap<i64, &'static str>,
     version: TableVersion,
     undone: Vec<LoadRows>,
-    /// The accounts of people who have no row in this table.
+    /// The accounts of people who have no row.
     pub(crate) accounts: BTreeMap<OneId, u64>,
     /// The number of OneIDs that were given out after the first 100.
     pub(crate) created: u32,
@@ -29,11 +31,11 @@ pub(crate) struct ConsentTables {
 }
 
 impl ConsentTables {
-    /// Each row is a person, an account, a value and a version.
+    /// Loads `members`. Each row is a person, an account, a value and a version.
     pub(crate) fn load(&mut self, now: i64, rows: &[(u32, u64, &str, i128)]) -> LoadRows {
-        let start = self.version.rows.cast_signed();
-        for (seq, &(person, account, value, version)) in (start..).zip(rows) {
-            self.rows.push(ConsentRow {
+        let rows = rows
+            .iter()
+            .map(|&(person, account, value, version)| ConsentRow {
                 holder: Some(oneid(person)),
                 origin: Some(oneid(person)),
                 is_versioned: true,
@@ -42,15 +44,34 @@ impl ConsentTables {
                 key: 0,
                 value: Value::Text(value.to_owned()),
                 rank: Value::Int(version),
-                seq,
+                seq: 0,
                 arrived: now,
             });
-        }
+        self.append("members", now, rows.collect())
+    }
+
+    /// Stores rows under the next arrival numbers.
+    pub(crate) fn append(
+        &mut self,
+        table: &'static str,
+        now: i64,
+        rows: Vec<ConsentRow>,
+    ) -> LoadRows {
+        let start = self.version.rows.cast_signed();
         self.version.rows += rows.len() as u64;
+        for (seq, row) in (start..).zip(rows) {
+            self.tables.insert(seq, table);
+            self.rows.push(ConsentRow { seq, ..row });
+        }
         LoadRows {
             ranges: vec![(start, self.version.rows.cast_signed())],
             since: now,
         }
+    }
+
+    fn rows_of(&self, column: &ConsentColumn) -> Vec<ConsentRow> {
+        let is_in_table = |row: &&ConsentRow| self.tables[&row.seq] == column.table.as_str();
+        self.rows.iter().filter(is_in_table).cloned().collect()
     }
 
     pub(crate) fn undo(&mut self, load: &LoadRows) {
@@ -66,14 +87,11 @@ impl Term {
         access(&mut self.world.state.lock().people.consent)
     }
 
-    fn consent_rows(&self, person: OneId) -> Vec<ConsentRow> {
-        let people = &self.world.state.lock().people;
-        let group = people.group(person);
-        let rows = people.consent.rows.iter();
-        Vec::from_iter(
-            rows.filter(|row| row.holder.is_some_and(|one| group.contains(&one)))
-                .cloned(),
-        )
+    /// Those of `rows` that a person holds.
+    fn held_by(&self, person: OneId, rows: &[ConsentRow]) -> Vec<ConsentRow> {
+        let group = self.world.state.lock().people.group(person);
+        let is_held = |row: &&ConsentRow| row.holder.is_some_and(|one| group.contains(&one));
+        rows.iter().filter(is_held).cloned().collect()
     }
 }
 
@@ -100,9 +118,10 @@ impl ConsentHost for Term {
         self.consent_tables(|tables| tables.undone.clone())
     }
 
-    async fn current_values(&self, _: &ConsentColumn, people: &[OneId]) -> Result<Vec<Value>> {
+    async fn current_values(&self, column: &ConsentColumn, people: &[OneId]) -> Result<Vec<Value>> {
+        let rows = self.consent_tables(|tables| tables.rows_of(column));
         let newest = |person: &OneId| {
-            let rows = self.consent_rows(*person).into_iter();
+            let rows = self.held_by(*person, &rows).into_iter();
             let newest = rows.max_by_key(|row| row.rank.clone());
             newest.map_or(Value::Null, |row| row.value)
         };
@@ -111,11 +130,11 @@ impl ConsentHost for Term {
 
     async fn stored_rows(
         &self,
-        _: &ConsentColumn,
+        column: &ConsentColumn,
         holders: &[OneId],
         known: Option<LogIndex>,
     ) -> Result<Vec<ConsentRow>> {
-        let mut rows = self.consent_tables(|tables| tables.rows.clone());
+        let mut rows = self.consent_tables(|tables| tables.rows_of(column));
         let start = known.unwrap_or_default().0.cast_signed();
         rows.retain(|row| row.holder.is_some_and(|one| holders.contains(&one)) && row.seq >= start);
         self.consent_tables(|tables| {
@@ -126,10 +145,13 @@ impl ConsentHost for Term {
     }
 
     async fn accounts(&self, people: &[OneId]) -> Result<Vec<Vec<u64>>> {
+        let rows = self.consent_tables(|tables| tables.rows.clone());
         let accounts = |person: &OneId| {
-            let other = self.consent_tables(|tables| tables.accounts.get(person).copied());
-            let rows = self.consent_rows(*person);
-            Vec::from_iter(rows.iter().map(|row| row.accounts[0]).chain(other))
+            let rows = self.held_by(*person, &rows);
+            let people = &self.world.state.lock().people;
+            let group = people.group(*person).into_iter();
+            let others = group.filter_map(|one| people.consent.accounts.get(&one).copied());
+            Vec::from_iter(rows.iter().map(|row| row.accounts[0]).chain(others))
         };
         Ok(people.iter().map(accounts).collect())
     }
