@@ -93,6 +93,8 @@ ManualTag | browse | ListManualTags |
 ManualTag | browse set_tags | | SetManualValue
 Model | count | GetModel ReviewPredictions |
 Model | lookup | ExplainScore |
+Reply | deliver lookup | ListReplies | DecideReply
+Reply | deliver | | RecordReply
 Message | deliver | ListSavedMessages | SaveMessage DeleteSavedMessage
 Purpose | count | ListPurposes |
 Purpose | lookup | GetRefusals |

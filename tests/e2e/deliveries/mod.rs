@@ -15,6 +15,7 @@ mod journeys;
 mod launch;
 mod outcome_rows;
 mod related_orders;
+pub(crate) mod replies;
 mod sends;
 pub(crate) mod shop;
 mod simulated_shop;

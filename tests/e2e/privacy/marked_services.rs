@@ -1,4 +1,5 @@
-//! The marked customer as a WeCom contact, in a sync of tag values, in a short link and in a slot.
+//! The marked customer as a WeCom contact, in a sync of tag values, in a short link, in a slot and
+//! as the sender of a reply.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -19,6 +20,7 @@ use super::{
     decode::marker,
     marked_shop::{MarkedShop, marked},
 };
+use crate::deliveries::replies::forward_reply;
 
 const LINK: &str = "text={{ link('https://shop.example/', city=city) }}";
 
@@ -58,6 +60,9 @@ impl MarkedServices {
         services.expect_members(shop, 4)?;
         ensure!(services.has_marked_value());
         click_offer(shop)?;
+        let reply = format!("Where is my order {}?", marker("reply"));
+        let sender = format!("{}@example.com", marker("email"));
+        forward_reply(&shop.client, "crm", &sender, &reply)?;
         check_export(shop)?;
         Ok(services)
     }
@@ -102,6 +107,8 @@ impl MarkedServices {
     pub(super) fn check_erased(&self, shop: &MarkedShop) -> Result<()> {
         ensure!(!self.has_marked_value(), "the receiver keeps the value");
         self.expect_members(shop, 3)?;
+        let replies = shop.run("consent replies", &[])?;
+        ensure!(replies["total"] == 0, "{replies}");
         shop.run("connector run wecom", &[]).map(drop)
     }
 }
@@ -153,6 +160,7 @@ fn check_export(shop: &MarkedShop) -> Result<()> {
                 .to_string()
                 .contains("offer_clicked")
             && (export["consent_history"].to_string()).contains(&marker("liftreason"))
+            && export["replies"].to_string().contains(&marker("reply"))
             && export["links"][0]["value"] == marker("city")
             && export["channels"][0]["synced_tags"] == "name";
         Ok(is_complete.then_some(()).ok_or(export.to_string()))

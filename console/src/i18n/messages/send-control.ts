@@ -24,7 +24,6 @@ export default {
     "渠道“{channel}”的服务商每 {minutes:number} 分钟可能只发送 {limit:number} 条消息，请按发送方的限额设置渠道的发送速率",
   sms_needs_replies:
     "渠道“{channel}”收不到客户的回复，退订不会被记录。请设置回调 Token 并在服务商处填写回调地址；若服务商会自行拦截已退订的号码，请开启“由服务商处理退订回复”",
-  reply_address_unusable: "渠道“{channel}”无法使用该联系方式，请按发送消息时的写法填写回复人",
   reply_not_found: "没有 ID 为 {id} 的回复",
   reply_is_refusal: "该回复已使客户退订，只有重新同意才能恢复。若客户要求继续接收，请为其登记授权",
   callback_without_reply: "请求中没有 reply_address 和 reply_text 指定的字段",

@@ -10,8 +10,8 @@ use tagma_core::{
 };
 use tagma_delivery::{
     ChannelView, Consent,
-    channel::{ConsentChange, with_stored_settings},
-    consent::{ConsentChange, Source, StatementView},
+    channel::with_stored_settings,
+    consent::{ConsentChange, ConsentList, Source, StatementView},
 };
 use tagma_proto::{message_detail, pb::delivery::v1 as pb};
 
@@ -20,7 +20,9 @@ use crate::{
     error::Result,
     service::{
         Context,
-        delivery::{LeaderEngine, Lifted, lift_refusals, person_consent, person_history},
+        delivery::{
+            LeaderEngine, Lifted, lift_refusals, person_consent, person_finder, person_history,
+        },
         launch::check_quiet_hours,
     },
 };
@@ -143,8 +145,14 @@ pub(super) async fn set_consent(
                 topic: &request.topic,
                 overrides: overrides.then_some(request.reason.as_str()),
             };
+            let find_person = person_finder(context);
+            let list = ConsentList {
+                lines: addresses,
+                people: &people,
+                find_person: &find_person,
+            };
             engine
-                .change_consent(&author, channel, change, addresses, &people)
+                .change_listed_consent(&author, channel, change, list)
                 .await?
         }
     };

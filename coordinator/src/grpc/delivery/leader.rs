@@ -14,6 +14,7 @@ use tagma_proto::{
         launch_service_server::LaunchServiceServer,
         link_service_server::LinkServiceServer,
         message_service_server::MessageServiceServer,
+        reply_service_server::ReplyServiceServer,
         task_service_server::{TaskService, TaskServiceServer},
     },
 };
@@ -49,6 +50,7 @@ pub(in crate::grpc) fn add_services(routes: Routes, context: &Context) -> Routes
         .add_service(LaunchServiceServer::new(service()))
         .add_service(LinkServiceServer::new(service()).max_decoding_message_size(LINK_BYTES_MAX))
         .add_service(MessageServiceServer::new(service()))
+        .add_service(ReplyServiceServer::new(service()))
         .add_service(TaskServiceServer::new(service()))
 }
 

@@ -13,6 +13,7 @@ mod leader;
 mod links;
 mod messages;
 mod policy;
+mod replies;
 mod reports;
 mod tasks;
 

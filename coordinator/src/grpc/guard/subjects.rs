@@ -155,6 +155,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::ControlCampaignRequest => name action;
         delivery::ControlDeliveryRequest => id action;
         delivery::CreateCouponPoolRequest => name;
+        delivery::DecideReplyRequest => id decision;
         delivery::DeleteCampaignRequest => name;
         delivery::DeleteChannelRequest => name;
         delivery::DeleteCouponPoolRequest => pool;
@@ -164,7 +165,10 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
         delivery::ListContactsRequest => channel;
         delivery::ListCouponHoldersRequest => pool oneid;
         delivery::ListInboxRequest => channel;
+        delivery::ListRepliesRequest => channel oneid;
         delivery::PreviewMessageResponse => oneid;
+        delivery::RecordReplyRequest => channel;
+        delivery::RecordReplyResponse => meaning;
         delivery::ReleaseCouponsRequest => pool;
         delivery::RevealTaskPhoneRequest => id;
         delivery::RevealTaskPhoneResponse => oneid;

@@ -46,11 +46,30 @@ impl AddressRules for IdentifierRules {
     }
 
     fn owner(&self, address: &str) -> Option<OneId> {
-        let directory = &self.context.directory;
-        self.phones.iter().chain(&self.emails).find_map(|rule| {
-            let value = normalized(rule, address)?;
-            let hash = rule.identifiers(directory.key(), &value).next()?.hash;
-            Some(directory.snapshot().lookup(hash).ok()??.oneid)
-        })
+        let mut rules = self.phones.iter().chain(&self.emails);
+        rules.find_map(|rule| owner(&self.context, rule, address))
+    }
+}
+
+fn owner(context: &Context, rule: &TypeRule, text: &str) -> Option<OneId> {
+    let directory = &context.directory;
+    let value = normalized(rule, text)?;
+    let hash = rule.identifiers(directory.key(), &value).next()?.hash;
+    Some(directory.snapshot().lookup(hash).ok()??.oneid)
+}
+
+/// Finds the person who has a text as an identifier of any type, unless several people have.
+pub(crate) fn person_finder(context: &Context) -> impl Fn(&str) -> Option<OneId> + Send + Sync {
+    let catalog = context.catalog();
+    let types = catalog.identifiers.values();
+    let rules = types.filter_map(|one| TypeRule::among(one, &catalog.identifiers).ok());
+    let rules = Vec::from_iter(rules);
+    let index = catalog.applied;
+    move |text: &str| {
+        let map = context.directory.snapshot();
+        let owners = rules.iter().filter_map(|rule| owner(context, rule, text));
+        let mut people = owners.map(|oneid| map.forest().alias_at(oneid, index));
+        let first = people.next()?;
+        people.all(|other| other == first).then_some(first)
     }
 }

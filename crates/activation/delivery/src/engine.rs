@@ -19,7 +19,7 @@ use tokio::{
 
 use crate::{
     DeliveryState, Error, Host, Person, Result, campaign,
-    channel::{ChannelState, OpenChannel, Reachability, SharedCaps, keep_tokens_alive},
+    channel::{ChannelState, OpenChannel, Reachability, Replies, SharedCaps, keep_tokens_alive},
     consent,
     coupon::Coupons,
     delivery::progress_key,
@@ -51,6 +51,7 @@ pub struct Engine {
     pub(crate) open_channels: Mutex<HashMap<String, Arc<OpenChannel>>>,
     pub(crate) grants: Arc<Grants>,
     pub(crate) reachability: Reachability,
+    pub(crate) replies: Replies,
     pub(crate) consent_record: OnceCell<Arc<consent::Record>>,
     pub(crate) sets: Mutex<HashMap<String, Weak<SetSlot>>>,
     /// Locked before the members of a set.
@@ -91,6 +92,7 @@ impl Engine {
             open_channels: Mutex::default(),
             grants: Arc::default(),
             reachability: Reachability::default(),
+            replies: Replies::default(),
             consent_record: OnceCell::new(),
             sets: Mutex::default(),
             withdrawals: tokio::sync::Mutex::default(),

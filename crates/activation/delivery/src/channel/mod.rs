@@ -9,6 +9,7 @@ mod keep_alive;
 mod last_test;
 mod open;
 mod reachability;
+mod reply;
 mod secrets;
 mod shared_caps;
 mod sidebar;
@@ -28,6 +29,8 @@ pub(crate) use self::open::{
     ChannelState, OpenChannel, Recipient, canonical, hash_key, hash_text, placeholder,
 };
 pub(crate) use self::reachability::Reachability;
+pub(crate) use self::reply::{REPLIES_KEY, Replies};
+pub use self::reply::{ReplyDecision, ReplyList, ReplyQuery, ReplyView, ReplyViewer};
 pub(crate) use self::shared_caps::SharedCaps;
 pub use self::sidebar::{Sidebar, SidebarSettings};
 pub(crate) use self::token_records::are_restored as has_restored_tokens;

@@ -3,6 +3,7 @@
 //! Columns (`sweep`), and links, replies, staff and programs (`changes`), only write statements to
 //! the `record`. `lookup` collects those of a person, and `rule` judges them.
 
+mod address_list;
 mod changes;
 mod column;
 mod contacts;
@@ -26,6 +27,7 @@ mod watch;
 
 pub use tagma_core::outbound::Medium;
 
+pub use self::address_list::{ConsentList, PersonFinder};
 pub use self::changes::ConsentChange;
 pub(crate) use self::changes::{Target, check_request_size};
 pub use self::column::ConsentColumn;

@@ -121,6 +121,7 @@ impl Engine {
             "consent": consent,
             "consent_history": statements,
             "messages": messages,
+            "replies": self.reply_data(person).await?,
             "tasks": tasks,
             "campaign_events": self.event_data(person).await?,
             "coupons": self.coupon_data(person).await?,

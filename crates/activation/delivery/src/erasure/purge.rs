@@ -19,6 +19,7 @@ use crate::{
         journal::unchanged,
         state::{CONVERSIONS_PREFIX, TASKS_PREFIX, run_key},
     },
+    channel::REPLIES_KEY,
     codec,
     consent::RECORD_KEY,
     delivery::progress_key,
@@ -93,6 +94,8 @@ impl Engine {
         if done {
             self.save_clicks().await?;
             purge.consent().await?;
+            let replies = self.erase_replies(erased);
+            purge.record(REPLIES_KEY.to_owned(), replies).await?;
             purge.sets(is_overdue).await?;
             done = purge.is_outbox_drained() && self.delete_leftovers(through).await?;
         }
@@ -122,6 +125,7 @@ impl Engine {
         self.save_loaded_ledgers().await?;
         self.save_clicks().await?;
         self.save_consent().await?;
+        self.save_replies().await?;
         let erasure = through.min(self.host.unpurged_erasure().unwrap_or_default());
         Ok(self.save_sets(erasure).await? && self.host.delete_unnamed(objects).await?)
     }

@@ -22,6 +22,7 @@ struct Watch {
     refusals_searched_at: i64,
     next_search: i64,
     expired_at: i64,
+    replies_expired_at: i64,
     consent: RefusalWatch,
 }
 
@@ -73,6 +74,10 @@ impl Watch {
         if shortest.is_some_and(|age| now - self.expired_at >= (age / 10).min(HOUR)) {
             engine.expire(ages).await?;
             self.expired_at = now;
+        }
+        if now - self.replies_expired_at >= HOUR {
+            engine.expire_replies().await?;
+            self.replies_expired_at = now;
         }
         Ok(())
     }

@@ -1,11 +1,12 @@
-//! Callbacks of services: receipts, opt-outs, bounces and complaints.
+//! Callbacks of services: receipts, replies, opt-outs, bounces and complaints.
 //!
 //! An account has one callback URL, so each event is matched on all channels of the account.
 
 use std::time::Duration;
 
 use tagma_channels::{
-    Callback, CallbackEvent, CallbackReply, ReceiptTarget, Status, contact_source::ContactSource,
+    Callback, CallbackEvent, CallbackReply, ReceiptTarget, ReplyMeaning, Status,
+    contact_source::ContactSource,
 };
 use tagma_core::ErrorKind;
 
@@ -46,18 +47,9 @@ impl Report {
                 (Some(target), address, Some(status), notice)
             }
             CallbackEvent::OptOut { address } => (None, Some(address), None, Some(Notice::OptOut)),
-            CallbackEvent::Reply(reply) => {
-                let refuses = reply.meaning == tagma_channels::ReplyMeaning::Refusal;
-                (
-                    None,
-                    Some(reply.address),
-                    None,
-                    refuses.then_some(Notice::OptOut),
-                )
-            }
-            CallbackEvent::Reachability { .. } | CallbackEvent::Welcome { .. } => {
-                (None, None, None, None)
-            }
+            CallbackEvent::Reply(_)
+            | CallbackEvent::Reachability { .. }
+            | CallbackEvent::Welcome { .. } => (None, None, None, None),
             CallbackEvent::HardBounce { address, message } => (
                 message.map(ReceiptTarget::Message),
                 address,
@@ -136,7 +128,15 @@ impl Engine {
                 Err(error) => result = Err(error),
             }
         }
-        self.record_account_opt_outs(&source.account(), events)
+        let opt_outs = Vec::from_iter(events.iter().cloned().map(|event| match event {
+            CallbackEvent::Reply(reply) if reply.meaning == ReplyMeaning::Refusal => {
+                CallbackEvent::OptOut {
+                    address: reply.address,
+                }
+            }
+            other => other,
+        }));
+        self.record_account_opt_outs(&source.account(), &opt_outs)
             .await?;
         result
     }
@@ -149,6 +149,11 @@ impl Engine {
         let notices =
             |all: Vec<Report>| Vec::from_iter(all.into_iter().filter_map(Report::into_notice));
         self.record_notices(channel, &notices(direct)).await?;
+        let replies = Vec::from_iter(events.iter().filter_map(|event| match event {
+            CallbackEvent::Reply(reply) => Some(reply),
+            _ => None,
+        }));
+        self.receive_replies(channel, &replies).await?;
         if reports.is_empty() {
             return Ok(());
         }

@@ -29,6 +29,7 @@ mod purposes;
 mod receipts;
 mod refresh;
 mod rejections;
+mod replies;
 mod reports;
 mod sends;
 mod shared_caps;

@@ -11,7 +11,7 @@ const STYLE: &str = "body{font:15px/1.5 system-ui,sans-serif;margin:2rem;color:#
     white-space:pre-wrap}";
 
 /// The key and the English and Chinese titles of each section, in order.
-const SECTIONS: [(&str, &str, &str); 15] = [
+const SECTIONS: [(&str, &str, &str); 16] = [
     ("identifiers", "How we identify you", "身份标识"),
     ("tags", "Tags that describe you", "标签"),
     ("segments", "Audiences that include you", "所属人群"),
@@ -24,6 +24,7 @@ const SECTIONS: [(&str, &str, &str); 15] = [
         "退订与授权记录",
     ),
     ("messages", "Messages", "消息记录"),
+    ("replies", "Your replies", "你的回复"),
     ("coupons", "Coupon codes sent to you", "已发放的优惠券"),
     (
         "campaign_events",
