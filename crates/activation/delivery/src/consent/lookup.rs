@@ -291,7 +291,7 @@ impl ConsentRules {
         Recorder::new(host, &self.record, column).update(&all).await
     }
 
-    /// Gives people the refusals of their accounts and addresses that have no living person, and
+    /// Gives people the statements of their accounts and addresses that have no living person, and
     /// returns their standings. An address can refuse before its person is loaded, and an account
     /// can return under another OneID.
     pub(super) async fn assign(
@@ -320,7 +320,9 @@ impl ConsentRules {
             let mut has_changed = false;
             for said in standing.all.iter().filter(|one| is_orphan(&one.statement)) {
                 let is_removed = said.statement.person.is_some();
-                if is_removed || said.statement.is_row() || standing.holds(said, None) {
+                let is_opt_in = said.is_current && said.statement.is_explicit_opt_in();
+                if is_removed || is_opt_in || said.statement.is_row() || standing.holds(said, None)
+                {
                     // An opt-in of a former address is its next user's.
                     let takes_opt_ins = is_removed || said.is_current || said.statement.is_row();
                     let is_taken = |one: &Statement| {

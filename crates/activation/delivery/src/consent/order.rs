@@ -22,6 +22,10 @@ impl Statement {
         !matches!(self.source, Source::Import | Source::Unknown) || !self.reason.is_empty()
     }
 
+    pub(super) fn is_explicit_opt_in(&self) -> bool {
+        self.choice == Choice::Agreed && !self.is_row() && self.is_explicit()
+    }
+
     /// The end of the time that its row states, but no later than its arrival.
     fn stated_end(&self) -> Option<i64> {
         let end = self.rank.time().map(|time| time.max(self.day_end));

@@ -109,13 +109,13 @@ async fn keep_assigning(engine: &Engine) {
     }
 }
 
-/// Finds the people of refusals that have none, or whose person an undo or a restore has removed.
+/// Finds the people of statements that have none, or whose person an undo or a restore has removed.
 /// The record has only hashes, so it reads the people's addresses and accounts.
 #[derive(Default)]
 struct OwnerSearch {
     /// The record's number of changes when the last search began.
     version: Option<u64>,
-    /// The number of refusals without a person after the last search.
+    /// The number of keys without a person after the last search.
     unowned: usize,
     /// The number of OneIDs of each shard that it has read.
     sizes: BTreeMap<ShardId, u32>,
@@ -131,7 +131,13 @@ impl OwnerSearch {
             return Ok(());
         }
         let refuses = |one: &Statement| one.choice == Choice::Refused && !one.is_lifted;
-        let find_unowned = || record.log.values().keys_with(refuses, |one| one.is_none());
+        let needs_person = |one: &Statement| refuses(one) || one.is_explicit_opt_in();
+        let find_unowned = || {
+            record
+                .log
+                .values()
+                .keys_with(needs_person, |one| one.is_none())
+        };
         let mut unowned = find_unowned();
         let has_lost_people = host.last_undo().is_some()
             || host.node().catalog().provenance().backed_up_at.is_some()
