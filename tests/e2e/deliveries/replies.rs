@@ -97,6 +97,11 @@ fn each_pasted_line_is_understood_or_named() -> Result<()> {
     )?;
     assert_eq!(done["not_understood"], json!(["13800000008,no"]));
 
+    let file = shop.file("stop.csv", "mobile\n1.39E+10\n13800000008\n")?;
+    let done = shop.run("consent load hook opted_out --column mobile", &[&file])?;
+    assert_eq!(done["not_understood"], json!(["1.39E+10"]));
+    assert_eq!(reached(&shop)?, [phone(9)]);
+
     let rows = "member_no,email\nM0,ann@example.com\n";
     shop.apply(MAILS)?;
     shop.load("mails", rows)?;

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::json;
 use tagma_client::{Connection, Failure, Progress, thousands};
 use tagma_core::schema::Name;
-use tagma_load::{IdColumn, IdentifierFile, parse_column};
+use tagma_load::{FoundIdentifiers, IdColumn, IdentifierFile, LoadError, parse_column};
 use tagma_proto::pb::delivery::v1::SetConsentRequest;
 
 use super::{
@@ -330,15 +330,16 @@ async fn read(args: &LoadArgs, console: &mut Console) -> Result<Vec<String>, Fai
         sheet: args.sheet.clone(),
         text: args.text.options(),
     };
-    read_column(file, console).await
+    read_column(file, IdentifierFile::read_with_rounded, console).await
 }
 
 /// The values of the one column that `file` names, which the user chose with `--column`.
 pub(crate) async fn read_column(
     file: IdentifierFile,
+    reader: fn(&IdentifierFile, &Progress) -> Result<FoundIdentifiers, LoadError>,
     console: &mut Console,
 ) -> Result<Vec<String>, Failure> {
-    let read = tokio::task::spawn_blocking(move || file.read(&Progress::hidden())).await;
+    let read = tokio::task::spawn_blocking(move || reader(&file, &Progress::hidden())).await;
     let found = read.map_err(|error| Failure::internal("reading the file", error))?;
     // The reader's message names the flag of `tagma list create`.
     let found = found.map_err(|error| {

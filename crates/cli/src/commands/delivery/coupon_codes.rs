@@ -82,7 +82,7 @@ async fn read(args: &AddArgs, console: &mut Console) -> Result<Vec<String>, Fail
             sheet: args.sheet.clone(),
             text: args.text.options(),
         };
-        return read_column(file, console).await;
+        return read_column(file, IdentifierFile::read, console).await;
     }
     let text = if args.file.as_os_str() == "-" {
         read_to_string(stdin())

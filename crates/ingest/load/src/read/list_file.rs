@@ -67,12 +67,36 @@ impl IdentifierFile {
         self.read_copy(&self.path, usize::MAX, progress)
     }
 
+    /// As [`Self::read`], but a file with rounded numbers is returned as it is written, for a
+    /// caller that judges each value.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_with_rounded(&self, progress: &Progress) -> Result<FoundIdentifiers, LoadError> {
+        match self.read(progress) {
+            Err(LoadError::WrongRow { .. }) => {
+                self.read_cells(&self.path, usize::MAX, false, progress)
+            }
+            read => read,
+        }
+    }
+
     /// As [`Self::read`], with the file's bytes in `content`, using about `memory_max` bytes at
     /// most.
     pub(crate) fn read_copy(
         &self,
         content: &Path,
         memory_max: usize,
+        progress: &Progress,
+    ) -> Result<FoundIdentifiers, LoadError> {
+        self.read_cells(content, memory_max, true, progress)
+    }
+
+    fn read_cells(
+        &self,
+        content: &Path,
+        memory_max: usize,
+        rejects_rounded: bool,
         progress: &Progress,
     ) -> Result<FoundIdentifiers, LoadError> {
         let sheet = self.sheet.as_deref();
@@ -86,7 +110,10 @@ impl IdentifierFile {
             let role = format!("is required by --id {}", id.identifier);
             require(&scanned.file, &scanned.headings(), &id.column, &role)?;
         }
-        let plan = text_plan(&scanned, &self.ids);
+        let mut plan = text_plan(&scanned, &self.ids);
+        for column in &mut plan.columns {
+            column.rules.is_identifier &= rejects_rounded;
+        }
         let mut chunks = open_chunks(&file.source, &scanned, &plan)?;
         let (mut identifiers, mut memory) = (Vec::new(), 0);
         while let Some(read) = chunks.next()? {
