@@ -1,5 +1,5 @@
 //! Deliveries: the rate and memory of a send to a local webhook, and the delay from an event to
-//! the message of a triggered campaign.
+//! the message of a triggered campaign; the memory of refusals.
 //!
 //! The server is restarted before the send, and each person must get exactly one message. Memory is
 //! that of the whole process, so it includes the caches and the new rows of `delivery_outcomes`.
@@ -24,6 +24,9 @@ pub(crate) const PEOPLE: u64 = 5_000_000;
 const PEOPLE_PER_SECOND: f64 = 20_000.0;
 pub(super) const EXTRA_MIB: f64 = 512.0;
 const TRIGGER_SECONDS: f64 = 3.0;
+const REFUSALS: u64 = 2_000_000;
+const REFUSALS_MIB: f64 = 100.0;
+const SMS_CHANNEL: &str = "{channel: sms, kind: sandbox, medium: sms, address: customers.mobile}";
 const EVENTS_MAX: u64 = 100;
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(600);
@@ -97,6 +100,42 @@ pub(crate) fn measure(
         .beside("MiB before", before as f64 / MIB);
     report.add(memory);
     report.add(trigger(subject, &cluster.client, &webhook, scale)?);
+    cluster.stop()
+}
+
+/// The memory that a restarted server needs for a list of opt-outs.
+pub(crate) fn measure_refusals(subject: &Subject, report: &mut Report) -> Result<()> {
+    println!("\n==> {REFUSALS} refusals");
+    let cluster = subject.cluster_with(&[])?;
+    fs::write(subject.file("few.csv"), "crm_id,mobile\nC1,19900000000\n")?;
+    let load = [&["load", "few.csv"], customers::LOAD].concat();
+    cluster.client.ask_quietly(&load)?;
+    fs::write(subject.file("sms.yaml"), SMS_CHANNEL)?;
+    cluster.client.ask_quietly(&["apply", "-f", "sms.yaml"])?;
+    let resident = |cluster: &Cluster, expected: &str| {
+        let shown = ["consent", "show", "sms", "19900000000"];
+        let shown = cluster.client.ask_quietly(&shown)?;
+        ensure!(shown["status"] == expected, "wrong consent: {shown}");
+        // The allocator returns the memory of decoded objects after a delay.
+        thread::park_timeout(Duration::from_secs(15));
+        resident_bytes(cluster.server_process()).context("cannot read the server's memory use")
+    };
+    let cluster = subject.restart(cluster)?;
+    let before = resident(&cluster, "none")?;
+    let numbers = (0..REFUSALS).map(|number| format!("199{number:08}\n"));
+    let list = String::from_iter(std::iter::once("mobile\n".to_owned()).chain(numbers));
+    fs::write(subject.file("opt-outs.csv"), list)?;
+    let load = "consent load sms opted_out opt-outs.csv --column mobile";
+    cluster
+        .client
+        .ask_quietly(&Vec::from_iter(load.split(' ')))?;
+    let loaded = resident(&cluster, "opted_out")?;
+    let cluster = subject.restart(cluster)?;
+    let extra = |bytes: u64| bytes.saturating_sub(before) as f64 / MIB;
+    let restarted = extra(resident(&cluster, "opted_out")?);
+    let figure = Figure::new("memory of 2 million refusals", restarted, "MiB, resident");
+    let figure = figure.target(Target::AtMost(REFUSALS_MIB));
+    report.add(figure.beside("MiB before a restart", extra(loaded)));
     cluster.stop()
 }
 

@@ -44,7 +44,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 365,
         value_parser = clap::value_parser!(u32).range(2..=10_000))]
     dumps: u32,
-    /// For `delivery`: enforce a consent column, in which everybody agrees
+    /// For `delivery`: enforce a consent column, in which everybody agrees, and measure the memory
+    /// of 2 million refusals
     #[arg(long)]
     consent: bool,
     /// Seed for the generated data
@@ -345,6 +346,9 @@ fn measure(
             arguments.consent,
             report,
         )?;
+        if arguments.consent {
+            delivery::measure_refusals(subject, report)?;
+        }
     }
     if arguments.what.has(What::Journey) {
         journey::measure(subject, &scale, report)?;

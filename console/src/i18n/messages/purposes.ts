@@ -12,7 +12,8 @@ export default {
     "数据表“{table}”没有时间或版本字段，客户一旦拒绝，之后的文件即使写着同意也不生效。如果从不导入旧文件，可改为以最新一行为准",
   consent_order_unknown:
     "“{column}”中有 {accounts:number} 个账号在拒绝后又出现同意，但其时间并不更晚，因此仍视为拒绝。请导入每次变更的时间、改为以最新一行为准，或解除这些拒绝",
-  lift_needs_reason: "请填写解除拒绝的原因，不超过 500 字节",
+  lift_needs_reason: "请填写解除或覆盖拒绝的原因，不超过 500 字节",
+  invalid_topic: "主题须为 1 到 64 字节的单行文字，首尾不能有空格",
   address_is_computed:
     "渠道“{channel}”的地址来自计算得到的标签，且不是身份标识，合并客户时可能丢失退订记录。请改用数据表字段作为地址",
   consent_undecided:

@@ -229,9 +229,13 @@ impl RowReader {
 
     /// `None` without an identifier.
     fn row(&self, hashes: &[IdentifierHash], value: Value) -> Option<ConsentRow> {
+        // The row's strongest identifier can be new, while another one names its person.
+        let mut known = hashes
+            .iter()
+            .filter_map(|hash| self.map.lookup(*hash).ok()?);
         (!hashes.is_empty()).then(|| ConsentRow {
             holder: None,
-            origin: None,
+            origin: known.next().map(|found| found.oneid),
             accounts: hashes.iter().map(|hash| first_bits(&hash.0)).collect(),
             key: 0,
             value,

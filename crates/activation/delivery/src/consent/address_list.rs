@@ -257,7 +257,7 @@ impl Engine {
         &self,
         author: &str,
         channel: &str,
-        change: ConsentChange<'_>,
+        mut change: ConsentChange<'_>,
         list: ConsentList<'_>,
     ) -> Result<ConsentCounts> {
         check_request_size(list.lines, list.people)?;
@@ -281,6 +281,11 @@ impl Engine {
             }
         }
         total.unusable = total.unusable_positions.len() as u64;
+        if reader.is_opt_in && change.source == Source::Staff && addresses.len() + people.len() > 1
+        {
+            // Staff hear from one customer at a time, so several are a list.
+            change.source = Source::Import;
+        }
         let mut addresses = addresses.chunks(READ_PEOPLE_MAX);
         let mut people = people.chunks(READ_PEOPLE_MAX);
         for _ in 0..addresses.len().max(people.len()) {

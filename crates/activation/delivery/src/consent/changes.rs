@@ -161,14 +161,20 @@ impl StatementWriter<'_> {
         let by_oneid = HashMap::<OneId, &Subject>::from_iter(by_oneid);
         for (text, (refusers, holder)) in addresses.iter().zip(candidates) {
             let address = channel.address(text.clone(), true);
+            let is_unclaimed = self.statement.source != Source::Reply
+                && holder
+                    .and_then(|one| by_oneid.get(&one))
+                    .is_none_or(|person| person.oneids.iter().any(|one| refusers.contains(one)));
             let speaks = |oneid: &OneId| {
-                // A merge, unlike a move, does not take an address from its person.
                 by_oneid.get(oneid).is_none_or(|person| {
                     let current = person.current_address().map(Address::spelling);
-                    current == Some(address.spelling()) || person.oneids[0] != *oneid
+                    // After a merge, a user can still opt in the address that had refused.
+                    let is_merged = person.oneids[0] != *oneid && is_unclaimed;
+                    current == Some(address.spelling()) || is_merged
                 })
             };
-            let speakers = Vec::from_iter(refusers.into_iter().chain(holder).filter(speaks));
+            let speakers = refusers.iter().copied().chain(holder);
+            let speakers = Vec::from_iter(speakers.filter(speaks));
             if speakers.is_empty() {
                 self.write(Target::Address(&address), None, false);
             }
@@ -252,8 +258,13 @@ impl Engine {
         } else {
             Choice::Refused
         };
+        // An override is the word of the user who gives its reason.
+        let source = match change.source {
+            Source::Import if agrees && reason.is_some() => Source::Staff,
+            source => source,
+        };
         let mut writer = self
-            .statement_writer(channel.name(), choice, change.source)
+            .statement_writer(channel.name(), choice, source)
             .await?;
         writer.limit_to(change.topic);
         writer.statement.author = author.into();

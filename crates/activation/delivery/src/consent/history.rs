@@ -1,5 +1,7 @@
 //! The statements of one account or address, and how repeats are kept from growing it.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Choice, Statement, statement::Rank};
@@ -24,12 +26,13 @@ impl History {
         let end = all.partition_point(|one| one.place <= new.place);
         let mut own = Vec::from_iter(all.drain(start..end));
         if let Some(index) = locate(&mut own) {
-            let mut position = 0;
-            while own.iter().any(|one| one.position == position) {
-                position += 1;
-            }
+            let used = BTreeSet::from_iter(own.iter().map(|one| one.position));
+            let position = (0..)
+                .zip(&used)
+                .take_while(|(free, one)| free == *one)
+                .count();
             own.insert(index, new.clone());
-            own[index].position = position;
+            own[index].position = position as u32;
         }
         all.splice(start..start, own);
     }
@@ -78,13 +81,16 @@ fn locate_row(all: &mut Vec<Statement>, new: &Statement) -> Option<usize> {
         known.is_dated = new.is_dated;
         return None;
     }
+    // In a long history, all orders count as versions of one row.
+    let is_long = all.len() >= USUAL_LENGTH_MAX && new.occurred != 0;
+    let is_version = |one: &Statement| one.has_key_of(new) || is_long;
+    let says_the_same = |one: &Statement| is_version(one) && one.value == new.value;
     if let Some(index) = all.iter().position(|one| !new.follows(one)) {
         // An undone statement stands only for its own row.
-        let covers =
-            |one: &Statement| one.says_the_same(new) && one.rank >= new.rank && !one.is_undone;
+        let covers = |one: &Statement| says_the_same(one) && one.rank >= new.rank && !one.is_undone;
         return (!all.iter().any(covers)).then_some(index);
     }
-    let repeats = |one: &Statement| one.says_the_same(new) && !one.is_undone && !one.is_lifted;
+    let repeats = |one: &Statement| says_the_same(one) && !one.is_undone && !one.is_lifted;
     let contradicts = |one: &Statement| {
         let is_tied = new.rank == Rank::Unknown || one.rank == new.rank;
         one.has_key_of(new) && one.value != new.value && is_tied
@@ -94,7 +100,7 @@ fn locate_row(all: &mut Vec<Statement>, new: &Statement) -> Option<usize> {
         return None;
     }
     // Of a run of equal values, as in exports that are dated by the night, the ends are kept.
-    let own = Vec::from_iter((0..all.len()).filter(|index| all[*index].has_key_of(new)));
+    let own = Vec::from_iter((0..all.len()).filter(|index| is_version(&all[*index])));
     let is_replaced = |index: usize| repeats(&all[index]) && all[index].rank <= new.rank;
     let replaced = match own[..] {
         [.., before, last] if repeats(&all[before]) && is_replaced(last) => Some(last),

@@ -317,19 +317,10 @@ impl ConsentRules {
         }
         let is_orphan = |one: &Statement| one.person.is_none_or(|it| removed.contains(&it));
         for (person, standing) in people.iter().zip(&mut standings) {
+            let orphans = standing.all.iter().filter(|one| is_orphan(&one.statement));
             let mut has_changed = false;
-            for said in standing.all.iter().filter(|one| is_orphan(&one.statement)) {
-                let is_removed = said.statement.person.is_some();
-                let is_opt_in = said.is_current && said.statement.is_explicit_opt_in();
-                if is_removed || is_opt_in || said.statement.is_row() || standing.holds(said, None)
-                {
-                    // An opt-in of a former address is its next user's.
-                    let takes_opt_ins = is_removed || said.is_current || said.statement.is_row();
-                    let is_taken = |one: &Statement| {
-                        is_orphan(one) && (takes_opt_ins || one.choice != Choice::Agreed)
-                    };
-                    has_changed |= self.give(said.key, person.oneids[0], is_taken);
-                }
+            for said in orphans {
+                has_changed |= self.give(said, standing, person.oneids[0], is_orphan);
             }
             if has_changed {
                 *standing = self.standing(person);
@@ -338,9 +329,26 @@ impl ConsentRules {
         Ok(standings)
     }
 
-    fn give(&self, key: AddressHash, person: OneId, is_taken: impl Fn(&Statement) -> bool) -> bool {
-        self.record.change_each(key, |one| {
-            if is_taken(one) {
+    /// Gives a person a statement that has no living one, if it matters, and the others of its key.
+    fn give(
+        &self,
+        said: &Said,
+        standing: &Standing,
+        person: OneId,
+        is_orphan: impl Fn(&Statement) -> bool,
+    ) -> bool {
+        let is_row = said.statement.is_row();
+        let is_removed = said.statement.person.is_some();
+        let is_opt_in = said.is_current && said.statement.is_explicit_opt_in();
+        if !(is_row || is_removed || is_opt_in || standing.holds(said, None)) {
+            return false;
+        }
+        // An opt-in of a former address is its next user's. So is one that follows the person's own
+        // refusal there, and was not recorded as theirs.
+        let takes_opt_ins =
+            is_row || ((is_removed || said.is_current) && !standing.has_own_opt_out_at(said));
+        self.record.change_each(said.key, |one| {
+            if is_orphan(one) && (takes_opt_ins || one.choice != Choice::Agreed) {
                 one.person = Some(person);
                 one.is_inferred = !one.is_in_column();
             }

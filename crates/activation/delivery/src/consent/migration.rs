@@ -62,7 +62,17 @@ impl PlaceHistory {
             ..Statement::default()
         }));
         let mut previous = 0;
+        let mut is_refused = false;
         for one in &mut self.statements {
+            if is_refused && one.choice == Choice::Agreed && one.source == Source::Import {
+                // A list was recorded after a refusal only as a user's override.
+                one.source = Source::Staff;
+            }
+            is_refused = match one.choice {
+                Choice::Refused => is_refused || !one.is_lifted,
+                Choice::Agreed => false,
+                Choice::Lifted => is_refused,
+            };
             one.recorded = one.recorded.max(previous + 1);
             previous = one.recorded;
         }
@@ -99,7 +109,7 @@ pub(super) async fn import(engine: &Engine, record: &Record) -> Result<BTreeSet<
                 for statement in old.statements {
                     history.merge(&Statement {
                         place: place.into(),
-                        medium,
+                        medium: statement.medium.or(medium),
                         person: refuser.or(old.person),
                         is_inferred: is_channel && old.person.is_some() && refuser.is_none(),
                         ..statement

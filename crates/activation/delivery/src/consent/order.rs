@@ -16,10 +16,9 @@ impl Said {
 }
 
 impl Statement {
-    /// Whether it is an opt-in whose time is known. A list only repeats what was said once, unless
-    /// a user has given a reason to override refusals.
+    /// Whether it was made when it was recorded. A list only repeats what was said once.
     pub(super) fn is_explicit(&self) -> bool {
-        !matches!(self.source, Source::Import | Source::Unknown) || !self.reason.is_empty()
+        !matches!(self.source, Source::Import | Source::Unknown)
     }
 
     pub(super) fn is_explicit_opt_in(&self) -> bool {
@@ -52,11 +51,9 @@ impl Standing {
         }
         if !yes.is_row() && !no.is_row() {
             let is_on_channel = contact.is_some_and(|contact| contact.is_on_channel_of(yes));
-            let is_dated = if agreement.has_address_of(refusal) {
-                has_same_place || yes.source != Source::Unknown
-            } else {
-                yes.is_explicit()
-            };
+            // Only the order within one channel's address is known of those without a source.
+            let is_dated = yes.is_explicit()
+                || (yes.source == Source::Unknown && agreement.has_account_of(refusal));
             // An account's opt-out would have replaced an opt-in that was stored without a time.
             return (is_on_channel && no.place.is_empty() && yes.source == Source::Unknown)
                 || (is_dated

@@ -84,7 +84,8 @@ fn history_of(statements: Vec<Statement>, now: i64) -> Option<PlaceHistory> {
     let statements = statements.into_iter().map(|one| Statement {
         place: Arc::default(),
         position: 0,
-        medium: None,
+        // 0.5.0 ignores the field.
+        medium: one.medium.filter(|medium| *medium == Medium::All),
         person: None,
         is_inferred: false,
         recorded: one.arrival().unwrap_or_default(),
@@ -106,10 +107,12 @@ impl Mirror {
         }
     }
 
-    /// Frees its memory.
-    pub(super) async fn stop(&self) {
+    /// Frees its memory, and returns the names of the records that it may have written.
+    pub(super) async fn stop(&self) -> Vec<String> {
         self.changed.lock().clear();
-        *self.logs.lock().await = Logs::default();
+        let logs = std::mem::take(&mut *self.logs.lock().await);
+        let names = logs.histories.into_keys().chain(logs.states.into_keys());
+        names.chain(logs.accounts.into_keys()).collect()
     }
 
     pub(super) async fn write(

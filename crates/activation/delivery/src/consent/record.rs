@@ -203,8 +203,11 @@ impl Record {
         if host.feature_level() < SAFE_DEFAULTS_LEVEL {
             return self.mirror.write(host, self, compacts).await;
         }
-        self.mirror.stop().await;
-        let merged = self.merged.lock().await.clone();
+        let merged = {
+            let mut merged = self.merged.lock().await;
+            merged.extend(self.mirror.stop().await);
+            merged.clone()
+        };
         self.log.save(host).await?;
         if !merged.is_empty() {
             let deletions = merged.iter();

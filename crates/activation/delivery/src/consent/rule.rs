@@ -102,7 +102,8 @@ impl Said {
         let has_medium = own.medium == Some(Medium::All)
             || (own.medium == other.medium && own.medium.is_some())
             || (own.place == other.place && (own.is_row() || other.medium.is_none()))
-            || (own.medium == other.medium && self.has_address_of(refusal))
+            || ((own.medium == other.medium || other.place.is_empty())
+                && self.has_address_of(refusal))
             || contact.is_some_and(is_contact_medium);
         let has_topic = own.topic.is_empty()
             || own.topic == other.topic
@@ -200,6 +201,12 @@ impl Standing {
                 && self.is_later(one, refusal, contact)
         };
         refusal.refuses() && !self.all.iter().any(ends)
+    }
+
+    /// Whether the person has an opt-out at the address of a statement.
+    pub(super) fn has_own_opt_out_at(&self, said: &Said) -> bool {
+        let mut own = self.all.iter().filter(|one| one.is_own);
+        own.any(|one| one.statement.is_opt_out() && one.has_address_of(said))
     }
 
     /// Whether the person has ever agreed to what a column asks about.

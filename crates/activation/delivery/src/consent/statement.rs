@@ -233,10 +233,16 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 impl Statement {
     /// `None` for a blank, which says nothing.
     pub(super) fn of_row(row: &ConsentRow, column: &ConsentColumn, zone: Zone) -> Option<Self> {
-        let value = ConsentColumn::normalize(&row.value)?;
-        let rank = Rank::of(&row.rank, zone);
+        let mut value = ConsentColumn::normalize(&row.value)?;
+        let mut rank = Rank::of(&row.rank, zone);
+        let mut occurred = Rank::of(&row.occurred, zone).time();
+        if let Some(time) = Rank::of(&row.value, zone).time() {
+            // The value is the time of an opt-out, as in `unsubscribed_at`.
+            "time".clone_into(&mut value);
+            rank = Rank::Time(time);
+            occurred = Some(time);
+        }
         let day_end = rank.time().and_then(|time| end_of_day_from(time, zone));
-        let occurred = Rank::of(&row.occurred, zone).time();
         Some(Self {
             choice: column.choice(&value),
             place: column.scope().into(),
@@ -284,10 +290,6 @@ impl Statement {
     /// Whether two rows of an account can be versions of one row. A table can get its key later.
     pub(super) fn has_key_of(&self, other: &Self) -> bool {
         self.key == other.key || self.key == 0 || other.key == 0
-    }
-
-    pub(super) fn says_the_same(&self, other: &Self) -> bool {
-        self.has_key_of(other) && self.value == other.value
     }
 
     /// Whether it states a time after its own arrival, which is a mistake that orders nothing.
