@@ -99,7 +99,8 @@ fn a_till_is_no_member_number_and_a_shared_address_is_reported() -> Result<()> {
 
     let members = "member,email,amount\nK1,ann@example.com,1\nK2,ann@example.com,2\n";
     shell.write("members.csv", members)?;
-    let loaded = shell.json("load members.csv --table members --id member --id email --create")?;
+    let flags = "--id member --id email --kind attributes --create";
+    let loaded = shell.json(&format!("load members.csv --table members {flags}"))?;
     let warning = "several members share a value of `email` (values: 1)";
     assert!(loaded["warnings"].to_string().contains(warning), "{loaded}");
 

@@ -245,7 +245,7 @@ pub(super) async fn replaced_rows(
 }
 
 /// The number of `rows` that an events table has, unless chance explains them. A row is the same if
-/// it has the same person, time and event name, and the same `key` or else the same other values.
+/// it has the same person, time, event name and store, and the same `key` or else other values.
 #[tagma_macros::boxed]
 pub(super) async fn repeated_rows(
     context: &Context,
@@ -253,11 +253,12 @@ pub(super) async fn repeated_rows(
     rows: &RecordBatch,
     key: &[Name],
 ) -> Result<u64> {
+    let stores = RecordColumns::of(table).stores;
     let is_compared = |name: &&Name| {
         let is_identifier = table.identifiers.iter().any(|(_, column)| column == *name);
         let identifies =
             key.is_empty() || key.contains(name) || table.event.as_ref() == Some(*name);
-        identifies
+        (identifies || stores.contains(name))
             && !is_identifier
             && table.time.as_ref() != Some(*name)
             && rows.column_by_name(name.as_str()).is_some()
