@@ -30,7 +30,7 @@ test.each(languages)("a send skips those who have not agreed (%s)", async (langu
   await page.getByText(useDeliveriesT.in(language)("reason.no_consent")).waitFor();
   await setUp.waitFor({ state: "detached" });
   const { columns } = await policy.listConsentColumns(CONSENT_COLUMN);
-  expect(columns).toMatchObject([{ state: "bound", agrees: ["是"], blankAgrees: true }]);
+  expect(columns).toMatchObject([{ state: "bound", agrees: ["是"], blankAgrees: false }]);
 });
 
 test.each(languages)("a list keeps an opt-out, which a reason lifts (%s)", async (language) => {

@@ -176,10 +176,7 @@ fn a_promoted_copy_has_the_refusals_that_its_original_has_mirrored() -> Result<(
         "table: preferences\nkind: attributes\nidentifiers: {member_no: member_no}\n\
          columns: {accepts_marketing: text}",
     )?;
-    shop.load(
-        "preferences",
-        "member_no,accepts_marketing\nM0,yes\nM1,no\n",
-    )?;
+    shop.load("preferences", "member_no,accepts_marketing\nM1,no\n")?;
     shop.run("consent set hook opted_out", &[&phone(2)])?;
     production.process().kill()?;
     shop.client = copy.client().clone();

@@ -31,8 +31,8 @@ fn a_clear_column_is_in_force_and_a_doubtful_one_holds_marketing() -> Result<()>
     let (_server, shop) = Shop::on_server(4)?;
     table(&shop, "is_vip: bool")?;
     let load = |rows: &str| shop.load("preferences", rows);
-    load("member_no,is_vip,accepts_marketing\nM0,false,yes\nM1,true,no\nM2,false,\n")?;
-    assert_eq!(reached(&shop)?, [0, 2, 3].map(phone));
+    load("member_no,is_vip,accepts_marketing\nM0,false,yes\nM1,true,no\nM2,false,yes\n")?;
+    assert_eq!(reached(&shop)?, [0, 2].map(phone));
 
     let header = "member_no,is_vip,accepts_marketing,同意健康提醒";
     let loaded = load(&format!("{header}\nM0,,,是\nM2,,,否\n"))?;
@@ -40,19 +40,18 @@ fn a_clear_column_is_in_force_and_a_doubtful_one_holds_marketing() -> Result<()>
     shop.fails(SEND, &[], "bind preferences.同意健康提醒 --agrees")?;
     shop.run(SEND, &["--service"])?;
     assert_eq!(shop.take_addresses().len(), 4);
-    shop.run("consent bind preferences.同意健康提醒 --agrees 是", &[])?;
-    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+    shop.run(
+        "consent bind preferences.同意健康提醒 --agrees 是 --blank agrees",
+        &[],
+    )?;
+    assert_eq!(reached(&shop)?, [phone(0)]);
 
     load(&format!(
-        "{header},plan\nM0,,,,active\nM3,,,,unsubscribed\n"
+        "{header},plan\nM2,,,,active\nM0,,,,unsubscribed\n"
     ))?;
     shop.fails(SEND, &[], "unbind preferences.plan --ignore")?;
     shop.run("consent unbind preferences.plan --ignore", &[])?;
-    assert_eq!(reached(&shop)?, [0, 3].map(phone));
-
-    // The refusals outlast their table, which is not needed for them.
-    shop.run("table delete preferences --yes", &[])?;
-    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+    assert_eq!(reached(&shop)?, [phone(0)]);
     Ok(())
 }
 
@@ -69,6 +68,10 @@ fn a_no_counts_in_a_rejected_row() -> Result<()> {
     shop.load("customers", &format!("member_no,phone\nM9,{}\n", phone(9)))?;
     assert_eq!(reached(&shop)?, [0, 3].map(phone));
     load("M1,1988-02-28,no\n")?;
+    assert_eq!(reached(&shop)?, [0, 3].map(phone));
+
+    // In a side list a blank says nothing, so only its recorded refusals are needed.
+    shop.run("table delete preferences --yes", &[])?;
     assert_eq!(reached(&shop)?, [0, 3].map(phone));
     Ok(())
 }
@@ -97,7 +100,7 @@ fn a_renamed_or_respelled_column_holds_its_file() -> Result<()> {
     assert_eq!(reached(&shop)?, [0, 1].map(phone));
 
     let bind = "consent bind preferences.accepts_marketing --agrees yes --agrees ja";
-    shop.run(bind, &[])?;
+    shop.run(bind, &["--blank", "refuses"])?;
     load(rows)?;
     assert_eq!(reached(&shop)?, [0, 1].map(phone));
     let listed = shop.run("consent columns", &[])?;

@@ -10,7 +10,7 @@ use tagma_core::{
     catalog::{CONSENT_LEVEL, Catalog},
     message,
     schema::{Name, Sensitivity},
-    sql_text::quoted,
+    sql_text::{count_in, quoted},
 };
 use tagma_delivery::consent::{ConsentColumn, Medium, Proposal, unbound_columns};
 
@@ -135,13 +135,27 @@ fn named_columns(catalog: &Catalog, table: Option<&Name>) -> Result<Vec<(Name, N
     Ok(named)
 }
 
-/// Stores a binding unless the column has a decision by now.
+/// Whether a table has rows for under half of all people, as a survey or a side list has.
+async fn is_side_list(context: &Context, table: &Name) -> Result<bool> {
+    let reader = PeopleReader::latest(context.unrestricted()).await?;
+    let listed = format!("SELECT count(DISTINCT oneid) FROM {}", quoted(table));
+    let listed = select(&reader.context, &reader.point, &listed).await?;
+    let all = "SELECT count(*) FROM people";
+    let all = select(&reader.context, &reader.point, all).await?;
+    let counts = listed.first().zip(all.first());
+    Ok(counts.is_some_and(|(listed, all)| 2 * count_in(listed, 0) < count_in(all, 0)))
+}
+
+/// Stores a proposed binding unless the column has a decision by now. In a side list, a blank says
+/// nothing.
 ///
 /// # Errors
-/// NotLeader; those of storing.
+/// NotLeader; those of reading and storing.
 pub(super) async fn bind_undecided(context: &Context, column: &ConsentColumn) -> Result<()> {
     let engine = LeaderEngine::get(context).await?;
-    match engine.set_consent_column(column, false).await {
+    let mut column = column.clone();
+    column.blank_agrees = column.blank_agrees || is_side_list(context, &column.table).await?;
+    match engine.set_consent_column(&column, false).await {
         Err(error) if error.kind() == ErrorKind::Conflict => Ok(()),
         stored => Ok(stored?),
     }

@@ -11,8 +11,9 @@ use tagma_core::{ErrorKind, time::print_timestamp};
 use tagma_proto::pb::{
     catalog::v1::SourceFile,
     delivery::v1::{
-        Campaign, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
+        Campaign, ConsentColumn, ControlCampaignRequest, CreateDeliveryRequest, GetCampaignRequest,
         GetDeliveryRequest, GetReportRequest, ListDeliveriesRequest, PeopleNumber,
+        SetConsentColumnRequest,
     },
     segment::v1::{CountRequest, MembersRequest, count_request, members_request},
 };
@@ -87,6 +88,7 @@ pub(crate) async fn run(
             applied => applied?,
         }
     }
+    bind_consent(connection).await?;
     report("running the demo campaigns with simulated responses");
     let sends = json_documents(SEND_DOCUMENTS)?.into_iter();
     let started = try_join3(
@@ -122,6 +124,22 @@ pub(crate) async fn run(
         load_rows(connection, TABLE, columns, &rows, root).await?;
     }
     Ok(true)
+}
+
+/// Members who have declined get no marketing. Followers have no row, and do get it.
+async fn bind_consent(connection: &Connection) -> Result<(), Failure> {
+    let column = Some(ConsentColumn {
+        table: "crm_members".to_owned(),
+        column: "marketing_consent".to_owned(),
+        state: "bound".to_owned(),
+        agrees: vec!["是".to_owned()],
+        blank_agrees: true,
+        ..ConsentColumn::default()
+    });
+    connection
+        .set_consent_column(SetConsentColumnRequest { column })
+        .await?;
+    Ok(())
 }
 
 /// Loads CSV lines that start with the cells from [`identified`], and then have `columns`.

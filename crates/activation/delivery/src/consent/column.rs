@@ -59,6 +59,14 @@ impl ConsentColumn {
         Ok(former)
     }
 
+    /// Whether a column's binding has ended since an earlier table of that name was last deleted.
+    pub(super) fn was_unbound(catalog: &Catalog, table: &Name, column: &Name) -> bool {
+        let key = format!("{FORMER_PREFIX}{table}.{column}");
+        let deleted = catalog.table_generation(table, catalog.applied);
+        let former = catalog.records.get(&key);
+        former.is_some_and(|record| record.revision > deleted)
+    }
+
     /// The columns whose recorded refusals apply: the bound and the former ones.
     pub fn enforced(catalog: &Catalog) -> Result<Vec<Self>> {
         let mut columns = Self::bound(catalog)?;
@@ -99,8 +107,8 @@ impl ConsentColumn {
         message!(
             "consent_undecided",
             "marketing is held because `{table}.{column}` may record consent: run `tagma consent \
-             bind {table}.{column} --agrees VALUE`, or `tagma consent unbind {table}.{column} \
-             --ignore` if it does not",
+             bind {table}.{column} --agrees VALUE --blank refuses|agrees`, or `tagma consent \
+             unbind {table}.{column} --ignore` if it does not",
             table = self.table,
             column = self.column
         )

@@ -126,8 +126,6 @@ pub struct Proposal {
     /// Whether "yes" refuses, as in `unsubscribed`.
     pub is_opt_out: bool,
     evidence: Evidence,
-    /// Whether the rows are orders or events, and not accounts.
-    is_occurrence: bool,
 }
 
 /// The words of a name or value in lower case, separated by one space.
@@ -203,10 +201,9 @@ impl Proposal {
         medium: Medium::All,
         is_opt_out: false,
         evidence: Evidence::Absent,
-        is_occurrence: false,
     };
 
-    /// `None` unless the name speaks of consent.
+    /// `None` unless the name speaks of consent. `is_occurrence`: the rows are orders or events.
     pub(super) fn of(name: &str, is_occurrence: bool) -> Option<Self> {
         let label = words(name);
         let has = |list: &'static str| find(&label, list).is_some();
@@ -243,7 +240,6 @@ impl Proposal {
             medium,
             is_opt_out,
             evidence: evidence?,
-            is_occurrence,
         })
     }
 
@@ -275,15 +271,6 @@ impl Proposal {
         self.has_clear_name()
             && given.peek().is_some()
             && given.all(|value| Wording::of(value).is_some())
-            && !self.is_checkbox(values)
-    }
-
-    /// Whether a blank may be the only way to say no.
-    fn is_checkbox(self, values: &[String]) -> bool {
-        !self.is_opt_out
-            && !self.is_occurrence
-            && values.iter().any(String::is_empty)
-            && values.iter().all(|one| one.is_empty() || self.agrees(one))
     }
 
     /// Whether the column may record refusals, so that marketing needs a decision about it.
@@ -321,7 +308,7 @@ impl Proposal {
         }
     }
 
-    /// The proposed binding. A blank says nothing, unless it is the only way to say no.
+    /// The proposed binding. A blank box is no consent, so an opt-in column requires an agreement.
     pub fn binding(self, table: &Name, column: &Name, values: &[String]) -> ConsentColumn {
         let mut agrees = Vec::from_iter(values.iter().filter(|one| self.agrees(one)).cloned());
         if agrees.is_empty() && self.has_clear_name() {
@@ -334,7 +321,7 @@ impl Proposal {
             medium: self.medium,
             topic: String::new(),
             agrees: agrees.into_iter().collect(),
-            blank_agrees: !self.is_checkbox(values),
+            blank_agrees: self.is_opt_out,
             latest_row: false,
         }
     }
@@ -371,7 +358,6 @@ fn source_tables(catalog: &Catalog) -> impl Iterator<Item = &TableSchema> {
 /// The tables and columns whose names speak of consent, and that are neither bound nor ignored.
 pub fn unbound_columns(catalog: &Catalog) -> Result<Vec<(Name, Name, Proposal)>> {
     let decided = ConsentColumn::all(catalog)?;
-    let former = ConsentColumn::former(catalog)?;
     let mut found = Vec::new();
     for table in source_tables(catalog) {
         let decision = |column: &Name| decided.iter().find(|one| one.is(&table.name, column));
@@ -383,7 +369,7 @@ pub fn unbound_columns(catalog: &Catalog) -> Result<Vec<(Name, Name, Proposal)>>
             // Two columns for one medium may be topics, where a yes to one must not end a no to the
             // other.
             let has_twin = named.iter().any(|one| one.0 != name && one.1 == proposal);
-            let was_unbound = former.iter().any(|one| one.is(&table.name, name));
+            let was_unbound = ConsentColumn::was_unbound(catalog, &table.name, name);
             if proposal.has_clear_name() && (has_twin || was_unbound) {
                 proposal.evidence = Evidence::Likely;
             }
@@ -446,7 +432,6 @@ mod tests {
             ("是否授权手机号", "是,否"),
             ("sms_opt_in", "yes,no,weekly"),
             ("newsletter", "ja,nein"),
-            ("newsletter", "yes,"),
             ("unsubscribed_at", "2026-03-01,"),
             ("status", "active,unsubscribed"),
             ("回访", "同意,不同意"),
@@ -475,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_needs_a_word_for_marketing_and_its_empty_box_says_nothing() {
+    fn an_order_needs_a_word_for_marketing() {
         assert_eq!(verdict("Accepts Marketing", "yes,", true), "clear");
         assert_eq!(verdict("是否退订", "是,否", true), "doubtful");
         assert_eq!(verdict("promo", "yes,no", true), "ordinary");
@@ -500,7 +485,7 @@ mod tests {
             ("unsubscribed", "true", "false,否,subscribed", "yes,1"),
         ] {
             let column = binding(name, values);
-            assert!(column.blank_agrees, "{name}");
+            assert_eq!(column.blank_agrees, name == "unsubscribed", "{name}");
             assert!(split(agreeing).iter().all(|one| column.is_agreement(one)));
             assert!(!split(refusing).iter().any(|one| column.is_agreement(one)));
         }

@@ -24,7 +24,7 @@ pub(crate) struct BindArgs {
     #[arg(long, value_name = "VALUE")]
     agrees: Vec<String>,
     /// Whether a person who has said nothing anywhere gets marketing (agrees) or not (refuses)
-    #[arg(long, default_value = "agrees", value_parser = ["refuses", "agrees"])]
+    #[arg(long, value_parser = ["refuses", "agrees"])]
     blank: String,
     /// Kind of marketing that the column covers
     #[arg(long = "for", default_value = "all",

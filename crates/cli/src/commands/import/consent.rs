@@ -23,9 +23,14 @@ pub(super) async fn report_consent_columns(
     let names = columns.iter().map(|column| {
         let name = format!("{}.{}", column.table, column.column);
         session.console.note(&format!(
-            "`{name}` is enforced as consent to {} marketing: `{}` agrees",
+            "`{name}` is enforced as consent to {} marketing: `{}` agrees, and a blank {}",
             column.medium,
-            column.agrees.join("` or `")
+            column.agrees.join("` or `"),
+            if column.blank_agrees {
+                "says nothing"
+            } else {
+                "is no consent"
+            }
         ));
         name
     });

@@ -6,6 +6,7 @@ use tagma_client::{Connection, Failure, request_id};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     catalog::v1::{DeleteTableRequest, ListTablesRequest},
+    delivery::v1::{ListConsentColumnsRequest, SetConsentColumnRequest},
     ingest::v1::{DeleteConnectorRequest, UndoLoadRequest},
 };
 
@@ -114,7 +115,11 @@ impl ImportChange {
                     break index;
                 }
             },
-            Self::Table(name) => delete_when_idle(name, connection).await?,
+            Self::Table(name) => {
+                // Without the permission, the next send names the binding and the remedy.
+                let _denied = unbind_consent(name, connection).await;
+                delete_when_idle(name, connection).await?
+            }
         };
         Ok(connection.wait_served(index).await?)
     }
@@ -129,6 +134,24 @@ impl ImportChange {
             Self::ConnectorRows(table) => format!("check `tagma table show {table}`"),
         }
     }
+}
+
+/// Ends the bindings that the server has made in a table, which would stop marketing once it is
+/// gone. Their refusals stay.
+async fn unbind_consent(table: &str, connection: &Connection) -> Result<(), Failure> {
+    let request = ListConsentColumnsRequest {
+        table: table.to_owned(),
+        ..ListConsentColumnsRequest::default()
+    };
+    let columns = connection.list_consent_columns(request).await?.columns;
+    for mut column in columns.into_iter().filter(|one| one.state == "bound") {
+        "unbound".clone_into(&mut column.state);
+        let request = SetConsentColumnRequest {
+            column: Some(column),
+        };
+        connection.set_consent_column(request).await?;
+    }
+    Ok(())
 }
 
 async fn delete_when_idle(name: &str, connection: &Connection) -> Result<u64, Failure> {
