@@ -374,7 +374,7 @@ export const FinalizeUpgradeResponseSchema: GenMessage<FinalizeUpgradeResponse> 
  */
 export type UpgradeChange = Message<"tagma.cluster.v1.UpgradeChange"> & {
   /**
-   * `tag`, `segment`, `campaign` or `delivery`.
+   * `tag`, `segment`, `campaign`, `delivery`, or `consent` for a channel that reaches more people.
    *
    * @generated from field: string kind = 1;
    */

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/callback_service.proto.
  */
 export const file_tagma_delivery_v1_callback_service: GenFile = /*@__PURE__*/
-  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9jYWxsYmFja19zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSK/AQoOUmVjZWl2ZVJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZtZXRob2QYAiABKAkSDQoFcXVlcnkYAyABKAkSPwoHaGVhZGVycxgEIAMoCzIuLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlY2VpdmVSZXF1ZXN0LkhlYWRlcnNFbnRyeRIMCgRib2R5GAUgASgMGi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjUKD1JlY2VpdmVSZXNwb25zZRIMCgRib2R5GAEgASgMEhQKDGNvbnRlbnRfdHlwZRgCIAEoCSI5ChJVbnN1YnNjcmliZVJlcXVlc3QSDQoFdG9rZW4YASABKAkSFAoMYWxsX2NoYW5uZWxzGAIgASgIIhUKE1Vuc3Vic2NyaWJlUmVzcG9uc2UywQEKD0NhbGxiYWNrU2VydmljZRJQCgdSZWNlaXZlEiEudGFnbWEuZGVsaXZlcnkudjEuUmVjZWl2ZVJlcXVlc3QaIi50YWdtYS5kZWxpdmVyeS52MS5SZWNlaXZlUmVzcG9uc2USXAoLVW5zdWJzY3JpYmUSJS50YWdtYS5kZWxpdmVyeS52MS5VbnN1YnNjcmliZVJlcXVlc3QaJi50YWdtYS5kZWxpdmVyeS52MS5VbnN1YnNjcmliZVJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z");
+  fileDesc("Cih0YWdtYS9kZWxpdmVyeS92MS9jYWxsYmFja19zZXJ2aWNlLnByb3RvEhF0YWdtYS5kZWxpdmVyeS52MSK/AQoOUmVjZWl2ZVJlcXVlc3QSDwoHY2hhbm5lbBgBIAEoCRIOCgZtZXRob2QYAiABKAkSDQoFcXVlcnkYAyABKAkSPwoHaGVhZGVycxgEIAMoCzIuLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlY2VpdmVSZXF1ZXN0LkhlYWRlcnNFbnRyeRIMCgRib2R5GAUgASgMGi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjUKD1JlY2VpdmVSZXNwb25zZRIMCgRib2R5GAEgASgMEhQKDGNvbnRlbnRfdHlwZRgCIAEoCSIpChhHZXRVbnN1YnNjcmlwdGlvblJlcXVlc3QSDQoFdG9rZW4YASABKAkiOgoZR2V0VW5zdWJzY3JpcHRpb25SZXNwb25zZRIOCgZtZWRpdW0YASABKAkSDQoFdG9waWMYAiABKAkiTQoSVW5zdWJzY3JpYmVSZXF1ZXN0Eg0KBXRva2VuGAEgASgJEhQKDGFsbF9jaGFubmVscxgCIAEoCBISCgphbGxfdG9waWNzGAMgASgIIhUKE1Vuc3Vic2NyaWJlUmVzcG9uc2UysQIKD0NhbGxiYWNrU2VydmljZRJQCgdSZWNlaXZlEiEudGFnbWEuZGVsaXZlcnkudjEuUmVjZWl2ZVJlcXVlc3QaIi50YWdtYS5kZWxpdmVyeS52MS5SZWNlaXZlUmVzcG9uc2USbgoRR2V0VW5zdWJzY3JpcHRpb24SKy50YWdtYS5kZWxpdmVyeS52MS5HZXRVbnN1YnNjcmlwdGlvblJlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5HZXRVbnN1YnNjcmlwdGlvblJlc3BvbnNlElwKC1Vuc3Vic2NyaWJlEiUudGFnbWEuZGVsaXZlcnkudjEuVW5zdWJzY3JpYmVSZXF1ZXN0GiYudGFnbWEuZGVsaXZlcnkudjEuVW5zdWJzY3JpYmVSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw");
 
 /**
  * @generated from message tagma.delivery.v1.ReceiveRequest
@@ -89,6 +89,51 @@ export const ReceiveResponseSchema: GenMessage<ReceiveResponse> = /*@__PURE__*/
   messageDesc(file_tagma_delivery_v1_callback_service, 1);
 
 /**
+ * @generated from message tagma.delivery.v1.GetUnsubscriptionRequest
+ */
+export type GetUnsubscriptionRequest = Message<"tagma.delivery.v1.GetUnsubscriptionRequest"> & {
+  /**
+   * The last path segment of the unsubscribe link. Required.
+   *
+   * @generated from field: string token = 1;
+   */
+  token: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.GetUnsubscriptionRequest.
+ * Use `create(GetUnsubscriptionRequestSchema)` to create a new message.
+ */
+export const GetUnsubscriptionRequestSchema: GenMessage<GetUnsubscriptionRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_callback_service, 2);
+
+/**
+ * @generated from message tagma.delivery.v1.GetUnsubscriptionResponse
+ */
+export type GetUnsubscriptionResponse = Message<"tagma.delivery.v1.GetUnsubscriptionResponse"> & {
+  /**
+   * The medium of the link's channel, as `ConsentColumn.medium`. `all`: the channel has none.
+   *
+   * @generated from field: string medium = 1;
+   */
+  medium: string;
+
+  /**
+   * The topic of the link's message. Empty: it has none.
+   *
+   * @generated from field: string topic = 2;
+   */
+  topic: string;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.GetUnsubscriptionResponse.
+ * Use `create(GetUnsubscriptionResponseSchema)` to create a new message.
+ */
+export const GetUnsubscriptionResponseSchema: GenMessage<GetUnsubscriptionResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_callback_service, 3);
+
+/**
  * @generated from message tagma.delivery.v1.UnsubscribeRequest
  */
 export type UnsubscribeRequest = Message<"tagma.delivery.v1.UnsubscribeRequest"> & {
@@ -100,11 +145,19 @@ export type UnsubscribeRequest = Message<"tagma.delivery.v1.UnsubscribeRequest">
   token: string;
 
   /**
-   * True: opts out of every channel. False: of the link's channel and the others of its account.
+   * True: opts out of every medium, on present and future channels. False: of the link's medium.
    *
    * @generated from field: bool all_channels = 2;
    */
   allChannels: boolean;
+
+  /**
+   * True: opts out of every topic, which `all_channels` implies. False: of the message's topic, if
+   * it has one.
+   *
+   * @generated from field: bool all_topics = 3;
+   */
+  allTopics: boolean;
 };
 
 /**
@@ -112,7 +165,7 @@ export type UnsubscribeRequest = Message<"tagma.delivery.v1.UnsubscribeRequest">
  * Use `create(UnsubscribeRequestSchema)` to create a new message.
  */
 export const UnsubscribeRequestSchema: GenMessage<UnsubscribeRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_callback_service, 2);
+  messageDesc(file_tagma_delivery_v1_callback_service, 4);
 
 /**
  * @generated from message tagma.delivery.v1.UnsubscribeResponse
@@ -125,7 +178,7 @@ export type UnsubscribeResponse = Message<"tagma.delivery.v1.UnsubscribeResponse
  * Use `create(UnsubscribeResponseSchema)` to create a new message.
  */
 export const UnsubscribeResponseSchema: GenMessage<UnsubscribeResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_callback_service, 3);
+  messageDesc(file_tagma_delivery_v1_callback_service, 5);
 
 /**
  * Receives receipts and opt-outs. The calls need no sign-in: a signature or token authenticates
@@ -143,6 +196,16 @@ export const CallbackService: GenService<{
     methodKind: "unary";
     input: typeof ReceiveRequestSchema;
     output: typeof ReceiveResponseSchema;
+  },
+  /**
+   * Returns what an unsubscribe link leaves. It changes nothing.
+   *
+   * @generated from rpc tagma.delivery.v1.CallbackService.GetUnsubscription
+   */
+  getUnsubscription: {
+    methodKind: "unary";
+    input: typeof GetUnsubscriptionRequestSchema;
+    output: typeof GetUnsubscriptionResponseSchema;
   },
   /**
    * Opts out the recipient of an unsubscribe link.

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file tagma/delivery/v1/delivery_policy_service.proto.
  */
 export const file_tagma_delivery_v1_delivery_policy_service: GenFile = /*@__PURE__*/
-  fileDesc("Ci90YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9wb2xpY3lfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiMAoORGVsaXZlcnlQb2xpY3kSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCIaChhHZXREZWxpdmVyeVBvbGljeVJlcXVlc3QiTgoZR2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZRIxCgZwb2xpY3kYASABKAsyIS50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeVBvbGljeSJMChhTZXREZWxpdmVyeVBvbGljeVJlcXVlc3QSDAoEanNvbhgBIAEoCRIVCghyZXZpc2lvbhgCIAEoBEgAiAEBQgsKCV9yZXZpc2lvbiJOChlTZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEjEKBnBvbGljeRgBIAEoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5UG9saWN5IrgBCg1Db25zZW50Q29sdW1uEg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtZWRpdW0YBCABKAkSDgoGYWdyZWVzGAUgAygJEhQKDGJsYW5rX2FncmVlcxgGIAEoCBISCgpsYXRlc3Rfcm93GAcgASgIEi8KBnZhbHVlcxgIIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRWYWx1ZSIrCgxDb25zZW50VmFsdWUSDQoFdmFsdWUYASABKAkSDAoEcm93cxgCIAEoBCJQChlMaXN0Q29uc2VudENvbHVtbnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIUCgx1bmJvdW5kX29ubHkYAyABKAgiTwoaTGlzdENvbnNlbnRDb2x1bW5zUmVzcG9uc2USMQoHY29sdW1ucxgBIAMoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRDb2x1bW4iSwoXU2V0Q29uc2VudENvbHVtblJlcXVlc3QSMAoGY29sdW1uGAEgASgLMiAudGFnbWEuZGVsaXZlcnkudjEuQ29uc2VudENvbHVtbiJiChhTZXRDb25zZW50Q29sdW1uUmVzcG9uc2USEAoId2FybmluZ3MYASADKAkSNAoPd2FybmluZ19kZXRhaWxzGAIgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMy1wMKFURlbGl2ZXJ5UG9saWN5U2VydmljZRJuChFHZXREZWxpdmVyeVBvbGljeRIrLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldERlbGl2ZXJ5UG9saWN5UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLkdldERlbGl2ZXJ5UG9saWN5UmVzcG9uc2UScQoSTGlzdENvbnNlbnRDb2x1bW5zEiwudGFnbWEuZGVsaXZlcnkudjEuTGlzdENvbnNlbnRDb2x1bW5zUmVxdWVzdBotLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb25zZW50Q29sdW1uc1Jlc3BvbnNlEmsKEFNldENvbnNlbnRDb2x1bW4SKi50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50Q29sdW1uUmVxdWVzdBorLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldENvbnNlbnRDb2x1bW5SZXNwb25zZRJuChFTZXREZWxpdmVyeVBvbGljeRIrLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldERlbGl2ZXJ5UG9saWN5UmVxdWVzdBosLnRhZ21hLmRlbGl2ZXJ5LnYxLlNldERlbGl2ZXJ5UG9saWN5UmVzcG9uc2VCRwoVZGV2LnRhZ21hLmRlbGl2ZXJ5LnYxUAFaLHRhZ21hLmRldi9wcm90by90YWdtYS9kZWxpdmVyeS92MTtkZWxpdmVyeXYxYgZwcm90bzM", [file_tagma_common_v1_error]);
+  fileDesc("Ci90YWdtYS9kZWxpdmVyeS92MS9kZWxpdmVyeV9wb2xpY3lfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiMAoORGVsaXZlcnlQb2xpY3kSDAoEanNvbhgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBCIaChhHZXREZWxpdmVyeVBvbGljeVJlcXVlc3QiTgoZR2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZRIxCgZwb2xpY3kYASABKAsyIS50YWdtYS5kZWxpdmVyeS52MS5EZWxpdmVyeVBvbGljeSJMChhTZXREZWxpdmVyeVBvbGljeVJlcXVlc3QSDAoEanNvbhgBIAEoCRIVCghyZXZpc2lvbhgCIAEoBEgAiAEBQgsKCV9yZXZpc2lvbiJOChlTZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEjEKBnBvbGljeRgBIAEoCzIhLnRhZ21hLmRlbGl2ZXJ5LnYxLkRlbGl2ZXJ5UG9saWN5IscBCg1Db25zZW50Q29sdW1uEg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtZWRpdW0YBCABKAkSDgoGYWdyZWVzGAUgAygJEhQKDGJsYW5rX2FncmVlcxgGIAEoCBISCgpsYXRlc3Rfcm93GAcgASgIEi8KBnZhbHVlcxgIIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRWYWx1ZRINCgV0b3BpYxgJIAEoCSIrCgxDb25zZW50VmFsdWUSDQoFdmFsdWUYASABKAkSDAoEcm93cxgCIAEoBCJQChlMaXN0Q29uc2VudENvbHVtbnNSZXF1ZXN0Eg0KBXRhYmxlGAEgASgJEg4KBmNvbHVtbhgCIAEoCRIUCgx1bmJvdW5kX29ubHkYAyABKAgiTwoaTGlzdENvbnNlbnRDb2x1bW5zUmVzcG9uc2USMQoHY29sdW1ucxgBIAMoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLkNvbnNlbnRDb2x1bW4iSwoXU2V0Q29uc2VudENvbHVtblJlcXVlc3QSMAoGY29sdW1uGAEgASgLMiAudGFnbWEuZGVsaXZlcnkudjEuQ29uc2VudENvbHVtbiJiChhTZXRDb25zZW50Q29sdW1uUmVzcG9uc2USEAoId2FybmluZ3MYASADKAkSNAoPd2FybmluZ19kZXRhaWxzGAIgAygLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWMiOAoZUmVjb3JkSGVsZFJlZnVzYWxzUmVxdWVzdBINCgV0YWJsZRgBIAEoCRIMCgRyb3dzGAIgAygJIhwKGlJlY29yZEhlbGRSZWZ1c2Fsc1Jlc3BvbnNlMsoEChVEZWxpdmVyeVBvbGljeVNlcnZpY2USbgoRR2V0RGVsaXZlcnlQb2xpY3kSKy50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVBvbGljeVJlcXVlc3QaLC50YWdtYS5kZWxpdmVyeS52MS5HZXREZWxpdmVyeVBvbGljeVJlc3BvbnNlEnEKEkxpc3RDb25zZW50Q29sdW1ucxIsLnRhZ21hLmRlbGl2ZXJ5LnYxLkxpc3RDb25zZW50Q29sdW1uc1JlcXVlc3QaLS50YWdtYS5kZWxpdmVyeS52MS5MaXN0Q29uc2VudENvbHVtbnNSZXNwb25zZRJrChBTZXRDb25zZW50Q29sdW1uEioudGFnbWEuZGVsaXZlcnkudjEuU2V0Q29uc2VudENvbHVtblJlcXVlc3QaKy50YWdtYS5kZWxpdmVyeS52MS5TZXRDb25zZW50Q29sdW1uUmVzcG9uc2UScQoSUmVjb3JkSGVsZFJlZnVzYWxzEiwudGFnbWEuZGVsaXZlcnkudjEuUmVjb3JkSGVsZFJlZnVzYWxzUmVxdWVzdBotLnRhZ21hLmRlbGl2ZXJ5LnYxLlJlY29yZEhlbGRSZWZ1c2Fsc1Jlc3BvbnNlEm4KEVNldERlbGl2ZXJ5UG9saWN5EisudGFnbWEuZGVsaXZlcnkudjEuU2V0RGVsaXZlcnlQb2xpY3lSZXF1ZXN0GiwudGFnbWEuZGVsaXZlcnkudjEuU2V0RGVsaXZlcnlQb2xpY3lSZXNwb25zZUJHChVkZXYudGFnbWEuZGVsaXZlcnkudjFQAVosdGFnbWEuZGV2L3Byb3RvL3RhZ21hL2RlbGl2ZXJ5L3YxO2RlbGl2ZXJ5djFiBnByb3RvMw", [file_tagma_common_v1_error]);
 
 /**
  * The policy and its revision.
@@ -151,8 +151,8 @@ export type ConsentColumn = Message<"tagma.delivery.v1.ConsentColumn"> & {
   column: string;
 
   /**
-   * `bound`: it is enforced. `ignored`: it is not consent. `unbound`: no user has decided, and the
-   * other fields are a proposal. Required.
+   * `bound`: it is enforced. `ignored`: it is not consent. `unbound`: it holds marketing until a
+   * user decides, and the other fields are a proposal. Required.
    *
    * @generated from field: string state = 3;
    */
@@ -166,7 +166,8 @@ export type ConsentColumn = Message<"tagma.delivery.v1.ConsentColumn"> & {
   medium: string;
 
   /**
-   * The values that agree, compared without case and surrounding spaces. All others refuse.
+   * The values that agree, compared without case and surrounding spaces. So do their usual
+   * spellings, such as `Y` for `yes`, and all others refuse.
    *
    * @generated from field: repeated string agrees = 5;
    */
@@ -193,6 +194,13 @@ export type ConsentColumn = Message<"tagma.delivery.v1.ConsentColumn"> & {
    * @generated from field: repeated tagma.delivery.v1.ConsentValue values = 8;
    */
   values: ConsentValue[];
+
+  /**
+   * The topic that it covers. Empty: all marketing of the medium.
+   *
+   * @generated from field: string topic = 9;
+   */
+  topic: string;
 };
 
 /**
@@ -336,6 +344,49 @@ export const SetConsentColumnResponseSchema: GenMessage<SetConsentColumnResponse
   messageDesc(file_tagma_delivery_v1_delivery_policy_service, 10);
 
 /**
+ * Rows that a loader does not send.
+ *
+ * @generated from message tagma.delivery.v1.RecordHeldRefusalsRequest
+ */
+export type RecordHeldRefusalsRequest = Message<"tagma.delivery.v1.RecordHeldRefusalsRequest"> & {
+  /**
+   * Name of the table. Required.
+   *
+   * @generated from field: string table = 1;
+   */
+  table: string;
+
+  /**
+   * Each row as a JSON object with its identifiers, its consent columns, and its version or time.
+   *
+   * @generated from field: repeated string rows = 2;
+   */
+  rows: string[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.RecordHeldRefusalsRequest.
+ * Use `create(RecordHeldRefusalsRequestSchema)` to create a new message.
+ */
+export const RecordHeldRefusalsRequestSchema: GenMessage<RecordHeldRefusalsRequest> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 11);
+
+/**
+ * The refusals are durable.
+ *
+ * @generated from message tagma.delivery.v1.RecordHeldRefusalsResponse
+ */
+export type RecordHeldRefusalsResponse = Message<"tagma.delivery.v1.RecordHeldRefusalsResponse"> & {
+};
+
+/**
+ * Describes the message tagma.delivery.v1.RecordHeldRefusalsResponse.
+ * Use `create(RecordHeldRefusalsResponseSchema)` to create a new message.
+ */
+export const RecordHeldRefusalsResponseSchema: GenMessage<RecordHeldRefusalsResponse> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_delivery_policy_service, 12);
+
+/**
  * Reads and replaces the cluster's one delivery policy.
  *
  * @generated from service tagma.delivery.v1.DeliveryPolicyService
@@ -352,7 +403,7 @@ export const DeliveryPolicyService: GenService<{
     output: typeof GetDeliveryPolicyResponseSchema;
   },
   /**
-   * Lists the columns that are bound as marketing consent, and proposes those that look like it.
+   * Lists the columns that are bound as marketing consent, and proposes the doubtful ones.
    *
    * @generated from rpc tagma.delivery.v1.DeliveryPolicyService.ListConsentColumns
    */
@@ -362,7 +413,7 @@ export const DeliveryPolicyService: GenService<{
     output: typeof ListConsentColumnsResponseSchema;
   },
   /**
-   * Binds a column as marketing consent. Changing or removing a binding, and ignoring a column,
+   * Binds a column as marketing consent. Loosening or removing a binding, and ignoring a column,
    * also require the `manage_policy` permission.
    *
    * @generated from rpc tagma.delivery.v1.DeliveryPolicyService.SetConsentColumn
@@ -371,6 +422,16 @@ export const DeliveryPolicyService: GenService<{
     methodKind: "unary";
     input: typeof SetConsentColumnRequestSchema;
     output: typeof SetConsentColumnResponseSchema;
+  },
+  /**
+   * Records the refusals of marketing in the rows of a file that is held. It stores no rows.
+   *
+   * @generated from rpc tagma.delivery.v1.DeliveryPolicyService.RecordHeldRefusals
+   */
+  recordHeldRefusals: {
+    methodKind: "unary";
+    input: typeof RecordHeldRefusalsRequestSchema;
+    output: typeof RecordHeldRefusalsResponseSchema;
   },
   /**
    * Replaces the policy. Running sends and campaigns follow it from their next batch.

@@ -8,13 +8,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Diagnostic } from "../../common/v1/error_pb";
 import { file_tagma_common_v1_error } from "../../common/v1/error_pb";
+import type { PlanDeliveryResponse } from "./delivery_service_pb";
+import { file_tagma_delivery_v1_delivery_service } from "./delivery_service_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file tagma/delivery/v1/launch_service.proto.
  */
 export const file_tagma_delivery_v1_launch_service: GenFile = /*@__PURE__*/
-  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9sYXVuY2hfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEilAEKEkNoZWNrTGF1bmNoUmVxdWVzdBISCghhdWRpZW5jZRgBIAEoCUgAEhcKDWRlbGl2ZXJ5X2pzb24YAiABKAlIABISCghjYW1wYWlnbhgDIAEoCUgAEjIKBmV4cG9ydBgEIAEoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLlBsYW5uZWRFeHBvcnRIAEIJCgdzdWJqZWN0IkcKDVBsYW5uZWRFeHBvcnQSEAoIYXVkaWVuY2UYASABKAkSDwoHcHVycG9zZRgCIAEoCRITCgt0aGlyZF9wYXJ0eRgDIAEoCCJVChNDaGVja0xhdW5jaFJlc3BvbnNlEi4KBmNoZWNrcxgBIAMoCzIeLnRhZ21hLmRlbGl2ZXJ5LnYxLkxhdW5jaENoZWNrEg4KBnN0cmljdBgCIAEoCCJkCgtMYXVuY2hDaGVjaxINCgV0b3BpYxgBIAEoCRIQCgh3YXJuaW5ncxgCIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYAyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyI1ChZFeHBsYWluQ2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb25laWQYAiABKAMiSQoXRXhwbGFpbkNhbXBhaWduUmVzcG9uc2USLgoFZmFjdHMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbkZhY3QidQoMQ2FtcGFpZ25GYWN0EhkKDHRpbWVfdW5peF91cxgBIAEoA0gAiAEBEgwKBHRleHQYAiABKAkSKwoGZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCDwoNX3RpbWVfdW5peF91czLXAQoNTGF1bmNoU2VydmljZRJcCgtDaGVja0xhdW5jaBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVzcG9uc2USaAoPRXhwbGFpbkNhbXBhaWduEikudGFnbWEuZGVsaXZlcnkudjEuRXhwbGFpbkNhbXBhaWduUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLkV4cGxhaW5DYW1wYWlnblJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error]);
+  fileDesc("CiZ0YWdtYS9kZWxpdmVyeS92MS9sYXVuY2hfc2VydmljZS5wcm90bxIRdGFnbWEuZGVsaXZlcnkudjEiywEKEkNoZWNrTGF1bmNoUmVxdWVzdBISCghhdWRpZW5jZRgBIAEoCUgAEhcKDWRlbGl2ZXJ5X2pzb24YAiABKAlIABISCghjYW1wYWlnbhgDIAEoCUgAEjIKBmV4cG9ydBgEIAEoCzIgLnRhZ21hLmRlbGl2ZXJ5LnYxLlBsYW5uZWRFeHBvcnRIABIfChVjb250cm9sX2dyb3VwX3BlcmNlbnQYBSABKAFIABIUCgx3aXRoX2FjdGlvbnMYBiABKAhCCQoHc3ViamVjdCJ8Cg1QbGFubmVkRXhwb3J0EhAKCGF1ZGllbmNlGAEgASgJEg8KB3B1cnBvc2UYAiABKAkSEwoLdGhpcmRfcGFydHkYAyABKAgSEAoIaW50ZXJuYWwYBCABKAgSDAoEd2l0aBgFIAMoCRITCgtpZGVudGlmaWVycxgGIAMoCSLkAQoTQ2hlY2tMYXVuY2hSZXNwb25zZRIuCgZjaGVja3MYASADKAsyHi50YWdtYS5kZWxpdmVyeS52MS5MYXVuY2hDaGVjaxIOCgZzdHJpY3QYAiABKAgSMAoHYWN0aW9ucxgDIAMoCzIfLnRhZ21hLmRlbGl2ZXJ5LnYxLkxhdW5jaEFjdGlvbhItCgZlcnJvcnMYBCADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5MYXVuY2hMaW5lEiwKBWZhY3RzGAUgAygLMh0udGFnbWEuZGVsaXZlcnkudjEuTGF1bmNoTGluZSKhAQoMTGF1bmNoQWN0aW9uEiwKBXRpdGxlGAEgASgLMh0udGFnbWEuZGVsaXZlcnkudjEuTGF1bmNoTGluZRI1CgRwbGFuGAIgASgLMicudGFnbWEuZGVsaXZlcnkudjEuUGxhbkRlbGl2ZXJ5UmVzcG9uc2USLAoFZmFjdHMYAyADKAsyHS50YWdtYS5kZWxpdmVyeS52MS5MYXVuY2hMaW5lIkcKCkxhdW5jaExpbmUSDAoEdGV4dBgBIAEoCRIrCgZkZXRhaWwYAiABKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYyJzCgtMYXVuY2hDaGVjaxINCgV0b3BpYxgBIAEoCRIQCgh3YXJuaW5ncxgCIAMoCRI0Cg93YXJuaW5nX2RldGFpbHMYAyADKAsyGy50YWdtYS5jb21tb24udjEuRGlhZ25vc3RpYxINCgV1bnNldBgEIAEoCCI1ChZFeHBsYWluQ2FtcGFpZ25SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb25laWQYAiABKAMiSQoXRXhwbGFpbkNhbXBhaWduUmVzcG9uc2USLgoFZmFjdHMYASADKAsyHy50YWdtYS5kZWxpdmVyeS52MS5DYW1wYWlnbkZhY3QidQoMQ2FtcGFpZ25GYWN0EhkKDHRpbWVfdW5peF91cxgBIAEoA0gAiAEBEgwKBHRleHQYAiABKAkSKwoGZGV0YWlsGAMgASgLMhsudGFnbWEuY29tbW9uLnYxLkRpYWdub3N0aWNCDwoNX3RpbWVfdW5peF91czLXAQoNTGF1bmNoU2VydmljZRJcCgtDaGVja0xhdW5jaBIlLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVxdWVzdBomLnRhZ21hLmRlbGl2ZXJ5LnYxLkNoZWNrTGF1bmNoUmVzcG9uc2USaAoPRXhwbGFpbkNhbXBhaWduEikudGFnbWEuZGVsaXZlcnkudjEuRXhwbGFpbkNhbXBhaWduUmVxdWVzdBoqLnRhZ21hLmRlbGl2ZXJ5LnYxLkV4cGxhaW5DYW1wYWlnblJlc3BvbnNlQkcKFWRldi50YWdtYS5kZWxpdmVyeS52MVABWix0YWdtYS5kZXYvcHJvdG8vdGFnbWEvZGVsaXZlcnkvdjE7ZGVsaXZlcnl2MWIGcHJvdG8z", [file_tagma_common_v1_error, file_tagma_delivery_v1_delivery_service]);
 
 /**
  * @generated from message tagma.delivery.v1.CheckLaunchRequest
@@ -57,7 +59,23 @@ export type CheckLaunchRequest = Message<"tagma.delivery.v1.CheckLaunchRequest">
      */
     value: PlannedExport;
     case: "export";
+  } | {
+    /**
+     * The share in percent with which `SetControlGroup` is about to be called. It also needs the
+     * permission `manage_policy`.
+     *
+     * @generated from field: double control_group_percent = 5;
+     */
+    value: number;
+    case: "controlGroupPercent";
   } | { case: undefined; value?: undefined };
+
+  /**
+   * If true, the response has `actions`, `errors` and `facts`, which takes a dry run.
+   *
+   * @generated from field: bool with_actions = 6;
+   */
+  withActions: boolean;
 };
 
 /**
@@ -93,6 +111,27 @@ export type PlannedExport = Message<"tagma.delivery.v1.PlannedExport"> & {
    * @generated from field: bool third_party = 3;
    */
   thirdParty: boolean;
+
+  /**
+   * True if the list stays inside the business.
+   *
+   * @generated from field: bool internal = 4;
+   */
+  internal: boolean;
+
+  /**
+   * Names of its tags. Empty: none.
+   *
+   * @generated from field: repeated string with = 5;
+   */
+  with: string[];
+
+  /**
+   * Its identifier types. Empty: none.
+   *
+   * @generated from field: repeated string identifiers = 6;
+   */
+  identifiers: string[];
 };
 
 /**
@@ -119,6 +158,28 @@ export type CheckLaunchResponse = Message<"tagma.delivery.v1.CheckLaunchResponse
    * @generated from field: bool strict = 2;
    */
   strict: boolean;
+
+  /**
+   * With `with_actions`: the send or the sync, or each message, alert and task of the campaign.
+   * Empty if `errors` prevent the dry run.
+   *
+   * @generated from field: repeated tagma.delivery.v1.LaunchAction actions = 3;
+   */
+  actions: LaunchAction[];
+
+  /**
+   * What stops the launch, whatever the policy. Empty: nothing does.
+   *
+   * @generated from field: repeated tagma.delivery.v1.LaunchLine errors = 4;
+   */
+  errors: LaunchLine[];
+
+  /**
+   * What the launch does as a whole, such as whom an export omits. Empty: nothing to add.
+   *
+   * @generated from field: repeated tagma.delivery.v1.LaunchLine facts = 5;
+   */
+  facts: LaunchLine[];
 };
 
 /**
@@ -129,20 +190,84 @@ export const CheckLaunchResponseSchema: GenMessage<CheckLaunchResponse> = /*@__P
   messageDesc(file_tagma_delivery_v1_launch_service, 2);
 
 /**
+ * Who would get one message or task, or be in one outside set.
+ *
+ * @generated from message tagma.delivery.v1.LaunchAction
+ */
+export type LaunchAction = Message<"tagma.delivery.v1.LaunchAction"> & {
+  /**
+   * What it is, and for which purpose. Always set.
+   *
+   * @generated from field: tagma.delivery.v1.LaunchLine title = 1;
+   */
+  title?: LaunchLine | undefined;
+
+  /**
+   * The audience, the people whom each rule removes, and the rest. Always set. In a campaign, it is
+   * what would happen if all who can enter reached this step now.
+   *
+   * @generated from field: tagma.delivery.v1.PlanDeliveryResponse plan = 2;
+   */
+  plan?: PlanDeliveryResponse | undefined;
+
+  /**
+   * Its topic and content, and the owners of a task.
+   *
+   * @generated from field: repeated tagma.delivery.v1.LaunchLine facts = 3;
+   */
+  facts: LaunchLine[];
+};
+
+/**
+ * Describes the message tagma.delivery.v1.LaunchAction.
+ * Use `create(LaunchActionSchema)` to create a new message.
+ */
+export const LaunchActionSchema: GenMessage<LaunchAction> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_launch_service, 3);
+
+/**
+ * One line of a launch summary.
+ *
+ * @generated from message tagma.delivery.v1.LaunchLine
+ */
+export type LaunchLine = Message<"tagma.delivery.v1.LaunchLine"> & {
+  /**
+   * The line in English.
+   *
+   * @generated from field: string text = 1;
+   */
+  text: string;
+
+  /**
+   * Translatable form of `text`. Absent: it has no message ID.
+   *
+   * @generated from field: tagma.common.v1.Diagnostic detail = 2;
+   */
+  detail?: Diagnostic | undefined;
+};
+
+/**
+ * Describes the message tagma.delivery.v1.LaunchLine.
+ * Use `create(LaunchLineSchema)` to create a new message.
+ */
+export const LaunchLineSchema: GenMessage<LaunchLine> = /*@__PURE__*/
+  messageDesc(file_tagma_delivery_v1_launch_service, 4);
+
+/**
  * One item of the checklist.
  *
  * @generated from message tagma.delivery.v1.LaunchCheck
  */
 export type LaunchCheck = Message<"tagma.delivery.v1.LaunchCheck"> & {
   /**
-   * `audience`, `tags`, `sources`, `consent`, `goal`, `coupons` or `variables`.
+   * `audience`, `tags`, `sources`, `consent`, `goal`, `coupons`, `variables` or `syncs`.
    *
    * @generated from field: string topic = 1;
    */
   topic: string;
 
   /**
-   * What was found. Empty: the check has passed.
+   * What was found. Empty: the check has passed, unless it is `unset`.
    *
    * @generated from field: repeated string warnings = 2;
    */
@@ -154,6 +279,13 @@ export type LaunchCheck = Message<"tagma.delivery.v1.LaunchCheck"> & {
    * @generated from field: repeated tagma.common.v1.Diagnostic warning_details = 3;
    */
   warningDetails: Diagnostic[];
+
+  /**
+   * True if there is nothing to check: no consent is in force, or there is no goal.
+   *
+   * @generated from field: bool unset = 4;
+   */
+  unset: boolean;
 };
 
 /**
@@ -161,7 +293,7 @@ export type LaunchCheck = Message<"tagma.delivery.v1.LaunchCheck"> & {
  * Use `create(LaunchCheckSchema)` to create a new message.
  */
 export const LaunchCheckSchema: GenMessage<LaunchCheck> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 3);
+  messageDesc(file_tagma_delivery_v1_launch_service, 5);
 
 /**
  * @generated from message tagma.delivery.v1.ExplainCampaignRequest
@@ -187,7 +319,7 @@ export type ExplainCampaignRequest = Message<"tagma.delivery.v1.ExplainCampaignR
  * Use `create(ExplainCampaignRequestSchema)` to create a new message.
  */
 export const ExplainCampaignRequestSchema: GenMessage<ExplainCampaignRequest> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 4);
+  messageDesc(file_tagma_delivery_v1_launch_service, 6);
 
 /**
  * @generated from message tagma.delivery.v1.ExplainCampaignResponse
@@ -206,7 +338,7 @@ export type ExplainCampaignResponse = Message<"tagma.delivery.v1.ExplainCampaign
  * Use `create(ExplainCampaignResponseSchema)` to create a new message.
  */
 export const ExplainCampaignResponseSchema: GenMessage<ExplainCampaignResponse> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 5);
+  messageDesc(file_tagma_delivery_v1_launch_service, 7);
 
 /**
  * One sentence of an explanation.
@@ -241,7 +373,7 @@ export type CampaignFact = Message<"tagma.delivery.v1.CampaignFact"> & {
  * Use `create(CampaignFactSchema)` to create a new message.
  */
 export const CampaignFactSchema: GenMessage<CampaignFact> = /*@__PURE__*/
-  messageDesc(file_tagma_delivery_v1_launch_service, 6);
+  messageDesc(file_tagma_delivery_v1_launch_service, 8);
 
 /**
  * Checks sends, campaigns and exports beforehand, and explains campaigns afterwards.
@@ -250,7 +382,7 @@ export const CampaignFactSchema: GenMessage<CampaignFact> = /*@__PURE__*/
  */
 export const LaunchService: GenService<{
   /**
-   * Returns what is probably not intended in a send, a campaign or an audience. Stores nothing.
+   * Returns what a launch would do, and what is probably not intended in it. Stores nothing.
    *
    * @generated from rpc tagma.delivery.v1.LaunchService.CheckLaunch
    */

@@ -171,7 +171,7 @@ export type ExportSnapshot = Message<"tagma.export.v1.ExportSnapshot"> & {
   skippedSegments: string[];
 
   /**
-   * Number of people whom `purpose` and `third_party` omitted.
+   * Number of people who were omitted for a refusal or the control group.
    *
    * @generated from field: uint64 omitted_people = 8;
    */

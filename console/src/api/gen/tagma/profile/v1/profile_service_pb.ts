@@ -947,7 +947,7 @@ export type PersonEventSummary = Message<"tagma.profile.v1.PersonEventSummary"> 
   favourites: SpendGroup[];
 
   /**
-   * True if the person's amounts are in several currencies, which the totals do not convert.
+   * True if the person's amounts are in several currencies. Amounts and `months` are then empty.
    *
    * @generated from field: bool mixes_currencies = 13;
    */
