@@ -86,8 +86,9 @@ fn locate_row(all: &mut Vec<Statement>, new: &Statement) -> Option<usize> {
     let is_version = |one: &Statement| one.has_key_of(new) || is_long;
     let says_the_same = |one: &Statement| is_version(one) && one.value == new.value;
     if let Some(index) = all.iter().position(|one| !new.follows(one)) {
-        // An undone statement stands only for its own row.
-        let covers = |one: &Statement| says_the_same(one) && one.rank >= new.rank && !one.is_undone;
+        // An undone statement stands only for its own row, but its lift also covered its repeats.
+        let counts = |one: &Statement| !one.is_undone || one.is_lifted;
+        let covers = |one: &Statement| says_the_same(one) && one.rank >= new.rank && counts(one);
         return (!all.iter().any(covers)).then_some(index);
     }
     let repeats = |one: &Statement| says_the_same(one) && !one.is_undone && !one.is_lifted;

@@ -325,12 +325,12 @@ async fn a_respelled_yes_counts_once_it_is_bound() {
         &[
             (0, 10, "yes", 1),
             (1, 11, "no", 1),
-            (0, 10, "Y", 1),
-            (1, 11, "Y", 1),
+            (0, 10, "Gerne", 1),
+            (1, 11, "Gerne", 1),
         ],
     );
     assert_eq!(published(&cluster).await, [0, 1, 1]);
-    bind(&cluster, &["yes", "y"]).await;
+    bind(&cluster, &["yes", "gerne"]).await;
     assert_eq!(reached(&cluster).await, [address(0)]);
     assert_eq!(published(&cluster).await, [1]);
 }
