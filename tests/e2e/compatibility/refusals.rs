@@ -1,4 +1,4 @@
-//! The customers who refused in 0.4.0 get no marketing during the upgrade, or after it.
+//! The customers who refused in 0.4.0 or 0.5.0 get no marketing during the upgrade, or after it.
 
 use anyhow::Result;
 use serde_json::json;
@@ -48,4 +48,54 @@ fn the_refusals_of_v4_hold_at_level_7_and_then_survive_an_undo() -> Result<()> {
         let is_shown = rows == json!([{"number": 2}, {"number": 3}]);
         Ok(is_shown.then_some(()).ok_or(rows.to_string()))
     })
+}
+
+/// Those of m1 to m5 whom marketing on a channel would reach.
+fn reached(runner: &mut ScriptRunner<'_>, channel: &str) -> Result<Vec<u32>> {
+    let mut reached = Vec::new();
+    for number in 1..=5 {
+        let recipients = runner.run_step(&format!(
+            "@only /recipients tagma deliver \"number = {number}\" --channel {channel} \
+             --content text=Hi --dry-run"
+        ))?;
+        reached.extend((recipients == 1).then_some(number));
+    }
+    Ok(reached)
+}
+
+/// m2 and m3 have refused in a column, m4 by a link on `mail`, and m5 by a reply to `gateway`, which
+/// has the addresses of `sms`.
+#[test]
+fn the_refusals_of_v5_hold_and_an_opt_in_that_ends_one_waits_for_a_confirmation() -> Result<()> {
+    let mut fixtures = Fixture::all()?.into_iter();
+    let Some(fixture) = fixtures.find(|fixture| fixture.directory.ends_with("v5")) else {
+        return Ok(());
+    };
+    let work = fixture.unpack()?;
+    let flags = ["--hold-feature-level"];
+    let mut runner = ScriptRunner::start(work.path(), Origin::DataDirectory, &flags)?;
+    runner.run_step("tagma consent set mail opted_out --person member:m1")?;
+    runner.server.restart()?;
+    runner.run_step("tagma consent set sms opted_in --person member:m3")?;
+    assert_eq!(reached(&mut runner, "mail")?, [5]);
+    assert_eq!(reached(&mut runner, "sms")?, [1, 4]);
+
+    let m3 = runner.run_step("@only /oneid tagma identity resolve member:m3")?;
+    let finalized = runner.run_step("tagma cluster finalize")?;
+    let mut changes = super::script::items(&finalized["changes"]);
+    let change = changes.find(|one| one["kind"] == "consent");
+    let change = change.cloned().unwrap_or_default();
+    assert_eq!(change["name"], "sms", "{finalized}");
+    let oneid = m3.to_string().replace('"', "");
+    let cause = change["cause"].as_str().unwrap_or_default();
+    assert!(cause.ends_with(&format!("(1; up to 100 OneIDs: {oneid})")));
+    let state = runner.run_step("@only /state tagma campaign show tea_news")?;
+    assert_eq!(state, "paused");
+
+    // The first save at level 9 replaces the records of 0.5.0.
+    runner.run_step("tagma consent set gateway opted_out 19900000011")?;
+    runner.server.restart()?;
+    assert_eq!(reached(&mut runner, "mail")?, [5]);
+    assert_eq!(reached(&mut runner, "sms")?, [1, 3, 4]);
+    Ok(())
 }
