@@ -78,6 +78,7 @@ impl ExportService for Exports {
         let mut members = members.ok_or_else(|| invalid("`members` is required"))?;
         members.as_text = false;
         members.packed = false;
+        members.for_display = false;
         download.empty_schema = members_schema(&members);
         let mut read = AwaitRefreshRequest {
             tags: members.with.clone(),

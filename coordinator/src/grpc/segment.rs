@@ -40,6 +40,8 @@ use crate::{
 
 /// People of one message about a watched segment.
 const PEOPLE_PER_MESSAGE: usize = 100_000;
+/// A longer page is an export, even if it is asked for display.
+const DISPLAYED_PEOPLE_MAX: u64 = 100;
 
 pub(super) struct Segments {
     service: PerCaller<service::SegmentService>,
@@ -168,7 +170,7 @@ impl SegmentService for Segments {
         let usage =
             ExportUse::requested(context, &asked.purpose, asked.third_party, asked.internal);
         let mut usage = usage.map_err(status)?;
-        if !asked.for_display {
+        if !asked.for_display || asked.limit > DISPLAYED_PEOPLE_MAX {
             let columns = usage.with_columns(context, &asked.with, &asked.identifiers);
             usage = columns.await.map_err(status)?;
         } else if asked.limit == 0 {

@@ -83,3 +83,26 @@ async fn members_and_results_are_downloaded_as_csv_and_excel() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_download_omits_who_refuses_even_if_it_is_asked_for_display() -> Result<()> {
+    let server = Server::start_with(&["--shards", "2"])?;
+    let client = server.client();
+    let files = Files::new(server.client().endpoint(), None)?;
+    let id = files.stage("names.csv", PEOPLE).await?;
+    files.load(&id, new_table("names", "phone")).await?;
+    let path = server.folder().join("channel.yaml");
+    fs::write(&path, "{channel: sms, kind: sandbox, address: names.phone}")?;
+    client.ask(&["apply", "-f", &path.to_string_lossy()])?;
+    client.ask(&["consent", "set", "sms", "opted_out", "13700000002"])?;
+    for limit in [0, 50, 1_000_000] {
+        let mut request = members("TRUE", &[]);
+        request.for_display = true;
+        request.limit = limit;
+        let (_, bytes) = files.export_members(request, file(FileFormat::Csv)).await?;
+        let text = String::from_utf8(bytes)?;
+        assert_eq!(text.lines().count(), 3, "{text}");
+        assert!(!text.contains("13700000002"), "{text}");
+    }
+    Ok(())
+}

@@ -5,7 +5,7 @@ export const en = {
   purpose: "Purpose",
   "purpose.none": "Default",
   "purpose.note.none.task":
-    "Marketing, so people who refuse calls get no task. In a campaign that alerts staff and markets nothing, everyone gets it.",
+    "Marketing, so people who refuse calls get no task. For a call-back or a call about a risk, choose Service.",
   "purpose.note.none.export":
     "Marketing if the file has phone numbers or addresses. Otherwise it has the whole audience.",
   "purpose.marketing": "Marketing",

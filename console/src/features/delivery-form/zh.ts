@@ -8,7 +8,7 @@ export const zh: Translation<typeof en> = {
   purpose: "用途",
   "purpose.none": "默认",
   "purpose.note.none.task":
-    "按营销处理，拒绝电话营销的客户不会生成任务。若活动只提醒员工、不做营销，则所有客户都会生成任务。",
+    "按营销处理，拒绝电话营销的客户不会生成任务。回电或风险告知请选择“服务”。",
   "purpose.note.none.export": "文件含电话或地址时按营销处理，否则导出完整人群。",
   "purpose.marketing": "营销",
   "purpose.service": "服务",

@@ -107,7 +107,7 @@ pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
             spec.goal = None;
             let mut messages = spec.steps.iter().flat_map(Step::messages);
             let mut tasks = spec.steps.iter().filter_map(|step| step.task.as_ref());
-            let has_calls = tasks.any(|task| spec.task_purpose(task).is_marketing());
+            let has_calls = tasks.any(|task| task.purpose().is_marketing());
             let cause = cause_of_inputs(DeliveryInputs::of_campaign(&spec))
                 .or_else(|| messages.find_map(|one| cause_of_send(&spec.delivery(one))))
                 .or_else(|| reachable.get("").filter(|_| has_calls).cloned());

@@ -158,7 +158,7 @@ impl StepPlanner<'_> {
                 "launch_task",
                 "task for the owner in tag `{tag}` ({purpose})",
                 tag = task.assignee,
-                purpose = purpose(spec.task_purpose(task))
+                purpose = purpose(task.purpose())
             );
             let mut facts = vec![content("reason", &task.reason)];
             facts.extend((!task.text.is_empty()).then(|| content("text", &task.text)));

@@ -252,7 +252,7 @@ impl Checker<'_> {
         let engine = LeaderEngine::get(self.context).await?;
         for step in &spec.steps {
             let task = step.task.as_ref();
-            if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
+            if task.is_some_and(|task| task.purpose().is_marketing()) {
                 self.marketing(Medium::Call, None)?;
             }
             for message in Vec::from_iter(step.messages()) {

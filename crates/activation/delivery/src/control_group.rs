@@ -99,7 +99,8 @@ impl Engine {
     }
 
     /// The group for whom a step assigns no task and sets no tag. Setting a tag is marketing,
-    /// unless the campaign looks after people: it has an alert or another purpose.
+    /// unless the campaign looks after people: it has an alert or another purpose. The follow-up of
+    /// a mere alert leaves no one out by chance.
     pub fn control_group_for_step(
         &self,
         spec: &CampaignSpec,
@@ -107,7 +108,7 @@ impl Engine {
     ) -> Result<Option<ControlGroup>> {
         let has_alert = spec.steps.iter().any(|one| one.alert.is_some());
         let is_marketing = match &step.task {
-            Some(task) => spec.task_purpose(task).is_marketing(),
+            Some(task) => task.purpose().is_marketing() && !spec.is_alert_only(),
             None => step.set_tag.is_some() && !has_alert && !spec.has_service_messages(),
         };
         if !is_marketing {

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     ErrorKind, Message,
-    catalog::{BUSINESS_EVENTS_LEVEL, Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange},
+    catalog::{
+        BUSINESS_EVENTS_LEVEL, Creator, Expected, JOURNEYS_LEVEL, Record, RecordChange,
+        SAFE_DEFAULTS_LEVEL,
+    },
     message,
 };
 
 use super::{
-    CampaignEdit, CampaignSpec, CampaignState, EditEffect,
+    CampaignEdit, CampaignSpec, CampaignState, EditEffect, Step,
     journal::unchanged,
     state::{
         CONVERSIONS_PREFIX, DOCUMENT_PREFIX, REPORT_GOAL_PREFIX, RUN_PREFIX, Run, TASKS_PREFIX,
@@ -197,6 +200,14 @@ impl CampaignRecords {
         }
         if let Some(key) = spec.steps.iter().find_map(|step| step.lateness_key()) {
             Error::require_level(key, BUSINESS_EVENTS_LEVEL, saver.level)?;
+        }
+        if spec
+            .steps
+            .iter()
+            .flat_map(Step::messages)
+            .any(|one| one.topic.is_some())
+        {
+            Error::require_level("topic", SAFE_DEFAULTS_LEVEL, saver.level)?;
         }
         if spec
             .steps

@@ -50,21 +50,21 @@ impl Step {
     }
 }
 
+impl TaskSpec {
+    /// Marketing, unless the task states another purpose.
+    pub fn purpose(&self) -> DeliveryPurpose {
+        self.purpose.unwrap_or(DeliveryPurpose::Marketing)
+    }
+}
+
 impl CampaignSpec {
-    /// The purpose of a task: marketing, unless it states another. It is internal work instead if
-    /// the campaign alerts staff and markets nothing. Such a task is assigned for everyone, but
-    /// does not reveal the number of a person who refuses marketing.
-    pub fn task_purpose(&self, task: &TaskSpec) -> DeliveryPurpose {
+    /// Whether the campaign alerts staff, and no message or stated purpose is marketing.
+    pub(crate) fn is_alert_only(&self) -> bool {
         let sends = self.steps.iter().filter(|step| step.send.is_some());
         let mut messages = sends.flat_map(Step::messages);
         let markets = messages.any(|one| !one.service && one.purpose.is_none())
             || self.purposes().any(DeliveryPurpose::is_marketing);
-        let has_alert = self.steps.iter().any(|step| step.alert.is_some());
-        task.purpose.unwrap_or(if has_alert && !markets {
-            DeliveryPurpose::Operations
-        } else {
-            DeliveryPurpose::Marketing
-        })
+        !markets && self.steps.iter().any(|step| step.alert.is_some())
     }
 
     /// The change that a step makes at `time`. Everything that the campaign reads can decide who
@@ -436,7 +436,7 @@ impl Engine {
             omitted.extend(members.map(|one| (*one, reason::CONTROL_GROUP)));
         }
         let task = step.task.as_ref();
-        if task.is_some_and(|task| spec.task_purpose(task).is_marketing()) {
+        if task.is_some_and(|task| task.purpose().is_marketing()) {
             omitted.extend(self.refusing_calls(people, true).await?);
         }
         Ok(omitted)

@@ -218,13 +218,15 @@ async fn the_control_group_and_a_refusal_of_calls_drop_only_marketing_tasks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_task_without_a_purpose_is_marketing_unless_it_only_follows_an_alert() {
+async fn a_task_without_a_purpose_obeys_refusals_of_calls() {
     let task = json!({"task": {"assignee": "owner", "reason": "Call"}});
     let message = json!({"channel": "main", "content": {"text": "Hi"}});
     let alert = json!({"alert": {"channel": "staff", "content": {"text": "Risk"}}});
+    let care = json!({"task": {"assignee": "owner", "reason": "Call", "purpose": "service"}});
     for (steps, expected) in [
         (json!([task]), 2),
-        (json!([alert, task]), 3),
+        (json!([alert, task]), 2),
+        (json!([alert, care]), 3),
         (json!([alert, {"send": message}, task]), 2),
     ] {
         let cluster = cluster_of(0, 3).await;
@@ -232,6 +234,20 @@ async fn a_task_without_a_purpose_is_marketing_unless_it_only_follows_an_alert()
         refuse_contact(&cluster, Medium::Call).await;
         start(&cluster, json!({"steps": steps})).await;
         assert_eq!(tasks(&cluster, false).await.len(), expected, "{steps}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_task_after_a_mere_alert_includes_the_control_group() {
+    let task = json!({"task": {"assignee": "owner", "reason": "Call"}});
+    let alert = json!({"alert": {"channel": "staff", "content": {"text": "Risk"}}});
+    for (steps, omits) in [(json!([task]), true), (json!([alert, task]), false)] {
+        let cluster = cluster_of(0, 40).await;
+        cluster.channel("staff", json!({"address": null})).await;
+        cluster.engine().set_control_group(50.0).await.unwrap();
+        start(&cluster, json!({"steps": steps})).await;
+        let control = rows(&cluster, "task_skipped", "control_group");
+        assert_eq!(!control.is_empty(), omits, "{steps}");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use tagma_channels::{Callback, TextReply};
-use tagma_core::{ErrorKind, Value};
+use tagma_core::{ErrorKind, Value, catalog::SAFE_DEFAULTS_LEVEL};
 use tagma_delivery::channel::{ReplyDecision, ReplyQuery, ReplyView, ReplyViewer};
 
 use crate::{
@@ -42,6 +42,15 @@ async fn decide(cluster: &Cluster, text: &str, refuses: bool) -> Result<(), Erro
     let viewer = ReplyViewer::default();
     let decided = engine.decide_reply(&viewer, &reply.id, refuses).await;
     decided.map_err(|error| error.kind())
+}
+
+#[tokio::test(start_paused = true)]
+async fn during_the_upgrade_only_a_negative_reply_stops_marketing() {
+    let cluster = slow_cluster(2).await;
+    cluster.people().feature_level = Some(SAFE_DEFAULTS_LEVEL - 1);
+    receive(&cluster, address(0), "Not interested", "").await;
+    receive(&cluster, address(1), "Maria", "").await;
+    assert_eq!(reached(&cluster).await, [address(1)]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,8 +7,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::phrases::{
-    CONDITION, COURTESY, DENY, FILLER, MESSAGE, NEGATION, OBJECTION, OPT_IN, QUESTION, REFUSAL,
-    Roles, STOP, SUBJECT, TRANSACTION, clauses, half_width,
+    CONDITION, COURTESY, DENY, DISPATCH, FILLER, MESSAGE, NEGATION, OBJECTION, OPT_IN, QUESTION,
+    REFUSAL, Roles, STATE, STOP, SUBJECT, TRANSACTION, clauses, half_width,
 };
 
 /// Keywords that opt out when they are the whole reply, also if they are repeated.
@@ -49,8 +49,7 @@ impl ReplyMeaning {
     }
 
     pub(super) fn of(text: &str, is_mainland: bool) -> Self {
-        let text = String::from_iter(text.chars().take(CHARS_MAX));
-        let text = half_width(&text).to_lowercase();
+        let text = normalized(text);
         if is_keyword(&text, is_mainland) {
             return Self::Refusal;
         }
@@ -62,9 +61,10 @@ impl ReplyMeaning {
         let clauses = clauses(text);
         let all = clauses.concat();
         let is_opt_in = has(&all, OPT_IN) && has_only(&all, OPT_IN | COURTESY);
+        let is_refusal = |at: usize| refuses(&clauses[at], &clauses[at + 1..].concat(), &all);
         if is_opt_in && !text.contains('?') {
             Self::OptIn
-        } else if (0..clauses.len()).any(|at| refuses(&clauses[at], &clauses[at + 1..].concat())) {
+        } else if (0..clauses.len()).any(is_refusal) {
             Self::Refusal
         } else if is_harmless(text, &clauses, &all) {
             Self::Other
@@ -72,6 +72,19 @@ impl ReplyMeaning {
             Self::Unclear
         }
     }
+}
+
+/// Whether a text has a word of refusal, negation or annoyance.
+pub(super) fn is_negative(text: &str) -> bool {
+    has(
+        &clauses(&normalized(text)).concat(),
+        REFUSAL | NEGATIVE | OBJECTION,
+    )
+}
+
+fn normalized(text: &str) -> String {
+    let start = String::from_iter(text.chars().take(CHARS_MAX));
+    half_width(&start).to_lowercase()
 }
 
 fn has(phrases: &[Roles], roles: Roles) -> bool {
@@ -91,7 +104,13 @@ fn is_keyword(text: &str, is_mainland: bool) -> bool {
 }
 
 /// Whether a clause is a refusal that no negation, condition or order limits.
-fn refuses(clause: &[Roles], later: &[Roles]) -> bool {
+fn refuses(clause: &[Roles], later: &[Roles], all: &[Roles]) -> bool {
+    if has(clause, CONDITION) || has(later, CONDITION) {
+        return false;
+    }
+    let is_report = clause
+        .windows(2)
+        .any(|pair| has(pair, DENY) && has(pair, STATE));
     let mut clause = clause.to_vec();
     clause.retain(|phrase| phrase & (FILLER | COURTESY) == 0);
     let Some(at) = clause
@@ -101,21 +120,29 @@ fn refuses(clause: &[Roles], later: &[Roles]) -> bool {
         return false;
     };
     let (before, verb, rest) = (&clause[..at], clause[at], &clause[at + 1..]);
-    if has(&clause, CONDITION) || has(rest, TRANSACTION) || has(later, CONDITION) {
+    if has(rest, TRANSACTION) {
         return false;
     }
     if verb & REFUSAL != 0 {
         return true;
     }
-    let is_bare = has_only(before, OBJECTION | MESSAGE) && has_only(rest, STOP | OBJECTION);
+    let is_bare =
+        has_only(before, OBJECTION | MESSAGE) && has_only(rest, STOP | OBJECTION | REFUSAL);
     // A second negation, as in "don't stop texting", is none of these.
     let has_object = has(rest, MESSAGE) && has_only(rest, MESSAGE | OBJECTION);
+    // "The address is wrong, don't send" can be about goods.
+    let may_mean_goods = has_only(rest, DISPATCH) && has(all, TRANSACTION | SUBJECT);
+    let is_request = verb & STOP != 0 || (verb & DENY != 0 && !is_report && !may_mean_goods);
     (verb & STOP != 0 && is_bare)
-        || (verb & (STOP | DENY) != 0 && has_object && !has(before, QUESTION | TRANSACTION))
+        || (is_request && has_object && !has(before, QUESTION | TRANSACTION))
 }
 
 fn is_harmless(text: &str, clauses: &[Vec<Roles>], all: &[Roles]) -> bool {
-    if has(all, REFUSAL | OBJECTION) {
+    // No idiom hides a leading "stop", as "stop at" would in "stop at once".
+    let first_word = text
+        .split(|c: char| !c.is_ascii_alphabetic())
+        .find(|word| !word.is_empty());
+    if has(all, REFUSAL | OBJECTION) || first_word == Some("stop") {
         return false;
     }
     // A question mark proves nothing in a language whose words are unknown.
@@ -130,9 +157,14 @@ fn is_harmless(text: &str, clauses: &[Vec<Roles>], all: &[Roles]) -> bool {
         let asks_about_subject = is_question && has(&clause, SUBJECT);
         if !has(&clause, NEGATIVE) {
             true
+        } else if has(&clause, STOP) {
+            // Only a question about something else explains it: "when does the bus stop?"
+            let first = clause.iter().find(|phrase| *phrase & COURTESY == 0);
+            let is_command = first.is_some_and(|phrase| phrase & STOP != 0);
+            asks_about_subject && !is_command && !has(&clause, MESSAGE)
         } else if has(&clause, MESSAGE) {
             is_about_order
-        } else if has(&clause, STOP | DENY) {
+        } else if has(&clause, DENY) {
             has(&clause, TRANSACTION) || asks_about_subject
         } else {
             has(all, TRANSACTION) || asks_about_subject

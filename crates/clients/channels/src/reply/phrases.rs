@@ -36,9 +36,13 @@ pub(super) const COURTESY: Roles = 1 << 10;
 pub(super) const QUESTION: Roles = 1 << 11;
 /// Changes no meaning: "please".
 pub(super) const FILLER: Roles = 1 << 12;
+/// Turns a denial next to it into a report: "I don't get your texts".
+pub(super) const STATE: Roles = 1 << 13;
+/// A verb for goods as well as messages: "send".
+pub(super) const DISPATCH: Roles = 1 << 14;
 
 /// The sections of `phrases.txt`.
-const SECTIONS: [(&str, Roles); 13] = [
+const SECTIONS: [(&str, Roles); 15] = [
     ("refusal", REFUSAL),
     ("opt-in", OPT_IN),
     ("stop", STOP),
@@ -52,6 +56,8 @@ const SECTIONS: [(&str, Roles); 13] = [
     ("courtesy", COURTESY),
     ("question", QUESTION),
     ("filler", FILLER),
+    ("state", STATE),
+    ("dispatch", DISPATCH),
 ];
 
 /// The roles of each phrase, by its words joined with spaces.

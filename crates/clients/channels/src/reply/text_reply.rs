@@ -1,6 +1,6 @@
 //! A reply as a service reports it, with its meaning.
 
-use super::ReplyMeaning;
+use super::{ReplyMeaning, meaning::is_negative};
 use crate::{CallbackEvent, kinds::phone::mainland_mobile};
 
 /// A message from a customer.
@@ -28,6 +28,11 @@ impl TextReply {
             text: text.to_owned(),
             id: id.filter(|id| !id.is_empty()),
         }
+    }
+
+    /// Whether it is unclear only because its words are unknown: none of them is negative.
+    pub fn is_unrecognized(&self) -> bool {
+        self.meaning == ReplyMeaning::Unclear && !is_negative(&self.text)
     }
 }
 

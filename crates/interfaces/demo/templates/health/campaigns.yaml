@@ -20,7 +20,7 @@ audience: segment('high_risk')
 start: {once: true}
 steps:
   - alert: {channel: sandbox, content: {text: "{{ health_manager }}：有一位会员的体检结果需要复核。"}}
-  - task: {assignee: health_manager, reason: 复核体检结果并联系会员, due: 1d}
+  - task: {assignee: health_manager, reason: 复核体检结果并联系会员, due: 1d, purpose: service}
 ---
 # The same for each person who enters it later.
 campaign: ongoing_care
@@ -29,4 +29,4 @@ start: {enters: high_risk}
 reentry: 90d
 steps:
   - alert: {channel: sandbox, content: {text: "{{ health_manager }}：有一位会员的体检结果需要复核。"}}
-  - task: {assignee: health_manager, reason: 复核体检结果并联系会员, due: 1d}
+  - task: {assignee: health_manager, reason: 复核体检结果并联系会员, due: 1d, purpose: service}

@@ -77,6 +77,9 @@ impl Engine {
         let no_decision = store.deciding.read().await;
         let replies = replies.iter();
         let replies = replies.filter(|reply| reply.address.trim().len() <= ADDRESS_BYTES_MAX);
+        // Below this level no reply is kept, so staff could not review a pause.
+        let are_kept = self.host.feature_level() >= SAFE_DEFAULTS_LEVEL;
+        let replies = replies.filter(|reply| are_kept || !reply.is_unrecognized());
         let arrivals = Vec::from_iter(replies.map(|reply| self.arrival(store, channel, reply)));
         let mut notices = Vec::new();
         for arrival in &arrivals {
@@ -86,7 +89,7 @@ impl Engine {
             }
         }
         self.record_notices(channel, &notices).await?;
-        if self.host.feature_level() < SAFE_DEFAULTS_LEVEL {
+        if !are_kept {
             return Ok(());
         }
         for arrival in arrivals {

@@ -1,7 +1,10 @@
 //! Edits of a started campaign: new texts, new versions, and what cannot change.
 
 use serde_json::{Value as Json, json};
-use tagma_core::{ErrorKind, catalog::JOURNEYS_LEVEL};
+use tagma_core::{
+    ErrorKind,
+    catalog::{JOURNEYS_LEVEL, SAFE_DEFAULTS_LEVEL},
+};
 use tagma_delivery::{
     Result,
     campaign::{CampaignEdit, EditEffect, Saver, stage_document},
@@ -292,6 +295,20 @@ async fn a_move_counts_only_the_entries_that_it_takes() {
     assert_eq!(rows(&cluster, "moved_in", ""), [1]);
     let again = cluster.engine().move_to_current_version("c").await.unwrap();
     assert_eq!((again.is_moving, again.movable_people), (false, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_topic_is_saved_only_after_the_upgrade() {
+    let message = json!({"channel": "main", "topic": "offers", "content": {"text": "a"}});
+    let with_fallback = json!({"channel": "main", "content": {"text": "b"}, "fallback": message});
+    for message in [message, with_fallback] {
+        let cluster = cluster_of(0, 2).await;
+        cluster.people().feature_level = Some(SAFE_DEFAULTS_LEVEL - 1);
+        let json = crate::campaigns::document(&json!({"steps": [{"send": message}]}));
+        let saved = cluster.engine().save_campaign("ann", &json, 0).await;
+        let error = saved.map(drop).unwrap_err().to_string();
+        assert!(error.contains("`topic` needs feature level"), "{error}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
