@@ -63,8 +63,8 @@ fn reached(runner: &mut ScriptRunner<'_>, channel: &str) -> Result<Vec<u32>> {
     Ok(reached)
 }
 
-/// m2 and m3 have refused in a column, m4 by a link on `mail`, and m5 by a reply to `gateway`, which
-/// has the addresses of `sms`.
+/// m2 and m3 have refused in a column, m4 by a link on `mail`, and m5 by a reply to `gateway`,
+/// which has the addresses of `sms`.
 #[test]
 fn the_refusals_of_v5_hold_and_an_opt_in_that_ends_one_waits_for_a_confirmation() -> Result<()> {
     let mut fixtures = Fixture::all()?.into_iter();

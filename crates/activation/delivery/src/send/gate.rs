@@ -62,9 +62,9 @@ pub(super) struct Decision {
 }
 
 impl Decision {
-    /// Applies a rule of the delivery's campaign, or a refusal. Having left the campaign and consent
-    /// come before the gate's own reasons, and the others after them, because they let a fallback
-    /// be sent.
+    /// Applies a rule of the delivery's campaign, or a refusal. Having left the campaign and
+    /// consent come before the gate's own reasons, and the others after them, because they let a
+    /// fallback be sent.
     pub(super) fn unless(self, veto: Option<&'static str>) -> Self {
         let is_skipped = matches!(self.verdict, Err((Outcome::Skipped, _)));
         match veto {
