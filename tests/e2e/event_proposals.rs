@@ -235,6 +235,7 @@ fn totals_across_currencies_are_rejected() -> Result<()> {
             &["sql", "SELECT metric(purchase.sales) FROM purchase"],
             &["sql", having],
             &["sql", renamed],
+            &["sql", "SELECT sum(amount), max(currency) FROM purchase"],
         ] {
             if is_mixed {
                 let error = client.refused(command)?.message;

@@ -430,14 +430,15 @@ fn by_person(session: &Session, values: &[&str], rest: &str) -> Result<BTreeMap<
         .iter()
         .map(|value| format!("coalesce(CAST({value} AS VARCHAR), '0')"));
     let text = Vec::from_iter(texts).join(" || ' ' || ");
-    // The amounts of a purchase can be read only with their currency.
-    let currency = if rest.starts_with("purchase ") {
-        ", max(currency)"
-    } else {
-        ""
-    };
-    let sql =
-        format!("SELECT CAST(oneid AS VARCHAR) AS person, {text} AS line{currency} FROM {rest}");
+    let mut sql = format!("SELECT CAST(oneid AS VARCHAR) AS person, {text} AS line FROM {rest}");
+    // The amounts of a purchase have several currencies, which are converted at a rate of 1.
+    if rest.starts_with("purchase ") {
+        for amount in ["amount", "refund", "net_amount"] {
+            let converted =
+                format!("sum(CASE currency WHEN 'USD' THEN {amount} ELSE {amount} END)");
+            sql = sql.replace(&format!("sum({amount})"), &converted);
+        }
+    }
     let result = session.ask(&["sql", &sql])?;
     let mut people = BTreeMap::<i64, Vec<String>>::new();
     for row in result["rows"].as_array().context("no rows")? {

@@ -346,6 +346,9 @@ fn a_scoped_load_hides_no_order_outside_its_scope() -> Result<()> {
     let scoped = store.session(&["--role=engineer", "--scope=FALSE"])?;
     let north = orders("north.csv", "1,x,2026-03-08,70\n")?;
     let held = scoped.fails("conflict", &["load", &north, "--table=orders"])?;
-    assert!(held.contains("with another time"), "{held}");
+    assert!(
+        held.contains("of another customer, store or time"),
+        "{held}"
+    );
     Ok(())
 }

@@ -58,6 +58,29 @@ fn an_export_is_marketing_only_if_it_has_contact_details() -> Result<()> {
 }
 
 #[test]
+fn contact_details_under_any_name_are_recognized_by_their_values() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    shop.apply(
+        "{table: cards, kind: attributes, identifiers: {member_no: member_no}, \
+         columns: {cell: text, inbox: text, city: text}}\n---\n\
+         {tag: cell, kind: text, source: cards.cell}\n---\n\
+         {tag: inbox, kind: text, source: cards.inbox}\n---\n\
+         {tag: city, kind: text, source: cards.city}",
+    )?;
+    let rows = "member_no,cell,inbox,city\nM0,none,a@example.com,Oslo\n\
+                M1,+1 (415) 555-0100,b@example.com,Rome\n";
+    shop.load("cards", rows)?;
+    refuse(&shop)?;
+    let file = shop.file("people.csv", "")?;
+    for (tag, omitted) in [("cell", Some(1)), ("inbox", Some(1)), ("city", None)] {
+        let command = format!("members TRUE --overwrite --with {tag} --out");
+        let written = shop.run(&command, &[&file])?;
+        assert_eq!(written["omitted"].as_u64(), omitted, "{tag}");
+    }
+    Ok(())
+}
+
+#[test]
 fn the_summary_has_the_owners_of_tasks_and_says_what_is_not_set() -> Result<()> {
     let (_server, shop) = Shop::on_server(4)?;
     let task = json!({"task": {"assignee": "tier", "reason": "Call"}});

@@ -121,6 +121,30 @@ fn a_product_that_an_order_repeats_after_the_sampled_rows_holds_its_file() -> Re
 }
 
 #[test]
+fn a_chosen_key_with_a_product_or_a_store_holds_a_file_that_repeats_it() -> Result<()> {
+    let server = Server::start()?;
+    let client = server.client();
+    for (table, key) in [
+        ("lines", ["order_id", "sku"]),
+        ("bills", ["store", "receipt"]),
+    ] {
+        let text = format!("member,{},amount\nM1,A1,B1,5\nM1,A1,B1,7\n", key.join(","));
+        let file = export(&server, table, &[("sales.csv", &*text)])? + "/sales.csv";
+        let load = ["load", &file, "--table", table];
+        let create = ["--create", "--id", "member", "--kind", "keyed"];
+        let key = ["--key", key[0], "--key", key[1]];
+        let held = client.refused(&[&load[..], &create[..], &key[..]].concat())?;
+        let reason = "1 of its rows would replace a different row of the same file";
+        assert!(held.message.contains(reason), "{}", held.message);
+
+        let loaded = client.ask(&[&load[..], &["--append"]].concat())?;
+        let warning = "repeats a key in at least 1 of its rows";
+        assert!(loaded.to_string().contains(warning), "{loaded}");
+    }
+    Ok(())
+}
+
+#[test]
 fn a_line_number_and_a_complete_export_restore_a_repeated_product() -> Result<()> {
     let server = Server::start()?;
     let client = server.client();
@@ -148,7 +172,7 @@ fn a_line_number_and_a_complete_export_restore_a_repeated_product() -> Result<()
     let [table, numbered_table, sales, numbered] =
         files.map(|(name, _)| format!("{directory}/{name}"));
     client.ask(&["apply", "-f", &table])?;
-    client.ask(&["load", &sales, "--table", "sales"])?;
+    client.ask(&["load", &sales, "--table", "sales", "--append"])?;
 
     client.ask(&["apply", "-f", &numbered_table])?;
     let convert = "table convert sales --key order_id --key line_no";

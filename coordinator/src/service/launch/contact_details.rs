@@ -1,15 +1,32 @@
 //! Which tags and identifier types of an export are phone numbers or addresses.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use tagma_core::{
+    ErrorKind, Value,
     catalog::{Catalog, DataObject, Lineage},
     outbound::Medium,
-    schema::{IdentifierType, Name, Normalizer, TagDefinition, TagKind, looks_like_contact},
+    schema::{
+        IdentifierType, Name, Normalizer, TagDefinition, TagKind, looks_like_contact,
+        looks_sensitive,
+    },
+    sql_text::{PEOPLE, quoted},
 };
 use tagma_delivery::{channel, inputs::address_objects};
 
-use crate::{error::Result, service::Context};
+use crate::{
+    error::Result,
+    service::{
+        Context,
+        read::{
+            internal_sql::select,
+            point::{ReadPoint, ReadRequest},
+        },
+    },
+};
+
+/// The values that are read of a tag or a column whose name does not say what it holds.
+const SAMPLED_VALUES: usize = 1_000;
 
 struct ContactDetails<'a> {
     catalog: &'a Catalog,
@@ -22,7 +39,7 @@ struct ContactDetails<'a> {
 /// ignored.
 ///
 /// # Errors
-/// Corrupt for the record of a channel.
+/// Corrupt for the record of a channel; those of the workers.
 pub(super) async fn has_contact_details(
     context: &Context,
     tags: &[String],
@@ -49,7 +66,84 @@ pub(super) async fn has_contact_details(
         addresses,
     };
     let has_identifier = identifiers.iter().any(|name| details.is_identifier(name));
-    Ok(has_identifier || details.is_any_tag(tags))
+    if has_identifier || details.is_any_tag(tags) {
+        return Ok(true);
+    }
+    has_contact_values(context, &catalog, &lineage, tags).await
+}
+
+/// Whether the values of one of the tags are contact details, whatever the caller's row scope is.
+/// A tag that has no values yet is judged by the columns that it reads.
+#[tagma_macros::boxed]
+async fn has_contact_values(
+    context: &Context,
+    catalog: &Catalog,
+    lineage: &Lineage,
+    tags: &[String],
+) -> Result<bool> {
+    let system = &context.acting_for(Arc::default());
+    for name in tags {
+        let tag = catalog.tag_called(&name.to_lowercase(), catalog.applied);
+        let Some(tag) = tag.filter(|tag| can_hold_contact(tag) && !is_of_business(&tag.name))
+        else {
+            continue;
+        };
+        let values = sample(system, PEOPLE, &tag.name).await?;
+        if are_contacts(&values) {
+            return Ok(true);
+        }
+        if !values.is_empty() {
+            continue;
+        }
+        for input in lineage.tag_inputs(&tag.name) {
+            if let DataObject::Column(table, column) = input {
+                let values = sample(system, &quoted(&table), &column).await?;
+                if are_contacts(&values) {
+                    return Ok(true);
+                }
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Whether a name such as `store_hotline` is not personal even with an e-mail address as its value.
+fn is_of_business(name: &Name) -> bool {
+    !looks_sensitive(name.as_str(), "someone@example.com")
+}
+
+/// The distinct values in the first rows of a column, and the items of its sets.
+#[tagma_macros::boxed]
+async fn sample(context: &Context, table: &str, column: &Name) -> Result<BTreeSet<String>> {
+    let read = ReadRequest::default();
+    let point = ReadPoint::resolve(context, &read).await?;
+    let column = quoted(column);
+    let sql =
+        format!("SELECT {column} FROM {table} WHERE {column} IS NOT NULL LIMIT {SAMPLED_VALUES}");
+    let rows = match select(context, &point, &sql).await {
+        // SQL cannot read a column that is not stored or not served yet.
+        Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::NotFound) => {
+            Vec::new()
+        }
+        rows => rows?,
+    };
+    let mut values = BTreeSet::new();
+    for value in rows.into_iter().flatten() {
+        let text = match value {
+            Value::Text(text) => text,
+            Value::Int(number) => number.to_string(),
+            _ => continue,
+        };
+        let items = text.split(['[', ']', ',', ';']).map(str::trim);
+        values.extend(items.filter(|item| !item.is_empty()).map(str::to_owned));
+    }
+    Ok(values)
+}
+
+/// Whether more than a tenth of the values are phone numbers or e-mail addresses.
+fn are_contacts(values: &BTreeSet<String>) -> bool {
+    let is_contact = |value: &&String| looks_sensitive("", &value.replace(['(', ')'], ""));
+    10 * values.iter().filter(is_contact).count() > values.len()
 }
 
 impl ContactDetails<'_> {

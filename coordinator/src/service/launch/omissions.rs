@@ -81,7 +81,7 @@ impl ExportUse {
     /// states another purpose, and such marketing may reach a partner unless it is internal.
     ///
     /// # Errors
-    /// Corrupt for the record of a channel.
+    /// Corrupt for the record of a channel; those of the workers.
     #[tagma_macros::boxed]
     pub(crate) async fn with_columns(
         mut self,

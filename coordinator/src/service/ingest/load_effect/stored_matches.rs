@@ -204,7 +204,8 @@ async fn has_values(context: &Context, table: &Name, columns: &[Name]) -> Result
 }
 
 /// How `rows` differ from the stored rows with their keys, also outside the caller's row scope.
-/// Only visible columns are compared, and customers only for a caller who may count them.
+/// Only visible columns are compared, and customers only for a caller who may count them. Any other
+/// caller learns only whether the file is held, since counts would confirm guessed values.
 #[tagma_macros::boxed]
 pub(super) async fn replaced_rows(
     context: &Context,
@@ -240,6 +241,9 @@ pub(super) async fn replaced_rows(
             store: differs(&compared.stores),
             amount: differs(&compared.amounts),
         });
+    }
+    if !context.caller.sees_statistics() {
+        found = found.without_counts(rows.num_rows() as u64);
     }
     Ok(found)
 }

@@ -2,7 +2,8 @@
 //!
 //! A first file shows only that its key has not repeated yet. An order can get a second line, and
 //! another store or another day can count from 1 again. So in a table with `next_file: changes`
-//! and no version, a file is held if it uses a key for what looks like another row.
+//! and no version, a file is held if it uses a key for what looks like another row. A key with a
+//! product or a store is also checked within each file, however the table was made.
 
 use arrow::array::{Array, ArrayRef, RecordBatch};
 use tagma_client::{Failure, thousands};
@@ -74,14 +75,19 @@ pub(super) struct KeyUse {
 impl KeyUse {
     /// Why the file would hide rows.
     pub(super) fn conflict(&self) -> Option<Message> {
-        if self.hidden > 0 {
-            return Some(message!(
+        self.conflict_in_file()
+            .or_else(|| self.replaced.conflict(self.rows))
+    }
+
+    /// Why it would hide rows of its own.
+    fn conflict_in_file(&self) -> Option<Message> {
+        (self.hidden > 0).then(|| {
+            message!(
                 "key_repeats_in_file",
                 "at least {rows} of its rows would replace a different row of the same file",
                 rows = thousands(self.hidden)
-            ));
-        }
-        self.replaced.conflict(self.rows)
+            )
+        })
     }
 }
 
@@ -250,18 +256,27 @@ impl Run<'_> {
         let connection = self.session.connection;
         // No detected key starts with a product or a store.
         let first = table.key.get(..1);
-        let is_checked = table.next_file == Some(NextFile::Changes)
+        let is_compared = table.next_file == Some(NextFile::Changes)
             && table.kind == TableKind::Keyed
             && (table.has_table_keys() || table.parent.is_some())
             && table.version.is_none()
             && !table.has_computed_key()
             && first.is_some_and(|first| !has_shared_column(first));
-        let is_new = self.done.has_detected_key;
-        if !is_checked || options.appends || is_new || options.mode != LoadMode::Add {
+        // Rows with versions are meant to be replaced.
+        let has_weak_key = table.has_table_keys()
+            && table.version.is_none()
+            && table.key.len() > 1
+            && has_shared_column(&table.key)
+            && options.finds_duplicates
+            && options.mode != LoadMode::Delete;
+        if !(is_compared || has_weak_key) || self.done.has_detected_key {
             return Ok(());
         }
         let wanted = wanted_checks(connection, &table.name).await?;
-        if !wanted.enabled {
+        if !wanted.enabled || options.appends || options.mode != LoadMode::Add {
+            if has_weak_key {
+                self.report_repeated_keys(planned, table).await?;
+            }
             return Ok(());
         }
         let history = TableHistory::read(connection, &table.name).await?;
@@ -271,8 +286,12 @@ impl Run<'_> {
         });
         let uses = self.key_uses(&files, table).await?;
         for ((file, plan), found) in files.iter().zip(uses) {
-            let mut conflict = found.conflict();
-            if conflict.is_none() && wanted.has_rows && table.parent.is_none() {
+            let mut conflict = if is_compared {
+                found.conflict()
+            } else {
+                found.conflict_in_file()
+            };
+            if is_compared && conflict.is_none() && wanted.has_rows && table.parent.is_none() {
                 conflict = self.compare_stored(file, plan, table).await?;
             }
             if let Some(reason) = conflict {
@@ -292,6 +311,29 @@ impl Run<'_> {
                     reason
                 );
                 return Err(Failure::local(ErrorKind::Conflict, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Warns of the rows that replace another row of their file, where the file cannot be held.
+    async fn report_repeated_keys(
+        &mut self,
+        files: &[(&Scanned, FilePlan)],
+        table: &TableSchema,
+    ) -> Result<(), Failure> {
+        let uses = self.key_uses(files, table).await?;
+        let key = Vec::from_iter(table.key.iter().map(Name::as_str)).join(", ");
+        for ((file, _), found) in files.iter().zip(uses) {
+            if found.hidden > 0 {
+                self.done.warnings.push(format!(
+                    "`{}` keeps one row for each key ({key}), and `{}` repeats a key in at least \
+                     {} of its rows: if these are separate rows, extend the key with `tagma table \
+                     convert`",
+                    table.name,
+                    file.scan.file.display(),
+                    thousands(found.hidden)
+                ));
             }
         }
         Ok(())

@@ -83,6 +83,17 @@ impl Replacements {
         self.separate += u64::from(is_separate);
     }
 
+    /// One separate row if they would hold a file of `compared` rows, and otherwise none.
+    #[must_use]
+    pub fn without_counts(self, compared: u64) -> Self {
+        let held = u64::from(self.conflict(compared).is_some());
+        Self {
+            replacing: held,
+            retimed: 0,
+            separate: held,
+        }
+    }
+
     /// Why they would hide rows, among `compared` rows. A customer's few changed times are
     /// corrections or new appointments.
     pub(crate) fn conflict(&self, compared: u64) -> Option<Message> {
@@ -101,5 +112,23 @@ impl Replacements {
                 rows = thousands(self.separate)
             )
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_counts_only_the_hold_remains() {
+        let found = |replacing, retimed, separate| Replacements {
+            replacing,
+            retimed,
+            separate,
+        };
+        assert_eq!(found(40, 3, 0).without_counts(100), found(0, 0, 0));
+        assert_eq!(found(40, 30, 0).without_counts(100), found(1, 0, 1));
+        assert_eq!(found(40, 3, 7).without_counts(100), found(1, 0, 1));
+        assert!(found(1, 0, 1).conflict(100).is_some());
     }
 }

@@ -6,6 +6,7 @@
 //!
 //! [`summarize`] says what a text refers to without planning it.
 
+mod amount_keys;
 mod clock;
 mod collation;
 mod day_end;

@@ -15,6 +15,7 @@ use tagma_core::business_event::columns::{IS_REFUND, OCCURRENCE, ORDER_AMOUNT};
 use tagma_core::schema::{Name, TagDefinition};
 use tagma_core::sql_summary::SqlSummary;
 
+use super::amount_keys::AmountKeys;
 use super::clock::time_use;
 use crate::global::{Question, table_columns};
 use crate::guard::syntax::{as_string, column_of, normalized, plain_name};
@@ -60,6 +61,7 @@ pub(crate) fn summarize_query(query: &mut Query) -> SqlSummary {
         Ok(())
     });
     collector.summary.sums_order_amount &= !collector.is_reduced;
+    collector.summary.key_columns = collector.keys.finish(&collector.summary.selected_columns);
     match walked {
         Ok(()) => collector.summary,
         Err(_) => SqlSummary::unknown(),
@@ -70,12 +72,11 @@ pub(crate) fn summarize_query(query: &mut Query) -> SqlSummary {
 struct Collector {
     summary: SqlSummary,
     scopes: WithScopes,
+    keys: AmountKeys,
     /// The addresses of the expressions that only filter, join, group or sort.
     criteria: BTreeSet<usize>,
     /// For each enclosing query and expression, whether it is part of such an expression.
     in_criterion: Vec<bool>,
-    /// For each enclosing query and expression, whether it is in a criterion with alternatives.
-    in_choice: Vec<bool>,
     /// The addresses of the table names whose `SELECT` excludes refund lines.
     without_refunds: BTreeSet<usize>,
     /// For each enclosing query and expression, whether its operands are added up.
@@ -99,7 +100,8 @@ fn last_name(name: &ObjectName) -> Option<Name> {
 }
 
 impl Collector {
-    fn step(&mut self, step: Step<'_>) {
+    fn step(&mut self, mut step: Step<'_>) {
+        self.keys.follow(&mut step);
         self.scopes.follow(&step);
         match step {
             Step::Enter(Node::Query(query)) => self.enter_query(query),
@@ -117,7 +119,6 @@ impl Collector {
             Step::Enter(Node::Expr(expr)) => self.enter_expr(expr),
             Step::Leave(Node::Expr(_) | Node::Query(_)) => {
                 self.in_criterion.pop();
-                self.in_choice.pop();
                 self.in_sum.pop();
             }
             Step::Leave(Node::Select(_)) => self.is_reduced |= self.reductions.pop() == Some(true),
@@ -127,7 +128,6 @@ impl Collector {
 
     fn enter_query(&mut self, query: &Query) {
         self.in_criterion.push(false);
-        self.in_choice.push(false);
         self.in_sum.push(false);
         if let Some(order) = &query.order_by
             && let OrderByKind::Expressions(keys) = &order.kind
@@ -177,9 +177,6 @@ impl Collector {
         self.in_criterion.push(in_criterion);
         let is_summed = !is_criterion && self.in_sum.last() == Some(&true);
         self.in_sum.push(sums_operands(expr, is_summed));
-        let is_choice = in_criterion && allows_several_values(expr);
-        let in_choice = !is_summed && (is_choice || self.in_choice.last() == Some(&true));
-        self.in_choice.push(in_choice);
         self.summary.time = self.summary.time.join(time_use(expr));
         self.summary
             .strings
@@ -200,9 +197,6 @@ impl Collector {
             }
             if is_summed {
                 self.summary.summed_columns.insert(name.clone());
-            }
-            if !in_choice {
-                self.summary.key_columns.insert(name.clone());
             }
             if !in_criterion {
                 self.summary.selected_columns.insert(name.clone());
@@ -272,10 +266,8 @@ impl Collector {
     }
 
     fn add_columns(&mut self, names: &[ObjectName]) {
-        for name in names.iter().filter_map(last_name) {
-            self.summary.key_columns.insert(name.clone());
-            self.summary.columns.insert(name);
-        }
+        let names = names.iter().filter_map(last_name);
+        self.summary.columns.extend(names);
     }
 
     fn mark(&mut self, criteria: &[Expr]) {
@@ -290,23 +282,6 @@ impl Collector {
     fn mark_window(&mut self, window: &WindowSpec) {
         self.mark(&window.partition_by);
         self.mark_order(&window.order_by);
-    }
-}
-
-/// Whether a condition can hold for different values of its operands' columns.
-fn allows_several_values(condition: &Expr) -> bool {
-    use BinaryOperator::{And, Eq};
-    match condition {
-        Expr::BinaryOp { op, .. } => !matches!(op, And | Eq),
-        Expr::InList { list, negated, .. } => *negated || list.len() > 1,
-        Expr::UnaryOp { .. }
-        | Expr::IsNotNull(_)
-        | Expr::IsDistinctFrom(..)
-        | Expr::InSubquery { .. }
-        | Expr::Between { .. }
-        | Expr::Like { .. }
-        | Expr::ILike { .. } => true,
-        _ => false,
     }
 }
 
@@ -369,7 +344,7 @@ fn excludes_refunds(condition: &Expr) -> bool {
     }
 }
 
-fn constraint(operator: &JoinOperator) -> Option<&JoinConstraint> {
+pub(super) fn constraint(operator: &JoinOperator) -> Option<&JoinConstraint> {
     match operator {
         JoinOperator::Join(constraint)
         | JoinOperator::Inner(constraint)

@@ -241,3 +241,44 @@ fn a_sum_of_order_amounts_is_found_unless_lines_are_reduced_to_orders() {
         assert_eq!(known(sql).sums_order_amount, is_found, "{sql}");
     }
 }
+
+fn keeps_currencies_apart(sql: &str) -> bool {
+    let keys = known(sql).key_columns;
+    keys.iter().any(|name| name.as_str() == "currency")
+}
+
+#[test]
+fn a_currency_that_is_only_selected_does_not_keep_totals_apart() {
+    for sql in [
+        "SELECT oneid, sum(amount) FROM (SELECT oneid, currency, amount FROM p) GROUP BY oneid",
+        "SELECT sum(amount), max(currency) FROM p",
+        "SELECT max(amount), max(currency) FROM p",
+        "SELECT metric(p.sales), max(currency) FROM p",
+        "SELECT sum(a) FROM (SELECT currency, amount AS a FROM p ORDER BY currency)",
+        "SELECT sum(t) FROM (SELECT currency, sum(amount) AS t FROM p GROUP BY currency)",
+        "SELECT currency, sum(amount) OVER (PARTITION BY oneid) FROM p",
+        "SELECT sum(amount) FILTER (WHERE currency = 'USD'), sum(amount) FROM p",
+        "SELECT sum(amount) FROM p JOIN rates USING (currency)",
+        "SELECT sum(amount) FROM p WHERE currency = 'USD' OR currency = 'JPY'",
+        "SELECT sum(amount) FROM p HAVING max(currency) = 'USD'",
+    ] {
+        assert!(!keeps_currencies_apart(sql), "{sql}");
+    }
+}
+
+#[test]
+fn a_grouped_fixed_or_converted_currency_keeps_totals_apart() {
+    for sql in [
+        "SELECT amount, currency FROM p",
+        "SELECT currency, sum(amount) FROM p GROUP BY 1 ORDER BY sum(amount)",
+        "SELECT upper(currency) AS c, sum(amount) FROM p GROUP BY c",
+        "SELECT currency, metric(p.sales) FROM p GROUP BY currency",
+        "SELECT sum(amount) OVER (PARTITION BY currency) FROM p",
+        "SELECT sum(amount) FROM (SELECT amount FROM p WHERE oneid > 0 AND currency = 'USD')",
+        "SELECT sum(amount) FILTER (WHERE currency = 'USD'), count(*) FROM p",
+        "SELECT sum(u) FROM (SELECT CASE currency WHEN 'USD' THEN amount END AS u FROM p)",
+        "SELECT sum(amount * r.rate) FROM p JOIN rates r ON r.code = p.currency",
+    ] {
+        assert!(keeps_currencies_apart(sql), "{sql}");
+    }
+}

@@ -69,7 +69,7 @@ pub(crate) fn column_of(expr: &Expr) -> Option<String> {
 }
 
 /// The names of all columns in `expr`.
-pub(super) fn column_names(expr: &mut Expr) -> Result<Vec<String>, Error> {
+pub(crate) fn column_names(expr: &mut Expr) -> Result<Vec<String>, Error> {
     let mut names = Vec::new();
     walk_expr(expr, &mut |step| {
         if let Step::Enter(Node::Expr(part)) = step {
