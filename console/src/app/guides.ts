@@ -51,6 +51,7 @@ const TRANSLATED = new Set([
   "concepts/cluster",
   "concepts/freshness",
   "guides/campaigns",
+  "guides/consent",
   "guides/coupons",
   "guides/dashboards",
   "guides/delivery-policy",
