@@ -435,9 +435,9 @@ impl Engine {
             let members = people.iter().filter(|one| group.contains(**one));
             omitted.extend(members.map(|one| (*one, reason::CONTROL_GROUP)));
         }
-        let task = step.task.as_ref();
-        if task.is_some_and(|task| task.purpose().is_marketing()) {
-            omitted.extend(self.refusing_calls(people, true).await?);
+        let purpose = step.task.as_ref().map(TaskSpec::purpose);
+        if let Some(purpose) = purpose.filter(|one| *one != DeliveryPurpose::Operations) {
+            omitted.extend(self.refusing_calls(people, purpose.is_marketing()).await?);
         }
         Ok(omitted)
     }

@@ -66,10 +66,10 @@ impl Standing {
         if !yes.is_row() {
             return yes.is_explicit() && Some(yes.recorded) > self.latest_time(refusal);
         }
-        // The first value of an account can be much older than its row. The row's source knows of
-        // neither the opt-outs nor that two of its accounts are one person's.
+        // The first value of an account can be much older than its row, whose source knows nothing
+        // of the opt-outs.
         let is_first = yes.occurred == 0 && self.previous(agreement).is_none();
-        if no.source.needs_opt_in() || (is_first && (has_same_place || !no.is_row())) {
+        if no.source.needs_opt_in() || (is_first && !no.is_row()) {
             return false;
         }
         let times = self.earliest_time(agreement).zip(self.latest_time(refusal));

@@ -17,6 +17,7 @@ use crate::{
     CampaignStep, DeliveryView, Engine, Error, Result,
     channel::OpenChannel,
     codec,
+    consent::Contact,
     send::Composer,
     spec::{DeliverySpec, Span},
     sync,
@@ -213,6 +214,9 @@ impl Engine {
         let is_new = self.host.record(&key).is_none();
         if is_new {
             self.check_delivery(author, &spec).await?;
+            let channel = self.open_channel(&spec.channel)?;
+            let contact = Contact::on(&channel, spec.purpose().is_marketing(), "");
+            self.check_contact(&contact).await?;
         }
         let mut header = self.new_header(author, spec)?;
         if is_new {

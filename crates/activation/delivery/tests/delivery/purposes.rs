@@ -284,3 +284,20 @@ async fn a_trial_skips_the_same_tasks_as_the_run() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_stop_by_sms_drops_a_service_task_but_not_one_for_operations() {
+    for (purpose, expected) in [("service", &[1, 2][..]), ("operations", &[])] {
+        let cluster = cluster_of(0, 4).await;
+        cluster.channel("main", json!({"medium": "sms"})).await;
+        refuse_contact(&cluster, Medium::Call).await;
+        let engine = cluster.engine();
+        let people = [oneid(1)];
+        let forwarded = engine.set_consent("", "main", Consent::OptedOut, &[], &people);
+        forwarded.await.unwrap();
+        sleep(SETTLE).await;
+        let task = json!({"assignee": "owner", "reason": "Call", "purpose": purpose});
+        start(&cluster, json!({"steps": [{"task": task}]})).await;
+        assert_eq!(rows(&cluster, "task_skipped", "opted_out"), expected);
+    }
+}

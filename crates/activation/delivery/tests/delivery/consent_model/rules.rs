@@ -17,7 +17,7 @@ pub(super) enum Scope {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// A no in the column of a table.
-    No(&'static str),
+    No,
     /// An opt-out by a link, staff or a list.
     OptOut,
     /// An opt-out by a reply or the API.
@@ -27,7 +27,7 @@ pub(super) enum Kind {
     /// A yes in an order, or a dated change to yes.
     Yes,
     /// An account's first value in a dated table.
-    FirstYes(&'static str),
+    FirstYes,
     UndatedYes,
     ListedOptIn,
 }
@@ -47,7 +47,7 @@ pub(super) struct Statement {
 
 impl Statement {
     pub(super) fn refuses(&self) -> bool {
-        matches!(self.kind, Kind::No(_) | Kind::OptOut | Kind::Stop)
+        matches!(self.kind, Kind::No | Kind::OptOut | Kind::Stop)
     }
 }
 
@@ -92,7 +92,7 @@ impl Offer {
 
     fn is_stopped_by(&self, refusal: &Statement, sure: bool) -> bool {
         let obeys_any_medium = matches!(self.scope, Scope::Channel(_))
-            && (matches!(refusal.kind, Kind::No(_)) || self.address.is_none());
+            && (refusal.kind == Kind::No || self.address.is_none());
         let is_covered = self.is_in(refusal.scope) || obeys_any_medium;
         refusal.refuses()
             && (refusal.topic.is_none() || self.topic.is_none() || refusal.topic == self.topic)
@@ -101,9 +101,8 @@ impl Offer {
 
     pub(super) fn ends(&self, agreement: &Statement, refusal: &Statement, sure: bool) -> bool {
         let has_power = match (agreement.kind, refusal.kind) {
-            (Kind::OptIn, _) | (Kind::Yes, Kind::No(_) | Kind::OptOut) => true,
-            (Kind::FirstYes(table), Kind::No(other)) => table != other,
-            _ => false,
+            (Kind::OptIn, _) | (Kind::Yes, Kind::No | Kind::OptOut) => true,
+            pair => pair == (Kind::FirstYes, Kind::No),
         };
         // The refusal came with her number, whose former holder may have taken it back.
         let frees_address = !self.is_hers(refusal, !sure)
@@ -116,7 +115,7 @@ impl Offer {
         // her, it is not sure to end her opt-out at a former address either.
         let is_elsewhere = agreement.kind == Kind::OptIn
             && refusal.address != agreement.address
-            && !matches!(refusal.kind, Kind::No(_))
+            && refusal.kind != Kind::No
             && (self.has_address(refusal) || sure && !agreement.names_person);
         has_power
             && !is_elsewhere
@@ -177,9 +176,9 @@ pub(super) fn statements_in(rows: &[Row]) -> Vec<(Statement, Vec<usize>)> {
                 found.last_mut().unwrap().1.push(at);
                 continue;
             }
-            (table, _) if !row.agrees => Kind::No(table),
+            _ if !row.agrees => Kind::No,
             (SIGNUPS, _) => Kind::UndatedYes,
-            (MEMBERS, None) => Kind::FirstYes(MEMBERS),
+            (MEMBERS, None) => Kind::FirstYes,
             _ => Kind::Yes,
         };
         let statement = Statement {
