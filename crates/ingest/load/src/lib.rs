@@ -67,7 +67,6 @@ pub use self::send::quarantined::{Quarantined, QuarantinedValue};
 pub use self::send::row_sample::CHECKED_ROWS_MAX;
 pub use self::send::staged::{NamedFile, load_named};
 pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
-pub use self::table::card_number::propose_next_file_for_rows;
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,
 };
@@ -75,6 +74,7 @@ pub use self::table::next_file::{
     ColumnShape, FileShape, NextFileProposal, matching_tables, propose_next_file,
 };
 pub use self::table::replacements::{RecordColumns, RecordDifference, Replacements};
+pub use self::table::{card_number::propose_next_file_for_rows, proposal::proposed_options};
 pub use self::table::{declare::declared_table, normalization::Normalization};
 pub use self::table::{row_key::names_a_version, target::zone as table_zone};
 pub use self::upload::import_options;

@@ -14,12 +14,13 @@ use tagma_core::schema::ColumnType;
 use tagma_proto::pb::ingest::v1::{ColumnSample, TableSample};
 
 use crate::{
-    Format, LoadError, TextOptions,
+    Format, LoadError, LoadOptions, TextOptions,
     export::text_of,
+    parse_column,
     read::{
         chunk::arrow_schema,
         detect::{detect_conventions, scan_file},
-        header::NameRules,
+        header::{NameRules, excludes},
         list_file::text_plan,
         open::OpenFile,
         scan::{Scan, ScanRules, ScannedColumn},
@@ -79,6 +80,38 @@ pub fn sample_files(paths: &[PathBuf]) -> Result<Vec<SampledFile>, Failure> {
     Ok(files.collect())
 }
 
+/// The first file that `paths` mean, unless it is remote or can be read only once.
+pub(crate) fn first_local_file(paths: &[PathBuf]) -> Option<PathBuf> {
+    let first = list_files(paths.get(..1)?).ok()?.into_iter().next();
+    first.filter(|path| path.is_file())
+}
+
+/// The sample of a file as a load with `options` reads it. Blocks while it reads the file.
+pub(crate) fn sample_for_load(path: &Path, options: &LoadOptions) -> Result<TableSample, Failure> {
+    let sheet = options.sheet.as_deref();
+    let file = OpenFile::open(path, path, options.format, sheet, &options.text)?;
+    let mut sample = read_sample(&file, &options.text)?;
+    sample.columns.retain(|column| {
+        let mut rules = options.exclude.iter();
+        !rules.any(|rule| excludes(rule, &column.name) || excludes(rule, &column.header))
+    });
+    for column in &mut sample.columns {
+        let renamed = options.rename.iter().find(|rule| {
+            rule.from == column.header
+                || parse_column(&rule.from).is_ok_and(|name| name.as_str() == column.name)
+        });
+        if let Some(rule) = renamed {
+            column.name = rule.to.to_string();
+            column.header = rule.to.to_string();
+        }
+    }
+    let is_column = |name: &String| sample.columns.iter().any(|column| column.name == *name);
+    if !sample.key.iter().all(is_column) {
+        sample.key.clear();
+    }
+    Ok(sample)
+}
+
 fn list_files(arguments: &[PathBuf]) -> Result<Vec<PathBuf>, LoadError> {
     let mut known = HashSet::new();
     let mut files = Vec::new();
@@ -126,8 +159,8 @@ fn file_name(path: &Path) -> String {
 }
 
 fn sample_file(path: &Path) -> Vec<TableSample> {
-    let open =
-        |sheet: Option<&str>| OpenFile::open(path, path, None, sheet, &TextOptions::default());
+    let text = TextOptions::default();
+    let open = |sheet: Option<&str>| OpenFile::open(path, path, None, sheet, &text);
     let unread = |sheet: &str, failure: Failure| TableSample {
         source: file_name(path),
         sheet: sheet.to_owned(),
@@ -142,14 +175,14 @@ fn sample_file(path: &Path) -> Vec<TableSample> {
     let chosen = first.sheet.clone().unwrap_or_default();
     let mut results = Vec::new();
     if chosen.sheets.len() <= 1 {
-        results.push(("", read_sample(&first)));
+        results.push(("", read_sample(&first, &text)));
     } else {
         for sheet in &chosen.sheets {
             let result = if *sheet == chosen.name {
-                read_sample(&first)
+                read_sample(&first, &text)
             } else {
                 let opened = open(Some(sheet.as_str())).map_err(Failure::from);
-                opened.and_then(|opened| read_sample(&opened))
+                opened.and_then(|opened| read_sample(&opened, &text))
             };
             results.push((sheet.as_str(), result));
         }
@@ -177,8 +210,8 @@ fn has_no_rows(failure: &Failure) -> bool {
     diagnostic.is_some_and(|diagnostic| diagnostic.id == "empty_file")
 }
 
-fn read_sample(file: &OpenFile) -> Result<TableSample, Failure> {
-    let scan = infer_columns(&file.source, &TextOptions::default())?;
+fn read_sample(file: &OpenFile, text: &TextOptions) -> Result<TableSample, Failure> {
+    let scan = infer_columns(&file.source, text)?;
     let plan = text_plan(&scan, &[]);
     let mut chunks = open_chunks(&file.source, &scan, &plan)?;
     let mut sampler = FileSampler::new(&scan);

@@ -29,7 +29,7 @@ pub(super) async fn report_consent_columns(
             if column.blank_agrees {
                 "says nothing"
             } else {
-                "is no consent"
+                "says nothing, so only customers who have agreed get marketing"
             }
         ));
         name

@@ -12,7 +12,7 @@ use tagma_core::time::{TimestampText, parse_timestamp};
 use tagma_load::{
     Delimiter, FailedFile, IdColumn, LinkColumn, LoadEvent, LoadMode, LoadOptions, LoadReport,
     Normalization, RenamedColumn, Replacement, Session, TextOptions, TypedColumn, WaitingChildren,
-    draft_table, load_files, measure_effect, parse_column,
+    draft_table, load_files, measure_effect, parse_column, proposed_options,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -81,8 +81,8 @@ pub(crate) struct LoadArgs {
     print_table: bool,
     /// Table kind. events: keeps every row; attributes: keeps the latest value per person and
     /// column; keyed: keeps the row with the highest --version per --key; reference: rows that
-    /// belong to no person, for joins [default: keyed if there is a --time, no --event, and a key
-    /// is detected; otherwise events]
+    /// belong to no person, for joins [default: without --id, as `tagma import` proposes; else
+    /// keyed if there is a --time, no --event, and a key is detected; otherwise events]
     #[arg(long)]
     kind: Option<Kind>,
     /// Key column of a keyed or reference table: rows with the same key replace each other; can be
@@ -326,7 +326,13 @@ pub(crate) async fn run(
     console: &mut Console,
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
-    let options = args.options(args.table(connection, console).await?)?;
+    let mut options = args.options(args.table(connection, console).await?)?;
+    if (args.create || args.print_table)
+        && let Some(proposed) = proposed_options(connection, &args.files, &options).await?
+    {
+        options = proposed;
+        console.note(&format!("the new table has {}", table_flags(&options)));
+    }
     let pending = PendingLoad {
         connection,
         files: &args.files,
@@ -405,6 +411,17 @@ pub(crate) async fn run(
     };
     console.json(&answer)?;
     outcome
+}
+
+/// The flags that give a table its kind, identifiers, key and time.
+fn table_flags(options: &LoadOptions) -> String {
+    let mut flags = Vec::from_iter(options.kind.map(|kind| format!("--kind {}", kind.name())));
+    for id in &options.ids {
+        flags.push(format!("--id {}={}", id.identifier, id.column));
+    }
+    flags.extend(options.key.iter().map(|key| format!("--key {key}")));
+    flags.extend(options.time.iter().map(|time| format!("--time {time}")));
+    flags.join(" ")
 }
 
 fn parse_taken_at(text: &str) -> Result<i64, &'static str> {

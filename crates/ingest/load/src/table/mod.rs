@@ -17,6 +17,7 @@ pub(super) mod missing_columns;
 pub(super) mod next_file;
 pub(super) mod normalization;
 pub(super) mod plan;
+pub(crate) mod proposal;
 pub(super) mod related;
 pub(super) mod replacements;
 pub(super) mod row_key;

@@ -1,6 +1,6 @@
 //! Finds the table of customers, and the columns that identify people.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tagma_core::schema::{
     Name,
@@ -11,7 +11,7 @@ use super::{
     ImportRequest, PlannedIdentifier,
     names::STAFF,
     orders,
-    source::{Field, ORDER_DATE, Source},
+    source::{Field, ORDER_DATE, Source, is_placeholder},
 };
 use crate::events::Content;
 
@@ -19,9 +19,13 @@ const MEMBER: &str = "member";
 const CUSTOMER: &str = "customer";
 const PLATFORM_IDS: [&str; 3] = ["unionid", "openid", "external_userid"];
 pub(super) const PHONE: &str = "手机 电话 联系方式 *phone *mobile tel cell";
-/// Columns about another person than the customer, or about a business.
-const OTHER_PARTY: &str = "*receiver *recipient shipping ship *billing bill *fax *referr \
-    *invit parent emergency store shop company by 收货 收件 传真 推荐 邀请 介绍 紧急 门店 添加人";
+/// Columns about the recipient of an order, who is usually the buyer, but not of a gift.
+const RECIPIENT: &str = "*receiver *recipient shipping ship 收货 收件";
+/// Columns that can be about another person than the customer, or about a business.
+const OTHER_PARTY: &str = "*billing bill *fax *referr *invit parent emergency store shop company \
+    by 传真 推荐 邀请 介绍 紧急 门店 添加人";
+/// The digits of a phone number that do not depend on how its country and area are written.
+const PHONE_DIGITS: usize = 8;
 const OTHER_CUSTOMER: &str = "*referr *invit parent by 推荐 邀请 介绍";
 const STAFF_COLUMN: &str = "hire_date hired salary report_to 入职 工资 工号";
 /// Tables of things and places, even if they have a phone number or an owner.
@@ -40,7 +44,8 @@ pub(super) fn has_phones(field: &Field<'_>) -> bool {
 
 /// The type of a column with a person's own phone numbers, addresses or IDs on a platform.
 fn contact_type(field: &Field<'_>) -> Option<&'static str> {
-    if field.phrase.has(OTHER_PARTY) || field.phrase.has(STAFF) || field.values.is_empty() {
+    let mut others = [RECIPIENT, OTHER_PARTY, STAFF].into_iter();
+    if others.any(|list| field.phrase.has(list)) || field.values.is_empty() {
         return None;
     }
     let mut platforms = PLATFORM_IDS.into_iter();
@@ -56,6 +61,35 @@ fn differs_by_member(field: &Field<'_>, member: &Field<'_>) -> bool {
     let rows = rows.filter(|(value, member)| !value.is_empty() && !member.is_empty());
     let members = BTreeSet::from_iter(rows.map(|(_, member)| member));
     field.values.len() * 5 >= members.len() * 4
+}
+
+/// An e-mail address or a phone number, without the differences between its notations.
+fn comparable(value: &str) -> String {
+    if value.contains('@') {
+        return value.trim().to_lowercase();
+    }
+    let digits = value.chars().rev().filter(char::is_ascii_digit);
+    digits.take(PHONE_DIGITS).collect()
+}
+
+/// The member and the contact of each row that has both.
+fn contacts_by_member<'a>(member: &Field<'a>, contact: &Field<'a>) -> Vec<(&'a str, String)> {
+    let rows = member.sample.values.iter().zip(&contact.sample.values);
+    let rows = rows.filter(|(member, contact)| !is_placeholder(member) && !is_placeholder(contact));
+    Vec::from_iter(rows.map(|(member, contact)| (member.as_str(), comparable(contact))))
+}
+
+/// Whether at least four in five of the rows of `listed` members have the member's own contact.
+fn mostly_agrees(rows: &[(&str, String)], listed: &BTreeMap<&str, String>) -> bool {
+    let mut compared = 0_usize;
+    let mut equal = 0_usize;
+    for (member, contact) in rows {
+        if let Some(own) = listed.get(member) {
+            compared += 1;
+            equal += usize::from(own == contact && !own.is_empty());
+        }
+    }
+    equal >= 2 && equal * 5 >= compared * 4
 }
 
 /// `sales_by_store` has sales, not stores.
@@ -192,6 +226,9 @@ impl IdentifierFinder<'_> {
         let mut fields = Vec::from_iter(source.fields.iter());
         fields.retain(|field| member.is_none_or(|member| differs_by_member(field, member)));
         let mut contacts = Vec::from_iter(fields.into_iter().filter_map(|one| self.contact(one)));
+        if is_linked && let Some(number) = found.first() {
+            contacts.extend(self.confirmed_contacts(source, number).unwrap_or_default());
+        }
         // People can share a phone or an address, but not an account.
         contacts.sort_by_key(|one| ["phone", "email"].contains(&one.type_name.as_str()));
         for contact in contacts {
@@ -202,6 +239,41 @@ impl IdentifierFinder<'_> {
             }
         }
         found
+    }
+
+    /// The columns that repeat the phone number or the e-mail address which the list of customers
+    /// has for the row's `number`. Such a column is the buyer's, unless it names a recipient.
+    fn confirmed_contacts(
+        &self,
+        source: &Source<'_>,
+        number: &PlannedIdentifier,
+    ) -> Option<Vec<PlannedIdentifier>> {
+        let customers = self.customers?;
+        let list = &self.sources[customers];
+        let known = self.identifiers(customers);
+        let listed_number = known.iter().find(|one| one.type_name == number.type_name)?;
+        let listed_member = &list.fields[list.field_named(&listed_number.column)?];
+        let member = &source.fields[source.field_named(&number.column)?];
+        let mut confirmed = Vec::new();
+        for identifier in &known {
+            let Some(position) = list.field_named(&identifier.column) else {
+                continue;
+            };
+            let own = &list.fields[position];
+            if !has_phones(own) && !own.mostly(is_email_address) {
+                continue;
+            }
+            let listed = BTreeMap::from_iter(contacts_by_member(listed_member, own));
+            let agreeing = source.fields.iter().find(|field| {
+                !field.phrase.has(RECIPIENT)
+                    && mostly_agrees(&contacts_by_member(member, field), &listed)
+            });
+            confirmed.extend(agreeing.map(|field| PlannedIdentifier {
+                column: field.name.clone(),
+                ..identifier.clone()
+            }));
+        }
+        Some(confirmed)
     }
 
     /// The numbers in the list of customers: the member number, and those that links use.

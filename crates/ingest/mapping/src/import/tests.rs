@@ -1,6 +1,7 @@
 //! Models for made-up rows in the layouts of well-known sample shops.
 
 mod columns;
+mod contacts;
 mod keys;
 mod single_files;
 

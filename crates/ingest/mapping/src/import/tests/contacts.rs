@@ -1,0 +1,31 @@
+//! Which contact details in a table of orders are the buyer's.
+
+use super::{model, sample};
+
+/// The identifier columns of three orders of members and one of a guest.
+fn identifiers(header: &str, values: [&str; 4]) -> String {
+    let customers = "customer_id,first_name,email,phone; 11,Ann,a@x.fi,13700000001; \
+        12,Bo,b@x.fi,13700000002; 13,Cy,c@x.fi,13700000003";
+    let [first, second, third, guest] = values;
+    let orders = format!(
+        "order_id,customer_id,order_date,{header}; 801,11,2026-01-01,{first}; \
+         802,12,2026-01-02,{second}; 803,13,2026-01-03,{third}; 804,0,2026-01-04,{guest}"
+    );
+    let found = model(&[
+        sample("customers.csv", customers),
+        sample("orders.csv", &orders),
+    ]);
+    let identifiers = found.tables[1].identifiers.iter();
+    Vec::from_iter(identifiers.map(|one| one.type_name.as_str())).join(",")
+}
+
+#[test]
+fn a_contact_that_agrees_with_the_list_is_the_buyers_unless_it_is_a_recipients() {
+    let own = ["A@X.fi", "b@x.fi", "c@x.fi", "a@x.fi"];
+    let others = ["b@x.fi", "d@x.fi", "e@x.fi", "a@x.fi"];
+    let phones = ["+8613700000001", "13700000002", "13700000003", ""];
+    assert_eq!(identifiers("billing_email", own), "member,email");
+    assert_eq!(identifiers("billing_phone", phones), "member,phone");
+    assert_eq!(identifiers("billing_email", others), "member");
+    assert_eq!(identifiers("shipping_email", own), "member");
+}
