@@ -334,7 +334,7 @@ identifier: member
 }
 
 #[test]
-fn a_scoped_load_hides_no_order_outside_its_scope() -> Result<()> {
+fn no_load_replaces_the_order_of_another_customer_unseen() -> Result<()> {
     let store = Store::empty(&[])?;
     let orders = |name: &str, rows: &str| {
         store.file(name, &format!("order_no,member,paid_at,amount\n{rows}"))
@@ -345,7 +345,9 @@ fn a_scoped_load_hides_no_order_outside_its_scope() -> Result<()> {
     store.admin.ask(&[&load[..], &create[..]].concat())?;
     let scoped = store.session(&["--role=engineer", "--scope=FALSE"])?;
     let north = orders("north.csv", "1,x,2026-03-08,70\n")?;
-    let held = scoped.fails("conflict", &["load", &north, "--table=orders"])?;
+    let load = ["load", &north, "--table=orders"];
+    scoped.fails("permission_denied", &load)?;
+    let held = store.admin.fails("conflict", &load)?;
     assert!(
         held.contains("of another customer, store or time"),
         "{held}"

@@ -31,7 +31,10 @@ fn column<'a>(objects: &'a Value, key: &str) -> Vec<&'a str> {
 fn run(shop: &Shop) -> Result<()> {
     shop.channel("hook", "webhook", "")?;
     shop.channel("partner", "webhook_sync", "third_party: true")?;
-    shop.run("deliver --wait --channel partner --set all TRUE", &[])?;
+    shop.run(
+        "deliver --wait --channel partner --set all TRUE",
+        &["--purpose=operations"],
+    )?;
     shop.run("privacy refuse sharing member_no:M1", &[])?;
     wait_for_removal(shop, 1, 9)?;
 
@@ -49,7 +52,7 @@ fn run(shop: &Shop) -> Result<()> {
     let out = format!("{}.json", shop.file("person", "")?);
     shop.run("privacy export member_no:M3 --out", &[&out])?;
     let export: Value = serde_json::from_str(&fs::read_to_string(out)?)?;
-    assert_eq!(column(&export["consent"], "status"), ["opted_out"]);
+    assert_eq!(column(&export["consent"], "status"), ["opted_out"; 2]);
     assert_eq!(column(&export["messages"], "delivery"), [id]);
     assert_eq!(column(&export["channels"], "channel"), ["hook", "partner"]);
 

@@ -24,10 +24,11 @@ fn an_audience_is_reached_and_measured() -> Result<()> {
     let checks = [
         trying_out_sends_nothing_to_the_audience,
         the_report_agrees_with_the_double,
-        an_opt_out_stops_the_messages_that_have_not_left,
         a_fatal_error_pauses_and_only_failures_are_retried,
         the_unsubscribe_page_opts_out_on_post,
         bad_input_is_rejected,
+        // Its opt-outs cover the addresses on every channel.
+        an_opt_out_stops_the_messages_that_have_not_left,
     ];
     let outcome = checks.iter().try_for_each(|check| check(&shop));
     outcome.map_err(|error| server.process().failure(&format!("{error:#}")))

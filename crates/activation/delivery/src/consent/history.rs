@@ -113,3 +113,50 @@ fn locate_row(all: &mut Vec<Statement>, new: &Statement) -> Option<usize> {
     }
     Some(all.len())
 }
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::{OneId, ShardId};
+
+    use super::*;
+    use crate::consent::{Medium, Source};
+
+    #[test]
+    fn the_stored_names_never_change() {
+        let statement = Statement {
+            choice: Choice::Agreed,
+            source: Source::UnclearReply,
+            place: "sms".into(),
+            position: 1,
+            medium: Some(Medium::Sms),
+            topic: "news".into(),
+            person: Some(OneId::new(ShardId::FIRST, 0)),
+            is_inferred: true,
+            recorded: 2,
+            is_lifted: true,
+            author: "amy".into(),
+            reason: "why".into(),
+            seq: 3,
+            key: 4,
+            value: "yes".into(),
+            rank: Rank::Time(5),
+            day_end: 6,
+            occurred: 7,
+            is_dated: true,
+            is_undone: true,
+        };
+        let history = History {
+            changed_s: 8,
+            statements: vec![statement],
+        };
+        let stored = serde_json::json!({"changed_s": 8, "statements": [{
+            "choice": "agreed", "source": "unclear_reply", "place": "sms", "position": 1,
+            "medium": "sms", "topic": "news", "person": 1_i64 << 32, "is_inferred": true,
+            "recorded": 2, "is_lifted": true, "author": "amy", "reason": "why", "seq": 3, "key": 4,
+            "value": "yes", "rank": {"time": 5}, "day_end": 6, "occurred": 7, "is_dated": true,
+            "is_undone": true,
+        }]});
+        let bytes = crate::codec::encode(&stored);
+        assert_eq!(tagma_core::msgpack::from_slice(&bytes).ok(), Some(history));
+    }
+}

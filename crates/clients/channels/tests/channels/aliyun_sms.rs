@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::json;
 use tagma_channels::{
-    Batch, Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, Secret, Status,
-    TextReply, signature::AliyunRequest,
+    Batch, Callback, CallbackEvent, Channel, ChannelError, ReceiptTarget, ReplyMeaning, Secret,
+    Status, TextReply, signature::AliyunRequest,
 };
 use tagma_fake_channels::{
     Fault, Request, Server,
@@ -228,11 +228,11 @@ fn the_url_check_succeeds_and_replies_are_read_as_people_type_them() {
     for (replies, events) in [(opt_outs, 1), (others, 0)] {
         for reply in replies {
             request.body = aliyun_sms::reply(PHONES[0], reply).into_bytes();
-            assert_eq!(
-                sms.callback(&request).unwrap().events.len(),
-                events,
-                "{reply}"
-            );
+            let found = sms.callback(&request).unwrap().events;
+            let refusals = found.iter().filter(|event| {
+                matches!(event, CallbackEvent::Reply(one) if one.meaning == ReplyMeaning::Refusal)
+            });
+            assert_eq!(refusals.count(), events, "{reply}");
         }
     }
 }

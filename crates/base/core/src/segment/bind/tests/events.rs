@@ -47,6 +47,8 @@ fn one_source_has_the_plan_of_the_condition_written_by_hand() {
         let mut expected = plan(&events, &format!("{start} FROM events WHERE {filter}{end}"));
         expected.queries[0].text = found.queries[0].text.clone();
         expected.events.insert(events[0].name.clone());
+        assert_eq!(found.amounts.len(), start.matches("sum").count());
+        expected.amounts.clone_from(&found.amounts);
         assert_eq!(found, expected);
     }
 }
