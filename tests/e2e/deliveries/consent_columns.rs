@@ -107,3 +107,20 @@ fn a_renamed_or_respelled_column_holds_its_file() -> Result<()> {
     assert_eq!(listed["columns"][0]["agrees"], json!(["ja", "yes"]));
     Ok(())
 }
+
+#[test]
+fn a_time_of_update_orders_the_statements_without_being_declared() -> Result<()> {
+    let (_server, shop) = Shop::on_server(2)?;
+    table(&shop, "accepts_marketing: text, updated_at: timestamp")?;
+    let load = |rows: &str| {
+        let file = format!("member_no,accepts_marketing,updated_at\n{rows}");
+        shop.load("preferences", &file)
+    };
+    load("M0,yes,2026-03-02 10:00:00\nM1,no,2026-03-02 10:00:00\n")?;
+    assert_eq!(reached(&shop)?, [phone(0)]);
+    load("M0,no,2026-04-02 10:00:00\nM1,yes,2026-04-02 10:00:00\n")?;
+    assert_eq!(reached(&shop)?, [phone(1)]);
+    load("M0,yes,2026-03-03 10:00:00\n")?;
+    assert_eq!(reached(&shop)?, [phone(1)]);
+    Ok(())
+}

@@ -16,6 +16,7 @@ use tagma_delivery::{
 use super::{
     LeaderEngine,
     addresses::copied_column,
+    consent_host::version_of,
     consent_refusals::{record_new_refusals, unordered_warnings},
     consent_review::{bind_clear_columns, doubtful_columns, hidden_hold},
     people::PeopleReader,
@@ -159,7 +160,7 @@ pub(crate) async fn set_consent_column(
     let table = view
         .whole()
         .table_at(column.table.as_str(), view.whole().applied);
-    let is_undated = table.is_some_and(|one| one.version.is_none() && one.time.is_none());
+    let is_undated = table.is_some_and(|one| version_of(one).is_none() && one.time.is_none());
     if is_undated && !column.latest_row && !column.is_ignored {
         warnings.push(message!(
             "consent_undated",

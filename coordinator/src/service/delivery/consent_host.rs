@@ -29,6 +29,7 @@ use tagma_delivery::consent::{
 };
 use tagma_host::Node;
 use tagma_identity::{Attached, IdentityMap};
+use tagma_mapping::events::update_time;
 use tagma_sql::{columns::numbers, from_ipc, to_ipc};
 use tokio::sync::Mutex;
 
@@ -306,8 +307,9 @@ impl RowDecoder {
             let Some(values) = named(&self.column) else {
                 continue;
             };
-            let ranks = self.table.version.as_ref().or(self.table.time.as_ref());
+            let ranks = version_of(&self.table).or(self.table.time.as_ref());
             let ranks = ranks.and_then(named);
+            let is_versioned = version_of(&self.table).is_some();
             let times = occurrence_time(&self.table).and_then(named);
             let mut keys = Vec::from_iter(self.table.key.iter().filter_map(named));
             // 0.5.0 compares the keys of all rows.
@@ -327,7 +329,7 @@ impl RowDecoder {
                 rows.push(ConsentRow {
                     holder: Some(holder),
                     origin: Some(origin),
-                    is_versioned: self.table.version.is_some(),
+                    is_versioned,
                     occurred: times.map_or(Ok(Value::Null), |times| cell(times, row))?,
                     accounts: self.accounts(holder, origin, marks.unwrap_or_default())?,
                     key: key_hash(&keys, row)?,
@@ -362,6 +364,12 @@ impl RowDecoder {
         }
         Ok(accounts)
     }
+}
+
+/// The column that says when a row last changed. A member list often has one without declaring it.
+pub(super) fn version_of(table: &TableSchema) -> Option<&Name> {
+    let undeclared = update_time(table).filter(|_| table.time.is_none());
+    table.version.as_ref().or(undeclared)
 }
 
 fn is_identifier(table: &TableSchema, column: &Name) -> bool {

@@ -17,7 +17,7 @@ use tagma_journal::{IdentifierScanner, SuppressionFilter};
 
 use super::{
     LeaderEngine,
-    consent_host::{first_bits, key_hash, needs_key, occurrence_time},
+    consent_host::{first_bits, key_hash, needs_key, occurrence_time, version_of},
     consent_review::bind_undecided,
     values::cell,
 };
@@ -168,7 +168,7 @@ impl RowReader {
         let identifiers = self.identifiers.iter();
         let hashes = identifiers.filter_map(|(name, rule)| self.hash(rule, text(name)?));
         let mut row = self.row(&Vec::from_iter(hashes), value)?;
-        let rank = self.table.version.as_ref().or(self.table.time.as_ref());
+        let rank = version_of(&self.table).or(self.table.time.as_ref());
         row.rank = rank.and_then(typed).unwrap_or(Value::Null);
         row.occurred = occurrence_time(&self.table)
             .and_then(typed)
@@ -241,7 +241,7 @@ impl RowReader {
             value,
             rank: Value::Null,
             occurred: Value::Null,
-            is_versioned: self.table.version.is_some(),
+            is_versioned: version_of(&self.table).is_some(),
             seq: 0,
             arrived: self.now,
         })

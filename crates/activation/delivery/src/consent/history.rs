@@ -71,12 +71,15 @@ impl History {
 
 fn locate_row(all: &mut Vec<Statement>, new: &Statement) -> Option<usize> {
     let is_itself = |one: &&mut Statement| {
-        (one.seq, &one.value, &one.rank) == (new.seq, &new.value, &new.rank) && !new.follows(one)
+        let has_rank = one.rank == new.rank || one.rank == Rank::Unknown;
+        (one.seq, &one.value) == (new.seq, &new.value) && has_rank && !new.follows(one)
     };
     if let Some(known) = all.iter_mut().find(is_itself) {
         // People can be resolved again, and a table can get another key or time.
         known.person = new.person.or(known.person);
         known.key = new.key;
+        known.rank = new.rank.clone();
+        known.day_end = new.day_end;
         known.occurred = new.occurred;
         known.is_dated = new.is_dated;
         return None;

@@ -11,6 +11,7 @@ use tagma_core::{ErrorKind, OneId, catalog::SAFE_DEFAULTS_LEVEL};
 use super::{
     Choice, ConsentColumn, Contact, Medium, Record, Statement, Subject,
     rule::{Said, Standing},
+    statement::Rank,
     sweep::Recorder,
 };
 use crate::{
@@ -25,6 +26,8 @@ pub(crate) struct ConsentRules {
     /// The bound and the former columns.
     pub(super) columns: Vec<ConsentColumn>,
     scopes: Vec<String>,
+    /// For each, whether its table declares a time or a version. 0.5.0 knows no other.
+    is_dated: Vec<bool>,
     /// The vendors' accounts whose opt-outs apply, if the record has any.
     vendor_accounts: Vec<String>,
     /// As [`Standing::is_separate`].
@@ -34,7 +37,12 @@ pub(crate) struct ConsentRules {
 impl Engine {
     pub(crate) async fn consent_rules(&self, contact: Contact) -> Result<ConsentRules> {
         let record = self.consent_record().await?;
-        let columns = ConsentColumn::enforced(&self.host.node().catalog())?;
+        let catalog = self.host.node().catalog();
+        let columns = ConsentColumn::enforced(&catalog)?;
+        let is_dated = |column: &ConsentColumn| {
+            let table = catalog.table_at(column.table.as_str(), catalog.applied);
+            table.is_none_or(|one| one.version.is_some() || one.time.is_some())
+        };
         let mut vendor_accounts = Vec::new();
         if record.channels().iter().any(|one| one.name.is_empty()) {
             for view in self.list_channels()? {
@@ -48,6 +56,7 @@ impl Engine {
         Ok(ConsentRules {
             record,
             contact,
+            is_dated: columns.iter().map(is_dated).collect(),
             scopes: columns.iter().map(ConsentColumn::scope).collect(),
             columns,
             vendor_accounts,
@@ -94,6 +103,9 @@ impl ConsentRules {
         let column = &self.columns[index];
         if one.is_row() {
             one.choice = column.choice(&one.value);
+        }
+        if self.is_separate && !self.is_dated[index] {
+            one.rank = Rank::Unknown;
         }
         // A column that is no longer bound may never have meant consent.
         let is_doubted = column.is_ignored && one.choice == Choice::Agreed;

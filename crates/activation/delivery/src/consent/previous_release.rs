@@ -219,11 +219,9 @@ impl ConsentRules {
                 .complete(&refusers)
                 .await?;
         }
-        people.retain(|person| {
-            let mut standing = self.standing(person);
-            standing.is_separate = false;
-            !is_forbidden(&standing)
-        });
+        let mut next = self.clone();
+        next.is_separate = false;
+        people.retain(|person| !is_forbidden(&next.standing(person)));
         Ok(people.iter().map(|person| person.oneids[0]).collect())
     }
 }

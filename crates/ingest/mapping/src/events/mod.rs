@@ -42,3 +42,4 @@ pub use self::value_filters::{ValueFilter, value_filters};
 
 #[cfg(test)]
 mod tests;
+pub use self::words::update_time;

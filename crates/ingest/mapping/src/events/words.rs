@@ -242,6 +242,12 @@ fn first_match(list: &str, name: &str) -> Option<usize> {
     })
 }
 
+/// The column that its name marks as the time of a row's last change, if the table has one.
+pub fn update_time(table: &TableSchema) -> Option<&Name> {
+    let is_time = |own| matches!(own, ColumnType::Timestamp | ColumnType::Date);
+    UPDATE_TIME.columns(table, is_time).first().copied()
+}
+
 impl Role {
     /// Whether a value, such as a status, has the role.
     pub(crate) fn matches(&self, value: &str) -> bool {
