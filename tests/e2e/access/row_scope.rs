@@ -349,7 +349,7 @@ fn no_load_replaces_the_order_of_another_customer_unseen() -> Result<()> {
     scoped.fails("permission_denied", &load)?;
     let held = store.admin.fails("conflict", &load)?;
     assert!(
-        held.contains("of another customer, store or time"),
+        held.contains("would replace an earlier row with another time"),
         "{held}"
     );
     Ok(())

@@ -1,6 +1,8 @@
 //! The current binary continues from the data directory, backup and store of every release.
 
 use anyhow::{Context, Result, ensure};
+use tagma_core::catalog::FEATURE_LEVEL;
+use tagma_tests::harness::wait_until;
 
 use super::comparison::{HistoryEnd, differences};
 use super::fixture::{Fixture, Origin, QUERY_RESPONSES, WRITE_RESPONSES, describe_backup};
@@ -40,6 +42,30 @@ fn check_fixture(fixture: &Fixture, origin: Origin) -> Result<()> {
     replay(fixture, origin).with_context(|| format!("{directory}, from {origin:?}"))
 }
 
+/// The level rises once the leader has reviewed the upgrade. It then gives stored tags their new
+/// meanings in the background, and until that is done, a plan shows them as changed.
+fn wait_for_upgrade(
+    fixture: &Fixture,
+    runner: &mut ScriptRunner<'_>,
+    end: &HistoryEnd,
+) -> Result<()> {
+    runner.run_step(&format!(
+        "@await /feature_level {FEATURE_LEVEL} tagma cluster status"
+    ))?;
+    let mut plans = fixture.responses(QUERY_RESPONSES)?;
+    plans.retain(|response| {
+        response.step.contains("tagma plan ") && !response.step.starts_with("@opened ")
+    });
+    plans.iter().try_for_each(|plan| {
+        wait_until("the stored tags have their new meanings", || {
+            let now = runner.run_step(&plan.step)?;
+            let found = differences(&plan.step, &plan.output, &now, end);
+            let found = unlisted("json", found, &removals());
+            Ok(found.is_empty().then_some(()).ok_or(found.join("\n")))
+        })
+    })
+}
+
 /// Starts a server from `origin`. It must give the recorded responses to queries and writes.
 fn replay(fixture: &Fixture, origin: Origin) -> Result<()> {
     let work = fixture.unpack()?;
@@ -54,6 +80,7 @@ fn replay(fixture: &Fixture, origin: Origin) -> Result<()> {
         time: backup["as_of"].as_str().context("no as_of")?.to_owned(),
     };
     let mut runner = ScriptRunner::start(work, origin, &[])?;
+    wait_for_upgrade(fixture, &mut runner, &end)?;
     // A recovery skips OneIDs and coupon codes, so its writes have other results.
     let writes = (origin != Origin::Store).then_some(WRITE_RESPONSES);
     for file in [QUERY_RESPONSES].into_iter().chain(writes) {

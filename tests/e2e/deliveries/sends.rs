@@ -26,9 +26,9 @@ fn an_audience_is_reached_and_measured() -> Result<()> {
         the_report_agrees_with_the_double,
         a_fatal_error_pauses_and_only_failures_are_retried,
         the_unsubscribe_page_opts_out_on_post,
-        bad_input_is_rejected,
-        // Its opt-outs cover the addresses on every channel.
+        // Its opt-outs cover the addresses on every channel, so no later check can send.
         an_opt_out_stops_the_messages_that_have_not_left,
+        bad_input_is_rejected,
     ];
     let outcome = checks.iter().try_for_each(|check| check(&shop));
     outcome.map_err(|error| server.process().failure(&format!("{error:#}")))
