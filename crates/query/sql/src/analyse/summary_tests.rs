@@ -17,6 +17,18 @@ fn known(sql: &str) -> SqlSummary {
     summary
 }
 
+fn question(sql: &str) -> Question {
+    Question {
+        sql: sql.to_owned(),
+        zone: Zone::UTC,
+        as_of: AsOf(0),
+        tables: Vec::new(),
+        tags: Vec::new(),
+        tag: None,
+        comments: Default::default(),
+    }
+}
+
 fn listed(names: &BTreeSet<Name>) -> String {
     Vec::from_iter(names.iter().map(Name::as_str)).join(" ")
 }
@@ -207,16 +219,7 @@ fn a_request_may_use_what_only_ad_hoc_queries_have() {
             true,
         ),
     ] {
-        let summary = summarize_request(&Question {
-            sql: sql.to_owned(),
-            zone: Zone::UTC,
-            as_of: AsOf(0),
-            tables: Vec::new(),
-            tags: Vec::new(),
-            tag: None,
-            comments: Default::default(),
-        })
-        .unwrap();
+        let summary = summarize_request(&question(sql)).unwrap();
         assert!(!summary.is_unknown, "{sql}");
         assert_eq!(summary.trains_model, trains_model, "{sql}");
     }
@@ -243,7 +246,7 @@ fn a_sum_of_order_amounts_is_found_unless_lines_are_reduced_to_orders() {
 }
 
 fn keeps_currencies_apart(sql: &str) -> bool {
-    let keys = known(sql).key_columns;
+    let keys = summarize_request(&question(sql)).expect(sql).key_columns;
     keys.iter().any(|name| name.as_str() == "currency")
 }
 
