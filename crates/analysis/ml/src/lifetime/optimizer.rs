@@ -1,5 +1,7 @@
 //! Minimizes a function of a few log-parameters, by the simplex method of Nelder and Mead.
 
+use std::ops::Range;
+
 use crate::{Error, Result};
 
 /// Parameters stay between e to the minus this and e to this. The likelihood has no maximum if, for
@@ -10,11 +12,18 @@ const LOG_BOUND: f64 = 12.0;
 const ITERATIONS_MAX: usize = 2_000;
 const RESTARTS_MAX: usize = 8;
 
-/// A simplex has converged when its losses differ by less than this.
+/// A simplex has converged when its losses differ by less than this, or than their rounding error.
 const TOLERANCE: f64 = 1e-12;
+
+/// The rounding error of a loss, relative to its largest parameter. It comes from differences of
+/// `lgamma`, and exceeds [`TOLERANCE`] near the bound.
+const ROUNDING_ERROR: f64 = 1e-14;
 
 /// A restart that gains less than this confirms the minimum.
 const RESTART_TOLERANCE: f64 = 1e-8;
+
+/// A product in this range is far from overflow and underflow.
+const SAFE_PRODUCTS: Range<f64> = 1e-100..1e100;
 
 type Vertex<const N: usize> = (f64, [f64; N]);
 
@@ -39,6 +48,20 @@ pub(super) fn minimize<const N: usize>(loss: &dyn Fn([f64; N]) -> f64) -> Result
     Err(Error::NoConvergence)
 }
 
+/// The sum of the logarithms of positive numbers. A loss spends most of its time on such sums, so
+/// this takes one logarithm of the product of many numbers.
+pub(super) fn sum_of_logs(factors: impl Iterator<Item = f64>) -> f64 {
+    let (sum, product) = factors.fold((0.0, 1.0), |(sum, product), factor| {
+        let product = product * factor;
+        if SAFE_PRODUCTS.contains(&product) {
+            (sum, product)
+        } else {
+            (sum + libm::log(product), 1.0)
+        }
+    });
+    sum + libm::log(product)
+}
+
 fn descend<const N: usize>(vertex: &dyn Fn([f64; N]) -> Vertex<N>, start: Vertex<N>) -> Vertex<N> {
     let mut simplex = vec![start];
     for axis in 0..N {
@@ -55,7 +78,8 @@ fn descend<const N: usize>(vertex: &dyn Fn([f64; N]) -> Vertex<N>, start: Vertex
     for _ in 0..ITERATIONS_MAX {
         simplex.sort_by(|a, b| a.0.total_cmp(&b.0));
         let (best, worst) = (simplex[0], simplex[N]);
-        if worst.0 - best.0 < TOLERANCE {
+        let largest = libm::exp(best.1.into_iter().fold(0.0, f64::max));
+        if worst.0 - best.0 < TOLERANCE.max(ROUNDING_ERROR * largest) {
             break;
         }
         let sum = |axis: usize| simplex[..N].iter().map(|one| one.1[axis]).sum::<f64>();

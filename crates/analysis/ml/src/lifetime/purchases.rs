@@ -3,12 +3,12 @@
 //! A customer buys at a rate that is Gamma(r, α) among customers, and leaves after a purchase with
 //! a probability that is Beta(a, b).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeSet, iter::repeat_n};
 
 use libm::{exp, lgamma, log, log1p};
 use serde::{Deserialize, Serialize};
 
-use super::optimizer::minimize;
+use super::optimizer::{minimize, sum_of_logs};
 use crate::{Error, Result, boosting::sigmoid};
 
 /// The minimum number of people with a repeat purchase.
@@ -59,6 +59,23 @@ pub struct PurchaseModel {
     pub b: f64,
 }
 
+/// Histories in a form in which the likelihood computes each logarithm only once.
+struct HistoryCounts {
+    /// Every `last_day` and `age_days`, ascending.
+    days: Vec<u32>,
+    /// The distinct histories, ascending.
+    counts: Vec<HistoryCount>,
+}
+
+struct HistoryCount {
+    repeats: u32,
+    /// The position of `last_day` in [`HistoryCounts::days`].
+    last: usize,
+    /// The position of `age_days` there.
+    age: usize,
+    people: usize,
+}
+
 impl PurchaseHistory {
     pub(super) fn check(self) -> Result<()> {
         let is_ordered = self.repeats <= self.last_day && self.last_day <= self.age_days;
@@ -91,7 +108,8 @@ impl PurchaseModel {
             a,
             b,
         };
-        let (counts, people) = (count_equal(histories), histories.len() as f64);
+        let counts = count_equal(histories);
+        let people = histories.len() as f64;
         minimize(&|point| -model(point).total_log_likelihood(&counts) / people).map(model)
     }
 
@@ -142,40 +160,63 @@ impl PurchaseModel {
         f64::from(repeats) + f64::from(self.dropout == Dropout::AfterAnyPurchase)
     }
 
-    /// The log odds that the person left after the last purchase.
-    fn log_odds_of_leaving(&self, history: PurchaseHistory) -> f64 {
-        let chances = self.chances_to_leave(history.repeats);
+    /// The log odds of leaving at the last of `repeats` purchases, before any silence is observed.
+    fn log_odds_at_purchase(&self, repeats: u32) -> f64 {
+        let chances = self.chances_to_leave(repeats);
         if chances == 0.0 {
             return f64::NEG_INFINITY;
         }
-        let silence = f64::from(history.age_days.saturating_sub(history.last_day));
-        let growth = log1p(silence / (self.alpha + f64::from(history.last_day)));
-        log(self.a / (self.b + (chances - 1.0))) + (self.r + f64::from(history.repeats)) * growth
+        log(self.a / (self.b + (chances - 1.0)))
     }
 
-    fn total_log_likelihood(&self, counts: &[(PurchaseHistory, f64)]) -> f64 {
+    /// The log odds that the person left after the last purchase.
+    fn log_odds_of_leaving(&self, history: PurchaseHistory) -> f64 {
+        let silence = f64::from(history.age_days.saturating_sub(history.last_day));
+        let growth = log1p(silence / (self.alpha + f64::from(history.last_day)));
+        self.log_odds_at_purchase(history.repeats) + (self.r + f64::from(history.repeats)) * growth
+    }
+
+    fn total_log_likelihood(&self, histories: &HistoryCounts) -> f64 {
         let Self { r, alpha, a, b, .. } = *self;
+        let days = histories.days.iter();
+        let logs = Vec::from_iter(days.map(|day| log1p(f64::from(*day) / alpha)));
         let mut total = 0.0;
-        for group in counts.chunk_by(|one, other| one.0.repeats == other.0.repeats) {
-            let repeats = group[0].0.repeats;
-            let (x, chances) = (f64::from(repeats), self.chances_to_leave(repeats));
+        for group in histories
+            .counts
+            .chunk_by(|one, other| one.repeats == other.repeats)
+        {
+            let x = f64::from(group[0].repeats);
+            let chances = self.chances_to_leave(group[0].repeats);
             let stays = lgamma(b + chances) - lgamma(b) + lgamma(a + b) - lgamma(a + b + chances);
             let shared = lgamma(r + x) - lgamma(r) - x * log(alpha) + stays;
-            for &(history, people) in group {
-                let if_active = shared - (r + x) * log1p(f64::from(history.age_days) / alpha);
-                let odds = self.log_odds_of_leaving(history);
-                total += people * (if_active + odds.max(0.0) + log1p(exp(-odds.abs())));
-            }
+            let odds_at_purchase = self.log_odds_at_purchase(group[0].repeats);
+            let factors = group.iter().flat_map(|one| {
+                let if_active = shared - (r + x) * logs[one.age];
+                let odds = odds_at_purchase + (r + x) * (logs[one.age] - logs[one.last]);
+                total += one.people as f64 * (if_active + odds.max(0.0));
+                repeat_n(1.0 + exp(-odds.abs()), one.people)
+            });
+            let rest = sum_of_logs(factors);
+            total += rest;
         }
         total
     }
 }
 
-/// The distinct histories in ascending order, each with its number of people.
-fn count_equal(histories: &[PurchaseHistory]) -> Vec<(PurchaseHistory, f64)> {
-    let mut counts = BTreeMap::new();
-    for history in histories {
-        *counts.entry(*history).or_insert(0.0) += 1.0;
-    }
-    counts.into_iter().collect()
+fn count_equal(histories: &[PurchaseHistory]) -> HistoryCounts {
+    let days = histories
+        .iter()
+        .flat_map(|one| [one.last_day, one.age_days]);
+    let days = Vec::from_iter(BTreeSet::from_iter(days));
+    let position = |day: u32| days.partition_point(|other| *other < day);
+    let mut sorted = histories.to_vec();
+    sorted.sort_unstable();
+    let counts = sorted.chunk_by(PartialEq::eq).map(|equal| HistoryCount {
+        repeats: equal[0].repeats,
+        last: position(equal[0].last_day),
+        age: position(equal[0].age_days),
+        people: equal.len(),
+    });
+    let counts = counts.collect();
+    HistoryCounts { days, counts }
 }

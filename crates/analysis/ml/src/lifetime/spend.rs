@@ -2,10 +2,14 @@
 //!
 //! A purchase's value is Gamma(p, ν), and ν is Gamma(q, γ) among customers.
 
-use libm::{lgamma, log, log1p, pow};
+use libm::{lgamma, pow};
 use serde::{Deserialize, Serialize};
 
-use super::{forecast::Customer, optimizer::minimize, purchases::REPEAT_BUYERS_MIN};
+use super::{
+    forecast::Customer,
+    optimizer::{minimize, sum_of_logs},
+    purchases::REPEAT_BUYERS_MIN,
+};
 use crate::{Error, Result};
 
 /// A measured weight replaces the fitted one if it is higher by this many standard errors.
@@ -121,10 +125,10 @@ fn log_likelihood([p, q, gamma]: [f64; 3], buyers: &[(f64, f64)]) -> f64 {
     for group in buyers.chunk_by(|a, b| a.0 == b.0) {
         let shape = p * group[0].0;
         let shared = lgamma(shape + q) - lgamma(shape) - lgamma(q);
-        for (repeats, mean) in group {
-            let ratio = repeats * mean / gamma;
-            total += shared + shape * log(ratio / (1.0 + ratio)) - q * log1p(ratio);
-        }
+        let ratios = group.iter().map(|(repeats, mean)| repeats * mean / gamma);
+        total += shared * group.len() as f64
+            + shape * sum_of_logs(ratios.clone().map(|ratio| ratio / (1.0 + ratio)))
+            - q * sum_of_logs(ratios.map(|ratio| 1.0 + ratio));
     }
     total
 }

@@ -1,6 +1,11 @@
 //! Published values, limits with closed forms, and the recovery of simulated parameters.
 
-use super::{Customer, Dropout, LifetimeModel, PurchaseHistory, PurchaseModel, SpendModel};
+use std::cell::Cell;
+
+use super::{
+    Customer, Dropout, LifetimeModel, PurchaseHistory, PurchaseModel, SpendModel,
+    optimizer::minimize,
+};
 use crate::{
     Error,
     test_data::{Random, assert_near},
@@ -143,6 +148,19 @@ fn subscribers_who_all_pay_the_same_get_a_plain_forecast() {
     assert_near(forecast.probability_active, 1.0, 1e-4);
     assert_near(forecast.purchases, 11.83, 0.02);
     assert_near(forecast.spend.unwrap() / forecast.purchases, 9.9, 1e-3);
+}
+
+#[test]
+fn a_search_that_ends_at_the_bound_does_not_chase_rounding_errors() {
+    let histories =
+        Vec::from_iter((6..18).map(|months| history(months, 30 * months, 30 * months + 5)));
+    let evaluations = Cell::new(0);
+    let loss = |[r, scale, a, b]: [f64; 4]| {
+        evaluations.set(evaluations.get() + 1);
+        -model(Dropout::AfterAnyPurchase, [r, 30.0 * scale, a, b]).log_likelihood(&histories) / 12.0
+    };
+    minimize(&loss).unwrap();
+    assert!(evaluations.get() < 4_000, "{evaluations:?}");
 }
 
 #[test]
