@@ -2,17 +2,18 @@
 
 use arrow::{
     array::{Array, AsArray, RecordBatch},
-    datatypes::{DataType, Date32Type, Float64Type, Schema, TimeUnit, TimestampMicrosecondType},
+    datatypes::{DataType, Schema},
     error::ArrowError,
-    util::display::array_value_to_string,
 };
-use prost::Message;
 use serde_json::Value;
-use tagma_core::time::{print_date, print_timestamp};
+use tagma_load::export::{column_texts, element_range, list_elements};
 use tagma_proto::pb::common::v1::{TextCell, TextColumn, TextRow};
 
 /// Size at which the rows of a batch continue in another message.
 const PAGE_BYTES: usize = 1 << 20;
+
+/// About what the encoding adds to a text.
+const FRAMING_BYTES: usize = 4;
 
 /// The names and types of a schema's columns.
 pub(super) fn text_columns(schema: &Schema) -> Vec<TextColumn> {
@@ -28,17 +29,24 @@ pub(super) fn text_columns(schema: &Schema) -> Vec<TextColumn> {
 /// # Errors
 /// A column has a type that Arrow cannot format.
 pub(super) fn text_pages(batch: &RecordBatch) -> Result<Vec<Vec<TextRow>>, ArrowError> {
-    let (mut pages, mut page, mut bytes) = (Vec::new(), Vec::new(), 0);
-    for row in 0..batch.num_rows() {
+    let mut columns = Vec::new();
+    for column in batch.columns() {
+        columns.push(cells(column)?.into_iter());
+    }
+    let mut pages = Vec::new();
+    let mut page = Vec::new();
+    let mut bytes = 0;
+    for _ in 0..batch.num_rows() {
         if bytes >= PAGE_BYTES {
             pages.push(std::mem::take(&mut page));
             bytes = 0;
         }
-        let cells = batch.columns().iter().map(|column| cell(column, row));
-        let cells = cells.collect::<Result<_, _>>()?;
-        let row = TextRow { cells };
-        bytes += row.encoded_len();
-        page.push(row);
+        let cells = columns
+            .iter_mut()
+            .map(|cells| cells.next().unwrap_or_default());
+        let cells = Vec::from_iter(cells);
+        bytes += cells.iter().map(encoded_bytes).sum::<usize>();
+        page.push(TextRow { cells });
     }
     pages.push(page);
     Ok(pages)
@@ -58,37 +66,58 @@ fn type_name(data_type: &DataType) -> &'static str {
     }
 }
 
-fn cell(column: &dyn Array, row: usize) -> Result<TextCell, ArrowError> {
-    let text = value_text(column, row)?;
-    let mut items = Vec::new();
-    if let Some(lists) = column.as_list_opt::<i32>().filter(|_| text.is_some()) {
-        items.extend(element_texts(&lists.value(row))?.into_iter().flatten());
-    }
-    Ok(TextCell { text, items })
+fn encoded_bytes(cell: &TextCell) -> usize {
+    let texts = cell.text.iter().chain(&cell.items);
+    FRAMING_BYTES + texts.map(|text| text.len() + FRAMING_BYTES).sum::<usize>()
 }
 
-fn element_texts(list: &dyn Array) -> Result<Vec<Option<String>>, ArrowError> {
-    (0..list.len()).map(|row| value_text(list, row)).collect()
+/// The cell of each value of a column.
+fn cells(column: &dyn Array) -> Result<Vec<TextCell>, ArrowError> {
+    let Some(lists) = column.as_list_opt::<i32>() else {
+        let cell = |text: Option<&str>| TextCell {
+            text: text.map(str::to_owned),
+            items: Vec::new(),
+        };
+        return Ok(column_texts(column)?.iter().map(cell).collect());
+    };
+    let elements = cells(&list_elements(lists))?;
+    let cell = |row: usize| {
+        if lists.is_null(row) {
+            return TextCell::default();
+        }
+        let texts = elements[element_range(lists, row)].iter();
+        let texts = texts.map(|element| element.text.clone());
+        TextCell {
+            text: Some(Value::from_iter(texts.clone()).to_string()),
+            items: texts.flatten().collect(),
+        }
+    };
+    Ok((0..lists.len()).map(cell).collect())
 }
 
-/// One value as text; `None` if it is null.
-fn value_text(column: &dyn Array, row: usize) -> Result<Option<String>, ArrowError> {
-    if column.is_null(row) {
-        return Ok(None);
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use arrow::{
+        array::{ArrayRef, ListArray, StringArray},
+        datatypes::Int64Type,
+    };
+
+    use super::*;
+
+    #[test]
+    fn a_list_has_its_json_and_its_items_and_long_rows_start_new_pages() {
+        let lists = [Some(vec![Some(1), None]), None];
+        let lists = ListArray::from_iter_primitive::<Int64Type, _, _>(lists);
+        let texts = StringArray::from(vec!["x".repeat(PAGE_BYTES), String::new()]);
+        let columns: [(&str, ArrayRef); 2] = [("a", Arc::new(lists)), ("b", Arc::new(texts))];
+        let pages = text_pages(&RecordBatch::try_from_iter(columns).unwrap()).unwrap();
+        assert_eq!(Vec::from_iter(pages.iter().map(Vec::len)), [1, 1]);
+        let list = &pages[0][0].cells[0];
+        assert_eq!(list.text.as_deref(), Some(r#"["1",null]"#));
+        assert_eq!(list.items, ["1"]);
+        let texts = pages[1][0].cells.iter().map(|cell| cell.text.as_deref());
+        assert_eq!(Vec::from_iter(texts), [None, Some("")]);
     }
-    Ok(Some(match column.data_type() {
-        // Such an array has no validity bitmap.
-        DataType::Null => return Ok(None),
-        DataType::Utf8 => column.as_string::<i32>().value(row).to_owned(),
-        DataType::Float64 => column.as_primitive::<Float64Type>().value(row).to_string(),
-        DataType::Date32 => print_date(column.as_primitive::<Date32Type>().value(row)),
-        DataType::Timestamp(TimeUnit::Microsecond, Some(_)) => {
-            print_timestamp(column.as_primitive::<TimestampMicrosecondType>().value(row))
-        }
-        DataType::List(_) => {
-            let elements = element_texts(&column.as_list::<i32>().value(row))?;
-            Value::from(elements).to_string()
-        }
-        _ => array_value_to_string(column, row)?,
-    }))
 }

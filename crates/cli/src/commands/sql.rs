@@ -2,14 +2,10 @@
 
 use std::{io::Read, time::Duration};
 
-use arrow::{
-    array::RecordBatch,
-    datatypes::{DataType, SchemaRef},
-    ipc::reader::StreamReader,
-};
+use arrow::{array::RecordBatch, datatypes::SchemaRef, ipc::reader::StreamReader};
 use tagma_client::{Connection, Failure, Messages};
 use tagma_core::{sql_text::SqlDialect, time::print_timestamp};
-use tagma_load::export::{CsvMembers, CsvOptions, JsonRows, text_of};
+use tagma_load::export::{CsvMembers, CsvOptions, JsonRows, batch_texts, text_or_empty};
 use tagma_proto::pb::sql::v1::{QueryRequest, QueryResponse};
 
 use crate::{
@@ -126,16 +122,12 @@ async fn table(answer: Messages<QueryResponse>, console: &mut Console) -> Result
     let mut grid: Option<Grid> = None;
     let told = receive(answer, &mut |batch| {
         let grid = grid.get_or_insert_with(|| heading(batch.schema_ref()));
+        let columns = batch_texts(batch)?;
         for row in 0..batch.num_rows() {
-            let cells = batch.columns().iter().map(|column| {
-                let is_null = column.is_null(row) || *column.data_type() == DataType::Null;
-                if is_null {
-                    Ok(String::new())
-                } else {
-                    text_of(column.as_ref(), row)
-                }
-            });
-            grid.row_of(cells.collect::<Result<_, _>>()?);
+            let cells = columns
+                .iter()
+                .map(|texts| text_or_empty(texts, row).to_owned());
+            grid.row_of(cells.collect());
         }
         Ok(())
     })
@@ -173,8 +165,7 @@ async fn csv(
         (writer, ..) => writer,
     };
     if let Some(writer) = writer {
-        let output = writer.into_inner()?;
-        output.flush().map_err(|error| Failure::output(&error))?;
+        writer.into_inner()?;
     }
     Ok(told)
 }

@@ -15,7 +15,7 @@ use tagma_proto::pb::ingest::v1::{ColumnSample, TableSample};
 
 use crate::{
     Format, LoadError, LoadOptions, TextOptions,
-    export::text_of,
+    export::batch_texts,
     parse_column,
     read::{
         chunk::arrow_schema,
@@ -340,11 +340,9 @@ fn read_values(
     while let Some(read) = chunks.next()? {
         let batch = read.sift(&arrow_schema(&plan)).good;
         let rows = batch.num_rows().min(rows_left);
-        for (column, values) in columns.iter_mut().zip(batch.columns()) {
-            for row in 0..rows {
-                let text = text_of(values.as_ref(), row)?;
-                column.values.push(shortened(&text));
-            }
+        for (column, texts) in columns.iter_mut().zip(batch_texts(&batch.slice(0, rows))?) {
+            let texts = texts.iter().map(Option::unwrap_or_default);
+            column.values.extend(texts.map(shortened));
         }
         if rows < batch.num_rows() {
             return Ok(false);

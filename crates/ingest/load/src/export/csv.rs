@@ -1,31 +1,19 @@
 //! Members as CSV (RFC 4180, UTF-8, with a heading).
 //!
-//! | value | in the file |
-//! | --- | --- |
-//! | null | an empty field |
-//! | timestamp | RFC 3339 in UTC |
-//! | date | `YYYY-MM-DD` |
-//! | decimal | all digits of its scale |
-//! | list of text | its values joined by `;` |
-//! | text that a spreadsheet would evaluate | with a leading `'`, unless [`CsvOptions::raw`] |
+//! Values have the texts of `column_text`, and a null is an empty field. Text that a spreadsheet
+//! would evaluate gets a leading `'`, unless [`CsvOptions::raw`] is set.
 
-use std::{borrow::Cow, fmt::Write as _, io::Write};
+use std::io::Write;
 
 use arrow::{
-    array::{Array, AsArray, RecordBatch},
-    datatypes::{
-        DataType, Date32Type, Decimal128Type, Float64Type, Int64Type, SchemaRef, TimeUnit,
-        TimestampMicrosecondType,
-    },
-    util::display::{ArrayFormatter, FormatOptions},
+    array::{RecordBatch, StringArray},
+    datatypes::{DataType, SchemaRef},
 };
-use csv::{Terminator, Writer, WriterBuilder};
+use csv::{ByteRecord, Terminator, WriterBuilder};
 use tagma_client::Failure;
-use tagma_core::{
-    number::Decimal,
-    spreadsheet::neutralized,
-    time::{print_date, print_timestamp},
-};
+use tagma_core::spreadsheet::neutralized;
+
+use super::{batch_texts, text_or_empty};
 
 /// How a CSV export is written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -38,8 +26,7 @@ pub struct CsvOptions {
 
 /// Writes batches of one schema as CSV.
 pub struct CsvMembers<W: Write> {
-    writer: Writer<W>,
-    cells: Vec<String>,
+    output: W,
     raw: bool,
 }
 
@@ -53,27 +40,13 @@ impl<W: Write> CsvMembers<W> {
             let written = output.write_all("\u{feff}".as_bytes());
             written.map_err(|error| Failure::output(&error))?;
         }
-        let mut builder = WriterBuilder::new();
-        let names = schema.fields().iter().map(|field| field.name().clone());
-        let mut csv = Self {
-            writer: builder.terminator(Terminator::CRLF).from_writer(output),
-            cells: names.collect(),
-            raw: options.raw,
-        };
-        csv.write_cells()?;
-        Ok(csv)
-    }
-
-    fn write_cells(&mut self) -> Result<(), Failure> {
-        if !self.raw {
-            for cell in &mut self.cells {
-                if let Cow::Owned(safe) = neutralized(cell) {
-                    *cell = safe;
-                }
-            }
-        }
-        let written = self.writer.write_record(&self.cells);
-        written.map_err(|error| failure(&error))
+        let raw = options.raw;
+        let names = schema.fields().iter().map(|field| CsvColumn {
+            texts: StringArray::from(vec![field.name().as_str()]),
+            is_neutralized: !raw,
+        });
+        write_records(&mut output, &Vec::from_iter(names), 1)?;
+        Ok(Self { output, raw })
     }
 
     /// Appends the rows.
@@ -81,92 +54,68 @@ impl<W: Write> CsvMembers<W> {
     /// # Errors
     /// Where the output cannot be written.
     pub fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
-        for row in 0..batch.num_rows() {
-            for (cell, column) in self.cells.iter_mut().zip(batch.columns()) {
-                cell.clear();
-                append_text(column.as_ref(), row, cell)?;
-            }
-            self.write_cells()?;
-        }
-        Ok(())
+        let columns = batch_texts(batch)?.into_iter().zip(batch.columns());
+        let columns = columns.map(|(texts, column)| CsvColumn {
+            texts,
+            is_neutralized: !self.raw && can_be_formula(column.data_type()),
+        });
+        let columns = Vec::from_iter(columns);
+        write_records(&mut self.output, &columns, batch.num_rows())
     }
 
     /// Hands everything to the output.
     ///
     /// # Errors
     /// Where the output cannot be written.
-    pub fn into_inner(self) -> Result<W, Failure> {
-        self.writer
-            .into_inner()
-            .map_err(|error| Failure::output(error.error()))
+    pub fn into_inner(mut self) -> Result<W, Failure> {
+        self.output
+            .flush()
+            .map_err(|error| Failure::output(&error))?;
+        Ok(self.output)
     }
 }
 
-fn failure(error: &csv::Error) -> Failure {
-    match error.kind() {
-        csv::ErrorKind::Io(error) => Failure::output(error),
-        _ => Failure::internal("CSV", error),
-    }
+struct CsvColumn {
+    texts: StringArray,
+    is_neutralized: bool,
 }
 
-/// One value as a CSV cell, without quoting.
-///
-/// # Errors
-/// The column has a type that cannot be written.
-pub fn text_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
-    let mut text = String::new();
-    append_text(column, row, &mut text)?;
-    Ok(text)
+/// A float can be `-inf`.
+fn can_be_formula(data_type: &DataType) -> bool {
+    use DataType::{Date32, Decimal128, Int64, Timestamp};
+    !matches!(data_type, Int64 | Decimal128(..) | Date32 | Timestamp(..))
 }
 
-/// Appends [`text_of`] a value, without an allocation for the most common types.
-fn append_text(column: &dyn Array, row: usize, text: &mut String) -> Result<(), Failure> {
-    if column.is_null(row) {
-        return Ok(());
-    }
-    match column.data_type() {
-        DataType::Utf8 => text.push_str(column.as_string::<i32>().value(row)),
-        DataType::Int64 => {
-            let number = column.as_primitive::<Int64Type>().value(row);
-            write!(text, "{number}").expect("a string accepts every write");
-        }
-        DataType::List(_) => {
-            let lists = column.as_list::<i32>();
-            let [start, end] = [row, row + 1].map(|at| lists.value_offsets()[at] as usize);
-            for item in start..end {
-                if item > start {
-                    text.push(';');
-                }
-                append_text(lists.values().as_ref(), item, text)?;
+/// It is not generic, so that it is compiled here and not in a crate that is optimized for size.
+fn write_records(
+    output: &mut dyn Write,
+    columns: &[CsvColumn],
+    rows: usize,
+) -> Result<(), Failure> {
+    let mut writer = WriterBuilder::new()
+        .terminator(Terminator::CRLF)
+        .from_writer(Vec::new());
+    let mut record = ByteRecord::new();
+    for row in 0..rows {
+        record.clear();
+        for column in columns {
+            let text = text_or_empty(&column.texts, row);
+            if column.is_neutralized {
+                record.push_field(neutralized(text).as_bytes());
+            } else {
+                record.push_field(text.as_bytes());
             }
         }
-        _ => text.push_str(&formatted(column, row)?),
+        writer
+            .write_byte_record(&record)
+            .map_err(|error| Failure::internal("CSV", error))?;
     }
-    Ok(())
-}
-
-fn formatted(column: &dyn Array, row: usize) -> Result<String, Failure> {
-    Ok(match column.data_type() {
-        DataType::Boolean => column.as_boolean().value(row).to_string(),
-        DataType::Float64 => column.as_primitive::<Float64Type>().value(row).to_string(),
-        DataType::Date32 => print_date(column.as_primitive::<Date32Type>().value(row)),
-        DataType::Timestamp(TimeUnit::Microsecond, Some(_)) => {
-            print_timestamp(column.as_primitive::<TimestampMicrosecondType>().value(row))
-        }
-        DataType::Decimal128(_, scale) => {
-            let unscaled = column.as_primitive::<Decimal128Type>().value(row);
-            let number = Decimal::new(unscaled, scale.unsigned_abs());
-            number
-                .map_err(|e| Failure::internal("cannot format a decimal value", e))?
-                .to_string()
-        }
-        _ => {
-            let shown = ArrayFormatter::try_new(column, &FormatOptions::default());
-            let shown =
-                shown.map_err(|error| Failure::internal("cannot format a result column", error))?;
-            shown.value(row).to_string()
-        }
-    })
+    let bytes = writer
+        .into_inner()
+        .map_err(|error| Failure::output(error.error()))?;
+    output
+        .write_all(&bytes)
+        .map_err(|error| Failure::output(&error))
 }
 
 /// CSV on a stream that is not ours to close.
@@ -176,8 +125,7 @@ impl super::MemberWriter for CsvMembers<&mut dyn Write> {
     }
 
     fn finish(self: Box<Self>) -> Result<(), Failure> {
-        let output = (*self).into_inner()?;
-        output.flush().map_err(|error| Failure::output(&error))
+        (*self).into_inner().map(drop)
     }
 }
 

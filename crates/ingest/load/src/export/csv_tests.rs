@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use arrow::{
     array::{
-        ArrayRef, BooleanArray, Date32Array, Decimal128Array, Int64Array, ListBuilder, RecordBatch,
-        StringArray, StringBuilder, TimestampMicrosecondArray,
+        ArrayRef, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array,
+        ListBuilder, RecordBatch, StringArray, StringBuilder, TimestampMicrosecondArray,
     },
     datatypes::Schema,
 };
@@ -73,4 +73,21 @@ fn formulas_in_values_and_headers_are_neutralized_unless_raw() {
     assert_eq!(written(false, false), safe);
     assert_eq!(written(false, true), format!("\u{feff}{safe}"));
     assert_eq!(written(true, false), safe.replace('\'', ""));
+}
+
+#[test]
+fn a_row_of_one_null_is_not_an_empty_line() {
+    let rates: ArrayRef = Arc::new(Float64Array::from(vec![
+        None,
+        Some(f64::NEG_INFINITY),
+        Some(-1.0),
+    ]));
+    let batch = RecordBatch::try_from_iter([("rate", rates)]).expect("columns fit");
+    let writer = CsvMembers::new(Vec::new(), &batch.schema(), CsvOptions::default());
+    let mut writer = writer.expect("header");
+    writer.write(&batch).expect("rows");
+    assert_eq!(
+        writer.into_inner().expect("whole"),
+        b"rate\r\n\"\"\r\n'-inf\r\n-1\r\n"
+    );
 }

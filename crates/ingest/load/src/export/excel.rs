@@ -24,7 +24,7 @@ use tagma_core::{
     time::{MICROS_PER_DAY, Zone, utc_to_local},
 };
 
-use super::{MemberWriter, NewFile, text_of};
+use super::{MemberWriter, NewFile, batch_texts, text_or_empty};
 
 /// Rows of a sheet, including the header row.
 const ROWS_MAX: u32 = 1_048_576;
@@ -99,13 +99,14 @@ impl MemberWriter for ExcelMembers {
 
     fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
         let sheet = self.workbook.worksheet_from_index(0).map_err(failure)?;
+        let texts = batch_texts(batch)?;
         for row in 0..batch.num_rows() {
             if self.rows == ROWS_MAX {
                 return Err(too_many_rows());
             }
             let columns = batch.columns().iter().zip(&self.formats);
             for (column, (values, format)) in (0..=u16::MAX).zip(columns) {
-                let text = text_of(values.as_ref(), row)?;
+                let text = text_or_empty(&texts[usize::from(column)], row);
                 if text.is_empty() {
                     continue;
                 }
@@ -127,19 +128,19 @@ impl MemberWriter for ExcelMembers {
 }
 
 /// The value of a cell. A date is a number with a date format.
-enum Cell {
+enum Cell<'a> {
     Bool(bool),
     Number(f64),
-    Text(String),
+    Text(&'a str),
 }
 
-impl Cell {
+impl<'a> Cell<'a> {
     /// The cell for a value that is not null, whose text in CSV is `text`.
-    fn of(values: &dyn Array, row: usize, text: String, zone: Zone) -> Self {
+    fn of(values: &dyn Array, row: usize, text: &'a str, zone: Zone) -> Self {
         let number = match values.data_type() {
             DataType::Boolean => return Self::Bool(values.as_boolean().value(row)),
             DataType::Float64 => text.parse().ok().filter(|number: &f64| number.is_finite()),
-            DataType::Int64 | DataType::Decimal128(..) if digits(&text) <= DIGITS_MAX => {
+            DataType::Int64 | DataType::Decimal128(..) if digits(text) <= DIGITS_MAX => {
                 text.parse().ok()
             }
             DataType::Date32 => serial(values.as_primitive::<Date32Type>().value(row).into(), 0),

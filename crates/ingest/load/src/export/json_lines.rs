@@ -5,7 +5,7 @@ use std::io::Write;
 use arrow::array::RecordBatch;
 use tagma_client::Failure;
 
-use super::{MemberWriter, NewFile, json_rows::each_object};
+use super::{MemberWriter, NewFile, json_rows::objects};
 
 /// Writes batches as lines.
 pub(crate) struct JsonLines(NewFile);
@@ -19,9 +19,11 @@ impl JsonLines {
 
 impl MemberWriter for JsonLines {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
-        each_object(batch, |object| {
-            writeln!(self.0, "{object}").map_err(|error| Failure::output(&error))
-        })
+        let mut lines = objects(batch, "", "\n")?;
+        lines.extend((batch.num_rows() > 0).then_some(b'\n'));
+        self.0
+            .write_all(&lines)
+            .map_err(|error| Failure::output(&error))
     }
 
     fn finish(self: Box<Self>) -> Result<(), Failure> {

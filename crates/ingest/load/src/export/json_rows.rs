@@ -7,12 +7,13 @@
 use std::{collections::BTreeSet, io::Write};
 
 use arrow::{
-    array::{Array, AsArray, RecordBatch},
+    array::{Array, AsArray, RecordBatch, StringArray},
     datatypes::{DataType, Float64Type, Schema},
+    error::ArrowError,
 };
 use tagma_client::Failure;
 
-use super::csv::text_of;
+use super::column_text::{cannot_format, column_texts, element_range, list_elements, written};
 
 /// Writes `{"rows": [{…}, …], …}`.
 pub struct JsonRows<'a> {
@@ -42,11 +43,13 @@ impl<'a> JsonRows<'a> {
     /// # Errors
     /// Where the output cannot be written.
     pub fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
-        each_object(batch, |object| {
-            let before = self.before();
-            let written = write!(self.output, "{before}{object}");
-            written.map_err(|error| Failure::output(&error))
-        })
+        if batch.num_rows() == 0 {
+            return Ok(());
+        }
+        let json = objects(batch, self.before(), ",\n")?;
+        self.output
+            .write_all(&json)
+            .map_err(|error| Failure::output(&error))
     }
 
     /// Ends the document with the fields of `rest`, a JSON object.
@@ -62,24 +65,33 @@ impl<'a> JsonRows<'a> {
     }
 }
 
-/// Gives each row of a batch to `write`, as a JSON object.
+/// The rows of a batch as JSON objects, with `before` ahead of the first and `between` ahead of the
+/// others.
 ///
 /// # Errors
-/// Those of `write`; a column of a type that no answer has.
-pub(super) fn each_object(
+/// A column has a type that cannot be written.
+pub(super) fn objects(
     batch: &RecordBatch,
-    mut write: impl FnMut(&str) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let names = keys(batch.schema_ref());
+    before: &str,
+    between: &str,
+) -> Result<Vec<u8>, Failure> {
+    let keys = keys(batch.schema_ref());
+    let values = batch.columns().iter().map(|column| json_texts(column));
+    let values: Vec<_> = values.collect::<Result<_, _>>().map_err(cannot_format)?;
+    let mut json = Vec::new();
     for row in 0..batch.num_rows() {
-        let cells = names.iter().zip(batch.columns()).map(|(name, column)| {
-            let value = json_of(column.as_ref(), row)?;
-            Ok(format!("{name}:{value}"))
-        });
-        let cells = cells.collect::<Result<Vec<String>, Failure>>()?.join(",");
-        write(&format!("{{{cells}}}"))?;
+        let separator = if row == 0 { before } else { between };
+        json.extend_from_slice(separator.as_bytes());
+        json.push(b'{');
+        for (position, (key, values)) in keys.iter().zip(&values).enumerate() {
+            json.extend((position > 0).then_some(b','));
+            json.extend_from_slice(key.as_bytes());
+            json.push(b':');
+            json.extend_from_slice(json_at(values, row));
+        }
+        json.push(b'}');
     }
-    Ok(())
+    Ok(json)
 }
 
 /// The quoted key of each column. A parser keeps only one of two equal keys, so a repeated name
@@ -94,39 +106,56 @@ fn keys(schema: &Schema) -> Vec<String> {
             key = format!("{name}:{number}");
         }
         used.insert(key.clone());
-        quoted(&key)
+        serde_json::Value::from(key).to_string()
     });
     keys.collect()
 }
 
-fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
-}
-
-fn json_of(column: &dyn Array, row: usize) -> Result<String, Failure> {
-    if column.is_null(row) || *column.data_type() == DataType::Null {
-        return Ok("null".to_owned());
-    }
-    Ok(match column.data_type() {
-        DataType::Boolean | DataType::Decimal128(..) => text_of(column, row)?,
-        whole if whole.is_integer() => text_of(column, row)?,
+/// The JSON of each value of a column. A null stays null.
+fn json_texts(column: &dyn Array) -> Result<StringArray, ArrowError> {
+    match column.data_type() {
+        DataType::Boolean | DataType::Decimal128(..) => column_texts(column),
+        whole if whole.is_integer() => column_texts(column),
         DataType::Float64 => {
-            serde_json::Value::from(column.as_primitive::<Float64Type>().value(row)).to_string()
+            let values = column.as_primitive::<Float64Type>().values();
+            written(column, |out, row| serialize(out, &values[row]))
         }
         DataType::List(_) => {
-            let values = column.as_list::<i32>().value(row);
-            let values = (0..values.len()).map(|position| json_of(values.as_ref(), position));
-            format!("[{}]", values.collect::<Result<Vec<_>, _>>()?.join(","))
+            let lists = column.as_list::<i32>();
+            let elements = json_texts(&list_elements(lists))?;
+            written(column, |out, row| {
+                out.push(b'[');
+                for (position, element) in element_range(lists, row).enumerate() {
+                    out.extend((position > 0).then_some(b','));
+                    out.extend_from_slice(json_at(&elements, element));
+                }
+                out.push(b']');
+            })
         }
-        _ => quoted(&text_of(column, row)?),
-    })
+        _ => {
+            let texts = column_texts(column)?;
+            written(column, |out, row| serialize(out, &texts.value(row)))
+        }
+    }
+}
+
+fn json_at(values: &StringArray, row: usize) -> &[u8] {
+    if values.is_null(row) {
+        b"null"
+    } else {
+        values.value(row).as_bytes()
+    }
+}
+
+fn serialize(out: &mut Vec<u8>, value: &impl serde::Serialize) {
+    serde_json::to_writer(out, value).expect("writing to memory cannot fail");
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use arrow::array::{Date32Array, Decimal128Array, Int64Array, StringArray};
+    use arrow::array::{Date32Array, Decimal128Array, Int64Array, ListArray};
 
     use super::*;
 
@@ -163,6 +192,19 @@ mod tests {
                         \"城市\":\"b\",\"day\":\"1970-01-01\"}\n],\"cut\":false}\n";
         assert_eq!(text, expected);
         assert!(serde_json::from_str::<serde_json::Value>(&text).is_ok());
+    }
+
+    #[test]
+    fn batches_form_one_array_and_nan_is_null() {
+        let lists = [Some(vec![Some(1.0), None, Some(f64::NAN)]), Some(vec![])];
+        let lists = ListArray::from_iter_primitive::<Float64Type, _, _>(lists);
+        let batch = RecordBatch::try_from_iter([("a", Arc::new(lists) as _)]).expect("rows");
+        let mut output = Vec::new();
+        let mut rows = JsonRows::new(&mut output);
+        for (first, count) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+            rows.write(&batch.slice(first, count)).expect("written");
+        }
+        assert_eq!(output, b"{\"rows\":[\n{\"a\":[1.0,null,null]},\n{\"a\":[]}");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Export writers: members and rows as CSV, NDJSON, Parquet or Excel, in files that appear
 //! atomically.
 
+mod column_text;
 mod csv;
 mod download;
 mod excel;
@@ -10,7 +11,11 @@ mod members;
 mod new_file;
 mod parquet;
 
-pub use self::csv::{CsvMembers, CsvOptions, text_of};
+pub(crate) use self::column_text::cannot_format;
+pub use self::column_text::{
+    batch_texts, column_texts, element_range, list_elements, text_or_empty,
+};
+pub use self::csv::{CsvMembers, CsvOptions};
 pub use self::download::{Download, DownloadFormat, members_schema};
 pub(crate) use self::excel::ExcelMembers;
 pub(crate) use self::json_lines::JsonLines;

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     Format, NoProgress, Session,
-    export::text_of,
+    export::{cannot_format, column_texts, text_or_empty},
     read::{
         chunk::{Read, arrow_schema},
         list_file::text_plan,
@@ -165,12 +165,13 @@ fn read(
 
 fn row(read: &Read, position: usize) -> Result<UploadRow, Failure> {
     let values = read.columns.iter().map(|column| {
-        let text = text_of(column.as_ref(), position);
-        text.map(|text| text.chars().take(VALUE_CHARS_MAX).collect::<String>())
+        let texts = column_texts(&column.slice(position, 1)).map_err(cannot_format)?;
+        let text = text_or_empty(&texts, 0).chars().take(VALUE_CHARS_MAX);
+        Ok(text.collect::<String>())
     });
     Ok(UploadRow {
         row: read.first_row + position as u64,
-        values: values.collect::<Result<_, _>>()?,
+        values: values.collect::<Result<_, Failure>>()?,
     })
 }
 

@@ -1,28 +1,28 @@
-//! Writes the JSON of point reads straight from their protobuf bytes.
+//! Writes the JSON of responses straight from their protobuf bytes.
 //!
-//! Building a `DynamicMessage` first would be a large part of such a call. This writer handles
+//! Building a `DynamicMessage` first would cost more than most calls do. This writer handles
 //! the common field types, in the order in which `prost` encodes them. For anything else it returns
 //! `None`, and the caller uses the general conversion, whose output is the same.
 
-use std::{io::Write, sync::LazyLock};
+use std::{
+    collections::HashMap,
+    io::Write,
+    sync::{LazyLock, OnceLock},
+};
 
+use base64::{display::Base64Display, engine::general_purpose::STANDARD};
 use prost::encoding::decode_varint;
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 
-use super::methods::DESCRIPTORS;
-
-const POINT_READS: [&str; 3] = [
-    "tagma.segment.v1.ContainsResponse",
-    "tagma.profile.v1.LookupResponse",
-    "tagma.profile.v1.ProfileResponse",
-];
+use super::methods::public_services;
 
 /// Messages that are nested more deeply are not handled. Some types are recursive.
 const DEPTH_MAX: usize = 4;
 
-/// The fields of each of [`POINT_READS`].
-static LAYOUTS: LazyLock<[Option<Vec<Field>>; 3]> = LazyLock::new(|| {
-    POINT_READS.map(|name| Some(fields_of(&DESCRIPTORS.get_message_by_name(name)?, 0)))
+/// The fields of each response type by its name, computed when it is first written.
+static LAYOUTS: LazyLock<HashMap<String, OnceLock<Vec<Field>>>> = LazyLock::new(|| {
+    let names = response_types().map(|message| message.full_name().to_owned());
+    names.map(|name| (name, OnceLock::new())).collect()
 });
 
 struct Field {
@@ -49,6 +49,7 @@ enum ValueType {
     Int64,
     Uint64,
     String,
+    Bytes,
     Message(Vec<Field>),
     Unhandled,
 }
@@ -63,11 +64,16 @@ enum WireValue<'a> {
 
 /// The JSON of an encoded message, with default values; `None` if it is not handled here.
 pub(super) fn write_json(descriptor: &MessageDescriptor, message: &[u8]) -> Option<Vec<u8>> {
-    let name = descriptor.full_name();
-    let position = POINT_READS.iter().position(|known| *known == name)?;
-    let mut json = Vec::with_capacity(2 * message.len() + 128);
-    write_message(LAYOUTS[position].as_ref()?, message, &mut json)?;
+    let layout = LAYOUTS.get(descriptor.full_name())?;
+    let fields = layout.get_or_init(|| fields_of(descriptor, 0));
+    let mut json = Vec::with_capacity(3 * message.len() + 128);
+    write_message(fields, message, &mut json)?;
     Some(json)
+}
+
+fn response_types() -> impl Iterator<Item = MessageDescriptor> {
+    let methods = public_services().flat_map(|service| Vec::from_iter(service.methods()));
+    methods.map(|method| method.output())
 }
 
 /// In the order of their numbers.
@@ -102,6 +108,7 @@ fn value_type(kind: Kind, depth: usize) -> ValueType {
         Kind::Int64 => ValueType::Int64,
         Kind::Uint64 => ValueType::Uint64,
         Kind::String => ValueType::String,
+        Kind::Bytes => ValueType::Bytes,
         // Google's well-known types have JSON forms of their own.
         Kind::Message(message)
             if depth < DEPTH_MAX && message.full_name().starts_with("tagma.") =>
@@ -194,6 +201,7 @@ fn write_value(value_type: &ValueType, value: WireValue<'_>, json: &mut Vec<u8>)
         ValueType::Int64 => write!(json, "\"{}\"", number?.cast_signed()).ok(),
         ValueType::Uint64 => write!(json, "\"{}\"", number?).ok(),
         ValueType::String => serde_json::to_writer(json, str::from_utf8(bytes?).ok()?).ok(),
+        ValueType::Bytes => write!(json, "\"{}\"", Base64Display::new(bytes?, &STANDARD)).ok(),
         ValueType::Message(fields) => write_message(fields, bytes?, json),
         ValueType::Unhandled => None,
     }
@@ -204,16 +212,20 @@ mod tests {
     use prost::Message;
     use serde_json::Value;
     use tagma_proto::pb::{
+        common::v1::{TextCell, TextRow},
         identity::v1::{KnownIdentifier, Merge},
         profile::v1::{
             LookupResponse, LookupResult, PersonRow, PersonTable, PersonTag, ProfileResponse,
             Template,
         },
         segment::v1::{ContainsResponse, SegmentProblem},
+        sql::v1::QueryResponse,
     };
 
     use super::*;
-    use crate::api::to_json_value;
+    use crate::api::{methods::DESCRIPTORS, to_json_value};
+
+    const CONTAINS: &str = "tagma.segment.v1.ContainsResponse";
 
     fn written(name: &str, bytes: &[u8]) -> Option<Value> {
         let descriptor = DESCRIPTORS.get_message_by_name(name).expect("a message");
@@ -273,12 +285,25 @@ mod tests {
             oneid: 1 << 33,
             ..ContainsResponse::default()
         };
-        let messages = [
-            contains.encode_to_vec(),
-            lookup().encode_to_vec(),
-            profile().encode_to_vec(),
-        ];
-        for (name, bytes) in POINT_READS.into_iter().zip(messages) {
+        let cell = TextCell {
+            text: Some(String::new()),
+            items: vec!["a\n".to_owned()],
+        };
+        let cells = vec![cell, TextCell::default()];
+        let query = QueryResponse {
+            rows_ipc: vec![0xfb, 0xff].into(),
+            rows: vec![TextRow { cells }; 2],
+            ..QueryResponse::default()
+        };
+        for (name, bytes) in [
+            (CONTAINS, contains.encode_to_vec()),
+            ("tagma.profile.v1.LookupResponse", lookup().encode_to_vec()),
+            (
+                "tagma.profile.v1.ProfileResponse",
+                profile().encode_to_vec(),
+            ),
+            ("tagma.sql.v1.QueryResponse", query.encode_to_vec()),
+        ] {
             for bytes in [&bytes[..], &[]] {
                 let expected = to_json_value(name, bytes).expect("a valid message");
                 assert_eq!(written(name, bytes), Some(expected), "{name}");
@@ -291,8 +316,17 @@ mod tests {
         let out_of_order = [0x10, 1, 0x08, 1];
         let (repeated, unknown, cut_off) = ([0x08, 1, 0x08, 0], [0x78, 1], [0x08]);
         for bytes in [&out_of_order[..], &repeated, &unknown, &cut_off] {
-            assert_eq!(written(POINT_READS[0], bytes), None, "{bytes:?}");
+            assert_eq!(written(CONTAINS, bytes), None, "{bytes:?}");
         }
-        assert_eq!(written("tagma.segment.v1.CountResponse", &[]), None);
+    }
+
+    #[test]
+    fn every_empty_response_equals_that_of_the_general_conversion_or_is_left_to_it() {
+        for response in response_types() {
+            let name = response.full_name();
+            if let Some(json) = written(name, &[]) {
+                assert_eq!(Some(json), to_json_value(name, &[]), "{name}");
+            }
+        }
     }
 }
