@@ -30,17 +30,17 @@ OVERVIEW_METRICS = ["sales", "net_sales", "orders", "buyers", "average_order", "
 OVERVIEW_PLACES = [2, 2, 0, 0, 9, 9]
 
 # The other systems compute no row for a person without orders.
-COUNT = "table: purchase, include_zero: false, function"
+SPARSE = "table: purchase, include_zero: false, function"
 TEN_TAGS = {
-    "orders": f"aggregate: {{{COUNT}: count}}",
-    "orders_90d": f"aggregate: {{{COUNT}: count, days: 90}}",
-    "spent": "aggregate: {table: purchase, function: sum, column: net_amount}",
-    "spent_365d": "aggregate: {table: purchase, days: 365, function: sum, column: net_amount}",
+    "orders": f"aggregate: {{{SPARSE}: count}}",
+    "orders_90d": f"aggregate: {{{SPARSE}: count, days: 90}}",
+    "spent": f"aggregate: {{{SPARSE}: sum, column: net_amount}}",
+    "spent_365d": f"aggregate: {{{SPARSE}: sum, days: 365, column: net_amount}}",
     "average_order": "aggregate: {table: purchase, function: avg, column: amount}",
     "largest_order": "aggregate: {table: purchase, function: max, column: amount}",
     "first_order": "first: {table: purchase, value: date}",
     "days_since_order": "last: {table: purchase, value: days_since}",
-    "categories": f"aggregate: {{{COUNT}: count_distinct, column: category}}",
+    "categories": f"aggregate: {{{SPARSE}: count_distinct, column: category}}",
     "favourite": "preference: {table: purchase, column: category, amount: net_amount}",
 }
 TAGS = TEN_TAGS | {"rfm": "rfm: {table: purchase, days: 365}"}

@@ -38,6 +38,8 @@ fn what_would_reach_more_people_waits_until_it_is_resumed() -> Result<()> {
     let sync = runner.variables.expand("delivery ${NOVEMBER_SYNC}")?;
     let expected = [
         "tag bought",
+        "tag spent",
+        "tag tier",
         "segment never_bought",
         "segment november",
         "campaign november_buyers",

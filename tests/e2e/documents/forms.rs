@@ -78,7 +78,7 @@ fn aggregates(people: &[Vec<Order>]) -> Vec<Case> {
             Some(items(rows).to_string())
         }),
         case(of("sum", Some("amount")), "decimal(18,2)", &|rows| {
-            total(rows).map(money)
+            Some(money(total(rows).unwrap_or(0)))
         }),
         case(of("avg", Some("order")), "decimal(18,2)", &mean),
         case(of("max", Some("order")), "int", &|rows| {

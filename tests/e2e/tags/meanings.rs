@@ -20,7 +20,16 @@ aggregate:
   where: item = 'soap'
   bins: [{below: 0, value: negative}, {below: 1, value: none}, {value: some}]
 ---
-{tag: spent, aggregate: {table: orders, function: sum, column: amount, where: item = 'soap'}}
+tag: spent
+aggregate: {table: orders, function: sum, column: amount, where: item = 'soap', include_zero: false}
+---
+{tag: total, aggregate: {table: orders, function: sum, column: amount, where: item = 'soap'}}
+---
+tag: until_new_year
+kind: int
+sql: |
+  SELECT oneid, count(*) AS value FROM orders
+  WHERE ts + INTERVAL '1 hour' <= '2026-01-01' GROUP BY 1
 ---
 tag: tail
 kind: text
@@ -53,5 +62,7 @@ fn a_person_without_rows_counts_zero_and_ranks_last() -> Result<()> {
     shop.sell(&["c,2026-01-03,oil,1".to_owned()])?;
     shop.client().ask(&["tag", "run"])?;
     assert_eq!(shop.client().count("soaps = 0 AND live_soaps = 0")?, 2);
+    assert_eq!(shop.client().count("total < 1")?, 2);
+    assert_eq!(shop.client().count("until_new_year = 1")?, 1);
     Ok(())
 }

@@ -49,9 +49,7 @@ export function AggregateForm({ form, onChange }: FormProps) {
           <Checkbox
             ml="xs"
             label={t("includeZero")}
-            checked={
-              aggregate.includeZero ?? (aggregate.function !== "sum" && !form.settings.keepLast)
-            }
+            checked={aggregate.includeZero ?? !form.settings.keepLast}
             onChange={({ target }) => set({ includeZero: target.checked })}
           />
         )}

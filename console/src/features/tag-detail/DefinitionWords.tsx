@@ -114,7 +114,8 @@ function useMethodFacts({
     const measure = aggregate.column
       ? t("measureOf", { measure: name, column: column(aggregate.column) })
       : name;
-    const isZeroByDefault = aggregate.function.startsWith("count") && on_missing !== "keep_last";
+    const canBeZero = aggregate.function === "sum" || aggregate.function.startsWith("count");
+    const isZeroByDefault = canBeZero && on_missing !== "keep_last";
     const hasZero = aggregate.include_zero ?? isZeroByDefault;
     add(t("measure"), hasZero ? t("includeZero", { measure }) : measure);
     const cases = aggregate.bins?.map(({ value, below }, index, bins) => ({

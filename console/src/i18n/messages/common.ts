@@ -43,7 +43,7 @@ export default {
   meaning_whole_days: "日期表示一整天，而不只是当天 0 点",
   meaning_counts_orders: "count(*) 统计订单数，而不是明细行数",
   meaning_funnel_once: "一条记录只算漏斗的一步",
-  meaning_zero_count: "没有记录的客户计数为 0",
+  meaning_zero_count: "没有记录的客户，计数与求和为 0",
   meaning_null_order: "排序时 NULL 不再视为最大值",
   meaning_sql_function: "substr、regexp_replace、split、first_value 或 last_value 的结果有变化",
   meaning_sums_order_amount: "对 order_amount 求和会按明细行重复计算订单，已不允许，请改用 amount",

@@ -132,8 +132,8 @@ fn rows_of(question: ExpressionInput, point: &dyn Snapshot) -> Result<Rows> {
     if table.is_some_and(|table| table.time.is_none()) {
         let message = message!(
             "no_time_column",
-            "table `{table}` has no time column, which retention requires: declare `time:` for the \
-             table",
+            "table `{table}` has no time column, which retention requires: set one with \
+             `tagma table convert {table} --time COLUMN`",
             table = rows.table
         );
         return Err(Error::new(ErrorKind::Invalid, message));

@@ -8,7 +8,7 @@ use crate::{
     business_event::{BusinessEvent, Metric},
     catalog::{Catalog, SAFE_DEFAULTS_LEVEL, is_level_of_earlier_release},
     message,
-    schema::{TableSchema, TagDefinition, TagForm},
+    schema::{ColumnType, Name, TableSchema, TagDefinition, TagForm, TagKind},
     segment::{
         Expr, Predicate, Rows, SavedSegment, Scalar, Scope, TagSlot, VersionChoice, VersionLookup,
         bind, leaves, meaning_changes, scalar::eval,
@@ -28,7 +28,7 @@ pub enum MeaningChange {
     CountsOrders,
     /// A row fills at most one step of a funnel.
     FunnelOnce,
-    /// A count tag is 0 for a person without rows, who had no value.
+    /// A count or sum tag is 0 for a person without rows, who had no value.
     ZeroCount,
     /// In SQL, NULL is not the highest value.
     NullOrder,
@@ -52,7 +52,10 @@ impl ToMessage for MeaningChange {
                 )
             }
             Self::ZeroCount => {
-                message!("meaning_zero_count", "a count is 0 for people without rows")
+                message!(
+                    "meaning_zero_count",
+                    "a count or a sum is 0 for people without rows"
+                )
             }
             Self::NullOrder => {
                 message!(
@@ -88,6 +91,25 @@ pub fn changes_of_expr(expr: &Expr, scope: &dyn Scope, zone: &str) -> BTreeSet<M
     meaning_changes(expr, &before, SOME_TIME, zone).unwrap_or_default()
 }
 
+/// What the default dialect changes in SQL that reads the tables and tags of `scope`.
+pub(crate) fn changes_of_sql(summary: &SqlSummary, scope: &dyn Scope) -> BTreeSet<MeaningChange> {
+    let mut changes = summary.meaning_changes.clone();
+    let schema = |name: &Name| {
+        let view = || scope.business_event(name.as_str())?.full_schema(scope).ok();
+        scope.table(name.as_str()).or_else(view)
+    };
+    let is_date = |name: &Name| {
+        let mut tables = summary.tables.iter().filter_map(schema);
+        let tag = scope.tag(name.as_str()).filter(|_| summary.names_tag(name));
+        tag.is_some_and(|tag| tag.kind == TagKind::Date)
+            || tables.any(|table| table.queried_type(name) == Some(ColumnType::Date))
+    };
+    if summary.day_columns.iter().any(is_date) {
+        changes.insert(MeaningChange::WholeDays);
+    }
+    changes
+}
+
 /// The changes in a tag itself. `summary` is that of its SQL, and `zone` is the cluster's.
 pub fn changes_of_tag(
     tag: &TagDefinition,
@@ -97,7 +119,7 @@ pub fn changes_of_tag(
 ) -> BTreeSet<MeaningChange> {
     let mut changes = BTreeSet::new();
     if tag.is_written_in_sql() {
-        changes.clone_from(&summary.meaning_changes);
+        changes = changes_of_sql(summary, scope);
     }
     if summary.sums_order_amount && tag.is_written_in_sql() && !tag.events.is_empty() {
         changes.insert(MeaningChange::SumsOrderAmount);
@@ -124,8 +146,8 @@ pub fn changes_of_tag(
     changes
 }
 
-/// Whether an expression itself can tell the 0 of a count tag with [`MeaningChange::ZeroCount`]
-/// from no value.
+/// Whether an expression itself can tell the 0 of a tag with [`MeaningChange::ZeroCount`] from no
+/// value.
 pub fn differs_by_zero(expr: &Expr, catalog: &Catalog, scope: &dyn Scope, zone: &str) -> bool {
     leaves(expr).into_iter().any(|leaf| {
         let tags = leaf.tags().into_iter();

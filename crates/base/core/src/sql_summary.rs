@@ -62,7 +62,8 @@ pub struct SqlSummary {
     pub selected_columns: BTreeSet<Name>,
     /// Those of `columns` whose values it sums or averages.
     pub summed_columns: BTreeSet<Name>,
-    /// Those of `columns` that it does not only name in conditions that allow several values.
+    /// The columns by which it keeps amounts apart: those that a condition fixes to one value, and
+    /// those that every aggregate of an amount groups by. Without an aggregate, those it selects.
     pub key_columns: BTreeSet<Name>,
     /// Whether it may read columns that it does not name, as `*` and `NATURAL JOIN` do.
     pub reads_unnamed_columns: bool,
@@ -80,6 +81,8 @@ pub struct SqlSummary {
     pub trains_model: bool,
     /// What the default dialect changes in it, if it names no other one.
     pub meaning_changes: BTreeSet<MeaningChange>,
+    /// The columns that the default dialect compares as whole days if they are dates.
+    pub day_columns: BTreeSet<Name>,
 }
 
 impl SqlSummary {

@@ -347,6 +347,7 @@ fn tag_values<const N: usize>(
     let people = group(sales, |sale| sale.oneid);
     let without_sales = |tag: &str| match tag {
         "orders_60d" | "skus" | "live_orders" => "0",
+        "spent" | "live_g1" => "0.00",
         _ => "",
     };
     let row = |oneid: i64| match people.get(&oneid) {
@@ -380,7 +381,7 @@ pub(super) fn live_tags(everyone: &BTreeSet<i64>, sales: &[Sale]) -> Query {
         });
         [
             order_count.to_string(),
-            cell((!g1.is_empty()).then(|| money(net(&g1)))),
+            money(net(&g1)),
             cell(last_day(own).map(date)),
             rfm_class([true, order_count >= 3, net(own) >= 50_000]),
         ]

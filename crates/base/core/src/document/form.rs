@@ -137,7 +137,7 @@ impl Fields<'_> {
             let problem = format!("the function `{name}` takes no `column`");
             self.fault(line, problem, "remove it, or use `count_distinct`");
         }
-        if include_zero && !function.is_count() && function != Sum {
+        if include_zero && !function.has_zero() {
             let problem = format!("`include_zero` does not apply to the function `{name}`");
             self.fault(line, problem, "remove it");
         }
@@ -149,7 +149,7 @@ impl Fields<'_> {
             function,
             column,
             include_zero,
-            omits_zero: zero == Some(false) && function.is_count(),
+            omits_zero: zero == Some(false) && function.has_zero(),
             bins,
             lines: lines?,
         })

@@ -18,7 +18,7 @@ use super::summary::constraint;
 use crate::guard::called_metric;
 use crate::guard::syntax::{column_names, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step};
-use crate::session::aggregate_names;
+use crate::session::{aggregate_names, marked_comparison};
 
 type Columns = BTreeSet<String>;
 
@@ -257,12 +257,8 @@ fn equalities(condition: &mut Expr) -> Vec<Vec<String>> {
             op: BinaryOperator::And,
             right,
         } => [equalities(left), equalities(right)].concat(),
-        Expr::BinaryOp {
-            left,
-            op: BinaryOperator::Eq,
-            right,
-        }
-        | Expr::IsNotDistinctFrom(left, right) => {
+        Expr::BinaryOp { op, .. } if !is_equality(op) => Vec::new(),
+        Expr::BinaryOp { left, right, .. } | Expr::IsNotDistinctFrom(left, right) => {
             let sides = [&mut **left, &mut **right].into_iter();
             let sides = sides.filter(|side| !matches!(side, Expr::Subquery(_)));
             vec![sides.flat_map(columns).collect()]
@@ -275,4 +271,8 @@ fn equalities(condition: &mut Expr) -> Vec<Vec<String>> {
         Expr::IsNull(value) => vec![columns(value)],
         _ => Vec::new(),
     }
+}
+
+fn is_equality(op: &BinaryOperator) -> bool {
+    *op == BinaryOperator::Eq || marked_comparison(op) == Some(BinaryOperator::Eq)
 }

@@ -9,7 +9,6 @@
 mod amount_keys;
 mod clock;
 mod collation;
-mod day_end;
 mod earliest_times;
 mod error;
 mod keys;

@@ -29,12 +29,14 @@ use crate::session::TRAIN_MODEL;
 /// The summary of the SQL of a tag or a saved view; [`SqlSummary::unknown`] if it is not one query
 /// of the allowed forms.
 pub fn summarize(sql: &str) -> SqlSummary {
-    match read_allowed_forms(sql) {
-        Ok(mut query) => SqlSummary {
-            meaning_changes: default_dialect_changes(sql),
-            ..summarize_query(&mut query)
-        },
-        Err(_) => SqlSummary::unknown(),
+    let Ok(mut query) = read_allowed_forms(sql) else {
+        return SqlSummary::unknown();
+    };
+    let found = default_dialect_changes(sql);
+    SqlSummary {
+        meaning_changes: found.changes,
+        day_columns: found.day_columns,
+        ..summarize_query(&mut query)
     }
 }
 

@@ -13,7 +13,6 @@ use tagma_core::schema::{Name, TableSchema, TagKind};
 use tagma_core::time::Zone;
 
 use super::collation::case_warning;
-use super::day_end::{day_end, stored_timestamps};
 use super::lists::input_schema;
 use super::summary::summarize;
 use crate::global::Question;
@@ -75,7 +74,6 @@ fn offline_plan(
 pub(crate) fn warnings(sql: &str, plan: &LogicalPlan) -> Vec<String> {
     let mut found = BTreeSet::from_iter(text_warnings(sql));
     found.extend(case_warning(sql, plan));
-    let timestamps = stored_timestamps(plan);
     // A plan that cannot be walked fails elsewhere, with its own error.
     let _ = plan.apply_with_subqueries(|node| {
         let schema = input_schema(node)?;
@@ -83,7 +81,6 @@ pub(crate) fn warnings(sql: &str, plan: &LogicalPlan) -> Vec<String> {
             expr.apply(|part| {
                 found.extend(numeric_time(part, &schema));
                 found.extend(time_as_number(part, &schema));
-                found.extend(day_end(part, sql, &timestamps));
                 Ok(TreeNodeRecursion::Continue)
             })
         })

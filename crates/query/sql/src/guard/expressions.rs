@@ -8,8 +8,8 @@ use sqlparser::ast::{
 use super::error::{Error, place_of, refused};
 use super::functions;
 use super::syntax::shown;
-use crate::session::Conversion;
 use crate::session::postgres::Mark;
+use crate::session::{Conversion, marked_comparison};
 
 /// One expression; its parts are visited on their own.
 pub(super) fn check(expr: &Expr) -> Result<(), Error> {
@@ -131,6 +131,7 @@ fn check_operator(op: &BinaryOperator, expr: &Expr) -> Result<(), Error> {
         | BinaryOperator::And
         | BinaryOperator::Or => Ok(()),
         mark if Conversion::of(mark).is_some() || Mark::of(mark).is_some() => Ok(()),
+        mark if marked_comparison(mark).is_some() => Ok(()),
         other => Err(refused(
             format!("the operator `{other}`"),
             place_of(expr),

@@ -1,16 +1,13 @@
 //! From text to a query of the allowed forms.
 
-use std::collections::BTreeSet;
-
 use sqlparser::ast::{Expr, Query, Statement};
-use tagma_core::meanings::MeaningChange;
 use tagma_core::sql_text::{DEFAULT_DIALECT, SqlDialect};
 use tagma_core::sql_views::split_views;
 
 use super::error::{self, Error};
 use super::metadata::{self, TableList};
 use super::syntax::{arguments, is_placeholder, plain_name, string};
-use super::translate::{portability_warnings, translate, translate_default};
+use super::translate::{DialectChanges, portability_warnings, translate, translate_default};
 use super::walk::{Node, Step, walk_query};
 use super::{allowed, dialect, metrics, postgres, rewrite, size, tables, tokens, views};
 
@@ -144,10 +141,10 @@ pub(crate) fn text_warnings(sql: &str) -> Vec<String> {
 }
 
 /// What the default dialect changes in `sql`, whether or not `sql` declares it.
-pub(crate) fn default_dialect_changes(sql: &str) -> BTreeSet<MeaningChange> {
+pub(crate) fn default_dialect_changes(sql: &str) -> DialectChanges {
     match parsed(split_views(sql).1, &mut Vec::new()) {
         Ok((None, mut query)) => translate_default(&mut query).unwrap_or_default(),
-        _ => BTreeSet::new(),
+        _ => DialectChanges::default(),
     }
 }
 

@@ -191,7 +191,7 @@ impl Rewriter {
         Ok(body)
     }
 
-    fn between(&mut self, between: &mut Expr) -> Result<(), Error> {
+    pub(super) fn between(&mut self, between: &mut Expr) -> Result<(), Error> {
         let Expr::Between {
             expr,
             negated,

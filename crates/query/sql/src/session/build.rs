@@ -35,6 +35,7 @@ use super::stop::Stop;
 use super::time_literals::TimeLiterals;
 use super::types::LocalTypes;
 use super::variables::Variables;
+use super::whole_days::WholeDayPlanner;
 use crate::dense::DenseAggregation;
 use crate::tables::{
     BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt, TimeBoundsRule,
@@ -221,6 +222,7 @@ fn planners(zone: Zone, allowance: Allowance) -> Vec<Arc<dyn ExprPlanner>> {
             zone,
             allowance: allowance.clone(),
         }),
+        Arc::new(WholeDayPlanner { zone }),
         Arc::new(PlaceholderPlanner),
         Arc::new(AccessPlanner {
             zone,

@@ -30,10 +30,12 @@ pub(crate) enum Conversion {
     MySqlPlus,
     /// Replaces `-`, and converts both operands.
     MySqlMinus,
+    /// A timestamp to its local date, in the default dialect.
+    Day,
 }
 
 impl Conversion {
-    const ALL: [Self; 10] = [
+    const ALL: [Self; 11] = [
         Self::SparkText,
         Self::SparkNumber,
         Self::SparkDate,
@@ -44,6 +46,7 @@ impl Conversion {
         Self::MySqlTime,
         Self::MySqlPlus,
         Self::MySqlMinus,
+        Self::Day,
     ];
 
     /// The operator that marks it.
@@ -126,6 +129,7 @@ impl ConversionPlanner {
                 return Ok(cast(value, DataType::Decimal128(38, 0)));
             }
             (MySqlTime, Number) => return self.call("to_date", vec![text(value), lit("yyyyMMdd")]),
+            (Conversion::Day, Instant) => return Ok(cast(value, DataType::Date32)),
             (SparkNumber, Date) => "Spark does not cast a date to a number: use unix_date(d)",
             (SparkDate, Float | Number) => {
                 "Spark does not cast a number to a date: use to_date(n, 'yyyyMMdd')"

@@ -44,6 +44,7 @@ mod time_literals;
 mod types;
 mod unnest;
 mod variables;
+mod whole_days;
 
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
@@ -71,3 +72,4 @@ pub(crate) use self::stoppable::without_stop;
 pub use self::threads::{BrokenOff, SqlThreads};
 pub(crate) use self::unnest::UNNEST_ELEMENT;
 pub(crate) use self::variables::AS_OF;
+pub(crate) use self::whole_days::{marked_comparison, whole_day_mark};

@@ -23,7 +23,8 @@ const FUNNEL: &str = "SELECT unnest([count(DISTINCT a.oneid), count(DISTINCT b.o
 FROM sales a LEFT JOIN sales b ON a.oneid = b.oneid
   AND b.happened > a.happened AND b.happened <= a.happened + INTERVAL 7 DAY";
 
-const LIVE_TAGS: &str = "SELECT coalesce(n, 0), g1, latest, rfm, oneid FROM people LEFT JOIN (
+const LIVE_TAGS: &str = "SELECT coalesce(n, 0), coalesce(g1, 0), latest, rfm, oneid
+FROM people LEFT JOIN (
   SELECT oneid, count(DISTINCT number) AS n, max(day) AS latest,
     sum(net) FILTER (category = 'g1' AND day >= '2025-03-01') AS g1,
     'r' || if(n >= 3, 'f', '') || if(sum(net) >= 500, 'm', '') AS rfm
@@ -43,8 +44,8 @@ classes AS (SELECT oneid, coalesce(nullif(if(r <= avg(r) OVER (), 'r', '')
   || if(f >= avg(f) OVER (), 'f', '') || if(m >= avg(m) OVER (), 'm', ''), ''), 'none') AS rfm
   FROM (SELECT oneid, min(age) AS r, count(DISTINCT number) AS f, sum(net) AS m
     FROM past WHERE age < 120 GROUP BY oneid))
-SELECT coalesce(n, 0), spent, largest, average, coalesce(skus, 0), idle, favorite, rfm, oneid
-FROM people
+SELECT coalesce(n, 0), coalesce(spent, 0), largest, average, coalesce(skus, 0), idle, favorite,
+  rfm, oneid FROM people
 LEFT JOIN totals USING (oneid) LEFT JOIN recent USING (oneid)
 LEFT JOIN favorites USING (oneid) LEFT JOIN classes USING (oneid)";
 

@@ -1,5 +1,5 @@
-//! What a form means beyond its keys: a date in a filter is its whole day, and a count is 0 for a
-//! person without rows.
+//! What a form means beyond its keys: a date in a filter is its whole day, and a count or a sum
+//! is 0 for a person without rows.
 
 use super::{
     definition::{AggregateForm, Computation},
@@ -40,13 +40,13 @@ impl TagDefinition {
         }
     }
 
-    /// Whether it is a count that leaves `include_zero` to the default. With `keep_last`, a person
-    /// without rows keeps the last count instead.
+    /// Whether it is a count or a sum that leaves `include_zero` to the default. With `keep_last`,
+    /// a person without rows keeps the last value instead.
     pub(crate) fn counts_zero_by_default(&self) -> bool {
         let is_default = |form: &AggregateForm| !form.include_zero && !form.omits_zero;
         let form = self.aggregate();
         self.on_missing == OnMissing::Empty
-            && form.is_some_and(|form| form.function.is_count() && is_default(form))
+            && form.is_some_and(|form| form.function.has_zero() && is_default(form))
     }
 
     /// The value that a worker gives the people for whom a run's SQL returns none.

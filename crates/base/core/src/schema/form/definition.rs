@@ -75,9 +75,9 @@ pub struct AggregateForm {
     /// Its argument; `None` exactly if it takes none.
     pub column: Option<Name>,
     /// Whether people without rows count as 0. See [`crate::schema::TagDefinition::resolve_form`]
-    /// for the default of a count.
+    /// for the default.
     pub include_zero: bool,
-    /// Whether it is a count with `include_zero: false`.
+    /// Whether it is a count or a sum with `include_zero: false`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub omits_zero: bool,
     /// In ascending order; empty: the value is the number itself.
@@ -213,6 +213,11 @@ impl AggregateFunction {
     /// Whether it counts, so that its result is an integer.
     pub fn is_count(self) -> bool {
         matches!(self, Self::Count | Self::CountDays | Self::CountDistinct)
+    }
+
+    /// Whether its result over no rows is 0.
+    pub(crate) fn has_zero(self) -> bool {
+        self.is_count() || self == Self::Sum
     }
 }
 

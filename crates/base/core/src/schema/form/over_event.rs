@@ -13,7 +13,7 @@ use crate::{
         BusinessEvent,
         columns::{IS_REFUND, OCCURRENCE, SOURCE},
     },
-    meanings::has_new_meanings,
+    meanings::{changes_of_sql, has_new_meanings},
     message,
     schema::TagDefinition,
     segment::Scope,
@@ -95,7 +95,7 @@ impl TagDefinition {
         }
         let summary = summarize(&self.sql);
         let mut sql = self.sql.clone();
-        if is_new && self.is_written_in_sql() && !summary.meaning_changes.is_empty() {
+        if is_new && self.is_written_in_sql() && !changes_of_sql(&summary, scope).is_empty() {
             sql = declare_default_dialect(&sql);
         }
         let expanded = declare_views(&sql, &summary, events, scope)?;

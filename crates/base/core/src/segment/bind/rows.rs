@@ -9,6 +9,7 @@ use super::{
     events::EventBranch,
     family::{Family, family},
     set::Binder,
+    timeline::time_column_hint,
 };
 use crate::{
     business_event::Branch,
@@ -211,8 +212,11 @@ impl Binder<'_> {
                 source.table.name,
                 aggregate.name()
             );
-            let hint = "declare `time:` for the table, or use min or max";
-            return Err(Self::misfit(part, problem, hint));
+            let hint = format!(
+                "{}, or use min or max",
+                time_column_hint(&source.table.name)
+            );
+            return Err(Self::misfit(part, problem, &hint));
         }
         let Some(argument) = &query.argument else {
             return Ok((RowFigure::Aggregate(aggregate, None), ValueType::Int));

@@ -3,6 +3,7 @@
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
     meanings::{MeaningChange, has_new_meanings},
+    schema::Name,
     segment::{
         conjuncts::EVENT,
         row_plan::{RowCondition, RowFigure, RowPath},
@@ -122,6 +123,15 @@ impl Binder<'_> {
             "table `{}` has no time column, which {what} requires",
             source.table.name
         );
-        Err(Self::misfit(part, problem, "declare `time:` for the table"))
+        Err(Self::misfit(
+            part,
+            problem,
+            &time_column_hint(&source.table.name),
+        ))
     }
+}
+
+/// How a stored table gets a time column.
+pub(super) fn time_column_hint(table: &Name) -> String {
+    format!("set one with `tagma table convert {table} --time COLUMN`")
 }

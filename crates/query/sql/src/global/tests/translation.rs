@@ -4,14 +4,14 @@
 
 use serde_json::Value as Json;
 use tagma_core::meanings::MeaningChange;
-use tagma_core::schema::{TableKind, TableSchema, TagKind};
+use tagma_core::schema::TableKind;
 use tagma_core::sql_text::{SqlDialect, declare_default_dialect};
 
 use super::dialects::Fixture;
 use crate::analyse::summarize;
 use crate::guard::{DIALECT_FUNCTIONS, check_text};
 use crate::sql_warnings;
-use crate::test_world::{name, table};
+use crate::test_world::table;
 
 const CASES: &str = include_str!("../../../fixtures/dialects.txt");
 
@@ -89,13 +89,7 @@ fn declarations_and_translations_are_checked() {
 }
 
 fn warnings(sql: &str) -> Vec<String> {
-    let by_day = TableSchema {
-        time: Some(name("day")),
-        ..table("by_day", TableKind::Events)
-    };
-    let tags = [("seen", TagKind::Timestamp)];
-    let tags = tags.map(|(tag, kind)| (name(tag), kind)).to_vec();
-    sql_warnings(sql, vec![table("events", TableKind::Events), by_day], tags)
+    sql_warnings(sql, vec![table("events", TableKind::Events)], Vec::new())
 }
 
 fn assert_warns(sql: &str, words: &str) {
@@ -177,7 +171,7 @@ fn the_default_dialect_has_the_intended_results() {
 
 #[test]
 fn a_summary_says_what_the_default_dialect_changes() {
-    use MeaningChange::{NullOrder, SqlFunction};
+    use MeaningChange::{NullOrder, SqlFunction, WholeDays};
     for (sql, change) in [
         ("SELECT substr(s, -4) FROM t", Some(SqlFunction)),
         ("SELECT s FROM t ORDER BY 1 DESC", Some(NullOrder)),
@@ -188,6 +182,9 @@ fn a_summary_says_what_the_default_dialect_changes() {
             "SELECT ntile(5) OVER (ORDER BY n DESC) FROM t WHERE n IS NOT NULL",
             None,
         ),
+        ("SELECT 1 FROM t WHERE ts <= today() - 1", Some(WholeDays)),
+        ("SELECT 1 FROM t WHERE ts >= today() AND n > 1", None),
+        ("SELECT 1 FROM t WHERE ts <= now() AND s = 'a'", None),
         ("SET dialect = spark; SELECT substr(s, -4) FROM t", None),
     ] {
         for sql in [sql.to_owned(), declare_default_dialect(sql)] {
@@ -198,27 +195,50 @@ fn a_summary_says_what_the_default_dialect_changes() {
 }
 
 #[test]
-fn a_last_day_that_is_left_out_gets_a_warning() {
-    for rows in [
-        "events WHERE ts BETWEEN '2026-03-01' AND '2026-03-31'",
-        "events WHERE DATE '2026-03-31' >= at",
-        "events GROUP BY oneid HAVING max(ts) <= '2026-03-31'",
-        "people WHERE seen = '2026-03-31'",
+fn a_date_is_its_whole_day_only_in_the_default_dialect() {
+    let fixture = Fixture::new();
+    // `ts` is 10:00 on `d`. Each condition has the other result with the day's midnight.
+    for (condition, holds) in [
+        ("ts BETWEEN '2026-02-01' AND '2026-03-01'", true),
+        ("ts NOT BETWEEN d AND d", false),
+        ("ts <= DATE '2026-03-01'", true),
+        ("ts = '2026-03-01'", true),
+        ("ts <> '2026-03-01'", false),
+        ("ts > '2026-03-01'", false),
+        ("'2026-03-01' >= ts", true),
+        ("d < ts", false),
+        ("d = ts + INTERVAL '1 hour'", true),
+        ("ts IN ('2026-03-01', '2026-03-05')", true),
+        (
+            "today() = CAST(today() AS TIMESTAMP) + INTERVAL '1 hour'",
+            true,
+        ),
     ] {
-        let sql = format!("SELECT oneid FROM {rows}");
-        assert_warns(&sql, "< DATE '2026-03-31' + INTERVAL '1 day'");
+        let sql = format!("SELECT {condition} FROM {ROW}");
+        for (sql, expected) in [
+            (declare_default_dialect(&sql), holds),
+            (SqlDialect::MySql.declare(&sql), !holds),
+            (sql, !holds),
+        ] {
+            let rows = fixture.ask(&sql, 2).expect(&sql);
+            assert_eq!(rows[0][0], expected, "{sql}");
+        }
     }
-    assert_warns("SELECT 1 FROM events WHERE ts <= current_date", "< today()");
-    for rows in [
-        "events WHERE ts >= '2026-03-01' AND ts < '2026-04-01' AND day <= '2026-03-31'",
-        "events WHERE ts <= '2026-03-31 00:00:00' AND ts <= now()",
-        "events WHERE date_trunc('day', ts) = '2026-03-31'",
-        "by_day WHERE ts <= '2026-03-31'",
+}
+
+#[test]
+fn whole_days_select_the_rows_of_those_dates() {
+    let fixture = Fixture::new();
+    for (condition, by_date) in [
+        ("ts <= '9999-12-31'", "ts IS NOT NULL"),
+        ("ts > today() - 40", "date(ts) > today() - 40"),
+        ("ts <= d", "date(ts) <= d"),
+        ("ts <= '2026-03-01 00:00:00'", "ts <= '2026-03-01'"),
+        ("d <= '2026-03-01'", "d <= '2026-03-01'"),
+        ("s <> '2026-03-01'", "s <> '2026-03-01'"),
     ] {
-        assert_eq!(
-            warnings(&format!("SELECT 1 FROM {rows}")),
-            [""; 0],
-            "{rows}"
-        );
+        let sql = declare_default_dialect(&format!("SELECT id FROM t WHERE {condition}"));
+        let expected = fixture.ask(&format!("SELECT id FROM t WHERE {by_date}"), 1);
+        assert_eq!(fixture.ask(&sql, 8), Ok(expected.expect(by_date)), "{sql}");
     }
 }

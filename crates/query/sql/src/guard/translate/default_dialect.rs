@@ -1,5 +1,5 @@
 //! Translates a user's query that names no dialect, where DataFusion's meaning is never the
-//! intended one: the order of NULLs, and the functions that follow Spark.
+//! intended one: the order of NULLs, the end of a day, and the functions that follow Spark.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,11 @@ use sqlparser::ast::{
     OrderByOptions, Query, Select, SelectItem, WindowSpec, WindowType,
 };
 use tagma_core::meanings::MeaningChange;
+use tagma_core::schema::Name;
 
 use super::calls::as_bool;
 use super::portability::is_never_null;
+use super::whole_days::{is_rewritten_for_days, mark_days, may_be_range_of_days};
 use crate::guard::error::Error;
 use crate::guard::rewrite::{Rewriter, limit_depth};
 use crate::guard::syntax::{
@@ -24,9 +26,17 @@ use crate::guard::walk::{Node, Step, walk_expr, walk_query};
 /// order can be the best one.
 const SCORES: [&str; 3] = ["cume_dist", "ntile", "percent_rank"];
 
+/// What the translation can change in the result of a query.
+#[derive(Default)]
+pub(crate) struct DialectChanges {
+    pub(crate) changes: BTreeSet<MeaningChange>,
+    /// See [`tagma_core::sql_summary::SqlSummary::day_columns`].
+    pub(crate) day_columns: BTreeSet<Name>,
+}
+
 #[derive(Default)]
 struct Translator {
-    changes: BTreeSet<MeaningChange>,
+    found: DialectChanges,
     /// The enclosing `SELECT`s, the innermost last.
     selects: Vec<SelectClauses>,
     /// Limits the copies of arguments.
@@ -40,10 +50,8 @@ struct SelectClauses {
     present: Vec<Expr>,
 }
 
-/// Rewrites `query`, and returns the kinds of the changes that can affect its result.
-pub(in crate::guard) fn translate_default(
-    query: &mut Query,
-) -> Result<BTreeSet<MeaningChange>, Error> {
+/// Rewrites `query`.
+pub(in crate::guard) fn translate_default(query: &mut Query) -> Result<DialectChanges, Error> {
     limit_depth(query)?;
     let mut translator = Translator::default();
     walk_query(query, &mut |step| {
@@ -54,13 +62,17 @@ pub(in crate::guard) fn translate_default(
             Step::Enter(Node::Expr(Expr::Function(function))) if is_score(function) => {
                 translator.inline_window(function)?;
             }
+            Step::Enter(Node::Expr(expr)) if may_be_range_of_days(expr) => {
+                translator.rewriter.between(expr)?;
+            }
             Step::Leave(Node::Expr(expr)) => {
+                mark_days(expr, &mut translator.found)?;
                 translator.score_only_values(expr)?;
                 if let Expr::Function(function) = expr {
                     translator.order_in_call(function);
                 }
                 if is_redefined(expr) {
-                    translator.changes.insert(MeaningChange::SqlFunction);
+                    translator.found.changes.insert(MeaningChange::SqlFunction);
                     translator.redefine(expr)?;
                 }
             }
@@ -68,7 +80,7 @@ pub(in crate::guard) fn translate_default(
         }
         Ok(())
     })?;
-    Ok(translator.changes)
+    Ok(translator.found)
 }
 
 /// Names a column after what was written, not after its translation.
@@ -80,7 +92,7 @@ fn name_columns(select: &mut Select) -> Result<(), Error> {
         let mut is_translated = false;
         walk_expr(expr, &mut |step| {
             if let Step::Enter(Node::Expr(part)) = step {
-                is_translated |= is_redefined(part);
+                is_translated |= is_redefined(part) || is_rewritten_for_days(part);
                 is_translated |= matches!(part, Expr::Function(call) if is_score(call));
             }
             Ok(())
@@ -159,7 +171,7 @@ impl Translator {
             self.order_in_call(function);
         }
         *expr = case_when(has_value, score);
-        self.changes.insert(MeaningChange::NullOrder);
+        self.found.changes.insert(MeaningChange::NullOrder);
         Ok(())
     }
 
@@ -168,7 +180,8 @@ impl Translator {
             Some(OrderByKind::Expressions(keys)) => self.order(keys),
             Some(OrderByKind::All(options)) => {
                 let is_moved = put_nulls_last(options);
-                self.changes
+                self.found
+                    .changes
                     .extend(is_moved.then_some(MeaningChange::NullOrder));
             }
             None => {}
@@ -193,7 +206,7 @@ impl Translator {
             // A constant is the position of a column.
             let may_be_null = matches!(key.expr, Expr::Value(_)) || !is_never_null(&key.expr);
             if put_nulls_last(&mut key.options) && may_be_null {
-                self.changes.insert(MeaningChange::NullOrder);
+                self.found.changes.insert(MeaningChange::NullOrder);
             }
         }
     }

@@ -48,7 +48,7 @@ pub(super) fn tag_over(
         panic!("not a tag");
     };
     tag.expand_events(&[*event], &scope, summarize)?;
-    // As in a run, whose worker adds the zeros of a count.
+    // As in a run, whose worker adds the zeros of a count or a sum.
     tag.resolve_form(&scope);
     tag.defer_zeros();
     Ok(tag)

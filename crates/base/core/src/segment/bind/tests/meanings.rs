@@ -1,12 +1,14 @@
 //! The meanings below level 9, and the changes that an upgrade reports.
 
+use std::collections::BTreeSet;
+
 use super::world::{NOW, World};
 use crate::{
     LogIndex,
     catalog::Catalog,
     document::{Document, parse_documents},
     meanings::{MeaningChange, changes_of_expr, changes_of_tag, differs_by_zero},
-    schema::TagDefinition,
+    schema::{Name, TagDefinition},
     segment::{Scope, bind_each, parse},
     sql_summary::SqlSummary,
 };
@@ -49,9 +51,14 @@ fn a_form_has_other_sql_at_level_8_only_if_it_is_reported() {
         ("function: count, include_zero: true}", None),
         ("function: count, include_zero: false}", None),
         ("function: count}\non_missing: keep_last", None),
-        ("function: sum, column: qty, where: ts < today()}", None),
         (
-            "function: sum, column: qty, where: ts <= today()}",
+            "function: sum, column: qty}",
+            Some(MeaningChange::ZeroCount),
+        ),
+        ("function: sum, column: qty, include_zero: false}", None),
+        ("function: max, column: qty, where: ts < today()}", None),
+        (
+            "function: max, column: qty, where: ts <= today()}",
             Some(MeaningChange::WholeDays),
         ),
     ] {
@@ -65,6 +72,22 @@ fn a_form_has_other_sql_at_level_8_only_if_it_is_reported() {
         assert_eq!(new.form, written.form, "{keys}");
         let changes = changes_of_tag(&written, &SqlSummary::default(), &world, "UTC");
         assert_eq!(Vec::from_iter(changes), Vec::from_iter(change), "{keys}");
+    }
+}
+
+#[test]
+fn sql_that_compares_a_column_changes_only_if_that_is_a_date() {
+    let sql = tag("sql: SELECT oneid, 1 AS value FROM people");
+    for (column, is_changed) in [("birthday", true), ("last_order", false)] {
+        let columns = BTreeSet::from([Name::new(column).expect(column)]);
+        let summary = SqlSummary {
+            tables: BTreeSet::from([Name::new("people").expect("a name")]),
+            columns: columns.clone(),
+            day_columns: columns,
+            ..SqlSummary::default()
+        };
+        let changes = changes_of_tag(&sql, &summary, &World::empty(), "UTC");
+        assert_eq!(changes.contains(&MeaningChange::WholeDays), is_changed);
     }
 }
 

@@ -192,7 +192,7 @@ fn rows_in_order_have_conditions_of_their_own() {
 
 #[test]
 fn rows_without_a_time_have_no_order() {
-    let no_time = ["`profile` has no time", "declare `time:`"];
+    let no_time = ["`profile` has no time", "table convert profile --time"];
     refused("sequence('(?1)', profile, level = 1)", 1, &no_time);
     refused("funnel_step(60, profile, level = 1) > 0", 1, &no_time);
     refused(

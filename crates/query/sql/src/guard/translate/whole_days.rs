@@ -1,0 +1,107 @@
+//! Marks the comparisons of the default dialect in which a date may meet a timestamp. Planning
+//! knows the types, and gives such a date its whole day.
+
+use sqlparser::ast::{BinaryOperator as Op, DataType, Expr};
+use tagma_core::meanings::MeaningChange;
+use tagma_core::schema::Name;
+use tagma_core::time::{parse_date, parse_timestamp};
+
+use super::default_dialect::DialectChanges;
+use super::expressions::convert;
+use crate::guard::error::Error;
+use crate::guard::syntax::{as_string, column_names, plain_name};
+use crate::session::{Conversion, TODAY_NAMES, whole_day_mark};
+
+/// Functions whose result is a date, besides [`TODAY_NAMES`].
+const DATE_FUNCTIONS: [&str; 7] = [
+    "add_months",
+    "date",
+    "date_add",
+    "date_sub",
+    "last_day",
+    "make_date",
+    "to_date",
+];
+
+/// Marks `expr` if it is a comparison or a list of dates, and records what that can change.
+pub(super) fn mark_days(expr: &mut Expr, found: &mut DialectChanges) -> Result<(), Error> {
+    if is_list_of_days(expr)
+        && let Expr::InList { expr, .. } = expr
+    {
+        convert(expr, Conversion::Day);
+        found.changes.insert(MeaningChange::WholeDays);
+    }
+    let Expr::BinaryOp { left, op, right } = expr else {
+        return Ok(());
+    };
+    // A day's midnight is the right bound of `ts < day` and `ts >= day`.
+    let mut is_marked = false;
+    if matches!(op, Op::Eq | Op::NotEq | Op::LtEq | Op::Gt) {
+        is_marked |= may_meet(left, right, found)?;
+    }
+    if matches!(op, Op::Eq | Op::NotEq | Op::GtEq | Op::Lt) {
+        is_marked |= may_meet(right, left, found)?;
+    }
+    if is_marked {
+        *op = whole_day_mark(op);
+    }
+    Ok(())
+}
+
+/// Whether `expr` is a `BETWEEN` that must become two comparisons for [`mark_days`].
+pub(super) fn may_be_range_of_days(expr: &Expr) -> bool {
+    matches!(expr, Expr::Between { low, high, .. } if may_be_time(low) && may_be_time(high))
+}
+
+/// Whether `expr` is a range or a list of dates, whose text changes.
+pub(super) fn is_rewritten_for_days(expr: &Expr) -> bool {
+    is_list_of_days(expr) || matches!(expr, Expr::Between { high, .. } if is_date(high))
+}
+
+fn is_list_of_days(expr: &Expr) -> bool {
+    let Expr::InList { expr, list, .. } = expr else {
+        return false;
+    };
+    may_be_time(expr) && list.iter().all(is_date)
+}
+
+/// Whether `time` may be a timestamp and `day` a date.
+fn may_meet(time: &Expr, day: &mut Expr, found: &mut DialectChanges) -> Result<bool, Error> {
+    let may_meet = may_be_time(time) && may_be_time(day);
+    if may_meet && !is_date(time) {
+        if is_date(day) {
+            found.changes.insert(MeaningChange::WholeDays);
+        } else {
+            let names = column_names(day)?;
+            let names = names.iter().filter_map(|name| Name::new(name).ok());
+            found.day_columns.extend(names);
+        }
+    }
+    Ok(may_meet)
+}
+
+fn may_be_time(expr: &Expr) -> bool {
+    match as_string(expr) {
+        Some(text) => parse_timestamp(text).is_ok(),
+        None => !matches!(expr, Expr::Value(_)),
+    }
+}
+
+/// Whether `expr` is written like a date.
+fn is_date(expr: &Expr) -> bool {
+    match expr {
+        Expr::Nested(inner) => is_date(inner),
+        Expr::Cast { data_type, .. } => *data_type == DataType::Date,
+        Expr::TypedString(literal) => literal.data_type == DataType::Date,
+        Expr::Function(function) => {
+            let name = plain_name(&function.name);
+            TODAY_NAMES.contains(&name.as_str()) || DATE_FUNCTIONS.contains(&name.as_str())
+        }
+        Expr::BinaryOp {
+            left,
+            op: Op::Plus | Op::Minus,
+            ..
+        } => is_date(left),
+        _ => as_string(expr).is_some_and(|text| parse_date(text).is_ok()),
+    }
+}
