@@ -15,7 +15,7 @@ use super::{
     archive::exit_when_fenced, journal_cache::evict_read_journal, placement::observe_workers,
     step_aside::watch_health, term_check,
 };
-use crate::service::{Context, NodeHost, archive, log_purge, prepare_tag_graph};
+use crate::service::{Context, NodeHost, archive, check_events, log_purge, prepare_tag_graph};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -48,6 +48,7 @@ pub(crate) fn spawn_node_tasks(
     });
     tasks.spawn(follow_key_files(context.clone(), stop.clone()));
     tasks.spawn(follow_definitions(context.clone(), stop.clone()));
+    tasks.spawn(follow_events(context.clone(), stop.clone()));
     tasks.spawn(measure_disks(context.clone(), stop.clone()));
     tasks.spawn(exit_when_fenced(context.clone(), stop.clone()));
     tasks.spawn(scrub_raft_files(context.clone(), stop.clone()));
@@ -100,6 +101,10 @@ async fn follow_definitions(context: Context, stop: CancellationToken) {
     while stop.run_until_cancelled(sleep(SECOND)).await.is_some() {
         stop.run_until_cancelled(prepare_tag_graph(&context)).await;
     }
+}
+
+async fn follow_events(context: Context, stop: CancellationToken) {
+    stop.run_until_cancelled(check_events(&context)).await;
 }
 
 /// A step is never cancelled, so that the log's file is closed on return.

@@ -161,9 +161,11 @@ fn check_notices(store: &Store) -> Result<()> {
     let scoped = store.session(&["--role", "engineer", "--scope", only_ann])?;
     let result = scoped.ask(&["sql", NET_SALES])?;
     assert_eq!(result["rows"], json!([{"n": 130}]));
+    let found = result["warnings"].to_string();
+    assert!(found.contains("excludes some rows"), "{found}");
     assert!(
-        result.to_string().contains("1 row of `lines` (amount 7"),
-        "{result}"
+        !found.contains("picked") && !found.contains("907"),
+        "{found}"
     );
     Ok(())
 }

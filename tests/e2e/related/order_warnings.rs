@@ -1,6 +1,7 @@
 //! Refunds are matched with their orders, and results warn of orders that would give wrong sales.
 
 use anyhow::Result;
+use tagma_tests::harness::wait_until;
 
 use super::shop::{EVENT, ITEMS, ORDERS, Shop, TABLES, expect_no_text, expect_text, tables_with};
 
@@ -216,4 +217,41 @@ fn a_sum_that_ignores_the_status_points_to_the_event() -> Result<()> {
         expect_no_text(&paid, warning)?;
     }
     Ok(())
+}
+
+#[test]
+fn a_caller_with_a_row_scope_learns_of_problems_without_their_figures() -> Result<()> {
+    let refunds = "    refunds: {table: refunds, occurrence: order_id, amount: paid}\n";
+    let event = format!("{PLAIN_EVENT}{refunds}");
+    let mut shop = Shop::start_with_auth(&[TABLES, &events_table("refunds"), &event])?;
+    shop.load_orders(ORDERS)?;
+    shop.load("refunds", &format!("{HEADER}bob,2025-03-10,9,20\n"))?;
+    shop.expect_warnings(&[MISSING_ORDER])?;
+
+    let south = "EXISTS (SELECT 1 FROM orders WHERE store = 'south')";
+    shop.sign_in_as_engineer(&["--scope", south])?;
+    shop.expect_warnings(&["excludes some rows or may count them wrongly"])
+}
+
+#[test]
+fn the_rows_of_an_event_are_checked_although_nothing_reads_it() -> Result<()> {
+    let shop = Shop::start(&[TABLES])?;
+    shop.load_items(ITEMS)?;
+    let sql_requests = || {
+        let name = r#"tagma_worker_requests_total{method="sql_part",outcome="ok"}"#;
+        shop.server.metric(name)
+    };
+    shop.apply(&[EVENT])?;
+    shop.expect_warnings(&["whose order has not arrived (5)"])?;
+    shop.load_orders(ORDERS)?;
+
+    // Unlike a load, an undo requests no check.
+    let orders = shop.last_load()?;
+    let before = sql_requests()?;
+    shop.undo(&orders)?;
+    wait_until("the event is checked", || {
+        let is_checked = sql_requests()? > before;
+        Ok(is_checked.then_some(()).ok_or("no query".to_owned()))
+    })?;
+    shop.expect_warnings(&["whose order has not arrived (5)"])
 }

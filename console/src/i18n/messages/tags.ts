@@ -12,7 +12,9 @@ export default {
     "事件“{event}”未计入“{source}”中没有时间的 {rows:number} 行[（金额 {amount}）]",
   event_not_checked: "未能检查事件“{event}”是否有尚未归类的状态",
   event_orders_not_checked:
-    "尚未检查事件“{event}”的最新数据中是否有重复计算的订单，或没有订单的明细和退款，请稍后重试",
+    "尚未检查事件“{event}”的最新数据中是否有尚未归类的状态，或与订单不符的行，请稍后重试",
+  event_problems_withheld:
+    "事件“{event}”有部分行未计入或可能计算有误，这些行可能不在你的可见范围内，详情请询问能查看全部数据的用户",
   form_overrides_event: "“{event}”是业务事件，已经定义了订单和退款，请删除 event、order 和 refunds",
   sql_declares_view: "SQL 中不能声明视图，请使用 WITH，或定义业务事件",
   refreshing_tag: "标签“{tag}”正在更新，当前结果使用的是更新前的值",

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use futures::future::join_all;
 use tagma_core::{
     LogIndex, Message, ToMessage,
     access::Permission,
@@ -24,8 +25,12 @@ use crate::{
         Context,
         delivery::{column_warnings, held_entry_warnings},
         host::NodeSnapshot,
-        ingest::table_check::{check_loads, list_problems},
+        ingest::{
+            load_effect::QueryBudget,
+            table_check::{check_loads, list_problems},
+        },
         read::{
+            event_checks::{check_after_load, stored_rows},
             event_notices::event_notices,
             internal_sql::select,
             point::{ReadPoint, ReadRequest},
@@ -67,14 +72,12 @@ pub(crate) async fn review_load(
         at_least,
         ..ReadRequest::default()
     };
-    let statuses = timeout(
-        CHECK_TIMEOUT,
-        Box::pin(status_warnings(context, &events, &read)),
-    );
     let table_check = timeout(CHECK_TIMEOUT, check_loads(context, table, loads));
     let whole = context.catalog();
     let loaded = loads.iter().filter_map(|id| whole.producers.get(id));
     let rows: u64 = loaded.map(|load| load.rows).sum();
+    let statuses = Box::pin(status_warnings(context, &events, &read, rows));
+    let statuses = timeout(CHECK_TIMEOUT, statuses);
     let held = Box::pin(held_entry_warnings(context, name, &events, rows));
     let (statuses, table_check, held) = tokio::join!(statuses, table_check, held);
     if !matches!(table_check, Ok(Ok(()))) {
@@ -139,17 +142,33 @@ async fn new_concepts(
     Ok(found.iter().map(|one| one.definition.concept()).collect())
 }
 
+/// Waits for the checks of `events`, unless their tables are far larger than the load. Results then
+/// show what the check finds.
 async fn status_warnings(
     context: &Context,
     events: &BTreeSet<Name>,
     read: &ReadRequest,
+    loaded_rows: u64,
 ) -> Result<Vec<Message>> {
     let mut warnings = Vec::new();
     if events.is_empty() {
         return Ok(warnings);
     }
     let point = ReadPoint::resolve(context, read).await?;
-    for mut notice in event_notices(context, &point, events).await? {
+    let catalog = context.catalog();
+    let budget = QueryBudget { loaded_rows };
+    let mut checked = events.clone();
+    checked.retain(|name| {
+        let event = catalog.business_event_at(name.as_str(), point.index);
+        event.is_some_and(|event| budget.allows_grouping(stored_rows(&catalog, event)))
+    });
+    let mut checks = Vec::new();
+    for name in events {
+        let waits = checked.contains(name);
+        checks.push(check_after_load(context, &point, name, waits));
+    }
+    join_all(checks).await;
+    for mut notice in event_notices(context, &point, &checked).await {
         notice.table_problems.clear();
         if context.caller.allows(Permission::Count) {
             warnings.extend(notice.warnings().iter().map(ToMessage::to_message));

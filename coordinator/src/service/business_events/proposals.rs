@@ -20,8 +20,8 @@ use crate::{
         host::NodeSnapshot,
         read::{
             currencies::explain_mixed,
-            event_notices::mixes_currencies,
             internal_sql::{select_over, select_with_guests},
+            line_searches::mixes_currencies,
             point::ReadRequest,
         },
     },

@@ -19,7 +19,7 @@ use crate::{
     error::{Error, Result},
     service::{
         Context,
-        read::{event_notices::mixes_currencies, internal_sql::select_over, point::ReadPoint},
+        read::{internal_sql::select_over, line_searches::mixes_currencies, point::ReadPoint},
         staging::derived_tables::is_named_in,
     },
 };

@@ -78,7 +78,7 @@ pub(crate) async fn goal_notices(
         return Ok(Vec::new());
     };
     let reader = PeopleReader::latest(context.clone()).await?;
-    let mut notices = event_notices(context, &reader.point, &BTreeSet::from([name])).await?;
+    let mut notices = event_notices(context, &reader.point, &BTreeSet::from([name])).await;
     notices.retain(|notice| !notice.is_empty());
     Ok(notices)
 }

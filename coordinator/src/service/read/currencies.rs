@@ -14,7 +14,7 @@ use tagma_core::{
 use tagma_mapping::events::currency_column;
 use tagma_sql::analyse::summarize;
 
-use super::{event_notices::mixes_currencies, point::ReadPoint};
+use super::{line_searches::mixes_currencies, point::ReadPoint};
 use crate::{
     error::{Error, Result},
     service::Context,

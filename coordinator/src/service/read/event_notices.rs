@@ -1,147 +1,89 @@
-//! Finds the lines that business events exclude without the user having decided so, and
-//! amounts in several currencies. `order_notices` finds the problems of their orders.
-//!
-//! Each coordinator keeps the last result per event. While that is empty, only newer rows are
-//! read. Otherwise the lines are counted again after every change of the event's tables, and for
-//! every caller who has a row scope.
+//! What results report about their business events. `event_checks` has found it before the read.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
-use futures::FutureExt;
-use tagma_cache::WeightedCache;
 use tagma_core::{
-    ErrorKind, LogIndex, RowSeq, ToMessage, Value,
-    business_event::{
-        Branch, BusinessEvent, EventRead, Expansion, Grain, Lines, NO_TIME, UNCLASSIFIED, column,
-        expand,
+    access::Label,
+    business_event::BusinessEvent,
+    event_notice::{
+        EventNotice, EventWarning,
+        OrderProblemKind::{SharedOrders, WaitingLines},
     },
-    event_notice::{EventNotice, EventWarning, ExcludedLines},
-    job::SqlRowScope,
     schema::Name,
     segment::Warning,
-    sql_text::count_in,
 };
-use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{
-    currencies::stored_currency,
-    excluded_lines::{groups_sql, narrowed, needed_columns, needs_merge},
+    event_checks::{Findings, last_findings},
     freshness::tag_graph,
-    global_sql::SqlSnapshot,
-    internal_sql::{Row, select_unscoped},
-    notice_limits::{BackgroundSearches, PendingNotices, warnings_within_timeout},
-    order_notices::order_problems,
-    order_queries::stored_form,
     point::ReadPoint,
-    selections::sql_row_scope,
     table_problems::{add_table_warnings, table_problems, tables_of_tags},
 };
-use crate::{
-    error::{Error, Result},
-    query::{CatalogScope, last_removal},
-    service::Context,
-};
+use crate::service::Context;
 
-/// Results that a coordinator keeps.
-const CACHED_MAX: usize = 256;
-
-const SEQ: &str = "_seq";
-
-/// The property that a search for currencies adds to its copy of the event.
-pub(in crate::service) const CURRENCY: &str = "currency_of_the_amount";
-
-/// The last result of each search, by its SQL and the caller's clearance.
-struct LastSearches(WeightedCache<String, Arc<Mutex<Option<SearchResult>>>>);
-
-impl Default for LastSearches {
-    fn default() -> Self {
-        Self(WeightedCache::new(CACHED_MAX))
-    }
-}
-
-/// The excluded lines of all people and guests at an index.
-struct SearchResult {
-    index: LogIndex,
-    /// The last erasure or expiry before the search. These also change earlier snapshots.
-    removal: LogIndex,
-    groups: Vec<Row>,
-}
-
-/// The notices of those `names` that are visible events. It takes no permit, so it can be
-/// called while one is held.
-///
-/// # Errors
-/// Those of the workers.
+/// The notices of those `names` that are visible events. It reads no rows.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_notices(
     context: &Context,
     point: &ReadPoint,
     names: &BTreeSet<Name>,
-) -> Result<Vec<EventNotice>> {
+) -> Vec<EventNotice> {
     let mut notices = Vec::new();
     for name in names {
-        if let Some(event) = point.catalog.business_event_at(name.as_str(), point.index) {
-            notices.push(notice(context, point, event).await?);
+        let visible = point.catalog.business_event_at(name.as_str(), point.index);
+        let whole = point.whole.business_event_at(name.as_str(), point.index);
+        if let Some((visible, whole)) = visible.zip(whole) {
+            let mut findings = last_findings(context, point, whole).await;
+            if hides_amounts(visible, whole) {
+                findings.remove_amounts();
+                // The problems of refunds are found from their amounts.
+                let problems = &mut findings.order_problems;
+                problems.retain(|problem| matches!(problem.kind, WaitingLines | SharedOrders));
+            }
+            notices.push(notice(point, visible, findings));
         }
     }
-    Ok(notices)
+    notices
 }
 
-async fn notice(
-    context: &Context,
-    point: &ReadPoint,
-    event: &BusinessEvent,
-) -> Result<EventNotice> {
-    let groups = excluded_groups(context, point, event).await?;
+fn hides_amounts(visible: &BusinessEvent, whole: &BusinessEvent) -> bool {
+    let mut parts = visible.parts().zip(whole.parts());
+    visible.has_amount() != whole.has_amount()
+        || parts.any(|(own, all)| own.amount != all.amount || own.total != all.total)
+}
+
+/// The part of `findings` that the caller may see. `event` is the caller's view of the definition.
+fn notice(point: &ReadPoint, event: &BusinessEvent, mut findings: Findings) -> EventNotice {
     let name = &event.name;
+    let has_row_scope = point.caller.row_scope().is_some();
+    if has_row_scope {
+        // A waiting line belongs to no person, so it is in no row scope.
+        let problems = &mut findings.order_problems;
+        problems.retain(|problem| problem.kind != WaitingLines);
+    }
+    // The clearance decides which rows of the outcomes table are visible.
+    let outcomes = point.whole.outcomes_table.as_ref();
+    let hides_outcomes = point.caller.label_limit() != Label::HIGHEST
+        && outcomes.is_some_and(|table| event.tables().contains(table));
+    if (has_row_scope || hides_outcomes) && findings.has_problems() {
+        findings = Findings::without_figures(EventWarning::Withheld(name.clone()));
+    }
     let version = point
         .catalog
         .business_event_version(name.as_str(), point.index);
-    let orders = order_problems(context, point, event).await?;
-    let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));
-    let mut notice = EventNotice {
+    EventNotice {
         event: name.clone(),
         version: version.unwrap_or_default(),
         confirmed: event.confirmed,
-        unclassified: of_class(UNCLASSIFIED),
-        without_time: of_class(NO_TIME),
-        order_problems: orders.problems,
-        has_unchecked_orders: !orders.is_complete,
+        unclassified: findings.unclassified,
+        without_time: findings.without_time,
+        order_problems: findings.order_problems,
+        incomplete: findings.incomplete,
         table_problems: table_problems(point, &event.tables().into_iter().cloned().collect()),
-    };
-    let lines = notice
-        .unclassified
-        .iter_mut()
-        .chain(&mut notice.without_time);
-    let mut amounts = Vec::from_iter(lines.map(|lines| &mut lines.amount));
-    amounts.extend(notice.order_problems.iter_mut().map(|one| &mut one.amount));
-    if !amounts.is_empty() && mixes_currencies(context, point, event).await? {
-        amounts.into_iter().for_each(|amount| *amount = None);
     }
-    Ok(notice)
-}
-
-/// Statuses and times are those of stored rows. Orders are joined only for the amounts of the
-/// lines that are excluded.
-async fn excluded_groups(
-    context: &Context,
-    point: &ReadPoint,
-    event: &BusinessEvent,
-) -> Result<Vec<Row>> {
-    let stored = stored_form(event, &point.catalog.event_scope(point.index));
-    let groups = Search::new(context, point, &stored)?.in_row_scope().await?;
-    let mut joined = event.clone();
-    for source in &mut joined.sources {
-        source.matches_refunds = false;
-    }
-    if groups.is_empty() || joined == stored {
-        return Ok(groups);
-    }
-    Search::new(context, point, &joined)?.in_row_scope().await
 }
 
 /// The warnings about `events`, and about the events and tables that `tags` read, directly or not.
-/// A search that fails or is slow is a warning too, so that it does not cost the caller a result.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_warnings(
     context: &Context,
@@ -157,291 +99,17 @@ pub(in crate::service) async fn event_warnings(
         }
     }
     let mut tables = tables_of_tags(context, point, tags).await;
-    let mut pending = Vec::new();
-    for event in events {
-        let definition = point.catalog.business_event_at(event.as_str(), point.index);
-        if let Some(definition) = definition {
+    for event in &events {
+        if let Some(definition) = point.catalog.business_event_at(event.as_str(), point.index) {
             tables.extend(definition.tables().into_iter().cloned());
         }
-        let names = BTreeSet::from([event.clone()]);
-        pending.push(PendingNotices {
-            event,
-            is_confirmed: definition.is_none_or(|definition| definition.confirmed),
-            search: async move { event_notices(context, point, &names).await }.boxed(),
-        });
     }
-    let mut warnings = warnings_within_timeout(pending).await;
-    // Several events can read one table.
-    warnings.retain(|warning| !matches!(warning, Warning::Event(EventWarning::Table(_))));
+    let mut warnings = Vec::new();
+    for mut notice in event_notices(context, point, &events).await {
+        // Several events can read one table.
+        notice.table_problems.clear();
+        warnings.extend(notice.warnings());
+    }
     add_table_warnings(point, &tables, &mut warnings);
     warnings
-}
-
-/// Whether the counted lines of an event, which need not be saved, have several currencies.
-///
-/// # Errors
-/// Those of the workers.
-#[tagma_macros::boxed]
-pub(in crate::service) async fn mixes_currencies(
-    context: &Context,
-    point: &ReadPoint,
-    event: &BusinessEvent,
-) -> Result<bool> {
-    let Some(lines) = currency_lines(point, event)? else {
-        return Ok(false);
-    };
-    let search = Search {
-        context: context.clone(),
-        point: point.clone(),
-        event: event.clone(),
-        lines,
-        finds_currencies: true,
-    };
-    Ok(!search.is_clean(&search.in_row_scope().await?))
-}
-
-/// The counted lines with their [`CURRENCY`]; `None` if no source has a currency to compare.
-fn currency_lines(point: &ReadPoint, event: &BusinessEvent) -> Result<Option<Expansion>> {
-    let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
-    let mut extended: Option<BusinessEvent> = None;
-    for (position, source) in event.sources.iter().enumerate() {
-        if let Some(name) = stored_currency(point, source) {
-            let copy = extended.get_or_insert_with(|| stored_form(event, &scope));
-            let property = Name::new(CURRENCY).expect("a valid name");
-            copy.sources[position]
-                .properties
-                .push((property, column(name)));
-        }
-    }
-    let Some(extended) = extended else {
-        return Ok(None);
-    };
-    let lines = expand(
-        &extended,
-        &scope,
-        &EventRead::new(&[CURRENCY], Lines::Counted),
-    );
-    lines
-        .map(Some)
-        .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
-}
-
-/// The last entry that may have changed the rows of an event. An array table has its parent's.
-pub(super) fn last_write(point: &ReadPoint, event: &BusinessEvent) -> LogIndex {
-    let mut names = event.tables();
-    for name in event.tables() {
-        let table = point.whole.table_at(name.as_str(), point.index);
-        let parent = table.and_then(|table| table.parent.as_ref());
-        names.extend(parent.map(|parent| &parent.table));
-    }
-    point.whole.input_changes.last_of_rows(names)
-}
-
-/// The search for the excluded lines of one event, or for its currencies.
-#[derive(Clone)]
-struct Search {
-    context: Context,
-    point: ReadPoint,
-    event: BusinessEvent,
-    /// The excluded lines, or the counted ones with their currency.
-    lines: Expansion,
-    finds_currencies: bool,
-}
-
-impl Search {
-    fn new(context: &Context, point: &ReadPoint, event: &BusinessEvent) -> Result<Self> {
-        let scope = CatalogScope::new(&point.catalog, point.index, &point.cluster_zone);
-        let mut read = EventRead::new(&needed_columns(event), Lines::All);
-        read.grain = Grain::Orders;
-        let mut lines = expand(event, &scope, &read)
-            .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))?;
-        let branches = lines.branches.iter();
-        lines.branches = branches
-            .flat_map(|branch| narrowed(event, branch))
-            .collect();
-        Ok(Self {
-            context: context.clone(),
-            point: point.clone(),
-            event: event.clone(),
-            lines,
-            finds_currencies: false,
-        })
-    }
-
-    /// Whether there is nothing to report: no excluded line, or at most one currency.
-    fn is_clean(&self, groups: &[Row]) -> bool {
-        groups.len() <= usize::from(self.finds_currencies)
-    }
-
-    async fn in_row_scope(&self) -> Result<Vec<Row>> {
-        let groups = self.of_all_people().await?;
-        if self.is_clean(&groups) || self.point.caller.row_scope().is_none() {
-            return Ok(groups);
-        }
-        let within = sql_row_scope(&self.context, &self.point).await?;
-        self.run(None, within).await
-    }
-
-    /// Whether a new row can change the lines of earlier rows.
-    fn reads_derived(&self) -> bool {
-        let mut branches = self.lines.branches.iter();
-        branches.any(|branch| branch.table.derivation.is_some())
-    }
-
-    async fn of_all_people(&self) -> Result<Vec<Row>> {
-        let point = &self.point;
-        let sql = self.sql(&Vec::from_iter(&self.lines.branches), None);
-        // The clearance decides which rows of the outcomes table are visible.
-        let mut key = format!("{:?} {sql}", point.caller.label_limit());
-        if self.reads_derived() {
-            // The SQL does not show how a table is derived.
-            key += &format!("{:?}", self.event.sources);
-        }
-        let searches = self.context.state::<LastSearches>();
-        let entry = searches.0.get_or_insert_with(key, 1, Arc::default);
-        // Concurrent requests wait for one search.
-        let last = entry.lock_owned().await;
-        let removal = last_removal(&point.whole);
-        let written = last_write(point, &self.event);
-        let mut clean_at = None;
-        if let Some(known) = last.as_ref().filter(|known| known.removal == removal) {
-            let is_unchanged =
-                known.index <= point.whole.applied && written <= known.index.min(point.index);
-            if is_unchanged || known.index == point.index {
-                return Ok(known.groups.clone());
-            }
-            let only_appended =
-                !self.reads_derived() && (self.last_rewrite()..point.index).contains(&known.index);
-            clean_at = (only_appended && self.is_clean(&known.groups)).then_some(known.index);
-        }
-        // The search outlives a request that stops waiting, so that the next one has its result.
-        let search = self.clone().update(last, clean_at).boxed();
-        let background = self.context.state::<BackgroundSearches>();
-        background.run(search).await
-    }
-
-    /// Searches all rows, or those after `clean_at`, and stores the result in `last`.
-    async fn update(
-        self,
-        mut last: OwnedMutexGuard<Option<SearchResult>>,
-        clean_at: Option<LogIndex>,
-    ) -> Result<Vec<Row>> {
-        let point = &self.point;
-        let mut groups = self.run(clean_at, None).await?;
-        if let Some(known) = last
-            .as_ref()
-            .filter(|known| clean_at.is_some() && !known.groups.is_empty())
-        {
-            // Rows in another currency may have replaced the earlier ones.
-            groups = if groups.is_empty() || groups == known.groups {
-                known.groups.clone()
-            } else {
-                self.run(None, None).await?
-            };
-        }
-        if last.as_ref().is_none_or(|known| known.index <= point.index) {
-            *last = Some(SearchResult {
-                index: point.index,
-                removal: last_removal(&point.whole),
-                groups: groups.clone(),
-            });
-        }
-        Ok(groups)
-    }
-
-    /// The last entry that may have changed the class of earlier rows, or put them into effect.
-    fn last_rewrite(&self) -> LogIndex {
-        let lookups = self
-            .lines
-            .branches
-            .iter()
-            .flat_map(|branch| &branch.lookups);
-        let changes = &self.point.whole.input_changes;
-        changes.last_of_rows(lookups.map(|lookup| &lookup.table))
-    }
-
-    /// Searches all rows, or those that have arrived `after` an index.
-    async fn run(&self, after: Option<LogIndex>, within: Option<SqlRowScope>) -> Result<Vec<Row>> {
-        let point = &self.point;
-        let at = (point.index, point.as_of);
-        let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
-        snapshot.within = within;
-        snapshot.published.clear();
-        snapshot.manifests.clear();
-        snapshot.declare(self.lines.branches.iter().map(|one| one.table.clone()));
-        snapshot.reads_guests = true;
-        snapshot.show_arrivals(|table| after.is_some() && table.kind.is_of_people());
-        let mut branches = Vec::new();
-        for branch in &self.lines.branches {
-            if self.may_have_lines(branch, after, &snapshot).await? {
-                branches.push(branch);
-            }
-        }
-        if branches.is_empty() {
-            return Ok(Vec::new());
-        }
-        let sql = self.sql(&branches, after);
-        select_unscoped(&self.context, point, &snapshot, &sql).await
-    }
-
-    /// Most events exclude nothing. Counting the lines first shows that without reading amounts.
-    async fn may_have_lines(
-        &self,
-        branch: &Branch,
-        after: Option<LogIndex>,
-        snapshot: &SqlSnapshot,
-    ) -> Result<bool> {
-        let changes = &self.point.whole.input_changes;
-        if after.is_some_and(|index| changes.last_of_rows([&branch.rows.table]) <= index) {
-            return Ok(false);
-        }
-        if self.finds_currencies || self.reads_derived() || needs_merge(&branch.table) {
-            return Ok(true);
-        }
-        let sql = format!("SELECT count(*) {}", self.clauses(branch, after));
-        let rows = select_unscoped(&self.context, &self.point, snapshot, &sql).await?;
-        Ok(rows.iter().any(|row| count_in(row, 0) > 0))
-    }
-
-    /// The `FROM` and `WHERE` clauses for the lines of a branch.
-    fn clauses(&self, branch: &Branch, after: Option<LogIndex>) -> String {
-        let lines = branch.sql(&self.lines.columns, after.map(|_| SEQ).as_slice());
-        let arrived = after.map(|index| format!(" WHERE {SEQ} >= {}", RowSeq::end_of(index)));
-        format!(
-            "FROM ({lines}) AS event_lines{}",
-            arrived.unwrap_or_default()
-        )
-    }
-
-    /// Selects the class, source, status, rows and amount of each group, or up to two currencies.
-    fn sql(&self, branches: &[&Branch], after: Option<LogIndex>) -> String {
-        let clauses = |branch: &Branch| self.clauses(branch, after);
-        if !self.finds_currencies {
-            return groups_sql(&self.event, branches, &clauses);
-        }
-        // Each table is grouped by itself, which it can do on dictionary codes.
-        let each = branches.iter().map(|branch| clauses(branch));
-        let each = each.map(|clauses| format!("SELECT {CURRENCY} {clauses} GROUP BY 1"));
-        format!(
-            "SELECT DISTINCT upper({CURRENCY}) AS code FROM ({}) AS currencies \
-             WHERE {CURRENCY} <> '' ORDER BY 1 LIMIT 2",
-            Vec::from_iter(each).join(" UNION ALL ")
-        )
-    }
-}
-
-/// A row of [`Search::sql`], if it is of this class.
-fn excluded(row: &[Value], class: &str) -> Option<ExcludedLines> {
-    let text = |column: usize| {
-        let value = row
-            .get(column)
-            .filter(|value| !matches!(value, Value::Null));
-        value.map(Value::to_text)
-    };
-    (text(0)? == class).then_some(ExcludedLines {
-        source: Name::new(&text(1)?).ok()?,
-        status: text(2),
-        rows: count_in(row, 3),
-        amount: text(4),
-    })
 }

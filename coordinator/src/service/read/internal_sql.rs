@@ -25,6 +25,9 @@ use crate::{
     service::Context,
 };
 
+/// A query over at most this many stored rows is cheap enough for any request to wait for.
+pub(in crate::service) const SMALL_ROWS_MAX: u64 = 200_000;
+
 /// A result row. Decimals and floats are [`Value::Text`].
 pub(in crate::service) type Row = Vec<Value>;
 

@@ -3,12 +3,13 @@
 pub(super) mod active_queries;
 mod ad_hoc_tables;
 pub(super) mod currencies;
+pub(super) mod event_checks;
 pub(super) mod event_notices;
 mod excluded_lines;
 pub(super) mod freshness;
 pub(super) mod global_sql;
 pub(super) mod internal_sql;
-mod notice_limits;
+pub(super) mod line_searches;
 pub(super) mod order_notices;
 pub(super) mod order_queries;
 mod person_identifiers;

@@ -128,7 +128,6 @@ pub(super) fn waiting_sql(child: &Name) -> String {
 }
 
 /// The queries for all problems that `event` can have. `rows_of` estimates the size of a table.
-/// `with_guests`: whether the orders and refunds of guests are searched too.
 ///
 /// # Errors
 /// The event does not fit the tables of `scope`.
@@ -136,7 +135,6 @@ pub(super) fn order_queries(
     event: &BusinessEvent,
     scope: &dyn Scope,
     rows_of: &dyn Fn(&Name) -> u64,
-    with_guests: bool,
 ) -> Result<Vec<OrderQuery>, BindError> {
     let mut queries = Vec::new();
     for source in &event.sources {
@@ -155,7 +153,10 @@ pub(super) fn order_queries(
             });
         }
     }
-    let input = QueryInput { scope, with_guests };
+    let input = QueryInput {
+        scope,
+        with_guests: true,
+    };
     let mut stored = stored_form(event, scope);
     for (own, source) in stored.sources.iter().zip(&event.sources) {
         let alone = BusinessEvent::new(event.name.clone(), event.kind, vec![own.clone()]);
@@ -169,7 +170,7 @@ pub(super) fn order_queries(
     for (own, source) in stored.sources.iter_mut().zip(&event.sources) {
         own.yields_to.clone_from(&source.yields_to);
     }
-    queries.extend(shared_orders(&stored, scope, rows_of, with_guests)?);
+    queries.extend(shared_orders(&stored, scope, rows_of)?);
     Ok(queries)
 }
 
@@ -353,7 +354,6 @@ fn shared_orders(
     event: &BusinessEvent,
     scope: &dyn Scope,
     rows_of: &dyn Fn(&Name) -> u64,
-    with_guests: bool,
 ) -> Result<Vec<OrderQuery>, BindError> {
     let mut queries = Vec::new();
     if event.sources.len() < 2 {
@@ -371,7 +371,7 @@ fn shared_orders(
             let mut sides = [first, second];
             sides.sort_by_key(|branch| rows_of(&source_of(branch).table));
             let mut derived = Vec::new();
-            let has_guests = with_guests && first.has_guests && second.has_guests;
+            let has_guests = first.has_guests && second.has_guests;
             let [left, right] =
                 sides.map(|branch| branch_sql(branch, &columns, has_guests, &mut derived));
             let problems = vec![OrderProblem {
@@ -456,7 +456,7 @@ mod tests {
             ..Definitions::default()
         };
         let event = &documents.business_events[0];
-        let queries = order_queries(event, &scope, &|_| 0, true).unwrap();
+        let queries = order_queries(event, &scope, &|_| 0).unwrap();
         let problems = queries.into_iter().flat_map(|query| query.problems);
         problems.map(|problem| problem.kind).collect()
     }
@@ -472,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn the_orders_of_guests_are_compared_without_a_row_scope() {
+    fn the_orders_of_guests_are_compared() {
         let table = |name: &str| {
             format!(
                 "{{table: {name}, kind: events, time: at, identifiers: {{member: member}}, \
@@ -488,19 +488,17 @@ mod tests {
             tables: &documents.tables,
             ..Definitions::default()
         };
-        for with_guests in [true, false] {
-            let event = &documents.business_events[0];
-            let queries = order_queries(event, &scope, &|_| 0, with_guests).unwrap();
-            for table in ["_guests_web", "_guests_erp"] {
-                assert_eq!(queries[0].sql.contains(table), with_guests);
-            }
-            let precheck = queries[0].precheck.as_ref().unwrap();
-            assert_eq!(precheck.sql.contains("_guests__order0_sale"), with_guests);
+        let event = &documents.business_events[0];
+        let queries = order_queries(event, &scope, &|_| 0).unwrap();
+        for table in ["_guests_web", "_guests_erp"] {
+            assert!(queries[0].sql.contains(table));
         }
+        let precheck = queries[0].precheck.as_ref().unwrap();
+        assert!(precheck.sql.contains("_guests__order0_sale"));
     }
 
     /// The queries for an event with one source over `web`, which keeps guests.
-    fn queries_over_web(source: &str, with_guests: bool) -> Vec<OrderQuery> {
+    fn queries_over_web(source: &str) -> Vec<OrderQuery> {
         let documents = documents(&format!(
             "{{table: web, kind: events, time: at, identifiers: {{member: member}}, \
              guests: {{by: num}}, columns: {{num: text, paid: int, back: int}}}}\n---\n\
@@ -510,32 +508,36 @@ mod tests {
             tables: &documents.tables,
             ..Definitions::default()
         };
-        order_queries(&documents.business_events[0], &scope, &|_| 0, with_guests).unwrap()
+        order_queries(&documents.business_events[0], &scope, &|_| 0).unwrap()
     }
 
     #[test]
-    fn the_refunds_of_guests_are_searched_without_a_row_scope() {
-        for with_guests in [true, false] {
-            let queries = queries_over_web("amount: paid, refunds: {where: paid < 0}", with_guests);
-            assert_eq!(queries.len(), 2);
-            for (query, table) in queries.iter().zip(["_guests__refund0_sale", "_guests_web"]) {
-                let mut declared = query.derived.iter().map(|own| own.name.as_str());
-                assert_eq!(query.sql.contains(table), with_guests);
-                assert_eq!(declared.any(|name| name == table), with_guests);
-            }
+    fn the_refunds_of_guests_are_searched() {
+        let queries = queries_over_web("amount: paid, refunds: {where: paid < 0}");
+        assert_eq!(queries.len(), 2);
+        for (query, table) in queries.iter().zip(["_guests__refund0_sale", "_guests_web"]) {
+            let mut declared = query.derived.iter().map(|own| own.name.as_str());
+            assert!(query.sql.contains(table));
+            assert!(declared.any(|name| name == table));
         }
     }
 
     #[test]
     fn orders_are_joined_only_if_their_lines_have_refunds_of_both_signs() {
-        assert!(queries_over_web("lines: {amount: paid}", false).is_empty());
-        let queries = queries_over_web("lines: {amount: paid, refund: back}", false);
+        assert!(queries_over_web("lines: {amount: paid}").is_empty());
+        let queries = queries_over_web("lines: {amount: paid, refund: back}");
         let kind = queries[0].problems[0].kind;
         assert_eq!(kind, OrderProblemKind::MixedRefundSigns);
-        assert_eq!(queries[0].derived.len(), 1);
+        let tables = |query: &OrderQuery| {
+            Vec::from_iter(query.derived.iter().map(|table| table.name.to_string()))
+        };
+        assert_eq!(
+            tables(&queries[0]),
+            ["_order0_sale", "_guests__order0_sale"]
+        );
         let precheck = queries[0].precheck.as_ref().unwrap();
         assert_eq!(precheck.problems, queries[0].problems);
-        assert!(precheck.derived.is_empty());
+        assert_eq!(tables(precheck), ["_guests_web"]);
     }
 
     #[test]

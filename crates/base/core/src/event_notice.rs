@@ -22,8 +22,8 @@ pub struct EventNotice {
     pub without_time: Vec<ExcludedLines>,
     /// The lines and refunds that do not fit their orders.
     pub order_problems: Vec<OrderProblem>,
-    /// Whether the search for those is pending or has failed, so that they may be incomplete.
-    pub has_unchecked_orders: bool,
+    /// Why those three lists may be incomplete or outdated, if they may.
+    pub incomplete: Option<EventWarning>,
     /// The unsettled problems of its tables.
     pub table_problems: Vec<TableProblem>,
 }
@@ -98,12 +98,14 @@ pub enum EventWarning {
     Unclassified(Name, ExcludedLines),
     /// These lines have no time.
     WithoutTime(Name, ExcludedLines),
-    /// The search for excluded lines failed.
+    /// The check of its rows has failed.
     Unchecked(Name),
     /// These rows do not fit their orders.
     Order(Name, OrderProblem),
-    /// The search for such rows is pending or has failed.
+    /// The check of its newest rows has not ended.
     OrdersUnchecked(Name),
+    /// The check has found problems, whose figures the caller may not see.
+    Withheld(Name),
     /// A table that is read, through an event or directly, has this problem.
     Table(Box<TableProblem>),
 }
@@ -130,9 +132,7 @@ impl EventNotice {
         for problem in &self.order_problems {
             found.push(EventWarning::Order(event(), problem.clone()));
         }
-        if self.has_unchecked_orders {
-            found.push(EventWarning::OrdersUnchecked(event()));
-        }
+        found.extend(self.incomplete.clone());
         for problem in &self.table_problems {
             found.push(EventWarning::Table(Box::new(problem.clone())));
         }
@@ -267,8 +267,14 @@ impl ToMessage for EventWarning {
             Self::Table(problem) => problem.message.clone(),
             Self::OrdersUnchecked(event) => message!(
                 "event_orders_not_checked",
-                "the newest rows of event `{event}` have not been checked for orders that count \
-                 twice, or for lines and refunds without an order: repeat the request later",
+                "the newest rows of event `{event}` have not been checked for unclassified \
+                 statuses, or for rows that do not fit their orders: repeat the request later",
+                event
+            ),
+            Self::Withheld(event) => message!(
+                "event_problems_withheld",
+                "event `{event}` excludes some rows or may count them wrongly, possibly only rows \
+                 that you cannot see: ask a user who sees all rows for the details",
                 event
             ),
             Self::Unchecked(event) => Message::new(

@@ -1,14 +1,14 @@
-//! How much reading the figures of a load may cost.
+//! How much reading the figures and the checks of a load may cost.
 
 use std::time::Duration;
+
+use crate::service::read::internal_sql::SMALL_ROWS_MAX;
 
 /// The maximum time of any figure, and that of all estimates together.
 pub(super) const EFFECT_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// A query over at most this many stored rows is cheap after any load.
-const SMALL_ROWS_MAX: u64 = 200_000;
-
-/// A larger query gets about a fifth of the time that loading takes, but at least [`TIME_MIN`].
+/// A query over more than [`SMALL_ROWS_MAX`] rows gets about a fifth of the time that loading
+/// takes, but at least [`TIME_MIN`].
 const MICROS_PER_LOADED_ROW: u64 = 2;
 const TIME_MIN: Duration = Duration::from_millis(200);
 
@@ -17,8 +17,8 @@ const GROUPED_PER_LOADED_ROW: u64 = 10;
 
 /// The limits on the queries about one load.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct QueryBudget {
-    pub(super) loaded_rows: u64,
+pub(in crate::service) struct QueryBudget {
+    pub(in crate::service) loaded_rows: u64,
 }
 
 impl QueryBudget {
@@ -35,7 +35,7 @@ impl QueryBudget {
         Duration::from_micros(micros).clamp(TIME_MIN, EFFECT_TIMEOUT)
     }
 
-    pub(super) fn allows_grouping(self, stored_rows: u64) -> bool {
+    pub(in crate::service) fn allows_grouping(self, stored_rows: u64) -> bool {
         let affordable = self.loaded_rows.saturating_mul(GROUPED_PER_LOADED_ROW);
         stored_rows <= affordable.max(SMALL_ROWS_MAX)
     }

@@ -25,8 +25,9 @@ use crate::{
     service::{
         Context,
         read::{
-            event_notices::mixes_currencies,
+            event_checks::stored_rows,
             internal_sql::select_with_guests,
+            line_searches::mixes_currencies,
             point::{ReadPoint, ReadRequest},
         },
     },
@@ -319,8 +320,7 @@ fn sales_query(
     table: &Name,
     budget: QueryBudget,
 ) -> FigureQuery {
-    let tables = event.tables().into_iter();
-    let stored: u64 = tables.map(|name| point.catalog.rows_of(name).rows).sum();
+    let stored = stored_rows(&point.catalog, event);
     let timeout = budget.timeout(stored);
     let query = if budget.allows_grouping(stored) {
         let view = quoted(&event.occurrences_view());

@@ -11,6 +11,7 @@ mod sales;
 mod statuses;
 mod stored_matches;
 
+pub(in crate::service) use self::budget::QueryBudget;
 pub(super) use self::figures::load_effect;
 pub(crate) use self::figures::{EffectSubject, LoadFigure};
 pub(crate) use self::row_check::{RowSample, check_rows};

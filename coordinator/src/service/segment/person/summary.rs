@@ -29,7 +29,7 @@ use crate::{
     service::{
         identity::lookup::{IdentityService, PersonName},
         read::{
-            event_notices::CURRENCY,
+            line_searches::CURRENCY,
             point::{ReadPoint, ReadRequest},
         },
     },
