@@ -120,6 +120,7 @@ fn session(
     };
     let state = running_state(env, config, spec)
         .with_analyzer_rule(Arc::new(TimeLiterals))
+        .with_analyzer_rule(variables(spec))
         .with_optimizer_rules(optimiser_rules(stop))
         .with_scalar_functions(scalars(spec.as_of, zone, &allowance)?)
         .with_expr_planners(planners(zone, allowance))
@@ -205,13 +206,16 @@ fn config() -> SessionConfig {
     config
 }
 
-fn execution_props(spec: &SessionSpec) -> ExecutionProps {
-    let variables = Variables {
+fn variables(spec: &SessionSpec) -> Arc<Variables> {
+    Arc::new(Variables {
         as_of: spec.as_of,
         zone: spec.zone,
-    };
+    })
+}
+
+fn execution_props(spec: &SessionSpec) -> ExecutionProps {
     let mut props = ExecutionProps::new();
-    props.add_var_provider(VarType::UserDefined, Arc::new(variables));
+    props.add_var_provider(VarType::UserDefined, variables(spec));
     props.query_execution_start_time = chrono::DateTime::from_timestamp_micros(spec.as_of.0);
     props
 }

@@ -3,7 +3,8 @@
 use tagma_core::Value;
 use tagma_core::schema::TagKind;
 
-use crate::test_world::{DAY, MARCH, World, name, row, zone};
+use crate::tag_run::check_tag;
+use crate::test_world::{DAY, MARCH, World, block_on, name, row, zone};
 
 /// `expr` over one row: qty 5, amount 12.34, price 0.1, day 2026-03-01, ts 2026-02-28T20:00Z.
 fn world() -> World {
@@ -286,4 +287,22 @@ fn names_fold_and_may_be_chinese() {
     schema.name = name("订单");
     world.tables[0].schema = std::sync::Arc::new(schema);
     assert_eq!(world.ints("SELECT OneID, Qty AS Value FROM 订单"), [(1, 5)]);
+}
+
+#[test]
+fn as_of_bounds_a_scan_as_now_does() {
+    let world = world();
+    let tables = [world.tables[0].schema.as_ref().clone()];
+    for clock in ["now()", "@as_of"] {
+        let sql = format!(
+            "SELECT oneid, count(*) FILTER (WHERE ts < {clock}) AS value FROM events \
+             WHERE ts >= {clock} - INTERVAL '30 days' GROUP BY oneid"
+        );
+        let spec = world.spec(TagKind::Int, &sql);
+        let query = block_on(check_tag(&world.runtime, &spec, &tables, Vec::new()));
+        let query = query.expect("valid");
+        let bounds = Vec::from_iter(query.scans[0].earliest_us.values().copied());
+        assert_eq!(bounds, [-30 * DAY], "{clock}");
+        assert!(query.reads_clock, "{clock}");
+    }
 }
