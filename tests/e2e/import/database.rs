@@ -6,7 +6,7 @@ use std::{fmt::Write, fs};
 use anyhow::{Context, Result};
 use tagma_tests::harness::{Server, binary};
 
-use super::{Totals, check_purchase, import, is_skipped, table, table_count};
+use super::{Totals, check_later_purchase, check_purchase, import, is_skipped, table, table_count};
 use crate::databases::{MariaDb, Postgres};
 use crate::python::environment::{NEEDS, Python};
 
@@ -190,7 +190,7 @@ fn postgres_is_imported_after_a_rollback_and_a_second_run_reads_new_rows() -> Re
         sales_cents: 16 * 18_050 + 9_025,
     };
     let second = client.ask(&["import", &url, "--yes", "--answer=orders.cents=yes"])?;
-    check_purchase(&second, &totals)?;
+    check_later_purchase(&server, &second, &totals)?;
     assert_eq!(connector_count()?, 4);
     let warnings = second["warnings"].to_string();
     assert!(warnings.contains("tagma event show purchase"), "{warnings}");

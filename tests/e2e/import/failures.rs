@@ -4,7 +4,7 @@ use anyhow::Result;
 use tagma_tests::harness::Server;
 
 use super::{
-    check_purchase, export, import,
+    check_purchase, check_totals, export, import,
     shops::{COFFEE_SHOP, COFFEE_TOTALS},
     table, table_count,
 };
@@ -71,7 +71,8 @@ fn the_same_command_completes_an_import_that_was_killed() -> Result<()> {
         let is_reached = || Ok(table_count(&server)? >= tables);
         client.try_ask(&["import", &directory, "--yes"], is_reached)?;
     }
-    check_purchase(&import(&server, &directory)?, &COFFEE_TOTALS)?;
+    import(&server, &directory)?;
+    check_totals(&client.ask(&["event", "show", "purchase"])?, &COFFEE_TOTALS)?;
     assert_eq!(table_count(&server)?, 4);
     let consent = client.ask(&["consent", "columns"])?;
     assert_eq!(consent["columns"][0]["state"], "bound", "{consent}");

@@ -65,14 +65,25 @@ struct Totals {
     sales_cents: u64,
 }
 
+/// Checks the purchase that an import has proposed.
 fn check_purchase(report: &Value, expected: &Totals) -> Result<()> {
-    let purchase = &report["purchase"];
-    ensure!(purchase["event"]["confirmed"] == true, "{report}");
+    check_totals(&report["purchase"], expected).with_context(|| report.to_string())
+}
+
+/// Checks the purchase after a later import, whose report has no totals of the whole history.
+fn check_later_purchase(server: &Server, report: &Value, expected: &Totals) -> Result<()> {
+    ensure!(report["purchase"].is_null(), "{report}");
+    let shown = server.client().ask(&["event", "show", "purchase"])?;
+    check_totals(&shown, expected)
+}
+
+fn check_totals(purchase: &Value, expected: &Totals) -> Result<()> {
+    ensure!(purchase["event"]["confirmed"] == true, "{purchase}");
     let found = Totals {
         orders: purchase["occurrences"].as_u64().context("no orders")?,
         buyers: purchase["people"].as_u64().context("no buyers")?,
         sales_cents: cents(&purchase["net_amount"])?,
     };
-    ensure!(found == *expected, "expected {expected:?}: {report}");
+    ensure!(found == *expected, "expected {expected:?}: {purchase}");
     Ok(())
 }

@@ -62,7 +62,9 @@ fn the_next_export_finds_its_tables_and_repeats_no_week() -> Result<()> {
     assert_eq!(current, json!([{"n": 7}]));
     assert_eq!(first["concepts"][0]["concept"], "balance");
     assert_eq!(second["concepts"], json!([]));
-    assert_eq!(cents(&second["purchase"]["net_amount"])?, 21 * DAY_CENTS);
+    assert_eq!(second["purchase"], json!(null));
+    let shown = server.client().ask(&["event", "show", "purchase"])?;
+    assert_eq!(cents(&shown["net_amount"])?, 21 * DAY_CENTS);
     for report in [&estimate, &second] {
         let effect = &table(report, "收银明细")?["effect"];
         let mut figures = effect.as_array().into_iter().flatten();

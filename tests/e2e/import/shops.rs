@@ -6,7 +6,10 @@ use anyhow::Result;
 use serde_json::json;
 use tagma_tests::harness::Server;
 
-use super::{Totals, check_purchase, export, import, is_skipped, rows, table, table_count};
+use super::{
+    Totals, check_later_purchase, check_purchase, export, import, is_skipped, rows, table,
+    table_count,
+};
 
 const ORDERS: &str = "order_id,customer,ordered_at,status,order_total
 1,ann,2026-05-02 10:00:00,paid,160.00
@@ -209,7 +212,7 @@ fn an_order_counts_once_and_a_second_run_changes_nothing() -> Result<()> {
     let loads = client.ask(&["load", "list"])?;
     let events = client.ask(&["event", "list"])?;
     let again = import(&server, &directory)?;
-    check_purchase(&again, &COFFEE_TOTALS)?;
+    check_later_purchase(&server, &again, &COFFEE_TOTALS)?;
     assert_eq!(table(&again, "orders")?["new"], false);
     assert_eq!(client.ask(&["load", "list"])?["loads"], loads["loads"]);
     assert_eq!(client.ask(&["event", "list"])?, events);

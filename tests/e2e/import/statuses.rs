@@ -5,7 +5,7 @@ use std::fmt::Write;
 use anyhow::Result;
 use tagma_tests::harness::Server;
 
-use super::{Totals, check_purchase, export, import, table_count};
+use super::{Totals, check_later_purchase, check_purchase, export, import, table_count};
 
 /// One order for each status, numbered from `first`. Each has two lines of 4.00, and postage.
 fn orders(server: &Server, name: &str, first: usize, statuses: &[&str]) -> Result<String> {
@@ -54,12 +54,12 @@ fn unknown_statuses_stop_a_first_import_until_one_command_classifies_them() -> R
     let report = client.ask(&[&["import", &first, "--yes"], &flags[..]].concat())?;
     check_purchase(&report, &totals(3))?;
     let second = orders(&server, "second", 6, &["Collected", "Lapsed"])?;
-    check_purchase(&import(&server, &second)?, &totals(4))?;
+    check_later_purchase(&server, &import(&server, &second)?, &totals(4))?;
 
     let third = orders(&server, "third", 8, &["Posted", "paid"])?;
     client.refused(&["import", &third, "--yes"])?;
     let report = client.ask(&["import", &third, "--yes", "--counted=Posted"])?;
-    check_purchase(&report, &totals(6))?;
+    check_later_purchase(&server, &report, &totals(6))?;
 
     // A warning counts the lines as a preview does, without the one for the postage.
     let fourth = orders(&server, "fourth", 10, &["Mislaid"])?;

@@ -9,17 +9,23 @@ pub(super) async fn report_consent_columns(
     session: &mut ImportSession<'_>,
     model: &ProposeImportResponse,
 ) -> Vec<String> {
-    let request = ListConsentColumnsRequest::default();
-    let mut columns = match session.connection.list_consent_columns(request).await {
-        Ok(listed) => listed.columns,
-        Err(error) => {
-            let warning = format!("cannot list the consent columns: {error}");
-            session.console.warn(vec![warning]);
-            return Vec::new();
+    let mut columns = Vec::new();
+    // A listing counts the values of each column, so other tables are not requested.
+    for table in &model.tables {
+        let request = ListConsentColumnsRequest {
+            table: table_name(table).to_owned(),
+            ..ListConsentColumnsRequest::default()
+        };
+        match session.connection.list_consent_columns(request).await {
+            Ok(listed) => columns.extend(listed.columns),
+            Err(error) => {
+                let warning = format!("cannot list the consent columns: {error}");
+                session.console.warn(vec![warning]);
+                return Vec::new();
+            }
         }
-    };
-    let is_imported = |table: &str| model.tables.iter().any(|one| table_name(one) == table);
-    columns.retain(|column| column.state == "bound" && is_imported(&column.table));
+    }
+    columns.retain(|column| column.state == "bound");
     let names = columns.iter().map(|column| {
         let name = format!("{}.{}", column.table, column.column);
         session.console.note(&format!(

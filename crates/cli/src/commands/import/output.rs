@@ -26,6 +26,7 @@ pub(super) struct ImportReport {
     questions: Vec<Value>,
     /// The people in the cluster after the import.
     pub(super) people: Option<u64>,
+    /// The figures of a purchase that the import has proposed.
     purchase: Option<Value>,
     /// The other events and the tags that the import has defined.
     pub(super) concepts: Vec<Value>,

@@ -6,8 +6,8 @@ use tagma_client::{Connection, Failure};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::{
     catalog::v1::{
-        BusinessEvent, ListBusinessEventsRequest, PreviewBusinessEventRequest,
-        ProposeBusinessEventRequest, ProposeBusinessEventResponse,
+        BusinessEvent, ListBusinessEventsRequest, ProposeBusinessEventRequest,
+        ProposeBusinessEventResponse,
     },
     ingest::v1::ProposeImportResponse,
 };
@@ -78,7 +78,8 @@ fn unread_table_warnings(model: &ProposeImportResponse, saved: &BusinessEvent) -
 }
 
 /// Proposes confirmed concepts, without saving them. A purchase that is confirmed already keeps
-/// its decisions, and only gains new tables.
+/// its decisions, and only gains new tables. Without those it has no preview, which would read all
+/// of its rows.
 pub(super) async fn propose_purchase(
     session: &mut ImportSession<'_>,
     model: &ProposeImportResponse,
@@ -105,13 +106,13 @@ pub(super) async fn propose_purchase(
         hints.retain(|key, _| is_new_table(model, question_table(key)));
         statuses.retain(|choice| is_new_table(model, &choice.source));
     }
-    let saved = saved.map(|event| event.name);
     if tables.is_empty() && model.concept_tables.is_empty() {
         let unused = undecided
             .iter()
             .map(|key| format!("--answer `{key}` matches no question"));
         session.console.warn(unused.collect());
-        return Ok(saved_figures(session, saved).await);
+        note_missing_purchase(saved.as_ref(), session.console);
+        return Ok(ProposeBusinessEventResponse::default());
     }
     let mut request = ProposeBusinessEventRequest {
         tables,
@@ -140,35 +141,15 @@ pub(super) async fn propose_purchase(
         proposal = propose(session, &request, &mut hints).await?;
     }
     if proposal.preview.is_none() {
-        proposal.preview = saved_figures(session, saved).await.preview;
+        note_missing_purchase(saved.as_ref(), session.console);
     }
     Ok(proposal)
 }
 
-/// The figures of an unchanged purchase. A caller may load without the permission to read them.
-async fn saved_figures(
-    session: &mut ImportSession<'_>,
-    name: Option<String>,
-) -> ProposeBusinessEventResponse {
-    let mut unchanged = ProposeBusinessEventResponse::default();
-    let Some(name) = name else {
-        session
-            .console
-            .note("no table looks like orders: see `tagma event propose --help`");
-        return unchanged;
-    };
-    let request = PreviewBusinessEventRequest {
-        name,
-        ..PreviewBusinessEventRequest::default()
-    };
-    match session.connection.preview_business_event(request).await {
-        Ok(response) => unchanged.preview = response.preview,
-        Err(error) => {
-            let warning = format!("the purchases are not shown: {}", error.message);
-            session.console.warn(vec![warning]);
-        }
+fn note_missing_purchase(saved: Option<&BusinessEvent>, console: &mut Console) {
+    if saved.is_none() {
+        console.note("no table looks like orders: see `tagma event propose --help`");
     }
-    unchanged
 }
 
 /// Proposes with `hints`, the answers that the samples suggest. They are dropped if they do not fit

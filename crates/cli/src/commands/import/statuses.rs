@@ -4,10 +4,14 @@
 use std::collections::BTreeMap;
 
 use tagma_client::Failure;
-use tagma_core::business_event::{StatusClass, UNCLASSIFIED};
+use tagma_core::{
+    business_event::{StatusClass, UNCLASSIFIED},
+    document::{Document, parse_documents},
+};
 use tagma_proto::pb::{
     catalog::v1::{
-        PreviewBusinessEventRequest, ProposeBusinessEventResponse, StatusChoice, StatusTotal,
+        BusinessEvent, PreviewBusinessEventRequest, ProposeBusinessEventResponse, StatusChoice,
+        StatusTotal,
     },
     ingest::v1::ProposeImportResponse,
 };
@@ -59,7 +63,7 @@ pub(super) async fn classify_saved(
         return Ok(());
     };
     let mut request = PreviewBusinessEventRequest {
-        name: saved.name,
+        name: saved.name.clone(),
         ..PreviewBusinessEventRequest::default()
     };
     for part in saved.sources.iter().filter(|one| !one.status.is_empty()) {
@@ -78,10 +82,30 @@ pub(super) async fn classify_saved(
             }
         }
     }
+    // A preview reads all rows, and a nightly command repeats its flags.
+    if has_classes(&saved, &request.statuses) {
+        return Ok(());
+    }
     if let Some(preview) = connection.preview_business_event(request).await?.preview {
         save_changes(&preview, connection, session.console).await?;
     }
     Ok(())
+}
+
+/// Whether `choices` would leave `saved` as it is.
+fn has_classes(saved: &BusinessEvent, choices: &[StatusChoice]) -> bool {
+    let documents = parse_documents(&saved.yaml, &saved.name).unwrap_or_default();
+    let class_of = |choice: &StatusChoice| {
+        let Document::BusinessEvent(event) = documents.first()? else {
+            return None;
+        };
+        let mut sources = event.sources.iter();
+        let source = sources.find(|one| one.name.as_str() == choice.source)?;
+        let class = source.status.as_ref()?.classes.get(&choice.value)?;
+        Some(class.name())
+    };
+    let mut choices = choices.iter();
+    choices.all(|choice| class_of(choice) == Some(choice.status_class.as_str()))
 }
 
 /// The classes that the flags or the user give to the statuses of the loaded rows. With `is_saved`,
@@ -143,4 +167,30 @@ async fn ask_class(
         quantity(status.rows, "line", "lines")
     );
     Ok(classes[choose(session, &question, &classes, 0).await?])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_flag_changes_no_class() {
+        let saved = BusinessEvent {
+            yaml: "{business_event: purchase, sources: [{table: orders, \
+                   status: {value: state, counted: [Collected], cancelled: [Lapsed]}}]}"
+                .to_owned(),
+            ..BusinessEvent::default()
+        };
+        let counted = |value: &str| StatusChoice {
+            source: "orders".to_owned(),
+            value: Some(value.to_owned()),
+            status_class: "counted".to_owned(),
+        };
+        assert!(has_classes(&saved, &[counted("Collected")]));
+        assert!(!has_classes(&saved, &[counted("Lapsed")]));
+        assert!(!has_classes(
+            &saved,
+            &[counted("Collected"), counted("Posted")]
+        ));
+    }
 }
