@@ -142,6 +142,12 @@ fn queries_and_runs_of_the_command_line_see_refreshed_tags() -> Result<()> {
     let sql = ["sql", "SELECT min(spent) AS least FROM people"];
     assert_eq!(shop.client().ask(&sql)?["rows"][0]["least"], 110);
 
+    sell(&mut shop, &["b,2026-01-02,tea,5"])?;
+    let found = shop
+        .client()
+        .ask(&["lookup", "phone:b", "--tags", "spent"])?;
+    assert_eq!(found["people"][0]["tags"]["spent"], "165");
+
     sell(&mut shop, &["c,2026-01-03,gold,500"])?;
     shop.client().ask(&["tag", "run", "spent"])?;
     let counted = shop

@@ -20,6 +20,8 @@ pub(crate) use self::duration::{
 pub(crate) use self::instant::{InstantArg, parse_time};
 pub(crate) use self::overwrite::OverwriteArgs;
 pub(crate) use self::person::{parse_person, resolve_person};
-pub(crate) use self::read_at::{ReadAtArgs, await_refresh, micros, parse_zone, read_of};
+pub(crate) use self::read_at::{
+    ReadAtArgs, await_refresh, micros, parse_zone, read_of, read_of_all,
+};
 pub(crate) use self::size::parse_size;
 pub(crate) use self::text::{Mark, parse_encoding, parse_mark};

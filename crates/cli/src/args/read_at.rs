@@ -86,6 +86,14 @@ pub(crate) fn read_of<'a>(
     }
 }
 
+/// A read that may use any tag.
+pub(crate) fn read_of_all() -> AwaitRefreshRequest {
+    AwaitRefreshRequest {
+        all_tags: true,
+        ..AwaitRefreshRequest::default()
+    }
+}
+
 /// Waits for the due refreshes of the tags that `read` names. Returns the index that has them.
 ///
 /// # Errors

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use tagma_client::{Connection, Failure};
+use tagma_core::sql_text::string_literal;
 use tagma_proto::pb::profile::v1::{LookupRequest, LookupResult};
 
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of},
     console::Console,
     output::{Grid, Instant, text},
 };
@@ -78,12 +79,15 @@ pub(crate) async fn run(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let segments = args.segments.iter().map(|name| string_literal(name));
+    let segments = Vec::from_iter(segments.map(|name| format!("segment({name})")));
+    let read = read_of(&segments, &args.tags);
     let request = LookupRequest {
         typed: false,
         people: args.people.clone(),
         tags: args.tags.clone(),
         segments: args.segments.clone(),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let response = connection.lookup(request).await?;
     console.warn(response.warnings);

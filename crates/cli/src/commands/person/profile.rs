@@ -7,7 +7,7 @@ use tagma_proto::pb::{catalog::v1::ListTablesRequest, profile::v1::ProfileReques
 
 use super::profile_response::{ProfileAnswer, SegmentAnswer, TableAnswer, TagAnswer};
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of_all},
     commands::identity::explain::{identifiers, merges},
     console::Console,
     output::Grid,
@@ -44,7 +44,11 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let request = ProfileRequest {
         person: args.person.clone(),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(
+            args.at
+                .after_refresh(read_of_all(), connection, console)
+                .await?,
+        ),
         template: args.template.clone().unwrap_or_default(),
         rows: args.rows,
         without_template: false,

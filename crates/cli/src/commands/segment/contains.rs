@@ -6,7 +6,7 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::segment::v1::{ContainsManyRequest, ContainsRequest, SegmentProblem};
 
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of},
     console::Console,
     output::{Grid, Instant, text},
 };
@@ -86,10 +86,11 @@ async fn one(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let read = read_of(&args.exprs, &[]);
     let request = ContainsRequest {
         expression: Some(expr.to_owned().into()),
         person: person.to_owned(),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let found = connection.contains(request).await?;
     let answer = Answer {
@@ -114,10 +115,11 @@ async fn many(
     connection: &Connection,
     console: &mut Console,
 ) -> Result<(), Failure> {
+    let read = read_of(&args.exprs, &[]);
     let request = ContainsManyRequest {
         exprs: args.exprs.clone(),
         people: args.people.clone(),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(args.at.after_refresh(read, connection, console).await?),
     };
     let found = connection.contains_many(request).await?;
     if found.people.len() != args.people.len() {

@@ -6,7 +6,7 @@ use tagma_core::ErrorKind;
 use tagma_proto::pb::segment::v1::{ContainsManyRequest, PersonSegments};
 
 use crate::{
-    args::{ReadAtArgs, parse_person},
+    args::{ReadAtArgs, parse_person, read_of_all},
     console::Console,
     output::{Grid, Instant, text},
 };
@@ -64,7 +64,11 @@ pub(crate) async fn run(
     let request = ContainsManyRequest {
         exprs: Vec::new(),
         people: args.people.clone(),
-        at: Some(args.at.resolve(connection).await?),
+        at: Some(
+            args.at
+                .after_refresh(read_of_all(), connection, console)
+                .await?,
+        ),
     };
     let found = connection.contains_many(request).await?;
     if found.people.len() != args.people.len() {
