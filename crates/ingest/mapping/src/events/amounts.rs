@@ -269,10 +269,30 @@ impl<'a> SourceDraft<'a, '_> {
             amounts.push(Amount { factors, basis });
         }
         amounts.sort_by_key(|amount| amount.basis);
+        let total = amounts
+            .iter()
+            .position(|one| self.is_paid_instead(one, &amounts[0]));
+        amounts[..=total.unwrap_or(0)].rotate_right(1);
         if self.is_refund_table || self.source.refunds.is_some() {
             amounts.retain(|amount| amount.basis != Basis::Absent);
         }
         amounts
+    }
+
+    /// Whether `total` is what an order cost, and its `lines` add up to something else, as they do
+    /// before a discount or shipping.
+    fn is_paid_instead(&self, total: &Amount<'_>, lines: &Amount<'_>) -> bool {
+        let differs = |rows: &Vec<usize>| {
+            let sum: f64 = rows.iter().map(|row| self.value(lines, *row)).sum();
+            let mut totals = rows.iter().map(|row| self.value(total, *row));
+            totals.all(|total| (total - sum).abs() > TOLERANCE)
+        };
+        let mut roles = [words::PAID, words::ORDER_TOTAL].into_iter();
+        total.basis == Basis::Total
+            && lines.basis == Basis::Named
+            && self.sample.spread(lines.factors[0]) == Spread::PerLine
+            && roles.any(|role| role.fits(self.table, total.factors[0]))
+            && self.sample.orders.iter().any(differs)
     }
 
     fn choose_amount(&mut self) -> Result<Amount<'a>> {

@@ -311,10 +311,21 @@ impl IdentifierFinder<'_> {
         self.listed_customer(position).or_else(|| {
             // The members may be loaded already, and the list here be another, such as of contacts.
             let source = &self.sources[position];
-            let field = &source.fields[customer_column(source)?];
-            let mut used = self.request.tables.iter().flat_map(|one| &one.identifiers);
-            let is_used = used.any(|(_, column)| column == field.name);
-            is_used.then(|| self.number(field, false))
+            let is_used = |field: &&Field<'_>| {
+                let mut used = self.request.tables.iter().flat_map(|one| &one.identifiers);
+                used.any(|(_, column)| column == field.name)
+            };
+            let field = match customer_column(source) {
+                Some(column) => Some(&source.fields[column]).filter(is_used),
+                // Beside contact details, a number such as `card_no` may be a gift card's.
+                None if !contacts(source).is_empty() => None,
+                None => source
+                    .fields
+                    .iter()
+                    .filter(is_used)
+                    .find(|field| field.phrase.id_stem().is_some_and(|stem| !stem.is_empty())),
+            };
+            field.map(|field| self.number(field, false))
         })
     }
 

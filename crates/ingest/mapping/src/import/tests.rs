@@ -277,6 +277,19 @@ fn a_later_source_finds_the_loaded_members_beside_a_list_of_contacts() {
 }
 
 #[test]
+fn a_later_source_is_identified_by_the_column_that_identifies_the_loaded_members() {
+    let members = json!({"table": "club", "kind": "attributes",
+        "identifiers": {"member": "card_no"}, "columns": {"tier": "text"}});
+    let Ok(Document::Table(members)) = parse_json_document(members, &[]) else {
+        panic!("not a table");
+    };
+    let clicks = "card_no,seen_at,action; F1,2026-01-01,viewed; F1,2026-01-02,basket";
+    let found = propose_with(&[sample("clicks.csv", clicks)], &[], &[members]).unwrap();
+    let tables = summary(&found);
+    assert!(tables[0].contains(" member=card_no"), "{tables:?}");
+}
+
+#[test]
 fn a_clinic_has_one_table_per_report_and_only_the_till_sells() {
     let till = "收费单号,收费时间,客户编号,实收金额; S1,2026-01-01,K1,5.0; S1,2026-01-01,K1,6.0";
     let found = model(&[

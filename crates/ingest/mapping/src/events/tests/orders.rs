@@ -133,6 +133,22 @@ fn an_export_with_totals_keeps_its_products() {
 }
 
 #[test]
+fn a_total_that_differs_from_its_lines_is_what_was_paid() {
+    for (paid, total) in [("28.00", scalar("paid")), ("30.00", None)] {
+        let csv = format!(
+            "id,at,order_id,sku,line_total,paid\n\
+             a,2026-01-01,o1,mug,10.00,{paid}\na,2026-01-01,o1,plate,20.00,{paid}"
+        );
+        let (event, _) = shop().with("orders", &csv).proposal(&[], &[]);
+        let source = &event.sources[0];
+        assert_eq!(source.total, total);
+        let of_line = source.amount.as_ref();
+        let of_line = of_line.or_else(|| lines(source).amount.as_ref());
+        assert_eq!(of_line.cloned(), scalar("line_total"));
+    }
+}
+
+#[test]
 fn a_repeated_total_is_summed_only_on_request() {
     let csv = "id,at,order_id,paid,refund,sku\n\
                a,2026-01-01,o1,30.00,0.00,mug\na,2026-01-01,o1,30.00,5.00,plate";
