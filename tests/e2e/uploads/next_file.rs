@@ -90,6 +90,31 @@ fn a_dry_run_changes_nothing_and_predicts_the_measured_effect() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn a_load_of_one_row_makes_three_queries() -> Result<()> {
+    let server = Server::start_with(&["--shards", "1"])?;
+    let shell = Shell {
+        server: &server,
+        token: None,
+    };
+    let table = "{identifier: member, priority: 1}\n---\n\
+                 {table: visits, kind: events, time: at, identifiers: {member: member}}";
+    shell.write("visits.yaml", table)?;
+    shell.json("apply -f visits.yaml")?;
+    let queries =
+        || server.metric(r#"tagma_worker_requests_total{method="sql_part",outcome="ok"}"#);
+    for day in 1..=2 {
+        shell.write("day.csv", &format!("member,at\nm{day},2026-03-0{day}\n"))?;
+        let before = queries()?;
+        let loaded = shell.json("load day.csv --table visits")?;
+        let people = [day - 1, day].map(|count| Some(f64::from(count)));
+        assert_eq!(figure(&loaded, "people")?, people);
+        // The rows before and after it, and the people.
+        assert!(queries()? - before <= 3.0);
+    }
+    Ok(())
+}
+
 /// `count` members, each with this balance.
 fn members(count: u32, balance: u32) -> String {
     let rows = (0..count).map(|n| format!("m{n},{balance}\n"));

@@ -75,8 +75,8 @@ struct FigureQuery {
     sql: String,
     /// Counted from the start of the first query.
     timeout: Duration,
-    /// Whether the values are known to be the same before and after, so that one read is enough.
-    is_unchanged: bool,
+    /// What the load has added to each value, if the catalog shows it. One read is then enough.
+    known_change: Option<Decimal>,
 }
 
 /// The figures that the caller may see. One that fails or is too slow is omitted.
@@ -103,7 +103,7 @@ pub(in crate::service) async fn load_effect(
         }
         EffectSubject::Rows { ipc, replaces } => {
             let deadline = Instant::now() + EFFECT_TIMEOUT;
-            let queries = queries(context, &point, &schema, QueryBudget::FULL, point.index)?;
+            let queries = queries(context, &point, &schema, QueryBudget::FULL, &[])?;
             let mut figures = read_figures(context, &queries, Some(&point), None).await;
             let estimating = estimate(context, &point, table, ipc, replaces, &mut figures);
             // Figures that are not estimated in time keep an unknown `after`.
@@ -146,7 +146,7 @@ async fn measure(
     let budget = QueryBudget {
         loaded_rows: loads.iter().map(|load| load.rows).sum(),
     };
-    let queries = queries(context, point, table, budget, since)?;
+    let queries = queries(context, point, table, budget, loads)?;
     let read = ReadRequest {
         index: Some(since),
         ..ReadRequest::default()
@@ -194,7 +194,7 @@ impl FigureQuery {
             event: None,
             sql,
             timeout,
-            is_unchanged: false,
+            known_change: None,
         }
     }
 
@@ -206,9 +206,10 @@ impl FigureQuery {
         after: Option<&ReadPoint>,
         deadline: Instant,
     ) -> Vec<LoadFigure> {
-        if self.is_unchanged && after.is_some() {
-            let values = self.values(context, after, deadline).await;
-            return self.figures(&values, &values);
+        if let Some(change) = self.known_change.filter(|_| after.is_some()) {
+            let new = self.values(context, after, deadline).await;
+            let old = Vec::from_iter(new.iter().map_while(|value| value.sub(change).ok()));
+            return self.figures(&old, &new);
         }
         let (old, new) = join(
             self.values(context, before, deadline),
@@ -267,14 +268,14 @@ pub(super) async fn numbers(
     }
 }
 
-/// The figures of a load that started after `since`. All describe the whole population, so a caller
-/// who may not count it gets none.
+/// The figures of finished `loads`, or of unsent rows. All describe the whole population, so a
+/// caller who may not count it gets none.
 fn queries(
     context: &Context,
     point: &ReadPoint,
     table: &TableSchema,
     budget: QueryBudget,
-    since: LogIndex,
+    loads: &[Producer],
 ) -> Result<Vec<FigureQuery>> {
     if !context.caller.sees_statistics() {
         return Ok(Vec::new());
@@ -289,8 +290,7 @@ fn queries(
         let people: u64 = ordinals.map(|count| u64::from(*count)).sum();
         let sql = format!("SELECT count(*) FROM {PEOPLE}");
         queries.push(FigureQuery {
-            is_unchanged: catalog.level >= TAG_REUSE_LEVEL
-                && catalog.input_changes.last_of_people() <= since,
+            known_change: added_people(catalog, loads),
             ..FigureQuery::new(&["people"], sql, budget.timeout(people))
         });
     }
@@ -311,6 +311,24 @@ fn queries(
         queries.push(FigureQuery::new(&["refusals"], sql, timeout));
     }
     Ok(queries)
+}
+
+/// The people whom `loads` have created, unless people were merged or removed since they began, or
+/// created after they ended.
+fn added_people(catalog: &Catalog, loads: &[Producer]) -> Option<Decimal> {
+    let written = || {
+        loads
+            .iter()
+            .filter(|load| load.first_index > LogIndex::ZERO)
+    };
+    let first = written().map(|load| load.first_index).min()?;
+    let last = written().map(|load| load.last_index).max()?;
+    let changes = &catalog.input_changes;
+    let is_known = catalog.level >= TAG_REUSE_LEVEL
+        && changes.last_of_rows([]) < first
+        && changes.last_of_people() <= last;
+    let created: u64 = loads.iter().map(|load| load.created).sum();
+    is_known.then(|| Decimal::from(created.cast_signed()))
 }
 
 /// Counting orders groups the event's lines, so a small budget gets only the sum of the lines.
@@ -334,7 +352,7 @@ fn sales_query(
     let plan = SalesPlan::new(event, &point.catalog.event_scope(point.index), table);
     FigureQuery {
         event: Some(event.name.clone()),
-        is_unchanged: plan.is_some_and(|plan| plan.changes_nothing()),
+        known_change: plan.and_then(|plan| plan.changes_nothing().then_some(Decimal::ZERO)),
         ..query
     }
 }
