@@ -153,6 +153,23 @@ fn rows_that_a_stream_repeats_are_a_problem_too() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn a_stream_that_repeats_itself_between_two_checks_is_a_problem() -> Result<()> {
+    let server = with_first_export()?;
+    let broker = KafkaDouble::start("sales", 1)?;
+    for _ in 0..2 {
+        for receipt in 100..110 {
+            let row = json!({"customer": format!("k{receipt}"), "at": time_of(receipt)});
+            broker.send(0, KafkaRecord::new(row));
+        }
+        let report = broker.stream(server.client(), "--table=sales")?;
+        assert_eq!(report["rows"], 10, "{report}");
+    }
+    load(&server, 30..60, "card", &[])?;
+    assert!(count_mentions(&server, "10 rows were received again")?);
+    Ok(())
+}
+
 /// An erasure does not reach the record of a problem, so it must not hold one person's value.
 #[test]
 fn a_value_of_few_people_is_not_reported() -> Result<()> {

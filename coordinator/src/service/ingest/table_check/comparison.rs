@@ -138,7 +138,9 @@ impl<'a> Comparison<'a> {
         }
         Ok(match (&finding.cause, column) {
             (Cause::Repeats { .. }, _) if self.has_lost_rows(finding.through) => {
-                self.repeated_rows(finding.after, finding.through).await? >= REPEATS_MIN
+                let is_stream = finding.loads.is_empty();
+                let rows = self.repeated_rows(finding.after, finding.through, is_stream);
+                rows.await? >= REPEATS_MIN
             }
             (Cause::Respelling { old, new }, Some(column)) => {
                 let is_later = self.arrived(finding.through);
@@ -186,7 +188,7 @@ impl<'a> Comparison<'a> {
                 continue;
             };
             let after = LogIndex(load.first_index.0.saturating_sub(1));
-            let rows = self.repeated_rows(after, load.last_index).await?;
+            let rows = self.repeated_rows(after, load.last_index, false).await?;
             if is_repeated(rows, load.rows) {
                 found.push(Finding {
                     after,
@@ -199,7 +201,7 @@ impl<'a> Comparison<'a> {
         }
         // A span can end between two equal visits of one day.
         if found.is_empty() && span.has_streams && time.column_type == ColumnType::Timestamp {
-            let rows = self.repeated_rows(span.after, span.through).await?;
+            let rows = self.repeated_rows(span.after, span.through, true).await?;
             let new = self.arrived(span.after);
             if rows > 0 && is_repeated(rows, self.totals(span.through, None, &new).await?.rows) {
                 let mut finding = self.finding(None, Cause::Repeats { rows });
@@ -211,7 +213,12 @@ impl<'a> Comparison<'a> {
     }
 
     /// The number of rows of some entries that equal an earlier row; 0 if too few were sampled.
-    async fn repeated_rows(&self, after: LogIndex, through: LogIndex) -> Result<u64> {
+    async fn repeated_rows(
+        &self,
+        after: LogIndex,
+        through: LogIndex,
+        is_stream: bool,
+    ) -> Result<u64> {
         let now = self.span.through;
         let arrivals = RowSeq::end_of(after).0..RowSeq::end_of(through).0;
         let new = format!("_seq >= {} AND _seq < {}", arrivals.start, arrivals.end);
@@ -219,14 +226,20 @@ impl<'a> Comparison<'a> {
             return Ok(0);
         };
         let within = self.between(new.first, new.last);
-        let earlier = format!("_seq < {} AND {within}", arrivals.start);
+        // A stream can also repeat its own new rows.
+        let until = if is_stream {
+            arrivals.end
+        } else {
+            arrivals.start
+        };
+        let earlier = format!("_seq < {until} AND {within}");
         let Some(earlier) = self.period(&earlier).await? else {
             return Ok(0);
         };
         let one_in = (earlier.rows + new.rows).div_ceil(COMPARED_ROWS_MAX);
         let overlap = self.between(earlier.first, earlier.last);
         let condition = format!("{overlap} AND {}", sample_condition(self.table, one_in));
-        let sql = repeats_sql(self.table, &arrivals, &condition);
+        let sql = repeats_sql(self.table, &arrivals, &condition, is_stream);
         let rows = self.select(now, &sql).await?;
         let sampled = rows.first().map_or(0, |row| count_in(row, 0));
         Ok(if sampled < REPEATS_MIN {
