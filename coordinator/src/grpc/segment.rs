@@ -5,6 +5,7 @@ use std::time::Instant;
 use futures::{StreamExt, TryStreamExt};
 use tagma_core::{
     AsOf, ErrorKind, LogIndex, OneId,
+    access::Permission,
     segment::{ExpressionInput, ParseError, parse, print},
 };
 use tagma_proto::{
@@ -32,7 +33,7 @@ use super::{
 use crate::{
     error::Error,
     service::{
-        self, COUNTED_SEGMENTS_MAX, MembersQuery, Moment, Moved, SegmentAt,
+        self, COUNTED_SEGMENTS_MAX, Context, MembersQuery, Moment, Moved, SegmentAt,
         launch::{ExportUse, enforce_audience_check},
         person::Membership,
     },
@@ -42,6 +43,14 @@ use crate::{
 const PEOPLE_PER_MESSAGE: usize = 100_000;
 /// A longer page is an export, even if it is asked for display.
 const DISPLAYED_PEOPLE_MAX: u64 = 100;
+
+/// A program's token has no screen, so its pages are an export unless it may list everyone anyway.
+fn may_display(context: &Context) -> bool {
+    let catalog = context.catalog();
+    let principal = context.caller.principal();
+    let token = principal.and_then(|one| catalog.accounts.tokens.get(one.token_id.as_ref()?));
+    token.is_none_or(|one| one.is_session()) || context.caller.allows(Permission::SendService)
+}
 
 pub(super) struct Segments {
     service: PerCaller<service::SegmentService>,
@@ -170,7 +179,7 @@ impl SegmentService for Segments {
         let usage =
             ExportUse::requested(context, &asked.purpose, asked.third_party, asked.internal);
         let mut usage = usage.map_err(status)?;
-        if !asked.for_display || asked.limit > DISPLAYED_PEOPLE_MAX {
+        if !asked.for_display || asked.limit > DISPLAYED_PEOPLE_MAX || !may_display(context) {
             let columns = usage.with_columns(context, &asked.with, &asked.identifiers);
             usage = columns.await.map_err(status)?;
         } else if asked.limit == 0 {

@@ -6,7 +6,10 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tagma_proto::{
     channel::connect,
-    pb::profile::v1::{GetNamesRequest, profile_service_client::ProfileServiceClient},
+    pb::{
+        profile::v1::{GetNamesRequest, profile_service_client::ProfileServiceClient},
+        segment::v1::{MembersRequest, segment_service_client::SegmentServiceClient},
+    },
 };
 use tagma_tests::harness::wait_until;
 use tonic::Request;
@@ -150,6 +153,22 @@ async fn names(session: &Session, oneids: &[i64]) -> Result<Vec<(i64, String)>> 
     Ok(names.into_iter().map(|one| (one.oneid, one.name)).collect())
 }
 
+/// How many of the first three people a page with their phone numbers has.
+async fn displayed(session: &Session) -> Result<u64> {
+    let mut request = Request::new(MembersRequest {
+        expression: Some("n < 3".to_owned().into()),
+        identifiers: vec!["phone".to_owned()],
+        limit: 100,
+        for_display: true,
+        ..MembersRequest::default()
+    });
+    let bearer = format!("Bearer {}", session.token).parse()?;
+    request.metadata_mut().insert("authorization", bearer);
+    let mut client = SegmentServiceClient::new(connect(&session.endpoint)?);
+    let mut pages = client.members(request).await?.into_inner();
+    Ok(pages.message().await?.context("no page")?.count)
+}
+
 /// The audit records of an actor, once there are `count` of them.
 fn audited(store: &Store, filter: &str, count: usize) -> Result<Vec<Value>> {
     wait_until("the requests are audited", || {
@@ -238,6 +257,9 @@ async fn only_the_assignee_reveals_a_number(store: &Store, bo: &Session) -> Resu
     assert!(text.contains("no phone number is stored"), "{text}");
 
     ask(admin, &format!("consent set texts opted_out {}", phone(1)))?;
+    assert_eq!(displayed(&ann).await?, 3);
+    let program = store.session(&words("--role marketer --deny send_service"))?;
+    assert_eq!(displayed(&program).await?, 2);
     ask(admin, "consent set texts opted_out --person card:1000003")?;
     ask(admin, "consent set chat opted_out --person card:1000006")?;
     ask(&amy, &format!("task complete {} reached", id("0")))?;

@@ -89,6 +89,8 @@ fn the_refusals_of_v5_hold_and_an_opt_in_that_ends_one_waits_for_a_confirmation(
     let oneid = m3.to_string().replace('"', "");
     let cause = change["cause"].as_str().unwrap_or_default();
     assert!(cause.ends_with(&format!("(1; up to 100 OneIDs: {oneid})")));
+    let listed = "@only /count tagma count \"list('newly_reachable_sms') AND number = 3\"";
+    assert_eq!(runner.run_step(listed)?, 1);
     let state = runner.run_step("@only /state tagma campaign show tea_news")?;
     assert_eq!(state, "paused");
 

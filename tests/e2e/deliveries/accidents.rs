@@ -132,3 +132,28 @@ fn corrected_files(shop: &Shop) -> Result<()> {
     promote(0..3, 305)?;
     expect(5, 0)
 }
+
+#[test]
+fn a_usual_night_of_a_member_list_is_not_held() -> Result<()> {
+    let (_server, shop) = Shop::on_server(2)?;
+    shop.channel("hook", "webhook", "")?;
+    shop.apply(
+        "{table: club, kind: attributes, identifiers: {member_no: member_no}, \
+         columns: {joined: timestamp}}\n---\n\
+         {segment: joined, standing: true, expr: EXISTS (SELECT 1 FROM club)}",
+    )?;
+    // Each export repeats the earlier members.
+    let mut members = "member_no,joined\n".to_owned();
+    let mut export = |new: Range<usize>, days_ago: i64| {
+        let joined = print_timestamp(now()? - days_ago * MICROS_PER_DAY);
+        members.extend(new.map(|n| format!("M{n},{joined}\n")));
+        shop.load("club", &members)
+    };
+    export(0..70, 5)?;
+    export(70..140, 3)?;
+    start(&shop, "welcome", "{enters: joined}")?;
+    export(140..210, 1)?;
+    progress(&shop, "welcome", 70, 0)?;
+    export(210..610, 400)?;
+    progress(&shop, "welcome", 70, 400).map(drop)
+}

@@ -90,17 +90,21 @@ fn a_renamed_or_respelled_column_holds_its_file() -> Result<()> {
 
     let rename = "--rename mktg=accepts_marketing";
     is_held(&shop, "member_no,mktg\nM0,yes\n", rename)?;
+    let consent = "refusals of marketing count only in `accepts_marketing`";
+    is_held(&shop, "member_no,mktg\nM0,yes\n", consent)?;
     // The plain no of a held file counts, and its unknown values do not.
     let rows = "M0,ja\nM1,ja\nM2,no\n";
     is_held(
         &shop,
         &format!("member_no,accepts_marketing\n{rows}"),
-        "'ja'",
+        "'ja' and none that agrees, so its people would all refuse marketing. If one agrees, run \
+         `tagma consent bind preferences.accepts_marketing --for all --blank refuses",
     )?;
     assert_eq!(reached(&shop)?, [0, 1].map(phone));
 
     let bind = "consent bind preferences.accepts_marketing --agrees yes --agrees ja";
-    shop.run(bind, &["--blank", "refuses"])?;
+    let bound = shop.run(bind, &["--blank", "refuses"])?;
+    assert!(!bound.to_string().contains("was not found"), "{bound}");
     load(rows)?;
     assert_eq!(reached(&shop)?, [0, 1].map(phone));
     let listed = shop.run("consent columns", &[])?;
@@ -122,5 +126,35 @@ fn a_time_of_update_orders_the_statements_without_being_declared() -> Result<()>
     assert_eq!(reached(&shop)?, [phone(1)]);
     load("M0,yes,2026-03-03 10:00:00\n")?;
     assert_eq!(reached(&shop)?, [phone(1)]);
+    Ok(())
+}
+
+#[test]
+fn a_no_counts_in_a_file_that_fails_on_its_header() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    shop.channel("hook", "webhook", "")?;
+    let table = |add_columns: bool| {
+        shop.apply(&format!(
+            "{{table: preferences, kind: keyed, key: [member_no], version: v, \
+             add_columns: {add_columns}, identifiers: {{member_no: member_no}}, \
+             keep_ids: true, \
+             columns: {{member_no: text, v: int, city: text, accepts_marketing: text}}}}"
+        ))
+    };
+    table(true)?;
+    let rows = "M0,1,Oslo,yes\nM1,1,Oslo,yes\nM2,1,Oslo,yes\nM3,1,Oslo,yes\n";
+    let file = format!("member_no,v,city,accepts_marketing\n{rows}");
+    shop.load("preferences", &file)?;
+    let renamed = "member_no,v,town,accepts_marketing\nM1,2,Oslo,no\n";
+    let file = shop.file("held.csv", renamed)?;
+    shop.fails("load --dry-run --table preferences", &[&file], "town")?;
+    assert_eq!(reached(&shop)?.len(), 4);
+    is_held(&shop, renamed, "--rename town=city")?;
+    let undated = "member_no,city,accepts_marketing\nM2,Oslo,no\n";
+    is_held(&shop, undated, "version column")?;
+    table(false)?;
+    let wider = "member_no,v,city,plan,accepts_marketing\nM3,2,Oslo,pro,no\n";
+    is_held(&shop, wider, "plan")?;
+    assert_eq!(reached(&shop)?, [phone(0)]);
     Ok(())
 }

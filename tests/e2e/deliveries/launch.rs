@@ -62,17 +62,26 @@ fn contact_details_under_any_name_are_recognized_by_their_values() -> Result<()>
     let (_server, shop) = Shop::on_server(4)?;
     shop.apply(
         "{table: cards, kind: attributes, identifiers: {member_no: member_no}, \
-         columns: {cell: text, inbox: text, city: text}}\n---\n\
+         columns: {cell: text, inbox: text, city: text, home: text, card_no: text}}\n---\n\
+         {tag: home, kind: text, source: cards.home}\n---\n\
+         {tag: card_no, kind: text, source: cards.card_no}\n---\n\
          {tag: cell, kind: text, source: cards.cell}\n---\n\
          {tag: inbox, kind: text, source: cards.inbox}\n---\n\
          {tag: city, kind: text, source: cards.city}",
     )?;
-    let rows = "member_no,cell,inbox,city\nM0,none,a@example.com,Oslo\n\
-                M1,+1 (415) 555-0100,b@example.com,Rome\n";
+    let rows = "member_no,cell,inbox,city,home,card_no\n\
+                M0,none,a@example.com,Oslo,020 7946 0958,0001-2345-67\n\
+                M1,+1 (415) 555-0100,b@example.com,Rome,(415) 555-0101,0001-2345-68\n";
     shop.load("cards", rows)?;
     refuse(&shop)?;
     let file = shop.file("people.csv", "")?;
-    for (tag, omitted) in [("cell", Some(1)), ("inbox", Some(1)), ("city", None)] {
+    for (tag, omitted) in [
+        ("cell", Some(1)),
+        ("inbox", Some(1)),
+        ("home", Some(1)),
+        ("city", None),
+        ("card_no", None),
+    ] {
         let command = format!("members TRUE --overwrite --with {tag} --out");
         let written = shop.run(&command, &[&file])?;
         assert_eq!(written["omitted"].as_u64(), omitted, "{tag}");
@@ -135,5 +144,26 @@ fn drawing_a_control_group_names_the_sets_that_lose_people() -> Result<()> {
     assert_eq!(drawn["warnings"], json!([expected]));
     let repeated = shop.run("delivery control-group 20", &[])?;
     assert_eq!(repeated["warnings"], Value::Null);
+    Ok(())
+}
+
+#[test]
+fn an_export_obeys_the_media_of_its_contact_details() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    shop.apply(
+        "{table: cards, kind: attributes, identifiers: {member_no: member_no}, \
+         columns: {email: text, accepts_email_marketing: text, accepts_sms_marketing: text}}\n\
+         ---\n{tag: email, kind: text, source: cards.email}",
+    )?;
+    let rows = "member_no,email,accepts_email_marketing,accepts_sms_marketing\n\
+                M0,a@example.com,yes,no\nM1,b@example.com,yes,no\n\
+                M2,c@example.com,no,yes\nM3,d@example.com,yes,yes\n";
+    shop.load("cards", rows)?;
+    shop.run("tag run", &[])?;
+    let file = shop.file("people.csv", "")?;
+    for (tags, omitted) in [("email", 1), ("mobile", 2), ("email,mobile", 3)] {
+        let command = format!("members TRUE --overwrite --with {tags} --out");
+        assert_eq!(shop.run(&command, &[&file])?["omitted"], omitted, "{tags}");
+    }
     Ok(())
 }

@@ -103,7 +103,7 @@ pub(crate) fn measure(
     cluster.stop()
 }
 
-/// The memory that a restarted server needs for a list of opt-outs.
+/// The memory that a server needs for a list of opt-outs, after their load and after a restart.
 pub(crate) fn measure_refusals(subject: &Subject, report: &mut Report) -> Result<()> {
     println!("\n==> {REFUSALS} refusals");
     let cluster = subject.cluster_with(&[])?;
@@ -120,6 +120,9 @@ pub(crate) fn measure_refusals(subject: &Subject, report: &mut Report) -> Result
         thread::park_timeout(Duration::from_secs(15));
         resident_bytes(cluster.server_process()).context("cannot read the server's memory use")
     };
+    // The first opt-out starts background work, whose code counts as resident memory.
+    let first = ["consent", "set", "sms", "opted_out", "19800000000"];
+    cluster.client.ask_quietly(&first)?;
     let cluster = subject.restart(cluster)?;
     let before = resident(&cluster, "none")?;
     let numbers = (0..REFUSALS).map(|number| format!("199{number:08}\n"));
@@ -133,9 +136,11 @@ pub(crate) fn measure_refusals(subject: &Subject, report: &mut Report) -> Result
     let cluster = subject.restart(cluster)?;
     let extra = |bytes: u64| bytes.saturating_sub(before) as f64 / MIB;
     let restarted = extra(resident(&cluster, "opted_out")?);
-    let figure = Figure::new("memory of 2 million refusals", restarted, "MiB, resident");
+    let most = restarted.max(extra(loaded));
+    let figure = Figure::new("memory of 2 million refusals", most, "MiB, resident");
     let figure = figure.target(Target::AtMost(REFUSALS_MIB));
-    report.add(figure.beside("MiB before a restart", extra(loaded)));
+    let figure = figure.beside("MiB before a restart", extra(loaded));
+    report.add(figure.beside("MiB after it", restarted));
     cluster.stop()
 }
 

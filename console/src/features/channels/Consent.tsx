@@ -372,7 +372,7 @@ export default function PersonConsent({ oneid }: { oneid: bigint }) {
   const reachesStaff = ({ kind }: Channel) =>
     kinds?.find(({ name }) => name === kind)?.addressType === "staff";
   return (
-    <Box maw={800}>
+    <Box>
       <Section flush title={t("consent")} description={t("consent.note")}>
         <Loaded query={query}>
           {({ channels }) => (

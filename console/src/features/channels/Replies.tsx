@@ -4,6 +4,9 @@ import { MessageSquareReply } from "lucide-react";
 import { useState } from "react";
 import { useRpc, write } from "@/api";
 import { type Reply, ReplyService } from "@/api/gen/tagma/delivery/v1/reply_service_pb";
+import { useSession } from "@/api/session";
+import { Link } from "@/app/navigation";
+import { paths } from "@/app/paths";
 import { useChannels } from "@/features/deliveries/queries";
 import { useFormat } from "@/i18n/format";
 import { inOneLanguage } from "@/i18n/title";
@@ -12,7 +15,7 @@ import { type Column, DataTable } from "@/ui/DataTable";
 import { Empty } from "@/ui/Empty";
 import { Loaded } from "@/ui/Loaded";
 import { Page } from "@/ui/Page";
-import { PersonLink } from "@/ui/PersonLink";
+import { PersonLink, usePersonName } from "@/ui/PersonLink";
 import { Section } from "@/ui/Section";
 import { ChannelTabs } from "./ChannelTabs";
 import { useT } from "./texts";
@@ -72,6 +75,23 @@ function Decisions({ reply }: { reply: Reply }) {
   );
 }
 
+/** The person's name if it is known, and the address from which they wrote. */
+function Sender({ reply: { oneid, address } }: { reply: Reply }) {
+  const { name } = usePersonName(oneid);
+  const mayLookUp = useSession().can("lookup");
+  if (oneid === undefined) return address;
+  if (!name && address)
+    return mayLookUp ? <Link to={paths.person(oneid)}>{address}</Link> : address;
+  return (
+    <>
+      <PersonLink oneid={oneid} />
+      <Text c="dimmed" size="xs">
+        {address}
+      </Text>
+    </>
+  );
+}
+
 function ReplyTable({ oneid }: { oneid?: bigint }) {
   const t = useT();
   const format = useFormat();
@@ -80,16 +100,15 @@ function ReplyTable({ oneid }: { oneid?: bigint }) {
   const titleOf = (channel: string) =>
     inOneLanguage(channels?.find(({ name }) => name === channel)?.title ?? "") || channel;
   const columns: Column<Reply>[] = [
-    { key: "time", header: t("reply.time"), cell: (one) => format.time(one.receivedUnixUs) },
+    {
+      key: "time",
+      header: t("reply.time"),
+      cell: (one) => <Box style={{ whiteSpace: "nowrap" }}>{format.time(one.receivedUnixUs)}</Box>,
+    },
     {
       key: "sender",
       header: t("reply.sender"),
-      cell: (one) =>
-        oneid === undefined && one.oneid !== undefined ? (
-          <PersonLink oneid={one.oneid} />
-        ) : (
-          one.address
-        ),
+      cell: (one) => (oneid === undefined ? <Sender reply={one} /> : one.address),
     },
     { key: "channel", header: t("channel"), cell: (one) => titleOf(one.channel) },
     {

@@ -73,7 +73,7 @@ export function LaunchSummary({ summary, audience }: Props) {
       <LaunchLines lines={facts} />
       {actions.map(({ title, plan, facts }) => (
         <Stack key={title?.text} gap="xs">
-          <Text fw={600}>{title && textOf(title.text, title.detail)}</Text>
+          <Text fw={600}>{title && asHeading(textOf(title.text, title.detail))}</Text>
           <LaunchLines lines={facts} />
           {plan && <ActionPlan plan={plan} audience={audience} />}
         </Stack>
@@ -96,4 +96,9 @@ export function LaunchSummary({ summary, audience }: Props) {
       </Stack>
     </Stack>
   );
+}
+
+/** The server words a title for the terminal. */
+function asHeading(text: string) {
+  return text.charAt(0).toUpperCase() + text.slice(1).replace(/`([^`]*)`/g, "“$1”");
 }

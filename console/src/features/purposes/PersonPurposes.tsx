@@ -12,7 +12,7 @@ export default function PersonPurposes({ oneid }: { oneid: bigint }) {
   const [t, person] = [useT(), `oneid:${oneid}`];
   const query = useRpc(PurposeService.method.getRefusals, { person }, { staleTime: 0 });
   return (
-    <Box maw={800} mb="md">
+    <Box mb="md">
       <Section title={t("title")} description={t("person.note")}>
         <Loaded query={query} height={96}>
           {({ purposes }) => (

@@ -13,7 +13,7 @@ export default {
   paused_by_upgrade: "升级可能改变其触达的人群，原因：{cause}。请检查人群后再继续",
   upgrade_changes_input: "它读取的{kind:kind}“{name}”结果会发生变化",
   upgrade_reaches_more:
-    "同意现在对同一媒介的所有字段和渠道生效，因此营销可以触达更多客户（{count} 人；最多列出 100 个 OneID：{oneids}）",
+    "同意现在对同一媒介的所有字段和渠道生效，因此营销可以触达更多客户，升级时会将其保存为名单“{list}”（{count} 人；最多列出 100 个 OneID：{oneids}）",
   upgrade_incomplete: "以下节点已停止或仍在运行旧版本：{nodes}。请先升级、启动或移除它们",
   sql_canceled: "该查询已被管理员取消",
   sql_query_not_found: "没有使用该 ID 的进行中查询，请查看 `tagma cluster queries`",

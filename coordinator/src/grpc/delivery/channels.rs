@@ -214,20 +214,16 @@ pub(super) async fn get_consent(
 ) -> Result<pb::GetConsentResponse> {
     let engine = LeaderEngine::get(context).await?;
     let (channel, address) = (&request.channel, &request.address);
-    let (consent, suppression) = if address.is_empty() {
-        let (author, person) = (context.author(), person(request.oneid)?);
+    let consent = if address.is_empty() {
+        let author = context.author();
+        let person = person(request.oneid)?;
         context.spend_people(&[person]).await?;
-        (
-            engine.person_consent(&author, channel, person).await?,
-            engine.person_suppression(&author, channel, person).await?,
-        )
+        engine.person_consent(&author, channel, person).await?
     } else {
         context.authorize_addresses()?;
-        (
-            engine.address_consent(channel, address).await?,
-            engine.address_suppression(channel, address).await?,
-        )
+        engine.address_consent(channel, address).await?
     };
+    let suppression = consent.suppression;
     Ok(pb::GetConsentResponse {
         status: consent.status.map_or("none", Consent::name).to_owned(),
         suppression: suppression.map_or("", |one| one.cause.name()).to_owned(),

@@ -77,7 +77,7 @@ impl ClusterService {
     pub(crate) async fn upgrade_changes(&self) -> Result<Vec<UpgradeChange>> {
         let catalog = self.context.catalog();
         if catalog.level < SAFE_DEFAULTS_LEVEL {
-            return upgrade_review::review(&self.context).await;
+            return upgrade_review::review(&self.context, false).await;
         }
         upgrade_review::stored(&catalog)
     }
@@ -98,7 +98,7 @@ impl ClusterService {
     }
 
     async fn prepare_new_meanings(&self) -> Result<()> {
-        let changes = upgrade_review::review(&self.context).await?;
+        let changes = upgrade_review::review(&self.context, true).await?;
         if changes.is_empty() {
             return Ok(());
         }

@@ -9,11 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
-    Message, ToMessage,
+    ErrorKind, Message, OneId, ToMessage,
     catalog::{Catalog, DataObject, Expected, Lineage, RecordChange},
+    limits::NAME_BYTES_MAX,
     meanings::{MeaningChange, changes_of_expr, changes_of_tag, differs_by_zero},
     message,
-    schema::TagDefinition,
+    schema::{Name, TagDefinition},
     segment::{Expr, parse},
 };
 use tagma_delivery::{
@@ -24,11 +25,12 @@ use tagma_delivery::{
     spec::DeliverySpec,
 };
 use tagma_host::CatalogScope;
+use tagma_identity::Entries;
 use tagma_sql::analyse::summarize_tag;
 
 use crate::{
     error::{Error, Result},
-    service::{Context, delivery::LeaderEngine},
+    service::{Context, delivery::LeaderEngine, segment::lists::ListService},
 };
 
 /// The record with the changes of the last upgrade.
@@ -70,25 +72,35 @@ impl ChangedKind {
     }
 }
 
-/// What would change if the level rose now.
-pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
+/// What would change if the level rose now. `saves_lists`: whether the people whom marketing can
+/// newly reach are stored.
+pub(super) async fn review(context: &Context, saves_lists: bool) -> Result<Vec<UpgradeChange>> {
     let catalog = context.catalog();
     let lineage = context.lineage_of(&catalog).await;
     let changed = ChangedDefinitions::find(&catalog, &lineage);
     let mut changes = changed.list();
-    let reachable = newly_reachable(context, &catalog).await?;
-    changes.extend(reachable.iter().map(|(channel, cause)| {
-        UpgradeChange {
-            kind: ChangedKind::Consent,
-            name: if channel.is_empty() {
-                "staff tasks"
-            } else {
-                channel
-            }
-            .to_owned(),
-            cause: cause.clone(),
+    let mut reachable = BTreeMap::new();
+    for (channel, people) in newly_reachable(context, &catalog).await? {
+        let name = Some(&*channel).filter(|name| !name.is_empty());
+        let name = name.unwrap_or("staff tasks").to_owned();
+        let list = list_name(&name)?;
+        let first = people.iter().take(LISTED_PEOPLE_MAX);
+        let cause = message!(
+            "upgrade_reaches_more",
+            "an agreement now counts in every column and channel of its medium, so marketing can \
+             reach more people, whom the upgrade saves as the list `{list}` ({count}; up to 100 \
+             OneIDs: {oneids})",
+            list = &list,
+            count = people.len(),
+            oneids = Vec::from_iter(first.map(ToString::to_string)).join(", ")
+        );
+        if saves_lists {
+            save_list(context, list, people).await?;
         }
-    }));
+        reachable.insert(channel, cause.clone());
+        let kind = ChangedKind::Consent;
+        changes.push(UpgradeChange { kind, name, cause });
+    }
     let cause_of_inputs = |inputs: DeliveryInputs| {
         let mut exprs = inputs.0.iter().filter_map(|text| parse(text).ok());
         exprs.find_map(|expr| changed.cause_of_expr(&expr, changed.zone))
@@ -130,23 +142,30 @@ pub(super) async fn review(context: &Context) -> Result<Vec<UpgradeChange>> {
 async fn newly_reachable(
     context: &Context,
     catalog: &Catalog,
-) -> Result<BTreeMap<String, Message>> {
+) -> Result<BTreeMap<String, Vec<OneId>>> {
     if !may_have_refusals(catalog) {
         return Ok(BTreeMap::new());
     }
-    let found = LeaderEngine::get(context).await?.newly_reachable().await?;
-    let causes = found.into_iter().map(|(channel, people)| {
-        let listed = people.iter().take(LISTED_PEOPLE_MAX);
-        let cause = message!(
-            "upgrade_reaches_more",
-            "an agreement now counts in every column and channel of its medium, so marketing can \
-             reach more people ({count}; up to 100 OneIDs: {oneids})",
-            count = people.len(),
-            oneids = Vec::from_iter(listed.map(ToString::to_string)).join(", ")
-        );
-        (channel, cause)
-    });
-    Ok(causes.collect())
+    Ok(LeaderEngine::get(context).await?.newly_reachable().await?)
+}
+
+fn list_name(channel: &str) -> Result<Name> {
+    let mut name = format!("newly_reachable_{}", channel.replace(' ', "_"));
+    while name.len() > NAME_BYTES_MAX {
+        name.pop();
+    }
+    Name::new(&name).map_err(|error| Error::wrap(ErrorKind::Internal, &error))
+}
+
+/// It replaces the list of an attempt that was interrupted.
+async fn save_list(context: &Context, name: Name, people: Vec<OneId>) -> Result<()> {
+    let catalog = context.catalog();
+    let earlier = catalog.list_at(name.as_str(), catalog.applied);
+    let replaces = earlier.map(|list| list.entries.key.clone());
+    let entries = Entries::new(Vec::new(), people);
+    let lists = ListService::new(context.unrestricted());
+    let stored = lists.store(name, replaces, (&entries, None), None);
+    stored.await.map(drop)
 }
 
 /// Pauses the campaigns and deliveries among `changes`. One that is paused keeps its reason.
@@ -186,8 +205,7 @@ pub(super) fn stored(catalog: &Catalog) -> Result<Vec<UpgradeChange>> {
     let Some(record) = catalog.records.get(RECORD_KEY) else {
         return Ok(Vec::new());
     };
-    serde_json::from_str(&record.body)
-        .map_err(|error| Error::wrap(tagma_core::ErrorKind::Corrupt, &error))
+    serde_json::from_str(&record.body).map_err(|error| Error::wrap(ErrorKind::Corrupt, &error))
 }
 
 /// The tags and segments whose results change, directly or through what they read.

@@ -7,14 +7,14 @@ use tagma_identity::{Normalized, TypeRule};
 use crate::service::Context;
 
 /// The phone and e-mail types at the time when a channel was opened.
-pub(super) struct IdentifierRules {
+pub(in crate::service) struct IdentifierRules {
     context: Context,
     phones: Vec<TypeRule>,
     emails: Vec<TypeRule>,
 }
 
 impl IdentifierRules {
-    pub(super) fn new(context: Context) -> Self {
+    pub(in crate::service) fn new(context: Context) -> Self {
         let catalog = context.catalog();
         let rules = |normalizer: Normalizer| {
             let types = catalog

@@ -9,7 +9,7 @@ use tagma_core::{
 };
 use tagma_delivery::{
     Engine,
-    consent::{ConsentColumn, Medium, Proposal},
+    consent::{ConsentColumn, Medium, Proposal, RowSelection},
     spec::DeliverySpec,
 };
 
@@ -153,6 +153,8 @@ pub(crate) async fn set_consent_column(
         context.caller.require(Permission::ManagePolicy)?;
     }
     let mut warnings = check_values(context, &column).await?;
+    // A later binding adds the new spelling of a file that is held, and so is in no row yet.
+    warnings.retain(|_| !was_bound);
     engine.set_consent_column(&column, known.is_some()).await?;
     record_new_refusals(context, &column.table).await;
     let ended = known.filter(|_| was_bound && column.is_ignored);
@@ -177,12 +179,14 @@ async fn kept_warnings(engine: &Engine, ended: Option<&ConsentColumn>) -> Result
     let Some(ended) = ended else {
         return Ok(Vec::new());
     };
-    let accounts = engine.refusing_accounts(ended).await?;
+    let column = ended.scope();
+    let accounts = engine.refusing_accounts(RowSelection::Column(&column));
+    let accounts = accounts.await?;
     let warning = message!(
         "consent_refusals_kept",
         "the refusals recorded from `{column}` still stop marketing (accounts: {accounts}): if the \
          column never meant consent, run `tagma consent lift --column {column} --reason TEXT`",
-        column = ended.scope(),
+        column,
         accounts
     );
     Ok(Vec::from_iter((accounts > 0).then_some(warning)))

@@ -6,7 +6,6 @@
 use std::{
     collections::{HashMap, hash_map::Entry},
     sync::Arc,
-    time::Duration,
 };
 
 use arrow::{
@@ -21,20 +20,22 @@ use tagma_core::{
     catalog::{CONSENT_TABLE_KEY, Catalog, Expected, LoadInfo, RecordChange, SAFE_DEFAULTS_LEVEL},
     groups::marks_of,
     limits::PERSON_BYTES_MAX,
-    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableKind, TableSchema},
-    time::{Zone, zone},
+    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableSchema},
 };
 use tagma_delivery::consent::{
-    ConsentColumn, ConsentHost, ConsentRow, LoadRows, StatementView, TableVersion,
+    ConsentColumn, ConsentHost, ConsentRow, LoadRows, StatementView, TableVersion, has_occurrences,
+    is_identifier,
 };
 use tagma_host::Node;
 use tagma_identity::{Attached, IdentityMap};
+use tagma_manual_tags::WritePosition;
 use tagma_mapping::events::update_time;
-use tagma_sql::{columns::numbers, from_ipc, to_ipc};
+use tagma_sql::{columns::numbers, from_ipc};
 use tokio::sync::Mutex;
 
 use super::{
     addresses::newest_values,
+    outcomes::BACKPRESSURE_TIMEOUT,
     people::PeopleReader,
     table_rows::stored_column,
     values::{cell, malformed, oneids},
@@ -44,26 +45,22 @@ use crate::{
     error::{Error, Result},
     keys::blocking,
     query::Leavers,
-    sequencer::RawWrite,
     service::{
         Context,
         host::NodeHost,
-        ingest::loads::{IngestService, OpenedProducer},
+        manual::{open_own_producer, write_own_rows},
     },
 };
 
 /// The producer of the table's rows.
 const PRODUCER: &str = "consent/history";
 
-/// How long a write waits for workers that cannot flush fast enough.
-const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// The host of one term.
 pub(super) struct ClusterConsent {
     context: Context,
     node: NodeHost,
     /// `None` before the table is opened, and while the fate of a write is unknown.
-    producer: Mutex<Option<OpenedProducer>>,
+    producer: Mutex<Option<WritePosition>>,
 }
 
 impl ClusterConsent {
@@ -130,27 +127,18 @@ impl ClusterConsent {
         let alive = rows.iter().zip(reader.survivors(&people).await?);
         let alive = alive.filter_map(|((person, view), now)| now.map(|_| (*person, view)));
         let (people, views): (Vec<OneId>, Vec<&StatementView>) = alive.unzip();
-        producer.last_sequence += 1;
-        let rows_ipc = record_batch(&views).and_then(|rows| to_ipc(&rows));
-        let write = RawWrite {
-            producer: producer.producer,
-            epoch: producer.epoch,
-            sequence: producer.last_sequence,
-            table: table.name.to_string(),
-            rows_ipc: rows_ipc.map_err(malformed)?,
-            first_row: 0,
-            source_rows: Vec::new(),
-            rejected: Vec::new(),
-            rows: Vec::new(),
-            position: Some(position.to_owned()),
-            people: Some(people),
-            letters: None,
-            copies: None,
-            reservation: None,
-        };
-        let ingest = IngestService::new(self.context.clone());
-        let prepared = ingest.prepare(write).await?;
-        self.context.sequencer.write(prepared).await?;
+        let rows = record_batch(&views).map_err(malformed)?;
+        let table = table.name.to_string();
+        write_own_rows(
+            &self.context,
+            producer,
+            table,
+            &rows,
+            people,
+            Some(position),
+        )
+        .await?;
+        producer.sequence += 1;
         *slot = Some(producer);
         Ok(())
     }
@@ -174,13 +162,6 @@ impl ConsentHost for ClusterConsent {
 
     fn last_move(&self) -> LogIndex {
         self.context.catalog().rows_moved
-    }
-
-    fn table_zone(&self, table: &Name) -> Zone {
-        let catalog = self.context.catalog();
-        let table = catalog.table_at(table.as_str(), catalog.applied);
-        let own = table.and_then(|table| table.timezone.as_deref());
-        zone(own.unwrap_or(catalog.zone_at(catalog.applied))).unwrap_or(Zone::UTC)
     }
 
     fn shard_sizes(&self) -> Vec<(ShardId, u32)> {
@@ -240,9 +221,9 @@ impl ConsentHost for ClusterConsent {
             let change = RecordChange::put(CONSENT_TABLE_KEY, Expected::Any, "{}".to_owned());
             self.node.change_records(vec![change]).await?;
         }
-        let ingest = IngestService::new(self.context.clone());
-        let opened = ingest.open_producer(PRODUCER.to_owned()).await?;
-        Ok(slot.insert(opened).position.clone())
+        let (next, position) = open_own_producer(&self.context, PRODUCER).await?;
+        *slot = Some(next);
+        Ok(position)
     }
 
     async fn write_table(
@@ -372,20 +353,9 @@ pub(super) fn version_of(table: &TableSchema) -> Option<&Name> {
     table.version.as_ref().or(undeclared)
 }
 
-fn is_identifier(table: &TableSchema, column: &Name) -> bool {
-    let mut identifiers = table.identifiers.iter();
-    identifiers.any(|(_, source)| source.as_str() == column.as_str())
-}
-
-/// The column with the time of a row, if each row is an occurrence such as an order. A row whose
-/// key names its person describes that person instead.
+/// The column with the time of a row, if each row is an occurrence such as an order.
 pub(super) fn occurrence_time(table: &TableSchema) -> Option<&Name> {
-    let has_own_key = !table.key.iter().any(|one| is_identifier(table, one));
-    let has_occurrences = match table.kind {
-        TableKind::Keyed => has_own_key,
-        kind => kind == TableKind::Events,
-    };
-    table.time.as_ref().filter(|_| has_occurrences)
+    table.time.as_ref().filter(|_| has_occurrences(table))
 }
 
 /// Whether only its key tells a row's versions from the other rows of its account.

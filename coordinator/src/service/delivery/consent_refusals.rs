@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tagma_delivery::{
     ConsentCounts,
-    consent::{ConsentColumn, Lift, Medium},
+    consent::{ConsentColumn, Lift, Medium, RowSelection},
 };
 use tokio::time::timeout;
 
@@ -31,10 +31,8 @@ const RECORDING_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether a column of the table, or of any table, is or was bound.
 fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
-    let bound = ConsentColumn::enforced(catalog)?;
-    Ok(bound
-        .iter()
-        .any(|one| table.is_none_or(|table| one.table == *table)))
+    let is_in_table = |one: &ConsentColumn| table.is_none_or(|table| one.table == *table);
+    Ok(ConsentColumn::enforced(catalog)?.iter().any(is_in_table))
 }
 
 /// Makes the refusals in a table's bound columns durable before its rows are removed.
@@ -76,17 +74,15 @@ impl IngestService {
         let load = catalog.producers.get(&id).and_then(|one| one.load.as_ref());
         let mut kept = 0;
         if let Some(load) = load.filter(|load| load.undone.is_none()) {
-            bind_clear_columns(context, Some(&load.table)).await?;
+            record_refusals(context, &load.table).await?;
         }
         if let Some(load) = load
             && has_binding(&context.catalog(), Some(&load.table))?
         {
             let engine = LeaderEngine::get(context).await?;
-            if load.undone.is_none() {
-                engine.record_column_refusals(Some(&load.table)).await?;
-            }
             let rows = load_rows(&catalog, load);
-            kept = engine.refusals_of_load(&load.table, &rows).await?;
+            let selection = RowSelection::Load(&load.table, &rows);
+            kept = engine.refusing_accounts(selection).await?;
         }
         Ok((self.undo_load(id).await?, kept))
     }
@@ -128,20 +124,18 @@ pub(crate) async fn lift_refusals(
         }
         Lifted::Column(scope) => {
             context.authorize_addresses()?;
-            engine.lift_former_refusals(lift, scope).await?
+            engine.lift_rows(lift, RowSelection::Column(scope)).await?
         }
         Lifted::People(people) => engine.lift_column_refusals(lift, people).await?,
         Lifted::Load(id) => {
             context.authorize_addresses()?;
             let view = context.view().await;
-            let load = view
-                .visible()
-                .producers
-                .get(&id)
-                .and_then(|one| one.load.as_ref());
+            let producer = view.visible().producers.get(&id);
+            let load = producer.and_then(|one| one.load.as_ref());
             let load = load.ok_or_else(|| Error::unknown("load", &id.0.to_string(), None))?;
             let rows = load_rows(view.whole(), load);
-            engine.lift_load_refusals(lift, &load.table, &rows).await?
+            let selection = RowSelection::Load(&load.table, &rows);
+            engine.lift_rows(lift, selection).await?
         }
     };
     Ok(counts)

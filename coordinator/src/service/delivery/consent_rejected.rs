@@ -9,7 +9,7 @@ use tagma_core::{
     Value,
     catalog::Catalog,
     schema::{Name, TableSchema},
-    time::{Zone, zone},
+    time::Zone,
 };
 use tagma_delivery::consent::{ConsentColumn, ConsentRow, unbound_columns};
 use tagma_identity::{HashKey, IdentifierHash, IdentityMap, Normalized, TypeRule};
@@ -120,10 +120,9 @@ impl RowReader {
                 TypeRule::among(one, &catalog.identifiers).ok()?,
             ))
         });
-        let own_zone = table.timezone.as_deref();
         Ok(Self {
             identifiers: identifiers.collect(),
-            zone: zone(own_zone.unwrap_or(catalog.zone_at(catalog.applied))).unwrap_or(Zone::UTC),
+            zone: column.zone(&catalog),
             table: table.clone(),
             column: column.clone(),
             key: context.directory.key().clone(),

@@ -9,10 +9,10 @@ use tagma_core::{
     ErrorKind, LogIndex, Message,
     catalog::{CONSENT_LEVEL, Catalog},
     message,
-    schema::{Name, Sensitivity},
+    schema::{Name, Sensitivity, TableSchema},
     sql_text::{count_in, quoted},
 };
-use tagma_delivery::consent::{ConsentColumn, Medium, Proposal, unbound_columns};
+use tagma_delivery::consent::{ConsentColumn, Medium, Proposal, source_tables, unbound_columns};
 
 use super::{LeaderEngine, people::PeopleReader};
 use crate::{
@@ -65,6 +65,16 @@ struct ReviewCache {
     values: Results<(Name, Name), Arc<Vec<String>>>,
     /// For each table, the columns that had a word of consent in its sample.
     worded: Results<Name, Vec<Name>>,
+    /// The doubtful columns of the last review of all tables.
+    doubtful: Mutex<Option<(ReviewInputs, Vec<ConsentColumn>)>>,
+}
+
+/// Everything on which a review depends.
+#[derive(PartialEq)]
+struct ReviewInputs {
+    level: u32,
+    tables: Vec<(TableSchema, TableState)>,
+    decisions: [Vec<ConsentColumn>; 2],
 }
 
 async fn values_of(
@@ -221,10 +231,27 @@ pub(super) fn hidden_hold() -> Message {
 /// Those of reading and storing.
 #[tagma_macros::boxed]
 pub(super) async fn marketing_hold(context: &Context, medium: Medium) -> Result<Option<Message>> {
-    // Rows that arrive between the two may make a column clear, but then it is still bound.
-    let doubtful = doubtful_columns(context, None).await?;
-    bind_clear_columns(context, None).await?;
     let catalog = context.catalog();
+    let state = |table: &TableSchema| (table.clone(), TableState::of(&catalog, &table.name));
+    let inputs = ReviewInputs {
+        level: catalog.level,
+        tables: source_tables(&catalog).map(state).collect(),
+        decisions: [
+            ConsentColumn::all(&catalog)?,
+            ConsentColumn::former(&catalog)?,
+        ],
+    };
+    let cache = context.state::<ReviewCache>();
+    let known = cache.doubtful.lock().take_if(|last| last.0 == inputs);
+    let doubtful = if let Some((_, doubtful)) = known {
+        doubtful
+    } else {
+        // Rows that arrive between the two may make a column clear, but then it is still bound.
+        let doubtful = doubtful_columns(context, None).await?;
+        bind_clear_columns(context, None).await?;
+        doubtful
+    };
+    *cache.doubtful.lock() = Some((inputs, doubtful.clone()));
     let first = doubtful.iter().find(|one| one.medium.covers(medium));
     Ok(first.map(|one| {
         // Every reader of the delivery sees the reason.

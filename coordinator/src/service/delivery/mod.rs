@@ -35,6 +35,7 @@ mod task_contacts;
 mod undone;
 pub(super) mod values;
 
+pub(in crate::service) use self::address_rules::IdentifierRules;
 pub(crate) use self::address_rules::person_finder;
 pub(in crate::service) use self::consent_columns::column_warnings;
 pub(crate) use self::consent_columns::{

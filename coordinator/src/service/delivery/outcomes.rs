@@ -12,12 +12,12 @@ use arrow::array::{
 use futures::TryStreamExt;
 use tagma_core::{
     ErrorKind, OneId, Term, Value,
-    catalog::{Command, Outcome as LogOutcome, ProducerId},
+    catalog::{Command, Outcome as LogOutcome},
     schema::ColumnType,
     sql_text::quoted,
 };
 use tagma_delivery::{Outcome, OutcomeRow};
-use tagma_sql::to_ipc;
+use tagma_manual_tags::WritePosition;
 use tokio::sync::Mutex;
 
 use super::{
@@ -29,12 +29,11 @@ use crate::{
     backlog::until_stored,
     error::{Error, Result},
     proposal::propose,
-    sequencer::RawWrite,
-    service::{Context, ingest::loads::IngestService},
+    service::{Context, manual::write_own_rows},
 };
 
 /// How long a write waits for workers that cannot flush fast enough.
-const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The maximum number of OneIDs that one query lists.
 const PEOPLE_PER_QUERY: usize = 5_000;
@@ -43,13 +42,7 @@ const PEOPLE_PER_QUERY: usize = 5_000;
 #[derive(Default)]
 pub(super) struct OutcomeWriter {
     /// `None` before the producer is opened, and while the fate of a write is unknown.
-    session: Mutex<Option<Session>>,
-}
-
-struct Session {
-    producer: ProducerId,
-    epoch: u64,
-    last_sequence: u64,
+    session: Mutex<Option<WritePosition>>,
 }
 
 impl OutcomeWriter {
@@ -68,10 +61,10 @@ impl OutcomeWriter {
             let message = "unexpected outcome of opening the outcomes writer";
             return Err(Error::new(ErrorKind::Internal, message));
         };
-        *session = Some(Session {
+        *session = Some(WritePosition {
             producer: id,
             epoch,
-            last_sequence,
+            sequence: last_sequence + 1,
         });
         Ok(position)
     }
@@ -92,25 +85,11 @@ impl OutcomeWriter {
         until_stored(&context.served, BACKPRESSURE_TIMEOUT).await?;
         context.store_outcome_labels().await?;
         let rows = of_existing_people(context, rows).await?;
-        session.last_sequence += 1;
-        let write = RawWrite {
-            producer: session.producer,
-            epoch: session.epoch,
-            sequence: session.last_sequence,
-            table: context.catalog().outcomes_table_name().to_string(),
-            rows_ipc: to_ipc(&record_batch(&rows)?).map_err(malformed)?,
-            first_row: 0,
-            source_rows: Vec::new(),
-            rejected: Vec::new(),
-            rows: Vec::new(),
-            position: Some(position.to_owned()),
-            people: Some(rows.iter().map(|row| row.oneid).collect()),
-            letters: None,
-            copies: None,
-            reservation: None,
-        };
-        let prepared = IngestService::new(context.clone()).prepare(write).await?;
-        context.sequencer.write(prepared).await?;
+        let table = context.catalog().outcomes_table_name().to_string();
+        let people = rows.iter().map(|row| row.oneid).collect();
+        let rows = record_batch(&rows)?;
+        write_own_rows(context, session, table, &rows, people, Some(position)).await?;
+        session.sequence += 1;
         *slot = Some(session);
         Ok(())
     }

@@ -119,12 +119,28 @@ pub(super) async fn respelled_consent(
             return Ok(Some(message!(
                 "consent_respelled",
                 "`{column}` has the new values {values} and none that agrees, so its people would \
-                 all refuse marketing. Repeat `tagma consent bind {column}` with --agrees for each \
-                 old and new value that agrees, or write a refusal as `refused`",
+                 all refuse marketing. If one agrees, run `{command} --agrees VALUE`; write a \
+                 refusal as `refused`",
                 column = column.scope(),
+                command = bind_command(column),
                 values = named.join(", ")
             )));
         }
     }
     Ok(None)
+}
+
+/// The command that repeats a binding. Without its flags, the column would cover other messages.
+fn bind_command(column: &ConsentColumn) -> String {
+    let blank = if column.blank_agrees {
+        "agrees"
+    } else {
+        "refuses"
+    };
+    let medium = column.medium.name();
+    let mut words = vec![format!("{} --for {medium} --blank {blank}", column.scope())];
+    words.extend((!column.topic.is_empty()).then(|| format!("--topic {:?}", column.topic)));
+    words.extend(column.latest_row.then(|| "--latest-row".to_owned()));
+    words.extend(column.agrees.iter().map(|one| format!("--agrees {one:?}")));
+    format!("tagma consent bind {}", words.join(" "))
 }

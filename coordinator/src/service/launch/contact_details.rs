@@ -9,15 +9,17 @@ use tagma_core::{
     schema::{
         IdentifierType, Name, Normalizer, TagDefinition, TagKind, looks_like_contact,
         looks_sensitive,
+        proposal::{is_email_address, is_phone_number},
     },
     sql_text::{PEOPLE, quoted},
 };
-use tagma_delivery::{channel, inputs::address_objects};
+use tagma_delivery::{AddressRules, channel, inputs::address_objects};
 
 use crate::{
     error::Result,
     service::{
         Context,
+        delivery::IdentifierRules,
         read::{
             internal_sql::select,
             point::{ReadPoint, ReadRequest},
@@ -28,6 +30,11 @@ use crate::{
 /// The values that are read of a tag or a column whose name does not say what it holds.
 const SAMPLED_VALUES: usize = 1_000;
 
+pub(crate) type Media = &'static [Medium];
+pub(crate) const ANY_MEDIUM: Media = &[Medium::All];
+const EMAIL: Media = &[Medium::Email];
+const PHONE: Media = &[Medium::Sms, Medium::Call];
+
 struct ContactDetails<'a> {
     catalog: &'a Catalog,
     lineage: &'a Lineage,
@@ -35,18 +42,19 @@ struct ContactDetails<'a> {
     addresses: BTreeSet<DataObject>,
 }
 
-/// Whether a customer can be reached by one of these tags or identifier types. Unknown names are
-/// ignored.
+/// The media by which these tags and identifier types can reach a customer, or `None` if they are
+/// no contact details. Unknown names are ignored.
 ///
 /// # Errors
 /// Corrupt for the record of a channel; those of the workers.
-pub(super) async fn has_contact_details(
+#[tagma_macros::boxed]
+pub(super) async fn contact_media(
     context: &Context,
     tags: &[String],
     identifiers: &[String],
-) -> Result<bool> {
+) -> Result<Option<Media>> {
     if tags.is_empty() && identifiers.is_empty() {
-        return Ok(false);
+        return Ok(None);
     }
     let catalog = context.catalog();
     let lineage = context.lineage_of(&catalog).await;
@@ -65,46 +73,26 @@ pub(super) async fn has_contact_details(
         lineage: &lineage,
         addresses,
     };
-    let has_identifier = identifiers.iter().any(|name| details.is_identifier(name));
-    if has_identifier || details.is_any_tag(tags) {
-        return Ok(true);
+    let mut found = Vec::new();
+    for name in identifiers {
+        let kind = catalog.identifiers.get(name.to_lowercase().as_str());
+        let kind = kind.filter(|kind| details.is_contact_type(kind));
+        found.extend(kind.map(|kind| match kind.normalize {
+            Normalizer::Email => EMAIL,
+            Normalizer::Phone => PHONE,
+            _ => ANY_MEDIUM,
+        }));
     }
-    has_contact_values(context, &catalog, &lineage, tags).await
-}
-
-/// Whether the values of one of the tags are contact details, whatever the caller's row scope is.
-/// A tag that has no values yet is judged by the columns that it reads.
-#[tagma_macros::boxed]
-async fn has_contact_values(
-    context: &Context,
-    catalog: &Catalog,
-    lineage: &Lineage,
-    tags: &[String],
-) -> Result<bool> {
-    let system = &context.acting_for(Arc::default());
+    // The values count whatever the caller's row scope is.
+    let system = context.acting_for(Arc::default());
     for name in tags {
         let tag = catalog.tag_called(&name.to_lowercase(), catalog.applied);
-        let Some(tag) = tag.filter(|tag| can_hold_contact(tag) && !is_of_business(&tag.name))
-        else {
-            continue;
-        };
-        let values = sample(system, PEOPLE, &tag.name).await?;
-        if are_contacts(&values) {
-            return Ok(true);
-        }
-        if !values.is_empty() {
-            continue;
-        }
-        for input in lineage.tag_inputs(&tag.name) {
-            if let DataObject::Column(table, column) = input {
-                let values = sample(system, &quoted(&table), &column).await?;
-                if are_contacts(&values) {
-                    return Ok(true);
-                }
-            }
+        if let Some(tag) = tag.filter(|tag| can_hold_contact(tag)) {
+            found.extend(details.media_of_tag(&system, &tag.name).await?);
         }
     }
-    Ok(false)
+    let common = |one: Media, other: Media| if one == other { one } else { ANY_MEDIUM };
+    Ok(found.into_iter().reduce(common))
 }
 
 /// Whether a name such as `store_hotline` is not personal even with an e-mail address as its value.
@@ -141,12 +129,50 @@ async fn sample(context: &Context, table: &str, column: &Name) -> Result<BTreeSe
 }
 
 /// Whether more than a tenth of the values are phone numbers or e-mail addresses.
-fn are_contacts(values: &BTreeSet<String>) -> bool {
-    let is_contact = |value: &&String| looks_sensitive("", &value.replace(['(', ')'], ""));
+/// A national number is a person's identifier, or else differs from a serial number by its form
+/// and by the `name` of its column.
+fn are_contacts(rules: &IdentifierRules, name: &Name, values: &BTreeSet<String>) -> bool {
+    let may_be_phone = looks_sensitive(name.as_str(), "+14155550100");
+    let is_contact = |value: &&String| {
+        let digits = value.bytes().filter(u8::is_ascii_digit).count();
+        let is_number = is_phone_number(value) && (9..=12).contains(&digits);
+        let is_dialed = value.starts_with(['0', '(']) || value.contains([' ', '-']);
+        looks_sensitive("", &value.replace(['(', ')'], ""))
+            || rules.owner(value).is_some()
+            || (may_be_phone && is_number && (is_dialed || rules.phone(value).is_some()))
+    };
     10 * values.iter().filter(is_contact).count() > values.len()
 }
 
 impl ContactDetails<'_> {
+    /// A tag that has no values yet is judged by the columns that it reads.
+    async fn media_of_tag(&self, system: &Context, tag: &Name) -> Result<Option<Media>> {
+        let mut is_contact = self.is_tag(tag);
+        if !is_contact && is_of_business(tag) {
+            return Ok(None);
+        }
+        let rules = IdentifierRules::new(system.clone());
+        let values = sample(system, PEOPLE, tag).await?;
+        is_contact |= are_contacts(&rules, tag, &values);
+        if values.is_empty() {
+            for input in self.lineage.tag_inputs(tag) {
+                if let DataObject::Column(table, column) = input {
+                    let values = sample(system, &quoted(&table), &column).await?;
+                    is_contact |= are_contacts(&rules, &column, &values);
+                }
+            }
+        }
+        let are_all = |is_form: fn(&str) -> bool| {
+            !values.is_empty() && values.iter().all(|value| is_form(value))
+        };
+        let forms = [
+            (are_all(is_email_address), EMAIL),
+            (are_all(is_phone_number), PHONE),
+        ];
+        let media = forms.into_iter().find(|form| form.0);
+        Ok(is_contact.then(|| media.map_or(ANY_MEDIUM, |form| form.1)))
+    }
+
     fn is_identifier(&self, name: &str) -> bool {
         let kind = self.catalog.identifiers.get(name.to_lowercase().as_str());
         kind.is_some_and(|kind| self.is_contact_type(kind))
@@ -181,9 +207,9 @@ impl ContactDetails<'_> {
             || identifiers.any(|(kind, own)| own == column && self.is_identifier(kind.as_str()))
     }
 
-    /// Follows the tags down to their columns, through those that can pass a value on.
-    fn is_any_tag(&self, tags: &[String]) -> bool {
-        let mut open = Vec::from_iter(tags.iter().map(|name| name.to_lowercase()));
+    /// Follows a tag down to its columns, through the tags that can pass a value on.
+    fn is_tag(&self, tag: &Name) -> bool {
+        let mut open = vec![tag.to_string()];
         let mut seen = BTreeSet::new();
         while let Some(name) = open.pop() {
             let tag = self.catalog.tag_called(&name, self.catalog.applied);

@@ -15,5 +15,6 @@ pub(crate) use self::ambiguity::{check_quiet_hours, reject_ambiguous};
 pub(crate) use self::check::{
     Checklist, Launch, check_launch, enforce_audience_check, enforce_launch_check,
 };
+pub(in crate::service) use self::contact_details::ANY_MEDIUM;
 pub(crate) use self::omissions::ExportUse;
 pub(crate) use self::running::{campaign_warnings, check_control_group, delivery_warnings};

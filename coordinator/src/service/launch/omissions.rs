@@ -11,7 +11,7 @@ use tagma_core::{
 };
 use tagma_delivery::{ControlGroup, consent::may_have_refusals};
 
-use super::contact_details::has_contact_details;
+use super::contact_details::{ANY_MEDIUM, Media, contact_media};
 use crate::{
     error::{Error, Result},
     keys::blocking,
@@ -35,6 +35,8 @@ pub(crate) struct ExportUse {
     pub(crate) third_party: bool,
     /// Whether it stays inside the business.
     pub(crate) internal: bool,
+    /// The media by which its columns can reach a customer.
+    pub(crate) media: Media,
 }
 
 impl ExportUse {
@@ -74,6 +76,7 @@ impl ExportUse {
             purpose: named,
             third_party,
             internal,
+            media: ANY_MEDIUM,
         })
     }
 
@@ -90,8 +93,9 @@ impl ExportUse {
         identifiers: &[String],
     ) -> Result<Self> {
         if self.purpose.is_none_or(DeliveryPurpose::is_marketing)
-            && has_contact_details(context, tags, identifiers).await?
+            && let Some(media) = contact_media(context, tags, identifiers).await?
         {
+            self.media = media;
             self.purpose = Some(DeliveryPurpose::Marketing);
             self.third_party = !self.internal;
         }
@@ -163,7 +167,7 @@ impl ExportUse {
             Ok(PeopleList::new(members.into_iter().chain(survivors)))
         });
         let current = current.await?;
-        let refusers = engine.refusing_anywhere(current.as_slice(), is_marketing);
+        let refusers = engine.refusing_by(self.media, current.as_slice(), is_marketing);
         let refusers = refusers.await?;
         let map = context.directory.snapshot();
         let refusers = blocking(move || Ok(with_merged(map.forest(), &refusers))).await?;

@@ -25,6 +25,7 @@ use crate::{
     query::people_of,
     sequencer::RawWrite,
     service::{
+        Context,
         host::{NodeHost, NodeSnapshot},
         identity::lookup::{IdentityService, PersonName},
         ingest::loads::IngestService,
@@ -64,40 +65,65 @@ impl tagma_manual_tags::Host for NodeHost {
     }
 
     async fn open_producer(&self, name: &str) -> Result<WritePosition> {
-        let ingest = IngestService::new(self.context.clone());
-        let opened = ingest.open_producer(name.to_owned()).await?;
-        Ok(WritePosition {
-            producer: opened.producer,
-            epoch: opened.epoch,
-            sequence: opened.last_sequence + 1,
-        })
+        Ok(open_own_producer(&self.context, name).await?.0)
     }
 
-    async fn write(&self, position: WritePosition, batch: ChangeBatch) -> Result<LogIndex> {
-        let rows_ipc = record_batch(&batch).and_then(|rows| to_ipc(&rows));
-        let write = RawWrite {
-            producer: position.producer,
-            epoch: position.epoch,
-            sequence: position.sequence,
-            table: batch.table.name.to_string(),
-            rows_ipc: rows_ipc.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?,
-            first_row: 0,
-            source_rows: Vec::new(),
-            rejected: Vec::new(),
-            rows: Vec::new(),
-            position: None,
-            people: Some(batch.people.repeat(batch.rows.len())),
-            letters: None,
-            copies: None,
-            reservation: None,
-        };
-        let ingest = IngestService::new(self.context.clone());
-        let prepared = ingest.prepare(write).await?;
-        Ok(self.context.sequencer.write(prepared).await?.index)
+    async fn write(&self, at: WritePosition, batch: ChangeBatch) -> Result<LogIndex> {
+        let rows = record_batch(&batch).map_err(internal)?;
+        let table = batch.table.name.to_string();
+        let people = batch.people.repeat(batch.rows.len());
+        write_own_rows(&self.context, at, table, &rows, people, None).await
     }
 }
 
-/// The first row for all people, then the second, and so on.
+fn internal(error: ArrowError) -> Error {
+    Error::wrap(ErrorKind::Internal, &error)
+}
+
+/// Opens a producer of Tagma's own rows. Returns its next write, and the position of its last one.
+pub(in crate::service) async fn open_own_producer(
+    context: &Context,
+    name: &str,
+) -> Result<(WritePosition, String)> {
+    let ingest = IngestService::new(context.clone());
+    let opened = ingest.open_producer(name.to_owned()).await?;
+    let next = WritePosition {
+        producer: opened.producer,
+        epoch: opened.epoch,
+        sequence: opened.last_sequence + 1,
+    };
+    Ok((next, opened.position))
+}
+
+/// Commits rows of a table that Tagma writes itself, one for each of `people`.
+pub(in crate::service) async fn write_own_rows(
+    context: &Context,
+    at: WritePosition,
+    table: String,
+    rows: &RecordBatch,
+    people: Vec<OneId>,
+    position: Option<&str>,
+) -> Result<LogIndex> {
+    let write = RawWrite {
+        producer: at.producer,
+        epoch: at.epoch,
+        sequence: at.sequence,
+        table,
+        rows_ipc: to_ipc(rows).map_err(internal)?,
+        first_row: 0,
+        source_rows: Vec::new(),
+        rejected: Vec::new(),
+        rows: Vec::new(),
+        position: position.map(str::to_owned),
+        people: Some(people),
+        letters: None,
+        copies: None,
+        reservation: None,
+    };
+    let prepared = IngestService::new(context.clone()).prepare(write).await?;
+    Ok(context.sequencer.write(prepared).await?.index)
+}
+
 fn record_batch(batch: &ChangeBatch) -> Result<RecordBatch, ArrowError> {
     let rows = 0..batch.rows.len() as u32;
     let rows = rows.flat_map(|row| std::iter::repeat_n(row, batch.people.len()));

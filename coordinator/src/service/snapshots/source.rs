@@ -269,6 +269,7 @@ impl Source for ExportSource {
             purpose: definition.purpose,
             third_party: definition.third_party,
             internal: definition.internal,
+            media: crate::service::launch::ANY_MEDIUM,
         };
         let tags = Vec::from_iter(self.contents.tags.iter().map(|tag| tag.name.to_string()));
         let types = Vec::from_iter(definition.identifiers.iter().map(Name::to_string));

@@ -53,7 +53,7 @@ pub(crate) fn page(status: StatusCode, title: &'static str, content: &str) -> Re
          <style>:root{{color-scheme:light dark}}\
          body{{font:1rem/1.5 system-ui,sans-serif;max-width:30rem;margin:3rem auto;padding:1rem}}\
          main{{overflow-wrap:anywhere}}\
-         button{{font:inherit;padding:.75rem 1.5rem}}</style>\
+         button{{font:inherit;width:100%;padding:.75rem 1.5rem}}</style>\
          </head><body><main>{content}</main></body></html>"
     );
     let mut response = response::with_type("text/html; charset=utf-8", html);

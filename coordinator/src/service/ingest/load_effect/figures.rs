@@ -366,17 +366,12 @@ fn refusing_sql(table: &TableSchema, consent: &ConsentColumn) -> String {
         order += &format!(", {} DESC NULLS LAST", quoted(time));
     }
     let mut agreeing = Vec::from_iter(consent.agreeing_values().into_iter().map(string_literal));
-    if consent.blank_agrees {
-        agreeing.push(string_literal(""));
-    }
-    let mut sql = format!(
+    agreeing.push(string_literal(""));
+    format!(
         "SELECT oneid FROM (SELECT oneid, coalesce(lower(trim(CAST({column} AS VARCHAR))), '') AS \
          consent, row_number() OVER (PARTITION BY oneid ORDER BY {order}) AS recency FROM {}) AS \
-         consents WHERE recency = 1",
-        quoted(&table.name)
-    );
-    if !agreeing.is_empty() {
-        sql += &format!(" AND consent NOT IN ({})", agreeing.join(", "));
-    }
-    sql
+         consents WHERE recency = 1 AND consent NOT IN ({})",
+        quoted(&table.name),
+        agreeing.join(", ")
+    )
 }

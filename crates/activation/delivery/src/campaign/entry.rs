@@ -141,7 +141,7 @@ impl Runner {
             change,
             population: Some(population),
         };
-        let cause = self.judge_members(audience, after, &batch).await?;
+        let cause = self.judge_members(audience, after, &batch, &people).await?;
         if let Some(cause) = cause.filter(|_| !people.is_empty()) {
             return self.hold(run, &people, cause).await;
         }
@@ -175,7 +175,7 @@ impl Runner {
         let people = self.read_newcomers(entered, None, i64::MAX).await?;
         let people = self.omit_restored(people).await?;
         let people = self.omit_former_members(segment, after, people).await?;
-        let cause = self.judge_arrivals(segment, after, people.len()).await?;
+        let cause = self.judge_arrivals(segment, after, &people).await?;
         let run = Run {
             position: Some(position),
             ..self.run.clone()
@@ -205,11 +205,11 @@ impl Runner {
         &mut self,
         segment: &str,
         after: Option<&str>,
-        people: usize,
+        people: &[Newcomer],
     ) -> Result<Option<WaveCause>> {
         let (host, members) = (self.engine.host.clone(), members_of(segment));
         let mut batch = Batch {
-            people: people as u64,
+            people: people.len() as u64,
             change: None,
             population: None,
         };
@@ -225,7 +225,7 @@ impl Runner {
                 |sum: u64, page: Vec<Person>| std::future::ready(Ok(sum + page.len() as u64));
             batch.population = Some(pages.try_fold(0, count).await?);
         }
-        self.judge_members(&members, after, &batch).await
+        self.judge_members(&members, after, &batch, people).await
     }
 
     /// Judges a batch that has come to match `expr` after a position, with the load that can have
@@ -235,6 +235,7 @@ impl Runner {
         expr: &str,
         after: Option<&str>,
         batch: &Batch,
+        people: &[Newcomer],
     ) -> Result<Option<WaveCause>> {
         let mut share = None;
         if let Some(after) = after.filter(|_| batch.people > SMALL_BATCH_MAX) {
@@ -247,6 +248,7 @@ impl Runner {
                 ..EventQuery::default()
             },
             first_arrival: share.first_arrival,
+            people: people.iter().map(|one| one.oneid).collect(),
         });
         self.judge_with_load(batch, share.as_ref(), rows).await
     }

@@ -15,7 +15,8 @@ use super::{
     version::{Journey, Node},
 };
 use crate::{
-    Engine, Field, Person, Result, TagChange, inputs::DeliveryInputs, reason, task::TaskTemplate,
+    Engine, Field, Person, Result, TagChange, consent::Contact, inputs::DeliveryInputs, reason,
+    task::TaskTemplate,
 };
 
 /// The index of `then` or `missing` among the edges of a wait.
@@ -437,7 +438,9 @@ impl Engine {
         }
         let purpose = step.task.as_ref().map(TaskSpec::purpose);
         if let Some(purpose) = purpose.filter(|one| *one != DeliveryPurpose::Operations) {
-            omitted.extend(self.refusing_calls(people, purpose.is_marketing()).await?);
+            let contact = Contact::call(purpose.is_marketing());
+            self.check_contact(&contact).await?;
+            omitted.extend(self.refusing_at(contact, people, &[]).await?);
         }
         Ok(omitted)
     }

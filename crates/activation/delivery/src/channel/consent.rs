@@ -6,7 +6,7 @@ use tagma_core::OneId;
 
 use super::{OpenChannel, Recipient, suppression::Suppressions};
 use crate::{
-    Engine, Person, Result, SuppressionCause,
+    Engine, Error, Person, Result, SuppressionCause,
     consent::{ConsentRules, Contact, Subject},
     reason,
     storage::AddressHash,
@@ -86,11 +86,13 @@ impl Engine {
         })
     }
 
-    /// Fails if a contact is marketing, and a column that may be its consent is undecided.
+    /// For marketing, binds the columns that clearly record consent. Invalid while another that
+    /// may be its consent is neither bound nor ignored.
     pub(crate) async fn check_contact(&self, contact: &Contact) -> Result<()> {
-        if contact.obeys_columns() {
-            self.check_consent_columns(contact.column_medium).await?;
+        if !contact.obeys_columns() {
+            return Ok(());
         }
-        Ok(())
+        let hold = self.host.review_consent_columns(contact.column_medium);
+        hold.await?.map_or(Ok(()), |why| Err(Error::invalid(why)))
     }
 }

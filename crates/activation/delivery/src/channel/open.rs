@@ -249,18 +249,12 @@ impl OpenChannel {
         }
     }
 
-    /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.
-    pub(crate) fn identify(
-        &self,
-        person: &Person,
-        aliases: &[OneId],
-    ) -> (Identity, Option<Recipient>) {
-        let mut values = person.values.iter();
-        let mut next = || values.next().unwrap_or(&Value::Null);
+    /// `person` with all their addresses. `aliases` are their other OneIDs.
+    pub(crate) fn subject_of(&self, person: &Person, aliases: &[OneId]) -> Subject {
         let (address, others): (Option<String>, Vec<String>) = if self.document.address.is_some() {
-            let current = next();
-            let all = match next() {
-                Value::Set(texts) => texts.as_slice(),
+            let current = person.values.first().unwrap_or(&Value::Null);
+            let all = match person.values.get(1) {
+                Some(Value::Set(texts)) => texts.as_slice(),
                 _ => &[],
             };
             let is_current = |text: &String| matches!(current, Value::Text(own) if own == text);
@@ -268,28 +262,37 @@ impl OpenChannel {
             let others = others.filter_map(|text| self.client.normalize(text));
             (self.normalize(current), others.collect())
         } else {
-            (
-                Some(person.oneid.to_string()),
-                aliases.iter().map(OneId::to_string).collect(),
-            )
+            let others = aliases.iter().map(OneId::to_string);
+            (Some(person.oneid.to_string()), others.collect())
         };
-        let staff = Some(next()).filter(|staff| self.document.staff.is_some() && !staff.is_null());
-        let current = address.iter().map(|own| self.address(own.clone(), true));
+        let current = address.into_iter().map(|own| self.address(own, true));
         let others = others.into_iter().map(|other| self.address(other, false));
+        Subject::new(person.oneid, aliases).with_addresses(current.chain(others))
+    }
+
+    /// Who `person` is, and where they are reached, if anywhere. `aliases` are their other OneIDs.
+    pub(crate) fn identify(
+        &self,
+        person: &Person,
+        aliases: &[OneId],
+    ) -> (Identity, Option<Recipient>) {
+        let subject = self.subject_of(person, aliases);
+        let address = subject.current_address().map(|own| own.text.clone());
+        let address_fields = 2 * usize::from(self.document.address.is_some());
+        let staff = person.values.get(address_fields);
+        let staff = staff.filter(|staff| self.document.staff.is_some() && !staff.is_null());
         let identity = Identity {
             address: address.as_ref().map_or_else(
                 || placeholder(&self.hash_key, person.oneid),
                 |own| self.hash(own),
             ),
             oneid: person.oneid,
-            subject: Subject::new(person.oneid, aliases).with_addresses(current.chain(others)),
+            subject,
         };
         let address = address.filter(|_| staff.is_some() == self.document.staff.is_some());
         let staff = staff.map(Value::to_text);
-        (
-            identity,
-            address.map(|address| Recipient { address, staff }),
-        )
+        let recipient = address.map(|address| Recipient { address, staff });
+        (identity, recipient)
     }
 
     /// Awaits a call to the service, and records its metrics.

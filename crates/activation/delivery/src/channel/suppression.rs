@@ -46,7 +46,7 @@ impl Suppressions {
     }
 
     /// A complaint about any of a subject's addresses, or else a bounce of the current one.
-    pub(super) fn of_subject(
+    pub(crate) fn of_subject(
         &self,
         channel: &OpenChannel,
         subject: &Subject,
@@ -104,33 +104,6 @@ impl Engine {
             own.suppress(*address, one.cause, one.time);
         }
         own.addresses.save(host).await
-    }
-
-    /// The suppression of an address.
-    #[tagma_macros::boxed]
-    pub async fn address_suppression(
-        &self,
-        channel: &str,
-        address: &str,
-    ) -> Result<Option<Suppression>> {
-        let channel = self.open_channel(channel)?;
-        let suppressions = self.suppressions(channel.name()).await?;
-        let address = channel.client.normalize(address);
-        Ok(address.and_then(|address| suppressions.get(channel.hash(&address))))
-    }
-
-    /// The suppression that keeps messages from a person.
-    #[tagma_macros::boxed]
-    pub async fn person_suppression(
-        &self,
-        author: &str,
-        channel: &str,
-        oneid: OneId,
-    ) -> Result<Option<Suppression>> {
-        let channel = self.open_channel(channel)?;
-        let suppressions = self.suppressions(channel.name()).await?;
-        let person = self.subjects_on(author, &channel, &[oneid]).await?.pop();
-        Ok(person.and_then(|person| suppressions.of_subject(&channel, &person)))
     }
 
     /// Lifts the suppression of addresses, and of all addresses of people, on every channel of the

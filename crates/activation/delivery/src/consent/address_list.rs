@@ -12,7 +12,10 @@ use tagma_channels::{AddressType, Medium, half_width};
 use tagma_core::OneId;
 
 use super::{ConsentChange, Source, check_request_size};
-use crate::{Consent, ConsentCounts, Engine, READ_PEOPLE_MAX, Result, channel::OpenChannel};
+use crate::{
+    Consent, ConsentCounts, Engine, READ_PEOPLE_MAX, Result,
+    channel::{OpenChannel, canonical},
+};
 
 /// How many of a channel's addresses show their form.
 const SAMPLE: usize = 200;
@@ -66,20 +69,9 @@ fn digits(text: &str) -> usize {
 /// Whether it has the characters and the length of a phone number, and is no date.
 fn is_phone(text: &str) -> bool {
     let number = text.trim_start_matches(['(', '+']);
-    let is_date = matches!(
-        text.as_bytes(),
-        [
-            b'1' | b'2',
-            b'9' | b'0',
-            _,
-            _,
-            b'-' | b'.',
-            _,
-            _,
-            b'-' | b'.',
-            ..
-        ]
-    );
+    let has_year = matches!(text.as_bytes(), [b'1' | b'2', b'9' | b'0', ..]);
+    let has_separator = |at: usize| matches!(text.as_bytes().get(at), Some(b'-' | b'.'));
+    let is_date = has_year && has_separator(4) && has_separator(7);
     number
         .chars()
         .all(|c| c.is_ascii_digit() || " -.()".contains(c))
@@ -89,11 +81,7 @@ fn is_phone(text: &str) -> bool {
 
 /// Whether it is an international number, or a mobile number of mainland China.
 fn is_full_phone(text: &str) -> bool {
-    let compact = text.replace([' ', '-', '(', ')'], "");
-    let national = compact.strip_prefix("0086").or(compact.strip_prefix("86"));
-    let national = national.unwrap_or(&compact).as_bytes();
-    let is_mobile = national.len() == 11 && matches!(national, [b'1', b'3'..=b'9', ..]);
-    is_phone(text) && !text.contains('.') && (is_mobile || compact.starts_with('+'))
+    is_phone(text) && canonical(text).is_some()
 }
 
 fn is_email(text: &str) -> bool {

@@ -63,6 +63,11 @@ pub(crate) struct StatementWriter<'a> {
 }
 
 impl Engine {
+    /// The medium of a channel, if it exists and has one.
+    pub(super) fn medium_of(&self, channel: &str) -> Option<Medium> {
+        Some(self.channel_view(channel).ok()?.document.medium()).filter(|one| *one != Medium::All)
+    }
+
     /// A writer of statements that are made now on a channel, which may have been deleted. An empty
     /// name stands for a vendor's account.
     pub(crate) async fn statement_writer(
@@ -72,16 +77,13 @@ impl Engine {
         source: Source,
     ) -> Result<StatementWriter<'_>> {
         let record = self.consent_record().await?;
-        let medium = self
-            .channel_view(channel)
-            .map(|view| view.document.medium());
         Ok(StatementWriter {
             engine: self,
             statement: Statement {
                 choice,
                 source,
                 place: channel.into(),
-                medium: medium.ok().filter(|medium| *medium != Medium::All),
+                medium: self.medium_of(channel),
                 recorded: record.next_time(),
                 ..Statement::default()
             },
@@ -128,7 +130,7 @@ impl StatementWriter<'_> {
 
     /// Writes it for normalized addresses. An opt-out also stays with the person whom the address
     /// identifies. An explicit opt-in is the word of the people who are reached at the address, and
-    /// so not of one who has refused there and has moved to another.
+    /// so not of one who has refused there and has another now, even if only by a merge.
     pub(crate) async fn write_addresses(
         &self,
         channel: &OpenChannel,
@@ -148,33 +150,20 @@ impl StatementWriter<'_> {
             let mut refusals = rules.standing(&channel.subject_at(text)).all;
             refusals.retain(|one| one.statement.is_opt_out());
             let refusers = refusals.iter().filter_map(|one| one.statement.person);
-            let refusers = BTreeSet::from_iter(refusers);
-            let holder = channel.holder(text).filter(|one| !refusers.contains(one));
-            (refusers, holder)
+            BTreeSet::from_iter(refusers.chain(channel.holder(text)))
         }));
-        let all = candidates.iter().flat_map(|one| one.0.iter().chain(&one.1));
-        let all = Vec::from_iter(BTreeSet::from_iter(all.copied()));
+        let all = Vec::from_iter(BTreeSet::from_iter(candidates.iter().flatten().copied()));
         let subjects = self.engine.subjects_on("", channel, &all).await?;
         let by_oneid = subjects
             .iter()
             .flat_map(|it| it.oneids.iter().map(move |one| (*one, it)));
         let by_oneid = HashMap::<OneId, &Subject>::from_iter(by_oneid);
-        for (text, (refusers, holder)) in addresses.iter().zip(candidates) {
+        for (text, mut speakers) in addresses.iter().zip(candidates) {
             let address = channel.address(text.clone(), true);
-            let is_unclaimed = self.statement.source != Source::Reply
-                && holder
-                    .and_then(|one| by_oneid.get(&one))
-                    .is_none_or(|person| person.oneids.iter().any(|one| refusers.contains(one)));
-            let speaks = |oneid: &OneId| {
-                by_oneid.get(oneid).is_none_or(|person| {
-                    let current = person.current_address().map(Address::spelling);
-                    // After a merge, a user can still opt in the address that had refused.
-                    let is_merged = person.oneids[0] != *oneid && is_unclaimed;
-                    current == Some(address.spelling()) || is_merged
-                })
+            let is_reached = |person: &&Subject| {
+                person.current_address().map(Address::spelling) == Some(address.spelling())
             };
-            let speakers = refusers.iter().copied().chain(holder);
-            let speakers = Vec::from_iter(speakers.filter(speaks));
+            speakers.retain(|oneid| by_oneid.get(oneid).is_none_or(is_reached));
             if speakers.is_empty() {
                 self.write(Target::Address(&address), None, false);
             }
@@ -202,26 +191,6 @@ impl Target<'_> {
 }
 
 impl Engine {
-    /// As [`Self::change_consent`], for a choice that a program reports.
-    #[tagma_macros::boxed]
-    pub async fn set_consent(
-        &self,
-        author: &str,
-        channel: &str,
-        consent: Consent,
-        addresses: &[String],
-        people: &[OneId],
-    ) -> Result<ConsentCounts> {
-        let change = ConsentChange {
-            consent,
-            source: Source::Api,
-            topic: "",
-            overrides: None,
-        };
-        self.change_consent(author, channel, change, addresses, people)
-            .await
-    }
-
     /// Records the consent of addresses and of people. For a person, an opt-in covers the current
     /// address, and an opt-out all of them.
     #[tagma_macros::boxed]
@@ -247,25 +216,24 @@ impl Engine {
         let total = addresses.len() + people.len();
         if agrees {
             // An opt-in needs an address, or else a refusal that it answers.
-            let mut standings = rules.assign(&*self.host, &mut subjects).await?.into_iter();
+            let mut standings = rules.assign(&mut subjects).await?.into_iter();
             subjects.retain(|person| {
                 let has_spoken = standings.next().is_some_and(|one| !one.all.is_empty());
                 has_spoken || person.current_address().is_some()
             });
         }
-        let choice = if agrees {
-            Choice::Agreed
-        } else {
-            Choice::Refused
-        };
         // An override is the word of the user who gives its reason.
         let source = match change.source {
             Source::Import if agrees && reason.is_some() => Source::Staff,
             source => source,
         };
-        let mut writer = self
-            .statement_writer(channel.name(), choice, source)
-            .await?;
+        let choice = if agrees {
+            Choice::Agreed
+        } else {
+            Choice::Refused
+        };
+        let writer = self.statement_writer(channel.name(), choice, source);
+        let mut writer = writer.await?;
         writer.limit_to(change.topic);
         writer.statement.author = author.into();
         writer.statement.reason = reason.unwrap_or_default().into();

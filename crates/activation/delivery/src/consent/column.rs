@@ -11,10 +11,11 @@ use tagma_core::{
     catalog::{Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     message,
     schema::Name,
+    time::{Zone, zone},
 };
 
 use super::{Choice, Medium, Proposal, proposal::Wording, unbound_columns};
-use crate::{Engine, Error, Host, Result};
+use crate::{Engine, Error, Host, Result, codec};
 
 const PREFIX: &str = "consent-column/";
 const FORMER_PREFIX: &str = "consent-unbound/";
@@ -131,6 +132,13 @@ impl ConsentColumn {
         Ok(columns)
     }
 
+    /// The zone of its table's dates.
+    pub fn zone(&self, catalog: &Catalog) -> Zone {
+        let table = catalog.table_at(self.table.as_str(), catalog.applied);
+        let own = table.and_then(|table| table.timezone.as_deref());
+        zone(own.unwrap_or(catalog.zone_at(catalog.applied))).unwrap_or(Zone::UTC)
+    }
+
     /// `TABLE.COLUMN`.
     pub fn scope(&self) -> String {
         format!("{}.{}", self.table, self.column)
@@ -219,14 +227,6 @@ pub(crate) fn data_version(host: &dyn Host) -> Vec<u64> {
 }
 
 impl Engine {
-    /// Binds the columns that clearly record consent. Invalid while another that may be consent to
-    /// `medium` is neither bound nor ignored.
-    #[tagma_macros::boxed]
-    pub async fn check_consent_columns(&self, medium: Medium) -> Result<()> {
-        let hold = self.host.review_consent_columns(medium).await?;
-        hold.map_or(Ok(()), |reason| Err(Error::invalid(reason)))
-    }
-
     /// Stores a decision about a column. `replaces`: whether it may replace an earlier one.
     #[tagma_macros::boxed]
     pub async fn set_consent_column(&self, column: &ConsentColumn, replaces: bool) -> Result<()> {
@@ -249,11 +249,8 @@ impl Engine {
         } else {
             Expected::Absent
         };
-        let mut changes = vec![RecordChange::put(
-            key,
-            expected,
-            crate::codec::to_json(column),
-        )];
+        let body = codec::to_json(column);
+        let mut changes = vec![RecordChange::put(key, expected, body)];
         if column.is_ignored {
             changes.extend(self.keep_refusals(&column.table, &column.column).await?);
         }
@@ -279,7 +276,7 @@ impl Engine {
         self.record_column_refusals(Some(table)).await?;
         former.is_ignored = true;
         let key = format!("{FORMER_PREFIX}{}", former.scope());
-        let body = crate::codec::to_json(&former);
+        let body = codec::to_json(&former);
         Ok(Some(RecordChange::put(key, Expected::Any, body)))
     }
 }

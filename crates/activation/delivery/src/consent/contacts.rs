@@ -23,6 +23,10 @@ impl Contact {
         Self::by(Medium::All, Reach::Unknown, is_marketing)
     }
 
+    pub(crate) fn call(is_marketing: bool) -> Self {
+        Self::by(Medium::Call, Reach::Known, is_marketing)
+    }
+
     /// A message on a channel.
     pub(crate) fn on(channel: &OpenChannel, is_marketing: bool, topic: &str) -> Self {
         let medium = channel.document.medium();
@@ -71,9 +75,16 @@ impl Engine {
         }
         let oneids = Vec::from_iter(people.iter().map(|person| person.oneid));
         let aliases = self.host.aliases(&oneids).await?;
-        let people = people.iter().zip(&aliases);
-        let subjects = people.map(|(one, aliases)| channel.identify(one, aliases).0.subject);
-        rules.refusing(&*self.host, subjects.collect()).await
+        let needs_addresses = !rules.record.channels().is_empty();
+        let subjects = people.iter().zip(&aliases).map(|(one, aliases)| {
+            if needs_addresses {
+                channel.subject_of(one, aliases)
+            } else {
+                Subject::new(one.oneid, aliases)
+            }
+        });
+        let subjects = Vec::from_iter(subjects);
+        rules.refusing(subjects).await
     }
 
     /// As [`Self::refusing_on`], for up to [`READ_PEOPLE_MAX`] people who are read now. It has all
@@ -88,69 +99,47 @@ impl Engine {
             return Ok(BTreeSet::new());
         }
         let mut subjects = self.subjects_on("", channel, people).await?;
-        let found = rules.refusing(&*self.host, subjects.clone()).await?;
+        let found = rules.refusing(subjects.clone()).await?;
         subjects.retain(|one| found.contains_key(&one.oneids[0]));
         Ok(subjects.into_iter().flat_map(|one| one.oneids).collect())
     }
 
-    /// Those of `people` whom a list for an unknown medium must omit.
+    /// Those of `people` whom a list that can be used for each of `media` must omit.
     #[tagma_macros::boxed]
-    pub async fn refusing_anywhere(
+    pub async fn refusing_by(
         &self,
+        media: &[Medium],
         people: &[OneId],
         is_marketing: bool,
     ) -> Result<Vec<OneId>> {
-        if is_marketing {
-            self.check_consent_columns(Medium::All).await?;
+        let mut found = BTreeSet::new();
+        for medium in media {
+            let contact = Contact::by(*medium, Reach::Unknown, is_marketing);
+            self.check_contact(&contact).await?;
+            found.extend(self.refusing_at(contact, people, &[]).await?.into_keys());
         }
-        let rules = self.consent_rules(Contact::anywhere(is_marketing)).await?;
-        let mut found = Vec::new();
-        for chunk in people.chunks(READ_PEOPLE_MAX).filter(|_| !rules.is_empty()) {
-            let subjects = self.subjects(&rules, chunk).await?;
-            found.extend(rules.refusing(&*self.host, subjects).await?.into_keys());
-        }
-        found.sort_unstable();
-        Ok(found)
+        Ok(Vec::from_iter(found))
     }
 
-    /// Those of `people` whom staff must not be told to call, each with the reason.
-    #[tagma_macros::boxed]
-    pub async fn refusing_calls(
+    /// Those of `people` whom consent keeps from a contact at their addresses on any channel, or at
+    /// their `phones`, which is empty or has the same order.
+    pub(crate) async fn refusing_at(
         &self,
+        contact: Contact,
         people: &[OneId],
-        is_marketing: bool,
+        phones: &[&[String]],
     ) -> Result<HashMap<OneId, &'static str>> {
-        if is_marketing {
-            self.check_consent_columns(Medium::Call).await?;
-        }
-        let people = Vec::from_iter(people.iter().map(|one| (*one, &[][..])));
-        self.refusing_calls_at(&people, is_marketing).await
-    }
-
-    /// Those of `people` who must not be called at the given numbers, or those of the channels.
-    pub(crate) async fn refusing_calls_at(
-        &self,
-        people: &[(OneId, &[String])],
-        is_marketing: bool,
-    ) -> Result<HashMap<OneId, &'static str>> {
-        let contact = Contact::by(Medium::Call, Reach::Known, is_marketing);
         let rules = self.consent_rules(contact).await?;
+        let regions = self.host.address_rules();
+        let address = |one: &String| Address::new(one.clone(), regions.as_deref(), true);
+        let mut phones = phones.iter();
         let mut found = HashMap::new();
         for chunk in people.chunks(READ_PEOPLE_MAX).filter(|_| !rules.is_empty()) {
-            let oneids = Vec::from_iter(chunk.iter().map(|one| one.0));
-            let subjects = self.subjects(&rules, &oneids).await?;
-            let regions = self.host.address_rules();
-            let subjects = subjects
-                .into_iter()
-                .zip(chunk)
-                .map(|(subject, (_, phones))| {
-                    let address =
-                        |one: &String| Address::new(one.clone(), regions.as_deref(), true);
-                    let subject = subject.by_medium(Medium::Call);
-                    subject.with_addresses(phones.iter().map(address))
-                });
-            let subjects = Vec::from_iter(subjects);
-            found.extend(rules.refusing(&*self.host, subjects).await?);
+            let mut subjects = self.subjects(&rules, chunk).await?;
+            for (subject, own) in subjects.iter_mut().zip(&mut phones) {
+                subject.add_addresses(own.iter().map(address));
+            }
+            found.extend(rules.refusing(subjects).await?);
         }
         Ok(found)
     }

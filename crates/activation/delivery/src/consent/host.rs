@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name, time::Zone};
+use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name};
 
 use super::{ConsentColumn, Statement, StatementView};
 use crate::Result;
@@ -66,9 +66,6 @@ pub trait ConsentHost: Send + Sync {
 
     /// The last entry that moved rows between people.
     fn last_move(&self) -> LogIndex;
-
-    /// The zone of a table's dates.
-    fn table_zone(&self, table: &Name) -> Zone;
 
     /// For each shard, the number of OneIDs that it has ever given out.
     fn shard_sizes(&self) -> Vec<(ShardId, u32)>;

@@ -10,7 +10,7 @@ use super::{
     check_request_size,
     rule::{Said, Standing},
 };
-use crate::{ConsentCounts, Engine, Error, READ_PEOPLE_MAX, Result, storage::AddressHash};
+use crate::{ConsentCounts, Engine, Error, Result, storage::AddressHash};
 
 const REASON_BYTES_MAX: usize = 500;
 
@@ -69,70 +69,53 @@ impl ConsentRules {
         lifted.into_iter().map(|one| one.0).collect()
     }
 
-    /// The accounts with a refusal in effect in a selected column, which came with `load` if that
-    /// is given. Each has its standing.
-    fn refusing_accounts<'a>(
-        &'a self,
-        selection: &'a RowSelection<'_>,
+    /// The accounts with a selected refusal in effect, each with its standing.
+    fn refusing_accounts(
+        &self,
+        selection: RowSelection<'_>,
     ) -> impl Iterator<Item = (AddressHash, Standing)> {
-        let keys = self.record.keys(|one| selection.has_place_of(one));
-        let has_row = |key: &AddressHash| self.record.get(*key).iter().any(|it| selection.has(it));
-        let keys = keys.into_iter().filter(has_row);
-        let accounts = keys.map(|key| (key, self.standing_of_account(key)));
-        accounts.filter(|(key, standing)| {
+        let mut keys = self.record.keys(|one| selection.has_place_of(one));
+        keys.retain(|key| self.record.get(*key).iter().any(|it| selection.has(it)));
+        let accounts = keys
+            .into_iter()
+            .map(|key| (key, self.standing_of_account(key)));
+        accounts.filter(move |(key, standing)| {
             let mut own = standing.all.iter().filter(|one| one.key == *key);
             own.any(|one| selection.has(&one.statement) && standing.holds(one, None))
         })
     }
 }
 
-/// The rows of some columns, or only those of one load.
-struct RowSelection<'a> {
-    /// `TABLE.COLUMN`, or `TABLE.` for all of its columns.
-    prefix: String,
-    load: Option<&'a LoadRows>,
+/// Some statements of rows.
+#[derive(Clone, Copy)]
+pub enum RowSelection<'a> {
+    /// Those of `TABLE.COLUMN`.
+    Column(&'a str),
+    /// Those that came with a load into a table.
+    Load(&'a Name, &'a LoadRows),
 }
 
-impl<'a> RowSelection<'a> {
-    fn of_load(table: &Name, load: &'a LoadRows) -> Self {
-        Self {
-            prefix: format!("{table}."),
-            load: Some(load),
-        }
+impl RowSelection<'_> {
+    fn has_place_of(self, statement: &Statement) -> bool {
+        let has_place = match self {
+            Self::Column(scope) => *statement.place == *scope,
+            Self::Load(table, _) => statement.place.split('.').next() == Some(table.as_str()),
+        };
+        has_place && statement.is_row()
     }
 
-    fn of_column(scope: String) -> Self {
-        Self {
-            prefix: scope,
-            load: None,
-        }
-    }
-
-    fn has_place_of(&self, statement: &Statement) -> bool {
-        let column = statement.place.strip_prefix(&self.prefix);
-        statement.is_row() && column.is_some_and(|rest| rest.is_empty() || self.load.is_some())
-    }
-
-    fn has(&self, statement: &Statement) -> bool {
-        self.has_place_of(statement) && self.load.is_none_or(|load| load.contains(statement))
+    fn has(self, statement: &Statement) -> bool {
+        let is_of_other_load = matches!(self, Self::Load(_, load) if !load.contains(statement));
+        self.has_place_of(statement) && !is_of_other_load
     }
 }
 
 impl Engine {
-    /// The number of accounts that have a refusal in effect in a column.
+    /// The number of accounts that have a selected refusal in effect.
     #[tagma_macros::boxed]
-    pub async fn refusing_accounts(&self, column: &ConsentColumn) -> Result<usize> {
+    pub async fn refusing_accounts(&self, selection: RowSelection<'_>) -> Result<u64> {
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
-        let selection = RowSelection::of_column(column.scope());
-        Ok(rules.refusing_accounts(&selection).count())
-    }
-
-    /// The number of accounts that have a refusal in effect which came with a load into `table`.
-    #[tagma_macros::boxed]
-    pub async fn refusals_of_load(&self, table: &Name, load: &LoadRows) -> Result<u64> {
-        let rules = self.consent_rules(Contact::anywhere(true)).await?;
-        let selection = RowSelection::of_load(table, load);
-        Ok(rules.refusing_accounts(&selection).count() as u64)
+        Ok(rules.refusing_accounts(selection).count() as u64)
     }
 
     fn check_lift(&self, lift: Lift<'_>) -> Result<()> {
@@ -165,7 +148,7 @@ impl Engine {
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
         let people = self.existing_people(lift.author, people).await?;
         let mut subjects = self.subjects(&rules, &people).await?;
-        let standings = rules.standings(&*self.host, &mut subjects).await?;
+        let standings = rules.standings(&mut subjects).await?;
         let statement = self.lift_statement(&rules, lift);
         let mut lifted = BTreeSet::new();
         for standing in &standings {
@@ -174,53 +157,38 @@ impl Engine {
         self.finish_lift(&rules, lifted.len(), &people).await
     }
 
-    /// Lifts the refusals that came with a load into `table`.
+    /// Lifts the refusals of a load, or all those of a column that was bound by mistake, and is no
+    /// longer.
     #[tagma_macros::boxed]
-    pub async fn lift_load_refusals(
+    pub async fn lift_rows(
         &self,
         lift: Lift<'_>,
-        table: &Name,
-        load: &LoadRows,
+        selection: RowSelection<'_>,
     ) -> Result<ConsentCounts> {
         self.check_lift(lift)?;
-        self.record_column_refusals(Some(table)).await?;
-        self.lift_rows(lift, &RowSelection::of_load(table, load))
-            .await
-    }
-
-    /// Lifts all refusals of a column that was bound by mistake, and is no longer.
-    #[tagma_macros::boxed]
-    pub async fn lift_former_refusals(&self, lift: Lift<'_>, scope: &str) -> Result<ConsentCounts> {
-        self.check_lift(lift)?;
-        let columns = ConsentColumn::former(&self.host.node().catalog())?;
-        if columns.iter().all(|column| column.scope() != scope) {
-            return Err(Error::invalid(message!(
-                "lift_needs_unbound_column",
-                "`{column}` is still bound, or never was: all refusals of a column can be lifted \
-                 only after `tagma consent unbind`",
-                column = scope
-            )));
+        let former = ConsentColumn::former(&self.host.node().catalog())?;
+        match selection {
+            RowSelection::Load(table, _) => self.record_column_refusals(Some(table)).await?,
+            RowSelection::Column(scope) if former.iter().any(|one| one.scope() == scope) => {}
+            RowSelection::Column(column) => {
+                return Err(Error::invalid(message!(
+                    "lift_needs_unbound_column",
+                    "`{column}` is still bound, or never was: all refusals of a column can be \
+                     lifted only after `tagma consent unbind`",
+                    column
+                )));
+            }
         }
-        self.lift_rows(lift, &RowSelection::of_column(scope.to_owned()))
-            .await
-    }
-
-    async fn lift_rows(
-        &self,
-        lift: Lift<'_>,
-        selection: &RowSelection<'_>,
-    ) -> Result<ConsentCounts> {
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
         let statement = self.lift_statement(&rules, lift);
         let mut accounts = 0;
-        let mut people = BTreeSet::new();
+        let mut people = Vec::new();
         for (key, standing) in rules.refusing_accounts(selection) {
             let is_selected = |one: &Said| one.key == key && selection.has(&one.statement);
             accounts += rules.lift(&statement, &standing, is_selected).len();
             let own = standing.all.iter().filter(|one| one.key == key);
             people.extend(own.filter_map(|one| one.statement.person));
         }
-        let people = self.existing_people("", &Vec::from_iter(people)).await?;
         self.finish_lift(&rules, accounts, &people).await
     }
 
@@ -232,16 +200,14 @@ impl Engine {
         people: &[OneId],
     ) -> Result<ConsentCounts> {
         rules.record.archive().await?;
-        let mut counts = ConsentCounts {
+        let people = self.existing_people("", people).await?;
+        let refusing = self.refusing_at(Contact::anywhere(true), &people, &[]);
+        let without_consent = refusing.await?.len() as u64;
+        Ok(ConsentCounts {
             recorded: accounts as u64,
+            without_consent,
             ..ConsentCounts::default()
-        };
-        let people = Vec::from_iter(BTreeSet::from_iter(people.iter().copied()));
-        for chunk in people.chunks(READ_PEOPLE_MAX) {
-            let subjects = self.subjects(rules, chunk).await?;
-            counts.without_consent += rules.refusing(&*self.host, subjects).await?.len() as u64;
-        }
-        Ok(counts)
+        })
     }
 
     /// Lifts the opt-outs that keep addresses and people from a channel, except those from a link,

@@ -15,7 +15,8 @@ use super::{
     sweep::Recorder,
 };
 use crate::{
-    Engine, Error, Host, READ_PEOPLE_MAX, Result, channel::hash_text, storage::AddressHash,
+    Engine, Error, READ_PEOPLE_MAX, Result, channel::hash_text, delivery::LatestRestore,
+    storage::AddressHash,
 };
 
 /// The record and the bindings, for one kind of contact.
@@ -32,6 +33,7 @@ pub(crate) struct ConsentRules {
     vendor_accounts: Vec<String>,
     /// As [`Standing::is_separate`].
     pub(super) is_separate: bool,
+    restore: Option<LatestRestore>,
 }
 
 impl Engine {
@@ -61,6 +63,7 @@ impl Engine {
             columns,
             vendor_accounts,
             is_separate: self.host.feature_level() < SAFE_DEFAULTS_LEVEL,
+            restore: LatestRestore::of(&catalog)?,
         })
     }
 }
@@ -163,6 +166,7 @@ impl ConsentRules {
             all,
             has_person: !subject.oneids.is_empty(),
             is_separate: self.is_separate,
+            restore: self.restore,
         }
     }
 
@@ -184,10 +188,9 @@ impl ConsentRules {
     /// cannot be read.
     pub(crate) async fn refusing(
         &self,
-        host: &dyn Host,
         mut people: Vec<Subject>,
     ) -> Result<HashMap<OneId, &'static str>> {
-        let standings = self.standings(host, &mut people).await?;
+        let standings = self.standings(&mut people).await?;
         let reasons = standings
             .iter()
             .map(|one| one.decide(&self.contact, &self.columns));
@@ -197,19 +200,16 @@ impl ConsentRules {
     }
 
     /// The complete standing of each person, for which the record is made current.
-    pub(super) async fn standings(
-        &self,
-        host: &dyn Host,
-        people: &mut [Subject],
-    ) -> Result<Vec<Standing>> {
+    pub(super) async fn standings(&self, people: &mut [Subject]) -> Result<Vec<Standing>> {
+        let host = &*self.record.host;
         let mut columns = Vec::from_iter(&self.columns);
         columns.retain(|one| !one.is_ignored && self.contact.obeys(one) && !people.is_empty());
         let catalog = host.node().catalog();
         columns.retain(|one| host.consent().version(one).is_some() || one.is_missed(&catalog));
         for column in &columns {
-            self.read_column(host, column, people).await?;
+            self.read_column(column, people).await?;
         }
-        let mut standings = self.assign(host, people).await?;
+        let mut standings = self.assign(people).await?;
         let mut outdated = BTreeSet::new();
         for column in columns {
             let mut oneids = BTreeSet::new();
@@ -219,7 +219,7 @@ impl ConsentRules {
                     outdated.insert(index);
                 }
             }
-            Recorder::new(host, &self.record, column)
+            Recorder::new(&self.record, column)
                 .complete(&oneids)
                 .await?;
         }
@@ -260,24 +260,15 @@ impl ConsentRules {
                 && one.agrees()
                 && *one.statement.place == column.scope()
         };
-        let is_completed = || {
-            self.record
-                .changes
-                .lock()
-                .completed
-                .contains(&self.completion(person))
-        };
+        let changes = &self.record.changes;
+        let is_completed = || changes.lock().completed.contains(&self.completion(person));
         (person.oneids.len() > 1 && !is_completed())
             || (refusals.any(|one| one.statement.is_row())
                 && standing.all.iter().any(is_unrecorded))
     }
 
-    async fn read_column(
-        &self,
-        host: &dyn Host,
-        column: &ConsentColumn,
-        people: &mut [Subject],
-    ) -> Result<()> {
+    async fn read_column(&self, column: &ConsentColumn, people: &mut [Subject]) -> Result<()> {
+        let host = &*self.record.host;
         let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
         // The values are read first, so that the record is at least as new as they are.
         let values = host.consent().current_values(column, &oneids).await;
@@ -300,17 +291,14 @@ impl ConsentRules {
             }));
         }
         let all = BTreeSet::from_iter(people.iter().flat_map(|one| &one.oneids).copied());
-        Recorder::new(host, &self.record, column).update(&all).await
+        Recorder::new(&self.record, column).update(&all).await
     }
 
     /// Gives people the statements of their accounts and addresses that have no living person, and
     /// returns their standings. An address can refuse before its person is loaded, and an account
     /// can return under another OneID.
-    pub(super) async fn assign(
-        &self,
-        host: &dyn Host,
-        people: &mut [Subject],
-    ) -> Result<Vec<Standing>> {
+    pub(super) async fn assign(&self, people: &mut [Subject]) -> Result<Vec<Standing>> {
+        let host = &*self.record.host;
         if self.contact.obeys_columns() && self.record.log.values().kinds().any(Statement::is_row) {
             let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
             let accounts = host.consent().accounts(&oneids).await?;

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tagma_core::OneId;
 
-use super::{Choice, Medium, Record, Source, Statement};
+use super::{Choice, Record, Source, Statement};
 use crate::{Consent, Engine, Result, storage::KeyLog};
 
 pub(super) const STATES_PREFIX: &str = "consent/";
@@ -91,10 +91,7 @@ pub(super) async fn import(engine: &Engine, record: &Record) -> Result<BTreeSet<
         let histories = format!("{HISTORIES_PREFIX}{place}");
         let histories: KeyLog<PlaceHistory> = KeyLog::load(host, histories).await?;
         let states: KeyLog<State> = KeyLog::load(host, format!("{STATES_PREFIX}{place}")).await?;
-        let medium = engine
-            .channel_view(place)
-            .map(|view| view.document.medium());
-        let medium = medium.ok().filter(|medium| *medium != Medium::All);
+        let medium = engine.medium_of(place);
         let histories = histories.values();
         let states = states.values();
         for key in BTreeSet::from_iter(histories.keys().chain(states.keys())) {

@@ -34,9 +34,11 @@ pub use self::column::ConsentColumn;
 pub(crate) use self::column::data_version;
 pub(crate) use self::history::History;
 pub use self::host::{ConsentHost, ConsentRow, LoadRows, TableVersion};
-pub use self::lifts::Lift;
+pub use self::lifts::{Lift, RowSelection};
 pub(crate) use self::lookup::ConsentRules;
-pub use self::proposal::{Proposal, unbound_columns};
+pub use self::proposal::{
+    Proposal, has_occurrences, is_identifier, source_tables, unbound_columns,
+};
 pub use self::record::may_have_refusals;
 pub(crate) use self::record::{RECORD_KEY, Record};
 pub(crate) use self::rule::{Contact, Reach};

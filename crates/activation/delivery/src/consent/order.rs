@@ -126,7 +126,13 @@ impl Standing {
             Some(previous) if agreement.latest_row => previous.statement.arrival(),
             Some(_) => None,
             None if yes.occurred != 0 => Some(yes.occurred),
-            None => yes.rank.time(),
+            None => match self.restore {
+                // It can repeat an agreement that the restore has removed.
+                Some(restore) if restore.may_repeat_lost_rows(yes.recorded) => {
+                    yes.rank.time().min(Some(restore.backed_up_at))
+                }
+                _ => yes.rank.time(),
+            },
         };
         time.map(|time| time.min(yes.arrival().unwrap_or(time)))
     }
@@ -240,7 +246,7 @@ mod tests {
         Standing {
             all: history.statements.into_iter().map(said).collect(),
             has_person: true,
-            is_separate: false,
+            ..Standing::default()
         }
     }
 

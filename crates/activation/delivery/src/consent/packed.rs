@@ -1,6 +1,6 @@
 //! The histories of the record in memory, at about 40 bytes for each statement.
 //!
-//! The first two bytes of a key select a bucket, which has these entries in no order:
+//! The first two bytes of a key select a bucket, whose blocks have these entries in no order:
 //!
 //! | Bytes | Content |
 //! | --- | --- |
@@ -22,16 +22,19 @@ use crate::storage::{AddressHash, KeyMap};
 /// Statements share the higher bits of their arrival time, which change every 51 days.
 const TIME_BITS: u32 = 42;
 const KEY_BYTES: usize = 6;
+/// Blocks have one size and stay where they are. Buckets that grew as one allocation would leave
+/// the allocator with partly used pages of every smaller size, at twice the size of the record.
+const BLOCK_BYTES: usize = 256;
 
 type BucketId = [u8; 2];
 
 #[derive(Default)]
 pub(crate) struct PackedHistories {
-    buckets: HashMap<BucketId, Box<[u8]>>,
+    buckets: HashMap<BucketId, Vec<Vec<u8>>>,
     /// Statements without their [`Numbers`].
     shared: IndexSet<Statement>,
     /// By the last two bytes of a OneID: the OneID, followed by a bucket that has named it.
-    people: HashMap<u16, Box<[u64]>>,
+    people: HashMap<u16, Vec<u64>>,
     count: usize,
     /// The greatest arrival time.
     pub(super) latest: i64,
@@ -66,7 +69,7 @@ fn number_in(rank: &mut Rank) -> Option<&mut i64> {
     }
 }
 
-/// One entry of a bucket.
+/// One entry of a block.
 struct Entry<'a> {
     key: AddressHash,
     range: Range<usize>,
@@ -92,31 +95,32 @@ fn append(bytes: Vec<u8>, value: &impl Serialize) -> Vec<u8> {
     postcard::to_extend(value, bytes).expect("numbers and bytes can be encoded")
 }
 
+fn entries_in(id: BucketId, block: &[u8]) -> impl Iterator<Item = Entry<'_>> {
+    let mut start = 0;
+    std::iter::from_fn(move || {
+        let (key, rest) = block[start..].split_first_chunk::<KEY_BYTES>()?;
+        let (content, rest): (&[u8], _) = postcard::take_from_bytes(rest).ok()?;
+        let range = start..block.len() - rest.len();
+        start = range.end;
+        let [c, d, e, f, g, h] = *key;
+        Some(Entry {
+            key: AddressHash([id[0], id[1], c, d, e, f, g, h]),
+            range,
+            content,
+        })
+    })
+}
+
 impl PackedHistories {
     fn entries(&self, id: BucketId) -> impl Iterator<Item = Entry<'_>> {
-        let bytes = self.buckets.get(&id).map_or(&[][..], |bucket| bucket);
-        let mut start = 0;
-        std::iter::from_fn(move || {
-            let (key, rest) = bytes[start..].split_first_chunk::<KEY_BYTES>()?;
-            let (content, rest): (&[u8], _) = postcard::take_from_bytes(rest).ok()?;
-            let range = start..bytes.len() - rest.len();
-            start = range.end;
-            let [c, d, e, f, g, h] = *key;
-            Some(Entry {
-                key: AddressHash([id[0], id[1], c, d, e, f, g, h]),
-                range,
-                content,
-            })
-        })
-    }
-
-    fn entry(&self, key: AddressHash) -> Option<Entry<'_>> {
-        self.entries(bucket_id(key)).find(|one| one.key == key)
+        let blocks = self.buckets.get(&id).into_iter().flatten();
+        blocks.flat_map(move |block| entries_in(id, block))
     }
 
     pub(super) fn get(&self, key: AddressHash) -> Option<History> {
         let mut history = History::default();
-        for numbers in self.entry(key)?.numbers() {
+        let entry = self.entries(bucket_id(key)).find(|one| one.key == key)?;
+        for numbers in entry.numbers() {
             let mut one = self.shared[numbers.shared].clone();
             one.person = numbers.person();
             one.recorded += numbers.recorded.cast_signed();
@@ -166,7 +170,7 @@ impl PackedHistories {
         let item = person << 16 | u64::from(u16::from_be_bytes(id));
         let items = self.people.entry(person as u16).or_default();
         if !items.contains(&item) {
-            *items = [&items[..], &[item]].concat().into();
+            items.push(item);
         }
     }
 
@@ -185,20 +189,27 @@ impl PackedHistories {
         self.shared.iter()
     }
 
+    /// The OneIDs that statements have ever named. Some are repeated.
+    pub(super) fn people(&self) -> impl Iterator<Item = OneId> {
+        let items = self.people.values().flatten();
+        items.filter_map(|item| OneId::from_i64((item >> 16).cast_signed()))
+    }
+
     /// The keys that have a statement of a wanted [kind](Self::kinds) and person.
     pub(super) fn keys_with(
         &self,
         is_kind: impl Fn(&Statement) -> bool,
         is_person: impl Fn(Option<OneId>) -> bool,
-    ) -> Vec<AddressHash> {
+    ) -> impl Iterator<Item = AddressHash> {
         let kinds = Vec::from_iter(self.kinds().map(is_kind));
-        if !kinds.contains(&true) {
-            return Vec::new();
-        }
-        let is_wanted = |numbers: Numbers| kinds[numbers.shared] && is_person(numbers.person());
-        let entries = self.buckets.keys().flat_map(|id| self.entries(*id));
-        let entries = entries.filter(|one| one.numbers().any(is_wanted));
-        entries.map(|one| one.key).collect()
+        let buckets = kinds.contains(&true).then(|| self.buckets.keys());
+        let is_wanted = move |one: Numbers| kinds[one.shared] && is_person(one.person());
+        let entries = buckets
+            .into_iter()
+            .flatten()
+            .flat_map(|id| self.entries(*id));
+        let entries = entries.filter(move |one| one.numbers().any(&is_wanted));
+        entries.map(|one| one.key)
     }
 }
 
@@ -207,24 +218,32 @@ impl KeyMap for PackedHistories {
 
     fn set(&mut self, key: AddressHash, history: Option<History>) {
         let id = bucket_id(key);
-        let mut entry = Vec::new();
-        if let Some(history) = history {
-            let mut content = Vec::new();
-            for statement in history.statements {
-                let numbers = self.pack(statement, history.changed_s);
-                if numbers.person != 0 {
-                    self.index(numbers.person, id);
-                }
-                content = append(content, &numbers);
+        for block in self.buckets.get_mut(&id).into_iter().flatten() {
+            let old = entries_in(id, block).find(|one| one.key == key);
+            if let Some(range) = old.map(|one| one.range) {
+                block.drain(range);
+                self.count -= 1;
             }
-            entry = append(key.0[id.len()..].to_vec(), &content);
-            self.count += 1;
         }
-        let old = self.entry(key).map_or(0..0, |one| one.range);
-        self.count -= usize::from(!old.is_empty());
-        let bucket = self.buckets.entry(id).or_default();
-        let parts = [&bucket[..old.start], &entry[..], &bucket[old.end..]];
-        *bucket = parts.concat().into();
+        let Some(history) = history else { return };
+        let mut content = Vec::new();
+        for statement in history.statements {
+            let numbers = self.pack(statement, history.changed_s);
+            if numbers.person != 0 {
+                self.index(numbers.person, id);
+            }
+            content = append(content, &numbers);
+        }
+        let entry = append(key.0[id.len()..].to_vec(), &content);
+        let blocks = self.buckets.entry(id).or_default();
+        let has_room = |block: &Vec<u8>| block.len() + entry.len() <= block.capacity();
+        let index = blocks.iter().position(has_room).unwrap_or_else(|| {
+            blocks.push(Vec::with_capacity(entry.len().max(BLOCK_BYTES)));
+            blocks.len() - 1
+        });
+        blocks[index].extend(entry);
+        blocks.retain(|block| !block.is_empty());
+        self.count += 1;
     }
 
     fn value(&self, key: AddressHash) -> Option<impl Serialize> {
@@ -236,7 +255,7 @@ impl KeyMap for PackedHistories {
     }
 
     fn all_keys(&self) -> Vec<AddressHash> {
-        self.keys_with(|_| true, |_| true)
+        self.keys_with(|_| true, |_| true).collect()
     }
 }
 
@@ -288,7 +307,9 @@ mod tests {
             for number in (0..COUNT).chain(0..100) {
                 packed.set(key(number), Some(history(number, is_row)));
             }
-            let entries: usize = packed.buckets.values().map(|one| one.len()).sum();
+            let blocks = Vec::from_iter(packed.buckets.values().flatten());
+            assert!(blocks.iter().all(|one| one.capacity() == BLOCK_BYTES));
+            let entries: usize = blocks.iter().map(|one| one.len()).sum();
             let index: usize = packed.people.values().map(|one| size_of_val(&**one)).sum();
             assert!(entries + index < 48 * COUNT as usize, "{entries} + {index}");
             assert!(packed.shared.len() <= 2);
@@ -301,6 +322,26 @@ mod tests {
                 let person = OneId::new(ShardId::FIRST, number);
                 assert_eq!(packed.keys_of(person), [key(number)]);
             }
+        }
+    }
+
+    #[test]
+    fn histories_of_any_length_share_the_blocks_of_a_bucket() {
+        let key = |number: u32| AddressHash::from(u64::from(number));
+        let long = |number: u32, length: u32| History {
+            statements: vec![history(number, true).statements.remove(0); length as usize],
+            ..history(number, true)
+        };
+        let mut packed = PackedHistories::default();
+        for round in [0, 7, 3] {
+            let length = |number: u32| 1 + (number + round) % 12;
+            for number in 0..60 {
+                packed.set(key(number), Some(long(number, length(number))));
+            }
+            for number in 0..60 {
+                assert_eq!(packed.get(key(number)), Some(long(number, length(number))));
+            }
+            assert_eq!([packed.count(), packed.all_keys().len()], [60, 60]);
         }
     }
 }

@@ -16,7 +16,7 @@ use tagma_core::{
 };
 
 use super::{
-    Choice, ConsentRules, Contact, Medium, Reach, Record, Statement, Subject,
+    Choice, ConsentRules, Contact, Medium, Record, Statement, Subject,
     changes::{StatementWriter, Target},
     migration::{ACCOUNTS_KEY, HISTORIES_PREFIX, PlaceHistory, STATES_PREFIX, State, holding},
     rule::{Said, Standing},
@@ -115,12 +115,8 @@ impl Mirror {
         names.chain(logs.accounts.into_keys()).collect()
     }
 
-    pub(super) async fn write(
-        &self,
-        host: &dyn Host,
-        record: &Record,
-        compacts: bool,
-    ) -> Result<bool> {
+    pub(super) async fn write(&self, record: &Record, compacts: bool) -> Result<bool> {
+        let host = &*record.host;
         let logs = &mut *self.logs.lock().await;
         let count = record.changes.lock().count;
         let keys = self.changed.lock().clone();
@@ -176,10 +172,8 @@ impl StatementWriter<'_> {
         };
         for view in self.engine.list_channels().unwrap_or_default() {
             let name = view.document.name.as_str();
-            let is_staff = view
-                .document
-                .kind_info()
-                .is_ok_and(|it| it.addresses_staff());
+            let kind = view.document.kind_info();
+            let is_staff = kind.is_ok_and(|it| it.addresses_staff());
             let is_covered = [Medium::All, view.document.medium()].contains(&medium) && !is_staff;
             let key = target.key(&hash_key(host, name), statement.person);
             if let Some(key) = key.filter(|_| is_covered && *name != *statement.place) {
@@ -197,7 +191,6 @@ impl ConsentRules {
     /// Those of `people` whom only the rules of 0.5.0 keep from the contact.
     async fn newly_reachable(
         &self,
-        host: &dyn Host,
         mut people: Vec<Subject>,
         needs_opt_in: bool,
     ) -> Result<Vec<OneId>> {
@@ -205,7 +198,7 @@ impl ConsentRules {
             standing.decide(&self.contact, &self.columns).is_some()
                 || (needs_opt_in && !standing.has_opted_in(&self.contact))
         };
-        let mut standings = self.standings(host, &mut people).await?.into_iter();
+        let mut standings = self.standings(&mut people).await?.into_iter();
         let mut refusers = BTreeSet::new();
         people.retain(|person| {
             let standing = standings.next().unwrap_or_default();
@@ -215,7 +208,7 @@ impl ConsentRules {
             is_forbidden(&standing)
         });
         for column in self.columns.iter().filter(|one| !one.is_ignored) {
-            Recorder::new(host, &self.record, column)
+            Recorder::new(&self.record, column)
                 .complete(&refusers)
                 .await?;
         }
@@ -232,15 +225,14 @@ impl Engine {
     #[tagma_macros::boxed]
     pub async fn newly_reachable(&self) -> Result<BTreeMap<String, Vec<OneId>>> {
         let host = &*self.host;
-        let calls = Contact::by(Medium::Call, Reach::Known, true);
-        let calls = self.consent_rules(calls).await?;
+        let calls = self.consent_rules(Contact::call(true)).await?;
         let mut found: BTreeMap<String, Vec<OneId>> = BTreeMap::new();
         if calls.is_empty() {
             return Ok(found);
         }
-        let channels = self.list_channels()?;
-        let names = channels.iter().map(|view| view.document.name.as_str());
-        let names = Vec::from_iter(names.chain([""]));
+        let channels = self.list_channels()?.into_iter();
+        let mut names = Vec::from_iter(channels.map(|view| view.document.name.to_string()));
+        names.push(String::new());
         for oneids in all_oneids(host, &BTreeMap::new(), READ_PEOPLE_MAX) {
             let mut people = self.existing_people("", &oneids).await?;
             people.retain(|one| oneids.binary_search(one).is_ok());
@@ -250,7 +242,7 @@ impl Engine {
                 match self.newly_reachable_on(name, &calls, &people).await {
                     // A channel whose address column is gone, for example, reaches no person.
                     Err(error) if error.is_permanent() => {}
-                    people => found.entry((*name).to_owned()).or_default().extend(people?),
+                    people => found.entry(name.clone()).or_default().extend(people?),
                 }
             }
         }
@@ -264,17 +256,15 @@ impl Engine {
         calls: &ConsentRules,
         people: &[OneId],
     ) -> Result<Vec<OneId>> {
-        let host = &*self.host;
         if channel.is_empty() {
-            let subjects = self.subjects(calls, people).await?.into_iter();
-            let subjects = Vec::from_iter(subjects.map(|one| one.by_medium(Medium::Call)));
-            return calls.newly_reachable(host, subjects, false).await;
+            let subjects = self.subjects(calls, people).await?;
+            return calls.newly_reachable(subjects, false).await;
         }
         let channel = self.open_channel(channel)?;
         let mut subjects = self.subjects_on("", &channel, people).await?;
         subjects.retain(|one| one.current_address().is_some());
         let rules = self.marketing_rules(&channel).await?;
         let needs_opt_in = channel.document.require_opt_in;
-        rules.newly_reachable(host, subjects, needs_opt_in).await
+        rules.newly_reachable(subjects, needs_opt_in).await
     }
 }

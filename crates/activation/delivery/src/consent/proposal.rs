@@ -182,16 +182,16 @@ fn speaks_of_consent(value: &str) -> bool {
     find(&words(value), CONSENTS).is_some()
 }
 
-fn has_occurrences(table: &TableSchema) -> bool {
-    let names_account = table
-        .identifiers
-        .iter()
-        .any(|one| table.key.contains(&one.1));
+/// Whether each row is an occurrence such as an order. A row whose key names its person describes
+/// that person instead.
+pub fn has_occurrences(table: &TableSchema) -> bool {
+    let names_account = table.key.iter().any(|one| is_identifier(table, one));
     table.kind == TableKind::Events
         || (table.kind == TableKind::Keyed && table.time.is_some() && !names_account)
 }
 
-fn is_identifier(table: &TableSchema, column: &Name) -> bool {
+/// Whether a column has identifiers.
+pub fn is_identifier(table: &TableSchema, column: &Name) -> bool {
     table.identifiers.iter().any(|one| one.1 == *column)
 }
 
@@ -346,7 +346,7 @@ impl Proposal {
 }
 
 /// The tables that users load, and whose rows name people.
-fn source_tables(catalog: &Catalog) -> impl Iterator<Item = &TableSchema> {
+pub fn source_tables(catalog: &Catalog) -> impl Iterator<Item = &TableSchema> {
     let tables = catalog.tables.values().filter_map(|table| table.current());
     tables.filter(|table| {
         !table.identifiers.is_empty()

@@ -30,7 +30,7 @@ const PREFIX: &str = "consent-statements/";
 pub(crate) const RECORD_KEY: &str = "consent-statements/all";
 
 pub(crate) struct Record {
-    host: Arc<dyn Host>,
+    pub(super) host: Arc<dyn Host>,
     pub(super) log: MapLog<PackedHistories>,
     /// Held during every change of `log`.
     pub(super) changes: Mutex<Changes>,
@@ -47,6 +47,8 @@ pub(crate) struct Record {
 #[derive(Default)]
 pub(super) struct Changes {
     pub(super) count: u64,
+    /// How many of them added a statement that needs a person, and has none.
+    pub(super) unowned: u64,
     /// The keys whose rows in the table of consent are outdated.
     pub(super) unpublished: BTreeSet<AddressHash>,
     /// The keys that may have an agreement whose order is unknown.
@@ -91,7 +93,7 @@ impl Record {
         for kind in record.log.values().kinds() {
             record.note_channel(kind);
         }
-        let unordered = record.log.values().keys_with(is_agreeing_row, |_| true);
+        let unordered = record.keys(is_agreeing_row);
         record.changes.lock().unordered.extend(unordered);
         *record.merged.get_mut() = migration::import(engine, &record).await?;
         record.mirror.changed.lock().clear();
@@ -147,7 +149,7 @@ impl Record {
 
     /// The keys that have a statement of a wanted kind, as [`PackedHistories::kinds`] has them.
     pub(super) fn keys(&self, is_kind: impl Fn(&Statement) -> bool) -> Vec<AddressHash> {
-        self.log.values().keys_with(is_kind, |_| true)
+        Vec::from_iter(self.log.values().keys_with(is_kind, |_| true))
     }
 
     /// The time of a new statement. It follows all others, and every stored row, even if this
@@ -168,6 +170,9 @@ impl Record {
             return false;
         }
         changes.count += 1;
+        let is_unowned = |one: &&Statement| one.needs_person() && one.person.is_none();
+        let unowned = |history: &History| history.statements.iter().filter(is_unowned).count();
+        changes.unowned += u64::from(unowned(&new) > unowned(&old));
         if new.statements.iter().any(|one| one.person.is_some()) {
             changes.unpublished.insert(key);
         }
@@ -201,7 +206,7 @@ impl Record {
     async fn write(&self, compacts: bool) -> Result<bool> {
         let host = &*self.host;
         if host.feature_level() < SAFE_DEFAULTS_LEVEL {
-            return self.mirror.write(host, self, compacts).await;
+            return self.mirror.write(self, compacts).await;
         }
         let merged = {
             let mut merged = self.merged.lock().await;
@@ -224,7 +229,7 @@ impl Record {
     pub(crate) async fn remove_erased(&self, erased: &dyn ErasedPeople) -> Result<bool> {
         let is_erased = |person: Option<OneId>| person.is_some_and(|one| erased.contains(one));
         let has_reason = |one: &Statement| !one.reason.is_empty();
-        let mut keys = self.log.values().keys_with(|_| true, is_erased);
+        let mut keys = Vec::from_iter(self.log.values().keys_with(|_| true, is_erased));
         keys.extend(self.log.values().keys_with(has_reason, |one| one.is_none()));
         let anonymize = |one: &mut Statement| {
             let was_erased = is_erased(one.person);

@@ -7,7 +7,7 @@
 use tagma_core::known_bug;
 
 use super::{Choice, ConsentColumn, Medium, Statement};
-use crate::{reason, storage::AddressHash};
+use crate::{delivery::LatestRestore, reason, storage::AddressHash};
 
 /// A kind of contact that consent is asked about.
 #[derive(Debug, Clone)]
@@ -29,7 +29,7 @@ pub(crate) struct Contact {
 pub(crate) enum Reach {
     /// By its medium, or else at the person's known addresses.
     Known,
-    /// In any way, as an exported list can.
+    /// In any way that its medium allows, as an exported list can.
     Unknown,
     /// It goes to staff, so only the opt-outs of its own channel apply.
     Staff,
@@ -139,7 +139,7 @@ impl Contact {
             _ if self.is_on_channel_of(one) => true,
             (_, Reach::Staff) => false,
             _ if !one.is_row() && known_bug("bug.opt_outs_stay_on_their_channel") => false,
-            (_, Reach::Unknown) => true,
+            (medium, Reach::Unknown) if medium.is_none() || self.medium == Medium::All => true,
             (Some(medium), _) if one.is_row() => medium.covers(self.column_medium),
             (Some(Medium::All), _) => true,
             (Some(Medium::Sms), _) if self.medium == Medium::Call => true,
@@ -158,6 +158,7 @@ pub(super) struct Standing {
     pub(super) has_person: bool,
     /// Whether an agreement counts only in its own column or channel, as it does in 0.5.0.
     pub(super) is_separate: bool,
+    pub(super) restore: Option<LatestRestore>,
 }
 
 impl Standing {

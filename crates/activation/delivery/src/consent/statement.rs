@@ -268,6 +268,11 @@ impl Statement {
         self.choice == Choice::Refused && !self.is_row()
     }
 
+    /// Whether it has an effect that must follow a person to other addresses.
+    pub(super) fn needs_person(&self) -> bool {
+        (self.choice == Choice::Refused && !self.is_lifted) || self.is_explicit_opt_in()
+    }
+
     /// Whether its place is a column. The name of a channel has no dot.
     pub(super) fn is_in_column(&self) -> bool {
         self.place.contains('.')

@@ -2,7 +2,7 @@
 
 use tagma_core::OneId;
 
-use super::{ConsentRules, Medium, Statement};
+use super::{ConsentRules, Medium, Reach, Statement};
 use crate::{
     AddressRules, Engine, READ_PEOPLE_MAX, Result,
     channel::{OpenChannel, canonical},
@@ -26,7 +26,7 @@ pub(crate) struct Subject {
 }
 
 /// A normalized address.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Address {
     pub(crate) text: String,
     /// What a channel hashes, if that is not `text`.
@@ -56,9 +56,8 @@ impl Address {
     pub(crate) fn exact(text: String, is_current: bool) -> Self {
         Self {
             text,
-            canonical: None,
-            international: None,
             is_current,
+            ..Self::default()
         }
     }
 
@@ -99,7 +98,7 @@ impl Subject {
         self.addresses.sort_by_key(|one| !one.is_current);
     }
 
-    pub(super) fn current_address(&self) -> Option<&Address> {
+    pub(crate) fn current_address(&self) -> Option<&Address> {
         self.addresses.first().filter(|one| one.is_current)
     }
 
@@ -131,12 +130,13 @@ impl Engine {
             let people = Vec::from_iter(people.into_iter().flatten());
             let aliases = self.aliases_of(&people).await?;
             let found = people.iter().zip(&aliases);
-            subjects.extend(found.map(|(one, aliases)| channel.identify(one, aliases).0.subject));
+            subjects.extend(found.map(|(one, aliases)| channel.subject_of(one, aliases)));
         }
         Ok(subjects)
     }
 
-    /// Each of up to [`READ_PEOPLE_MAX`] people, with their addresses on all channels.
+    /// Each of up to [`READ_PEOPLE_MAX`] people, with their addresses on all channels. For a
+    /// call, those are only their phone numbers.
     pub(crate) async fn subjects(
         &self,
         rules: &ConsentRules,
@@ -167,10 +167,13 @@ impl Engine {
                 read => read?,
             };
             for (subject, person) in subjects.iter_mut().zip(found) {
-                let identity = person.map(|one| channel.identify(&one, &subject.oneids).0);
-                subject.add_addresses(identity.into_iter().flat_map(|it| it.subject.addresses));
+                let own = person.map(|one| channel.subject_of(&one, &subject.oneids));
+                subject.add_addresses(own.into_iter().flat_map(|it| it.addresses));
             }
             sources.push(source);
+        }
+        if rules.contact.medium == Medium::Call && rules.contact.reach == Reach::Known {
+            subjects = Vec::from_iter(subjects.into_iter().map(|it| it.by_medium(Medium::Call)));
         }
         Ok(subjects)
     }

@@ -42,17 +42,14 @@ pub(super) struct SweepState {
 }
 
 impl Progress {
-    fn stored(host: &dyn Host, scope: &str) -> Option<Self> {
-        codec::from_record(&host.record(&format!("{PROGRESS_PREFIX}{scope}"))?).ok()
+    fn stored(catalog: &Catalog, scope: &str) -> Option<Self> {
+        codec::from_record(catalog.records.get(&format!("{PROGRESS_PREFIX}{scope}"))?).ok()
     }
 }
 
 /// The number of rows of a bound column's table that no completed sweep has read.
 pub(super) fn unswept_rows(catalog: &Catalog, column: &ConsentColumn) -> u64 {
-    let key = format!("{PROGRESS_PREFIX}{}", column.scope());
-    let record = catalog.records.get(&key);
-    let progress = record.and_then(|record| codec::from_record::<Progress>(record).ok());
-    let swept = progress.map_or(0, |progress| progress.version.rows);
+    let swept = Progress::stored(catalog, &column.scope()).map_or(0, |one| one.version.rows);
     catalog.rows_of(&column.table).rows.saturating_sub(swept)
 }
 
@@ -72,9 +69,9 @@ pub(super) struct Recorder<'a> {
 }
 
 impl<'a> Recorder<'a> {
-    pub(super) fn new(host: &'a dyn Host, record: &'a Record, column: &'a ConsentColumn) -> Self {
+    pub(super) fn new(record: &'a Record, column: &'a ConsentColumn) -> Self {
         Self {
-            host,
+            host: &*record.host,
             record,
             column,
             scope: column.scope(),
@@ -84,7 +81,7 @@ impl<'a> Recorder<'a> {
     fn state<T>(&self, access: impl FnOnce(&mut SweepState) -> T) -> T {
         let mut all = self.record.sweeps.lock();
         access(all.entry(self.scope.clone()).or_insert_with(|| SweepState {
-            progress: Progress::stored(self.host, &self.scope),
+            progress: Progress::stored(&self.host.node().catalog(), &self.scope),
             marked_undos: None,
         }))
     }
@@ -154,7 +151,7 @@ impl<'a> Recorder<'a> {
         let progress = self.state(|state| state.progress);
         self.record.save().await?;
         if self.host.feature_level() < CONSENT_LEVEL
-            || progress == Progress::stored(self.host, &self.scope)
+            || progress == Progress::stored(&self.host.node().catalog(), &self.scope)
         {
             return Ok(());
         }
@@ -182,6 +179,16 @@ impl<'a> Recorder<'a> {
     fn refuses(&self, row: &ConsentRow) -> bool {
         let value = ConsentColumn::normalize(&row.value);
         value.is_some_and(|value| self.column.choice(&value) == Choice::Refused)
+    }
+
+    /// Whether a row that lacks its version repeats the refusal in its account's newest row.
+    fn repeats_refusal(&self, row: &ConsentRow) -> bool {
+        let mut rows = self.record.get(row.accounts[0].into());
+        rows.retain(|one| one.is_row() && *one.place == self.scope);
+        let newest = rows.iter().max_by_key(|one| &one.rank);
+        let refuses = |one: &Statement| self.column.choice(&one.value) == Choice::Refused;
+        let lacks_version = row.is_versioned && row.rank.is_null() && row.occurred.is_null();
+        lacks_version && row.key == 0 && newest.is_some_and(|one| refuses(one) && !one.is_lifted)
     }
 
     /// Whether a row refuses, or can end a refusal of its account or of its holder's `aliases`.
@@ -241,7 +248,7 @@ impl<'a> Recorder<'a> {
                 }
             }
         }
-        let zone = self.host.consent().table_zone(&self.column.table);
+        let zone = self.column.zone(&self.host.node().catalog());
         for (account, rows) in by_account {
             let rows = rows.iter();
             let statements = rows.filter_map(|row| Statement::of_row(row, self.column, zone));
@@ -282,7 +289,7 @@ impl Engine {
         let mut columns = ConsentColumn::bound(&self.host.node().catalog())?;
         columns.retain(|column| table.is_none_or(|table| column.table == *table));
         for column in &columns {
-            let recorder = Recorder::new(&*self.host, &record, column);
+            let recorder = Recorder::new(&record, column);
             let swept = async {
                 recorder.sweep().await?;
                 recorder.save().await
@@ -301,9 +308,10 @@ impl Engine {
         rows: &[ConsentRow],
     ) -> Result<()> {
         let record = self.consent_record().await?;
-        let recorder = Recorder::new(&*self.host, &record, column);
+        let recorder = Recorder::new(&record, column);
         let mut rows = rows.to_vec();
         rows.retain(|row| recorder.refuses(row) && !row.accounts.is_empty());
+        rows.retain(|row| !recorder.repeats_refusal(row));
         let seq = RowSeq::end_of(self.host.node().catalog().applied).0 - 1;
         for row in rows.iter_mut().filter(|row| row.seq == 0) {
             row.seq = seq;

@@ -10,14 +10,14 @@ use std::{
 };
 
 use tagma_core::{
-    OneId, ShardId,
+    LogIndex, OneId, ShardId,
     catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange},
     time::MICROS_PER_SECOND,
 };
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Choice, ConsentColumn, ConsentRules, Contact, Statement, Subject,
+    Choice, ConsentColumn, ConsentRules, Contact, Record, Statement, Subject,
     sweep::{all_oneids, hash_of, unswept_rows},
 };
 use crate::{Engine, Host, READ_PEOPLE_MAX, Result, job::CHECK_INTERVAL, storage::AddressHash};
@@ -80,7 +80,7 @@ pub(crate) async fn run(engine: Arc<Engine>) {
     // neither.
     tokio::join!(
         keep_sweeping(&engine),
-        keep_assigning(&engine),
+        keep_searching(&engine),
         keep_publishing(&engine)
     );
 }
@@ -96,73 +96,91 @@ async fn keep_sweeping(engine: &Engine) {
     }
 }
 
-async fn keep_assigning(engine: &Engine) {
-    let mut searched = OwnerSearch::default();
+async fn keep_searching(engine: &Engine) {
+    let mut search = PeopleSearch::default();
     let mut pause = CHECK_INTERVAL;
     loop {
         sleep(pause).await;
         let started = Instant::now();
-        let result = searched.advance(engine).await;
+        let result = search.advance(engine).await;
         // No send depends on this search, so its pause has no maximum.
         pause = (started.elapsed() * PAUSE_FACTOR).max(CHECK_INTERVAL);
         engine.note_step("people of opt-outs", result.as_ref().err());
     }
 }
 
-/// Finds the people of statements that have none, or whose person an undo or a restore has removed.
-/// The record has only hashes, so it reads the people's addresses and accounts.
+/// Follows the people of statements through loads, merges and splits.
 #[derive(Default)]
-struct OwnerSearch {
-    /// The record's number of changes when the last search began.
-    version: Option<u64>,
-    /// The number of keys without a person after the last search.
-    unowned: usize,
+struct PeopleSearch {
+    /// The record's number of unowned statements when the last search began.
+    unowned: u64,
     /// The number of OneIDs of each shard that it has read.
     sizes: BTreeMap<ShardId, u32>,
+    last_move: LogIndex,
+    /// The number of aliases that each merged person of a statement had then.
+    merged: BTreeMap<OneId, usize>,
 }
 
-impl OwnerSearch {
+impl PeopleSearch {
+    /// Finds the people of statements that have none, or whose person an undo or a restore has
+    /// removed. The record has only hashes, so it reads the people's addresses and accounts.
     async fn advance(&mut self, engine: &Engine) -> Result<()> {
         let host = &*engine.host;
         let record = engine.consent_record().await?;
+        self.follow_merges(&record).await?;
         let sizes = BTreeMap::from_iter(host.consent().shard_sizes());
-        let version = Some(record.changes.lock().count);
-        if version == self.version && sizes == self.sizes {
-            return Ok(());
-        }
-        let refuses = |one: &Statement| one.choice == Choice::Refused && !one.is_lifted;
-        let needs_person = |one: &Statement| refuses(one) || one.is_explicit_opt_in();
-        let find_unowned = || {
-            record
-                .log
-                .values()
-                .keys_with(needs_person, |one| one.is_none())
-        };
-        let mut unowned = find_unowned();
-        let has_lost_people = host.last_undo().is_some()
-            || host.node().catalog().provenance().backed_up_at.is_some()
-            || record.log.values().kinds().any(|one| one.is_undone);
-        let has_refusals = record.log.values().kinds().any(refuses);
-        if unowned.len() > self.unowned {
+        let unowned = record.changes.lock().unowned;
+        if unowned != self.unowned {
             self.sizes.clear();
-        } else if unowned.is_empty() && !(has_lost_people && has_refusals) {
-            self.sizes.clone_from(&sizes);
+            self.unowned = unowned;
         }
-        for oneids in all_oneids(host, &self.sizes, READ_PEOPLE_MAX) {
-            let people = engine.existing_people("", &oneids).await?;
-            let rules = engine.consent_rules(Contact::anywhere(true)).await?;
-            let mut subjects = engine.subjects(&rules, &people).await?;
-            rules.assign(host, &mut subjects).await?;
+        if sizes != self.sizes && may_lack_people(&record) {
+            for oneids in all_oneids(host, &self.sizes, READ_PEOPLE_MAX) {
+                let people = engine.existing_people("", &oneids).await?;
+                let rules = engine.consent_rules(Contact::anywhere(true)).await?;
+                let mut subjects = engine.subjects(&rules, &people).await?;
+                rules.assign(&mut subjects).await?;
+            }
         }
-        // Those that have arrived during the search need another one.
-        let mut remaining = find_unowned();
-        remaining.sort_unstable();
-        unowned.retain(|key| remaining.binary_search(key).is_ok());
-        self.unowned = unowned.len();
-        self.version = version;
         self.sizes = sizes;
         Ok(())
     }
+
+    /// Has the table judge the statements of merged and split people again.
+    async fn follow_merges(&mut self, record: &Record) -> Result<()> {
+        let last_move = record.host.consent().last_move();
+        if last_move == self.last_move {
+            return Ok(());
+        }
+        let people = Vec::from_iter(record.log.values().people());
+        for people in people.chunks(READ_PEOPLE_MAX) {
+            for (person, aliases) in people.iter().zip(record.host.aliases(people).await?) {
+                if self.merged.get(person).copied().unwrap_or(0) != aliases.len() {
+                    self.merged.insert(*person, aliases.len());
+                    let keys = record.log.values().keys_of(*person);
+                    record.changes.lock().unpublished.extend(keys);
+                }
+            }
+        }
+        self.last_move = last_move;
+        Ok(())
+    }
+}
+
+fn may_lack_people(record: &Record) -> bool {
+    let histories = record.log.values();
+    let has_lost_people = record.host.last_undo().is_some()
+        || record
+            .host
+            .node()
+            .catalog()
+            .provenance()
+            .backed_up_at
+            .is_some()
+        || histories.kinds().any(|one| one.is_undone);
+    let is_unknown = |person: Option<OneId>| has_lost_people || person.is_none();
+    let mut keys = histories.keys_with(Statement::needs_person, is_unknown);
+    keys.next().is_some()
 }
 
 async fn keep_publishing(engine: &Engine) {
@@ -201,11 +219,15 @@ async fn publish(engine: &Engine, position: &mut Option<Position>) -> Result<()>
     let mut keys = Vec::from_iter(std::mem::take(&mut record.changes.lock().unpublished));
     if has_new_bindings || !is_open {
         let since_s = (old.time - STAMP_LAG) / MICROS_PER_SECOND;
+        let histories = record.log.values();
         let is_due = |key: &AddressHash| {
-            let history = record.log.values().get(*key);
-            has_new_bindings || history.is_some_and(|history| history.changed_s >= since_s)
+            has_new_bindings
+                || histories
+                    .get(*key)
+                    .is_some_and(|it| it.changed_s >= since_s)
         };
-        keys.extend(record.keys(|_| true).into_iter().filter(is_due));
+        let owned = histories.keys_with(|_| true, |person| person.is_some());
+        keys.extend(owned.filter(is_due));
     }
     let statements = keys.into_iter().flat_map(|key| record.get(key));
     // In the order of hashes, every write would read and change all chunks of all shards.
@@ -238,9 +260,10 @@ async fn write(
     let aliases = host.aliases(people).await?;
     let subjects = people.iter().zip(&aliases);
     let mut subjects = Vec::from_iter(subjects.map(|(one, others)| Subject::new(*one, others)));
-    if rules.columns.len() > 1 {
-        // This records their agreements in other columns. A deleted column still has its history.
-        let _standings = rules.standings(host, &mut subjects).await.ok();
+    if rules.columns.len() > 1 || aliases.iter().any(|others| !others.is_empty()) {
+        // This records the agreements of their other columns and accounts. A deleted column still
+        // has its history.
+        let _standings = rules.standings(&mut subjects).await.ok();
     }
     let mut rows = BTreeMap::new();
     for subject in &subjects {

@@ -6,7 +6,7 @@ use super::{
     Choice, ConsentColumn, ConsentRules, Contact, Medium, Reach, Source, Subject,
     rule::{Said, Standing},
 };
-use crate::{Consent, Engine, Result, channel::OpenChannel, storage::AddressHash};
+use crate::{Consent, Engine, Result, Suppression, channel::OpenChannel, storage::AddressHash};
 
 /// One statement of an account or an address.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -116,25 +116,36 @@ pub struct ChannelConsent {
     pub status: Option<Consent>,
     /// Oldest first. Empty if there has never been a refusal.
     pub history: Vec<StatementView>,
+    /// The bounce or complaint that keeps messages from it.
+    pub suppression: Option<Suppression>,
 }
 
-impl ConsentRules {
-    fn channel_consent(&self, standing: &Standing) -> ChannelConsent {
-        let contact = &self.contact;
+impl Engine {
+    async fn channel_consent(
+        &self,
+        channel: &OpenChannel,
+        mut subject: Subject,
+    ) -> Result<ChannelConsent> {
+        let rules = self.marketing_rules(channel).await?;
+        if !subject.oneids.is_empty() {
+            rules.assign(std::slice::from_mut(&mut subject)).await?;
+        }
+        let standing = rules.standing(&subject);
+        let contact = &rules.contact;
         let status = if standing.refusals(contact).any(|one| !one.is_row()) {
             Some(Consent::OptedOut)
         } else {
             standing.has_opted_in(contact).then_some(Consent::OptedIn)
         };
+        let suppressions = self.suppressions(channel.name()).await?;
         let is_about = |one: &Said| !one.statement.is_in_column() && contact.is_subject_of(one);
-        ChannelConsent {
+        Ok(ChannelConsent {
             status,
             history: standing.history(is_about),
-        }
+            suppression: suppressions.of_subject(channel, &subject),
+        })
     }
-}
 
-impl Engine {
     /// The rules for a channel's marketing.
     pub(super) async fn marketing_rules(&self, channel: &OpenChannel) -> Result<ConsentRules> {
         self.consent_rules(Contact::on(channel, true, "")).await
@@ -145,8 +156,7 @@ impl Engine {
     pub async fn address_consent(&self, channel: &str, address: &str) -> Result<ChannelConsent> {
         let channel = self.open_channel(channel)?;
         let subject = channel.subject_at(&channel.usable_address(address)?);
-        let rules = self.marketing_rules(&channel).await?;
-        Ok(rules.channel_consent(&rules.standing(&subject)))
+        self.channel_consent(&channel, subject).await
     }
 
     /// The consent that applies to a person.
@@ -158,21 +168,19 @@ impl Engine {
         oneid: OneId,
     ) -> Result<ChannelConsent> {
         let channel = self.open_channel(channel)?;
-        let rules = self.marketing_rules(&channel).await?;
-        let mut subjects = self.subjects_on(author, &channel, &[oneid]).await?;
-        let standing = rules.assign(&*self.host, &mut subjects).await?.pop();
-        Ok(rules.channel_consent(&standing.unwrap_or_default()))
+        let subject = self.subjects_on(author, &channel, &[oneid]).await?.pop();
+        self.channel_consent(&channel, subject.unwrap_or_default())
+            .await
     }
 
     /// Everything that the record has about a person, oldest first.
     #[tagma_macros::boxed]
     pub async fn consent_history(&self, person: OneId) -> Result<Vec<StatementView>> {
-        let host = &*self.host;
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
         let mut subjects = self.subjects(&rules, &[person]).await?;
         // This records the person's newest rows. A deleted column still has its history.
-        let _standings = rules.standings(host, &mut subjects).await.ok();
-        let standing = rules.assign(host, &mut subjects).await?.pop();
+        let _standings = rules.standings(&mut subjects).await.ok();
+        let standing = rules.assign(&mut subjects).await?.pop();
         let concerns = |one: &Said| one.is_own || one.is_current || one.refuses();
         Ok(standing.unwrap_or_default().history(concerns))
     }
@@ -183,7 +191,7 @@ impl Engine {
     pub async fn marketing_consent(&self, person: OneId) -> Result<Vec<(Medium, Option<bool>)>> {
         let rules = self.consent_rules(Contact::anywhere(true)).await?;
         let mut subjects = self.subjects(&rules, &[person]).await?;
-        if rules.standings(&*self.host, &mut subjects).await.is_err() {
+        if rules.standings(&mut subjects).await.is_err() {
             return Ok(vec![(Medium::All, None)]);
         }
         let subject: Subject = subjects.pop().unwrap_or_default();

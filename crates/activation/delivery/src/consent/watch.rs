@@ -19,19 +19,22 @@ pub(crate) struct RefusalWatch {
     next_recall: i64,
 }
 
+fn delay_after(result: &Result<()>) -> i64 {
+    match result {
+        Err(error) if error.is_permanent() => PERMANENT_ERROR_DELAY,
+        _ => BATCH_DELAY,
+    }
+}
+
 impl RefusalWatch {
     pub(crate) async fn advance(&mut self, engine: &Engine) -> Result<()> {
         let host = &*engine.host;
+        let mut recalled = Ok(());
         if host.now() >= self.next_recall {
-            let result = engine.recall_paused_tasks().await;
-            self.next_recall = host.now()
-                + match &result {
-                    Err(error) if error.is_permanent() => PERMANENT_ERROR_DELAY,
-                    _ => BATCH_DELAY,
-                };
-            return self.apply_refusals(engine).await.and(result);
+            recalled = engine.recall_paused_tasks().await;
+            self.next_recall = host.now() + delay_after(&recalled);
         }
-        self.apply_refusals(engine).await
+        self.apply_refusals(engine).await.and(recalled)
     }
 
     async fn apply_refusals(&mut self, engine: &Engine) -> Result<()> {
@@ -51,11 +54,7 @@ impl RefusalWatch {
             result = result.and(engine.find_refusing_members(&set).await);
         }
         self.applied = version;
-        self.due = match &result {
-            Ok(()) => None,
-            Err(error) if error.is_permanent() => Some(host.now() + PERMANENT_ERROR_DELAY),
-            Err(_) => Some(host.now() + BATCH_DELAY),
-        };
+        self.due = result.is_err().then(|| host.now() + delay_after(&result));
         result
     }
 }

@@ -15,7 +15,7 @@ use tagma_core::{
     catalog::{Catalog, Expected, Record, RecordChange, apply_record_changes},
     error::ServiceResult,
     message,
-    time::MICROS_PER_SECOND,
+    time::{MICROS_PER_DAY, MICROS_PER_SECOND},
 };
 
 use super::record::all;
@@ -31,10 +31,28 @@ const RESTORE_KEY: &str = "sent-after-backup/restore";
 const MICROS_PER_HOUR: u64 = 3_600 * MICROS_PER_SECOND.unsigned_abs();
 
 /// The record at [`RESTORE_KEY`]. Accepting the risks of a restore does not remove it.
-#[derive(Serialize, Deserialize)]
-struct LatestRestore {
-    /// UTC microseconds.
+/// Its times are UTC microseconds.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct LatestRestore {
     restored_at: i64,
+    #[serde(default)]
+    pub(crate) backed_up_at: i64,
+}
+
+impl LatestRestore {
+    pub(crate) fn of(catalog: &Catalog) -> Result<Option<Self>> {
+        catalog
+            .records
+            .get(RESTORE_KEY)
+            .map(from_record)
+            .transpose()
+    }
+
+    /// Whether rows that arrive at a time can be those that it removed. A monthly export can take
+    /// five weeks to bring them back.
+    pub(crate) fn may_repeat_lost_rows(self, arrival: i64) -> bool {
+        (0..35 * MICROS_PER_DAY).contains(&(arrival - self.restored_at))
+    }
 }
 
 /// Records that `backup` is restored at this time, in UTC microseconds.
@@ -42,7 +60,10 @@ struct LatestRestore {
 /// # Errors
 /// Those of [`apply_record_changes`].
 pub fn mark_restore_time(backup: &mut Catalog, restored_at: i64) -> ServiceResult<()> {
-    let body = to_json(&LatestRestore { restored_at });
+    let body = to_json(&LatestRestore {
+        restored_at,
+        backed_up_at: backup.stamp,
+    });
     let change = RecordChange::put(RESTORE_KEY, Expected::Any, body);
     apply_record_changes(&mut backup.records, backup.applied, &[change])?;
     Ok(())
@@ -57,7 +78,7 @@ fn incomplete_caps_warning(
     let Some(restore) = restore else {
         return Ok(None);
     };
-    let LatestRestore { restored_at } = from_record(restore)?;
+    let LatestRestore { restored_at, .. } = from_record(restore)?;
     let kind = channel.kind_info()?;
     let is_to_customers = kind.mode != Mode::Sync && !kind.addresses_staff();
     let mut caps = channel.caps.clone();

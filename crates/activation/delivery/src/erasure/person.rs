@@ -135,12 +135,13 @@ impl Engine {
         for channel in self.list_channels()? {
             let name = channel.document.name.as_str();
             let read = async {
-                let consent = self.person_consent("", name, person).await?.status;
+                let found = self.person_consent("", name, person).await?;
+                let consent = found.status;
                 let mut status = consent.map(|one| one.name());
                 if consent != Some(Consent::OptedOut) && self.is_unreachable(name, person).await? {
                     status = Some(reason::UNREACHABLE);
                 }
-                Ok((status, self.person_suppression("", name, person).await?))
+                Ok((status, found.suppression))
             };
             let read: Result<_> = read.await;
             let (status, suppression) = match read {

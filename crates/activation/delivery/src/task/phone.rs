@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use tagma_core::{OneId, outbound::DeliveryPurpose};
+use tagma_core::outbound::DeliveryPurpose;
 
 use super::{Task, TaskViewer};
-use crate::{Engine, Result};
+use crate::{Engine, Result, consent::Contact};
 
 /// Whether a viewer may reveal the number of a task's person, or the first reason why not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,14 +47,17 @@ impl Engine {
         let is_marketing = |task: &Task| task.purpose.is_none_or(DeliveryPurpose::is_marketing);
         let mut opted_out = BTreeSet::new();
         for marketing in [false, true] {
-            let mut callable: Vec<(OneId, &[String])> = Vec::new();
+            let mut people = Vec::new();
+            let mut numbers: Vec<&[String]> = Vec::new();
             for (task, phones) in tasks.iter().zip(phones) {
                 let is_callable = task.completed.is_none() && !phones.is_empty();
                 if is_callable && is_marketing(task) == marketing {
-                    callable.push((task.oneid, phones));
+                    people.push(task.oneid);
+                    numbers.push(phones);
                 }
             }
-            let found = self.refusing_calls_at(&callable, marketing).await?;
+            let contact = Contact::call(marketing);
+            let found = self.refusing_at(contact, &people, &numbers).await?;
             opted_out.extend(found.into_keys().map(|oneid| (oneid, marketing)));
         }
         let states = tasks.iter().zip(phones).map(|(task, phones)| {

@@ -14,7 +14,7 @@ use tagma_delivery::{
 };
 use tokio::time::sleep;
 
-use crate::host::{Cluster, Faults, address, oneid, until};
+use crate::host::{Cluster, Faults, SetConsent, address, oneid, until};
 
 /// Long enough for `wait: 1d`, which ends on a whole minute.
 pub(crate) const DAY: Duration = Duration::from_secs(86_400 + 60);

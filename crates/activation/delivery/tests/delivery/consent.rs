@@ -8,7 +8,7 @@ use tagma_delivery::{Consent, channel::UnsubscribeScope};
 
 use crate::{
     checks::{check_send, summary},
-    host::{Cluster, address, oneid, until},
+    host::{Cluster, SetConsent, address, oneid, until},
     sends::slow_cluster,
 };
 
@@ -157,6 +157,13 @@ async fn an_unsubscribe_link_is_signed_and_follows_its_person() {
     cluster
         .engine()
         .set_consent("", "main", Consent::OptedIn, &[address(0)], &[])
+        .await
+        .unwrap();
+    // The address can be someone else's by now.
+    assert_eq!(reached(&cluster).await, [address(2)]);
+    cluster
+        .engine()
+        .set_consent("", "main", Consent::OptedIn, &[], &[oneid(1)])
         .await
         .unwrap();
     assert_eq!(reached(&cluster).await, [address(1), address(2)]);

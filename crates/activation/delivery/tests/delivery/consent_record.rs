@@ -4,15 +4,22 @@ use std::time::Duration;
 
 use serde_json::json;
 use tagma_channels::{Callback, CallbackEvent};
-use tagma_core::{ErrorKind, catalog::CONSENT_LEVEL, schema::Name};
+use tagma_core::{
+    ErrorKind, Value,
+    catalog::{CONSENT_LEVEL, Expected, RecordChange},
+    schema::Name,
+};
 use tagma_delivery::{
     Consent,
-    consent::{ConsentChange, ConsentColumn, Lift, LoadRows, Medium, Source, is_table_behind},
+    consent::{
+        ConsentChange, ConsentColumn, ConsentRow, Lift, LoadRows, Medium, RowSelection, Source,
+        is_table_behind,
+    },
 };
 
 use crate::{
     consent::reached,
-    host::{Cluster, address, oneid},
+    host::{Cluster, SetConsent, address, oneid},
     sends::slow_cluster,
 };
 
@@ -20,6 +27,8 @@ const LIFT: Lift<'_> = Lift {
     author: "amy",
     reason: "the wrong file",
 };
+
+const COLUMN: RowSelection<'_> = RowSelection::Column("members.marketing");
 
 fn members() -> Name {
     Name::new("members").unwrap()
@@ -119,7 +128,7 @@ async fn an_undo_keeps_a_refusal_but_no_agreement_and_a_user_can_lift_it() {
     let rejected = engine.lift_column_refusals(unexplained, &[oneid(7)]).await;
     assert_eq!(rejected.unwrap_err().kind(), ErrorKind::Invalid);
     engine
-        .lift_load_refusals(LIFT, &members(), &wrong)
+        .lift_rows(LIFT, RowSelection::Load(&members(), &wrong))
         .await
         .unwrap();
     cluster.restart();
@@ -188,6 +197,78 @@ async fn choices_outlive_their_rows_and_a_restore() {
     assert_eq!(reached(&cluster).await, [address(2)]);
 }
 
+/// A row that arrives now: an order of a guest's account with its time, or a card with a version.
+fn dated_row(cluster: &Cluster, person: u32, value: &str, is_order: bool) -> ConsentRow {
+    let time = Value::Timestamp(cluster.now());
+    ConsentRow {
+        holder: Some(oneid(person)),
+        origin: Some(oneid(person)),
+        accounts: vec![u64::from(person) + if is_order { 20 } else { 10 }],
+        key: 0,
+        value: Value::Text(value.to_owned()),
+        occurred: if is_order { time.clone() } else { Value::Null },
+        rank: time,
+        is_versioned: !is_order,
+        seq: 0,
+        arrived: cluster.now(),
+    }
+}
+
+async fn load_dated(cluster: &Cluster, person: u32, value: &str, is_order: bool) {
+    let row = dated_row(cluster, person, value, is_order);
+    let now = row.arrived;
+    cluster.people().consent.append("members", now, vec![row]);
+    tokio::time::sleep(Duration::from_secs(5)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_yes_that_a_restore_may_have_lost_ends_only_the_refusals_before_the_backup() {
+    let cluster = bound_cluster(2).await;
+    load_dated(&cluster, 0, "no", true).await;
+    let body = json!({"backed_up_at": cluster.now(), "restored_at": cluster.now()}).to_string();
+    let key = "sent-after-backup/restore";
+    cluster.commit(&[RecordChange::put(key, Expected::Any, body)]);
+    load_dated(&cluster, 1, "no", true).await;
+    for person in [0, 1] {
+        load_dated(&cluster, person, "yes", false).await;
+    }
+    assert_eq!(reached(&cluster).await, [address(0)]);
+    let history = cluster.engine().consent_history(oneid(1)).await.unwrap();
+    assert!(history.last().unwrap().is_unordered);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_table_is_judged_again_after_a_merge_and_a_split() {
+    let cluster = bound_cluster(2).await;
+    load_dated(&cluster, 0, "no", false).await;
+    load_dated(&cluster, 1, "yes", false).await;
+    assert_eq!(published(&cluster).await, [0]);
+    cluster.people().merge(0, 1);
+    assert!(published(&cluster).await.is_empty());
+    cluster.people().unmerge(0);
+    assert_eq!(published(&cluster).await, [0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_held_row_without_its_version_does_not_renew_a_refusal() {
+    let cluster = bound_cluster(2).await;
+    load_dated(&cluster, 0, "no", false).await;
+    let engine = cluster.engine();
+    let people = [0, 1].map(oneid);
+    let opt_in = engine.set_consent("", "main", Consent::OptedIn, &[], &people);
+    opt_in.await.unwrap();
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let catalog = cluster.state().node.catalog.clone();
+    let column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+    let rows = [0, 1].map(|person| ConsentRow {
+        holder: None,
+        rank: Value::Null,
+        ..dated_row(&cluster, person, "no", false)
+    });
+    engine.record_rejected_rows(&column, &rows).await.unwrap();
+    assert_eq!(reached(&cluster).await, [address(0)]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_restore_does_not_end_a_refusal_with_latest_row() {
     let cluster = bound_cluster(2).await;
@@ -201,9 +282,9 @@ async fn a_restore_does_not_end_a_refusal_with_latest_row() {
     // The sweep of another table does not read this one.
     let other = Name::new("other").unwrap();
     engine.record_column_refusals(Some(&other)).await.unwrap();
-    assert_eq!(engine.refusing_accounts(&column).await.unwrap(), 0);
+    assert_eq!(engine.refusing_accounts(COLUMN).await.unwrap(), 0);
     assert_eq!(published(&cluster).await, [0]);
-    assert_eq!(engine.refusing_accounts(&column).await.unwrap(), 1);
+    assert_eq!(engine.refusing_accounts(COLUMN).await.unwrap(), 1);
 
     cluster.people().consent = backup;
     let progress = "consent-table/members.marketing";
@@ -232,7 +313,10 @@ async fn refusals_without_a_person_are_found_for_exports_and_lose_their_reasons_
 
     cluster.people().add([7]);
     let people = [0, 7].map(oneid);
-    let refusing = engine.refusing_anywhere(&people, true).await.unwrap();
+    let refusing = engine
+        .refusing_by(&[Medium::All], &people, true)
+        .await
+        .unwrap();
     assert_eq!(refusing, [oneid(7)]);
     assert_eq!(published(&cluster).await, [7]);
 }
@@ -262,7 +346,7 @@ async fn refusals_outlive_their_binding_until_they_are_lifted() {
         let lifted = engine.lift_column_refusals(LIFT, &[oneid(1)]).await;
         assert_eq!(lifted.unwrap().recorded, 1);
         assert_eq!(reached(&cluster).await, [1, 2].map(address));
-        let lifted = engine.lift_former_refusals(LIFT, "members.marketing").await;
+        let lifted = engine.lift_rows(LIFT, COLUMN).await;
         assert_eq!(lifted.unwrap().recorded, 1);
         assert_eq!(reached(&cluster).await, [0, 1, 2].map(address));
     }

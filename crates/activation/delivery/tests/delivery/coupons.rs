@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::{
     campaigns::{self, DAY},
     checks::summary,
-    host::{Cluster, Reply, address, oneid},
+    host::{Cluster, Reply, SetConsent, address, oneid},
     sends::{control, slow_cluster},
 };
 

@@ -7,7 +7,7 @@ use tagma_delivery::{Action, Consent, DeliveryState, Engine, LedgerEntry, Outcom
 
 use crate::{
     checks::check_send,
-    host::{Cluster, Faults, address, oneid, until},
+    host::{Cluster, Faults, SetConsent, address, oneid, until},
 };
 
 /// People `0..count`. Every 11th has opted out, 1 and 2 share an address, and 3 is rejected.

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::{
     campaigns::{self, DAY, SETTLE, cluster_of, info, recipients, send, start},
     checks::summary,
-    host::{Cluster, Faults, address, oneid, until},
+    host::{Cluster, Faults, SetConsent, address, oneid, until},
     sends::{control, slow_cluster},
     syncs::{outside, run, spec, sync_cluster},
 };

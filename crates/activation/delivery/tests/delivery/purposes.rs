@@ -16,7 +16,7 @@ use crate::{
     campaigns::{SETTLE, cluster_of, document, recipients, rows, start},
     checks::summary,
     erasure::{admin, tasks},
-    host::{Cluster, address, oneid},
+    host::{Cluster, SetConsent, address, oneid},
     syncs::{outside, run, spec, sync_cluster},
 };
 

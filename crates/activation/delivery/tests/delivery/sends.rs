@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use crate::{
     checks::{check_send, summary},
-    host::{Cluster, Reply, address, oneid, until},
+    host::{Cluster, Reply, SetConsent, address, oneid, until},
 };
 
 /// People `0..count` on a channel that makes one call of two people at a time.

@@ -13,7 +13,7 @@ use tagma_delivery::{Action, Consent, DeliveryState};
 use tokio::time::sleep;
 
 use crate::{
-    host::{Cluster, Faults, Reply, address, until},
+    host::{Cluster, Faults, Reply, SetConsent, address, until},
     sends::control,
 };
 

@@ -9,7 +9,7 @@ use tagma_delivery::{
 
 use crate::{
     campaigns::{cluster_of, document, send},
-    host::{Cluster, address, oneid},
+    host::{Cluster, SetConsent, address, oneid},
 };
 
 const HOUR: i64 = 3_600_000_000;

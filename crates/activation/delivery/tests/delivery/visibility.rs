@@ -19,7 +19,7 @@ use tagma_delivery::{
 
 use crate::{
     campaigns::{cluster_of, start},
-    host::{Cluster, address},
+    host::{Cluster, SetConsent, address},
 };
 
 const INTERNAL: Label = Label::of(Sensitivity::Internal);

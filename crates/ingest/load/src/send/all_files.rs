@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use arrow::array::RecordBatch;
 use futures::{StreamExt, stream::FuturesOrdered};
 use tagma_client::Failure;
-use tagma_core::schema::{ColumnType, TableSchema};
+use tagma_core::{
+    ErrorKind,
+    schema::{ColumnType, TableSchema},
+};
 use tagma_proto::pb::ingest::v1::{Load, WaitingRows};
 
 use super::{
@@ -67,7 +70,10 @@ impl Run<'_> {
                     }
                     planned.push((file, plan));
                 }
-                Err(error) => self.fail(&file.source.path, error.into())?,
+                Err(error) => {
+                    self.record_refusals(file, table).await?;
+                    self.fail(&file.source.path, error.into())?;
+                }
             }
         }
         Ok(planned)
@@ -120,12 +126,15 @@ impl Run<'_> {
                 self.send(&std::mem::take(&mut accepted), target, &[])
                     .await?;
             }
-            match self.check_rows(&mut checks, file, plan, table).await {
+            match self.inspect_rows(&mut checks, file, plan, table).await {
                 Ok(report) => {
                     repeats.insert(file.scan.file.display().to_string(), report);
                     accepted.push((*file, plan.clone()));
                 }
                 Err(failure) => {
+                    if failure.kind() == ErrorKind::Invalid {
+                        self.record_refusals(file, table).await?;
+                    }
                     // The rows that it repeats can be those of a broken load, which needs an undo.
                     if file.source.answer.is_some() {
                         let unopened = Load {
@@ -148,6 +157,9 @@ impl Run<'_> {
             let report = repeats.remove(&load.file).unwrap_or_default();
             load.duplicates = report.duplicates;
             load.duplicates_unchecked = report.unchecked;
+        }
+        if self.done.loads.iter().any(|load| load.rejected > 0) {
+            self.note_refusals(&checks.wanted.consent_columns);
         }
         Ok(())
     }

@@ -13,7 +13,6 @@ use tagma_proto::pb::ingest::v1::RangeChange;
 use super::{
     load_files::{Run, Scanned},
     next_file::{TableHistory, is_complete_list, is_range},
-    omitted::check_missing,
     range::combined,
     sample::Batches,
 };
@@ -109,9 +108,7 @@ impl Run<'_> {
             } else {
                 files.retain(is_new);
             }
-            for file in &files {
-                check_missing(connection, options, &target.table, &file.scan).await?;
-            }
+            self.check_missing(&files, &target.table).await?;
             history = is_range(options, &target.table).then_some(read);
         }
         if files.is_empty() {

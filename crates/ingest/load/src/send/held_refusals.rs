@@ -5,17 +5,64 @@ use tagma_client::Failure;
 use tagma_core::schema::{Name, TableSchema};
 use tagma_proto::pb::delivery::v1::RecordHeldRefusalsRequest;
 
-use super::{load_files::Scanned, one_file::open_chunks, row_sample::without_deletions};
-use crate::{Session, read::chunk::arrow_schema, table::plan::FilePlan};
+use super::{
+    load_files::{Run, Scanned},
+    one_file::open_chunks,
+    row_check::wanted_checks,
+    row_sample::without_deletions,
+};
+use crate::{
+    LoadEvent, LoadMode, Session,
+    read::chunk::arrow_schema,
+    table::{
+        plan::{FilePlan, plan_any_header},
+        target,
+    },
+};
 
 /// A request ends with the row that passes this size.
 const REQUEST_BYTES: usize = 1 << 20;
 
+impl Run<'_> {
+    /// Records the refusals in a file that is held, for its rows or its header. Without the table's
+    /// time it records none, because every old order would count as today's.
+    ///
+    /// # Errors
+    /// Those of reading the file, and as for every call.
+    pub(super) async fn record_refusals(
+        &mut self,
+        file: &Scanned,
+        table: &TableSchema,
+    ) -> Result<(), Failure> {
+        let connection = self.session.connection;
+        let headings = file.scan.headings();
+        let lacks_time = table.time.iter().any(|time| !headings.contains(time));
+        if !self.writes || lacks_time || self.options.mode == LoadMode::Delete {
+            return Ok(());
+        }
+        let wanted = wanted_checks(connection, &table.name).await?;
+        let mut consent = wanted.consent_columns;
+        consent.retain(|name| headings.iter().any(|own| own.as_str() == name));
+        if !consent.is_empty() {
+            let zone = target::zone(connection, table).await?;
+            let plan = plan_any_header(&file.scan, self.options, table, zone);
+            let plan = plan.without_computed_key(&file.scan).unwrap_or(plan);
+            send_refusals(self.session, file, &plan, table, &consent).await?;
+            self.note_refusals(&consent);
+        }
+        Ok(())
+    }
+
+    pub(super) fn note_refusals(&mut self, consent: &[String]) {
+        for column in consent {
+            let note = format!("a no in `{column}` stops marketing even if its row is not loaded");
+            self.tell(LoadEvent::Note(&note));
+        }
+    }
+}
+
 /// Sends the `consent` columns of all rows, with their identifiers, version and time.
-///
-/// # Errors
-/// Those of reading the file, and as for every call.
-pub(super) async fn send_refusals(
+async fn send_refusals(
     session: &Session<'_>,
     file: &Scanned,
     plan: &FilePlan,
@@ -23,9 +70,6 @@ pub(super) async fn send_refusals(
     consent: &[String],
 ) -> Result<(), Failure> {
     let schema = arrow_schema(plan);
-    if consent.iter().all(|name| schema.index_of(name).is_err()) {
-        return Ok(());
-    }
     let identifiers = table.identifiers.iter().map(|(_, column)| column);
     let others = identifiers.chain(&table.version).chain(&table.time);
     let names = others

@@ -17,7 +17,6 @@ use super::{
     modes,
     next_file::{TableHistory, deletions_denied, is_complete_list},
     older_list::{follows_added_files, is_named_newer, shrink_warning},
-    omitted::check_missing,
     waiting::WaitingChildren,
 };
 use crate::{
@@ -95,7 +94,7 @@ pub async fn draft_table(
     let sources = run.find(files).await?;
     let scanned = run.scan(sources, None).await?;
     run.propose_parent(&scanned).await?;
-    let scanned = run.check(scanned, None)?;
+    let scanned = run.check(scanned, None).await?;
     if scanned.is_empty() {
         let message = "cannot infer a table: none of the files can be loaded";
         return Err(Failure::local(ErrorKind::Invalid, message.to_owned()));
@@ -143,6 +142,8 @@ pub(super) struct Run<'a> {
     tell: &'a mut (dyn FnMut(LoadEvent<'_>) + Send),
     /// Whether there is just one file, whose error is then the command's.
     pub(super) is_one: bool,
+    /// False while files are only examined.
+    pub(super) writes: bool,
     pub(super) done: LoadOutcome,
     pub(super) copies: Copies,
     /// Decisions that were printed. Each is printed once, however many files it applies to.
@@ -160,6 +161,7 @@ impl<'a> Run<'a> {
             options,
             tell,
             is_one: false,
+            writes: false,
             done: LoadOutcome::default(),
             copies: Copies::default(),
             noted: BTreeSet::new(),
@@ -178,7 +180,7 @@ impl<'a> Run<'a> {
         if table.is_none() {
             self.propose_parent(&scanned).await?;
         }
-        Ok((self.check(scanned, table)?, known))
+        Ok((self.check(scanned, table).await?, known))
     }
 
     async fn propose_parent(&self, scanned: &[Scanned]) -> Result<(), Failure> {
@@ -191,6 +193,7 @@ impl<'a> Run<'a> {
         mut self,
         sources: Vec<Source>,
     ) -> Result<LoadOutcome, Failure> {
+        self.writes = true;
         let (scanned, known) = self.scan_for_table(sources).await?;
         let table = known.as_ref().map(|known| &known.table);
         let Some(table) = table.filter(|table| is_complete_list(self.options, table)) else {
@@ -223,6 +226,7 @@ impl<'a> Run<'a> {
             ..self.options.clone()
         };
         let mut replacing = Run::new(self.session, &options, &mut *self.tell);
+        replacing.writes = true;
         replacing.done = self.done;
         let is_newest = follows_added_files(&history, &scanned);
         let mut done = replacing.load_scanned(scanned, known, is_newest).await?;
@@ -246,10 +250,7 @@ impl<'a> Run<'a> {
             let target = match known {
                 Some(target) if self.options.mode == LoadMode::Delete => target,
                 Some(target) => {
-                    let connection = self.session.connection;
-                    for file in &scanned {
-                        check_missing(connection, self.options, &target.table, &file.scan).await?;
-                    }
+                    self.check_missing(&scanned, &target.table).await?;
                     self.adapt(&scanned, target).await?
                 }
                 None => self.make(&scanned).await?,
@@ -352,7 +353,7 @@ impl<'a> Run<'a> {
     }
 
     /// Checks the flags against the files, and each file's columns before they change any table.
-    fn check(
+    async fn check(
         &mut self,
         scanned: Vec<Scanned>,
         table: Option<&TableSchema>,
@@ -375,6 +376,9 @@ impl<'a> Run<'a> {
                 }
                 Some(_) => Ok(()),
             };
+            if let Some(table) = table.filter(|_| checked.is_err()) {
+                self.record_refusals(&file, table).await?;
+            }
             let checked = checked.and_then(|()| scan.require_unambiguous());
             match checked.and_then(|()| plan::check_deletions(self.options, scan, table)) {
                 Ok(()) => fit.push(file),

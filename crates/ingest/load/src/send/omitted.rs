@@ -3,7 +3,10 @@
 use tagma_client::{Connection, Failure};
 use tagma_core::schema::{TableKind, TableSchema};
 
-use super::row_check::wanted_checks;
+use super::{
+    load_files::{Run, Scanned},
+    row_check::wanted_checks,
+};
 use crate::{
     Format, LoadOptions,
     read::scan::Scan,
@@ -13,6 +16,27 @@ use crate::{
     },
 };
 
+impl Run<'_> {
+    /// # Errors
+    /// As [`check_file`]. No file is then loaded, but their refusals of marketing count.
+    pub(super) async fn check_missing(
+        &mut self,
+        files: &[Scanned],
+        table: &TableSchema,
+    ) -> Result<(), Failure> {
+        for file in files {
+            let checked = check_file(self.session.connection, self.options, table, &file.scan);
+            if let Err(held) = checked.await {
+                for file in files {
+                    self.record_refusals(file, table).await?;
+                }
+                return Err(held);
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Checks that a file has not lost a stored column that has values.
 ///
 /// A file that only omits columns may be meant to, so it is held here only if it also has a
@@ -21,7 +45,7 @@ use crate::{
 ///
 /// # Errors
 /// Invalid, with the columns and how to continue.
-pub(super) async fn check_missing(
+async fn check_file(
     connection: &Connection,
     options: &LoadOptions,
     table: &TableSchema,
@@ -51,14 +75,10 @@ pub(super) async fn check_missing(
         return Ok(());
     }
     let absent = absent_columns(table, &names, &options.exclude);
-    if !needs_all_columns {
-        let consent = wanted_checks(connection, &table.name)
-            .await?
-            .consent_columns;
-        let is_consent = |name: &str| consent.iter().any(|one| one == name);
-        if !absent.iter().all(|column| is_consent(column.name.as_str())) {
-            return Ok(());
-        }
+    let wanted = wanted_checks(connection, &table.name).await?;
+    let is_consent = |name: &str| wanted.consent_columns.iter().any(|one| one == name);
+    if !needs_all_columns && !absent.iter().all(|column| is_consent(column.name.as_str())) {
+        return Ok(());
     }
     let filled = match with_values(connection, &table.name, absent).await {
         Ok(filled) => filled,
@@ -72,11 +92,13 @@ pub(super) async fn check_missing(
     if missing.renames.is_empty() && !holds_any {
         return Ok(());
     }
-    let remedy = remedy(&missing, scan);
+    let consent = missing.names().into_iter().find(|name| is_consent(name));
+    let remedy = remedy(&missing, scan, consent);
     Err(Failure::invalid(missing.message(&table.name, &remedy)))
 }
 
-fn remedy(missing: &MissingColumns, scan: &Scan) -> String {
+/// `consent` is a missing column that records consent.
+fn remedy(missing: &MissingColumns, scan: &Scan, consent: Option<&str>) -> String {
     let file = scan.file.display();
     let renames = missing.renames.iter();
     let renames = String::from_iter(renames.map(|(old, new)| format!(" --rename {new}={old}")));
@@ -85,8 +107,10 @@ fn remedy(missing: &MissingColumns, scan: &Scan) -> String {
     } else {
         format!(" or load it with{renames},")
     };
-    format!(
-        "correct the header of `{file}`,{mapping} or accept null values with --exclude {}",
-        missing.names().join(" and --exclude ")
-    )
+    let flags = missing.names().join(" and --exclude ");
+    let otherwise = match consent {
+        Some(column) => format!("because new refusals of marketing count only in `{column}`"),
+        None => format!("or accept null values with --exclude {flags}"),
+    };
+    format!("correct the header of `{file}`,{mapping} {otherwise}")
 }

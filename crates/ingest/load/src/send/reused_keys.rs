@@ -14,7 +14,6 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::CheckRowsRequest;
 
 use super::{
-    held_refusals::send_refusals,
     load_files::{Run, Scanned},
     next_file::TableHistory,
     row_check::wanted_checks,
@@ -295,9 +294,8 @@ impl Run<'_> {
                 conflict = self.compare_stored(file, plan, table).await?;
             }
             if let Some(reason) = conflict {
-                let consent = &wanted.consent_columns;
-                for (file, plan) in &files {
-                    send_refusals(self.session, file, plan, table, consent).await?;
+                for (file, _) in &files {
+                    self.record_refusals(file, table).await?;
                 }
                 let message = message!(
                     "key_reused",

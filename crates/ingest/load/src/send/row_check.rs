@@ -11,7 +11,6 @@ use tagma_core::{
 use tagma_proto::pb::ingest::v1::{CheckRowsRequest, CheckRowsResponse, ListLoadsRequest};
 
 use super::{
-    held_refusals::send_refusals,
     load_files::{Run, Scanned},
     row_sample::{SpacedRows, StatusRows, without_deletions},
     sample::Batches,
@@ -30,7 +29,7 @@ const COMPARED_FILES_MAX: usize = 50;
 #[derive(Default)]
 pub(super) struct RowChecks {
     /// What the server checks in the table.
-    wanted: CheckRowsResponse,
+    pub(super) wanted: CheckRowsResponse,
     /// The content digests of the files that the table has rows of. Loading such a file again only
     /// completes its load.
     known: BTreeSet<String>,
@@ -182,27 +181,6 @@ impl Run<'_> {
                 .extend(loads.into_iter().map(|load| load.content));
         }
         Ok(checks)
-    }
-
-    /// As [`Self::inspect_rows`], and the refusals of marketing in a held file are recorded.
-    ///
-    /// # Errors
-    /// As [`Self::inspect_rows`].
-    pub(super) async fn check_rows(
-        &self,
-        checks: &mut RowChecks,
-        file: &Scanned,
-        plan: &FilePlan,
-        table: &TableSchema,
-    ) -> Result<RepeatReport, Failure> {
-        match self.inspect_rows(checks, file, plan, table).await {
-            Err(held) if held.kind() == ErrorKind::Invalid => {
-                let consent = &checks.wanted.consent_columns;
-                send_refusals(self.session, file, plan, table, consent).await?;
-                Err(held)
-            }
-            inspected => inspected,
-        }
     }
 
     /// Checks the next file of the command.

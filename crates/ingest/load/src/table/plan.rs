@@ -68,13 +68,29 @@ pub(crate) fn plan(
     require_needed(file, &scan.headings(), options, table)?;
     refuse_swapped(scan, options, table)?;
     let types = column_types(table);
+    let mut own = scan.columns.iter().map(|column| &column.name);
+    match own.find(|name| !types.contains_key(*name) && !scan.partition_values.contains_key(*name))
+    {
+        Some(name) => Err(unknown(file, name, table)),
+        None => Ok(plan_any_header(scan, options, table, zone)),
+    }
+}
+
+/// As [`plan`], without its checks. A column that the table lacks is read as text.
+pub(crate) fn plan_any_header(
+    scan: &Scan,
+    options: &LoadOptions,
+    table: &TableSchema,
+    zone: Zone,
+) -> FilePlan {
+    let types = column_types(table);
     let mut columns = Vec::new();
     for column in &scan.columns {
         let name = &column.name;
         let column_type = match types.get(name) {
             Some(column_type) => *column_type,
             None if scan.partition_values.contains_key(name) => continue,
-            None => return Err(unknown(file, name, table)),
+            None => ColumnType::Text,
         };
         columns.push(PlannedColumn {
             name: name.clone(),
@@ -109,11 +125,11 @@ pub(crate) fn plan(
     if options.mode == LoadMode::Delete {
         columns.push(added(DELETED.clone(), ColumnType::Bool));
     }
-    Ok(FilePlan {
+    FilePlan {
         columns,
         excluded: scan.excluded.clone(),
         row_key_secret: RowKeySecret::default(),
-    })
+    }
 }
 
 /// `Price ($)` and `Price (€)` become `price` and `price_2` by their order, which can change.

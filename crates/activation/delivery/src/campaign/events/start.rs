@@ -96,6 +96,7 @@ impl Runner {
         let new = first_arrival.map(|first_arrival| NewRows {
             query,
             first_arrival,
+            people: Default::default(),
         });
         let cause = self.judge_with_load(&batch, share.as_ref(), new).await?;
         if let Some(cause) = cause.filter(|_| !people.is_empty()) {

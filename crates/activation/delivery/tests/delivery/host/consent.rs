@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
-use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name, time::Zone};
+use tagma_core::{LogIndex, OneId, ShardId, Value, schema::Name};
 use tagma_delivery::{
-    Result,
-    consent::{ConsentColumn, ConsentHost, ConsentRow, LoadRows, StatementView, TableVersion},
+    Consent, ConsentCounts, Engine, Result,
+    consent::{
+        ConsentChange, ConsentColumn, ConsentHost, ConsentRow, LoadRows, Source, StatementView,
+        TableVersion,
+    },
 };
 
 use super::{oneid, term::Term};
@@ -17,6 +20,8 @@ pub(crate) struct ConsentTables {
     /// Rows that a merge is moving. The next read misses them, and later ones return them.
     pub(crate) moving: Vec<ConsentRow>,
     moved: Vec<ConsentRow>,
+    /// The number of merges and splits.
+    pub(super) regroupings: u64,
     /// The table of each row, by its arrival number.
     tables: BTreeMap<i64, &'static str>,
     version: TableVersion,
@@ -82,6 +87,38 @@ impl ConsentTables {
     }
 }
 
+pub(crate) trait SetConsent {
+    /// Records a choice that a program reports.
+    async fn set_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        consent: Consent,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> Result<ConsentCounts>;
+}
+
+impl SetConsent for Engine {
+    async fn set_consent(
+        &self,
+        author: &str,
+        channel: &str,
+        consent: Consent,
+        addresses: &[String],
+        people: &[OneId],
+    ) -> Result<ConsentCounts> {
+        let change = ConsentChange {
+            consent,
+            source: Source::Api,
+            topic: "",
+            overrides: None,
+        };
+        self.change_consent(author, channel, change, addresses, people)
+            .await
+    }
+}
+
 impl Term {
     fn consent_tables<T>(&self, access: impl FnOnce(&mut ConsentTables) -> T) -> T {
         access(&mut self.world.state.lock().people.consent)
@@ -103,11 +140,7 @@ impl ConsentHost for Term {
     }
 
     fn last_move(&self) -> LogIndex {
-        self.consent_tables(|tables| LogIndex(tables.moved.len() as u64))
-    }
-
-    fn table_zone(&self, _: &Name) -> Zone {
-        Zone::UTC
+        self.consent_tables(|tables| LogIndex(tables.moved.len() as u64 + tables.regroupings))
     }
 
     fn shard_sizes(&self) -> Vec<(ShardId, u32)> {

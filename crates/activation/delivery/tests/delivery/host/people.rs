@@ -140,11 +140,13 @@ impl People {
         if loser != survivor {
             self.merged.insert(loser, survivor);
             self.losers.insert((survivor, loser));
+            self.consent.regroupings += 1;
         }
     }
 
     pub(crate) fn unmerge(&mut self, loser: u32) {
         self.merged.remove(&oneid(loser));
+        self.consent.regroupings += 1;
         self.losers.retain(|pair| pair.1 != oneid(loser));
     }
 

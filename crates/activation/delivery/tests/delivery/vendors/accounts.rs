@@ -13,7 +13,7 @@ use tagma_fake_channels::{
 use super::doubles::{call_back, content, document, email_document, phone, post, real_cluster};
 use crate::{
     checks::summary,
-    host::{Cluster, address, oneid},
+    host::{Cluster, SetConsent, address, oneid},
 };
 
 /// Sends to everyone. Returns the delivery's ID and outcomes.
@@ -107,11 +107,14 @@ async fn bounces_and_complaints_suppress_an_address_until_that_is_lifted() {
     opt_in(&cluster, "main", &Vec::from_iter((0..6).map(address))).await;
     assert_eq!(send(&cluster, "main", "email").await.1, suppressed);
     let engine = cluster.engine();
-    let of_address = engine.address_suppression("main", "P1@example.org").await;
-    assert_eq!(of_address.unwrap().unwrap().cause, SuppressionCause::Bounce);
-    let of_person = engine.person_suppression("", "main", oneid(2)).await;
+    let of_address = engine.address_consent("main", "P1@example.org").await;
     assert_eq!(
-        of_person.unwrap().unwrap().cause,
+        of_address.unwrap().suppression.unwrap().cause,
+        SuppressionCause::Bounce
+    );
+    let of_person = engine.person_consent("", "main", oneid(2)).await;
+    assert_eq!(
+        of_person.unwrap().suppression.unwrap().cause,
         SuppressionCause::Complaint
     );
 

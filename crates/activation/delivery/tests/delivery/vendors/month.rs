@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     checks::summary,
-    host::{Cluster, address},
+    host::{Cluster, SetConsent, address},
 };
 
 const DAYS: u32 = 30;

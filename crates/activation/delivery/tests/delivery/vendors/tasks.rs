@@ -13,7 +13,7 @@ use super::doubles::{call_back, document, real_cluster, sealed};
 use crate::{
     campaigns,
     checks::summary,
-    host::{Cluster, oneid, until},
+    host::{Cluster, SetConsent, oneid, until},
     sends::control,
 };
 

@@ -10,7 +10,10 @@ use tagma_fake_channels::{
 };
 
 use super::doubles::{call_back, document, real_cluster, sealed};
-use crate::{checks::summary, host::Cluster};
+use crate::{
+    checks::summary,
+    host::{Cluster, SetConsent},
+};
 
 const CALL: &str = "/externalcontact/send_welcome_msg";
 
