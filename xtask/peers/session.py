@@ -28,7 +28,7 @@ EXTRA_ROUNDS = 4
 
 @dataclass
 class Session:
-    """The fields up to `only` are those of `Plan` in `xtask/src/bench/peers.rs`."""
+    """The fields up to `print_only` are those of `Plan` in `xtask/src/bench/peers.rs`."""
 
     data: str
     program: str
@@ -43,6 +43,8 @@ class Session:
     no_peers: bool
     reload: bool
     only: list[str]
+    questions: int | None
+    print_only: bool
     failures: list[str] = field(default_factory=list)
     # For each row that the baseline also ran: its cost, such as a time, and the baseline's.
     costs: dict[str, tuple[float, float]] = field(default_factory=dict)
@@ -114,9 +116,9 @@ class Session:
 
 
 @contextmanager
-def open_session() -> Iterator[Session]:
-    """The run that the script's argument describes. It locks its data, and is judged at the end."""
-    session = Session(**json.loads(sys.argv[1]))
+def open_session(session: Session | None = None) -> Iterator[Session]:
+    """By default the run that the script's argument describes. Locks its data, and judges it."""
+    session = session or Session(**json.loads(sys.argv[1]))
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)
     # Exiting by an exception stops the servers.

@@ -3,11 +3,12 @@
 //! The scripts in `xtask/peers` take the measurements, because Python can embed both peers and
 //! call Tagma over gRPC. They receive a [`Plan`] and print each [`Figure`] as a line of JSON.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use serde::Serialize;
 
 use super::Scale;
@@ -24,6 +25,8 @@ pub(crate) const PREDICT_SCRIPT: &str = "xtask/peers/predict.py";
 pub(crate) const PRODUCTION_SCRIPT: &str = "xtask/peers/production.py";
 /// The script of `bench shop`.
 pub(crate) const SHOP_SCRIPT: &str = "xtask/peers/orders.py";
+/// The script of `bench questions`.
+pub(crate) const QUESTIONS_SCRIPT: &str = "xtask/peers/random_questions.py";
 
 /// The heading in `--help` of the flags that other benchmarks share.
 const SHARED_HEADING: &str = "Options of comparisons";
@@ -101,39 +104,78 @@ const SHOP_PARTS: [&str; 15] = [
     "related-memory",
 ];
 
+/// Values of `--only` for `questions`, which also has `export` and the numbers of its questions.
+const QUESTION_PARTS: [&str; 5] = ["audiences", "charts", "form-tags", "sql-tags", "ad-hoc"];
+
+/// Parses a value of `--only`: the name of a part, or the number of a question.
+#[derive(Clone)]
+struct PartParser(PossibleValuesParser);
+
+impl TypedValueParser for PartParser {
+    type Value = String;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        argument: Option<&clap::Arg>,
+        value: &OsStr,
+    ) -> Result<String, clap::Error> {
+        match value.to_str() {
+            Some(number) if is_question_number(number) => Ok(number.to_owned()),
+            _ => self.0.parse_ref(command, argument, value),
+        }
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
+    }
+}
+
+fn is_question_number(part: &str) -> bool {
+    part.parse::<u32>().is_ok_and(|number| number > 0)
+}
+
 /// The flags of this benchmark. Others that compare two binaries share `--scale` and `--baseline`.
 #[derive(clap::Args, Default, PartialEq)]
 #[command(next_help_heading = "Options of `peers`")]
 pub(crate) struct Options {
-    /// Fraction of the full size, such as 0.1 for a quick round; `shop` accepts up to 10
-    /// [default: 1]
+    /// Fraction of the full size, such as 0.1 for a quick round; `shop` and `questions` accept up
+    /// to 10 [default: 1]
     #[arg(long, value_name = "FRACTION", value_parser = positive, help_heading = SHARED_HEADING)]
     scale: Option<f64>,
     /// Parts to measure; `table` is all 16 queries, `800` all parts with 800 tags, `large` Tagma
     /// alone with five times the people, and `loading` repeated loads into empty systems. `load`
-    /// and those from `answers` to `scaling` are the parts of `production`, and the rest those of
-    /// `shop` [default: everything except `large` and `loading`]
+    /// and those from `answers` to `scaling` are the parts of `production`, and those from
+    /// `category` to `related-memory` the parts of `shop`. `questions` has the rest, `export`, and
+    /// the numbers of its questions [default: everything except `large` and `loading`]
     #[arg(long, value_name = "PART,…", value_delimiter = ',',
-        value_parser = PossibleValuesParser::new(
-            PARTS.into_iter().chain(PRODUCTION_PARTS).chain(SHOP_PARTS)))]
+        value_parser = PartParser(PossibleValuesParser::new(
+            PARTS.into_iter().chain(PRODUCTION_PARTS).chain(SHOP_PARTS).chain(QUESTION_PARTS))))]
     only: Vec<String>,
     /// Number of people with 800 tags [default: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     tag_people: Option<u64>,
-    /// Memory budget of each server, such as 12GiB; also for `predict` and `shop` [default: that
-    /// of `tagma up`, predict: 12GiB]
+    /// Memory budget of each server, such as 12GiB; also for `predict`, `shop` and `questions`
+    /// [default: that of `tagma up`, predict: 12GiB]
     #[arg(long, value_name = "SIZE")]
     memory: Option<String>,
-    /// Measure only Tagma; also for `predict` and `shop`
+    /// Measure only Tagma; also for `predict` and `shop`. `questions` then uses the results and
+    /// times that the peers had in an earlier run
     #[arg(long)]
     no_peers: bool,
     /// Earlier `tagma` binary to measure in the same run, with its own copy of the data
     #[arg(long, value_name = "FILE", help_heading = SHARED_HEADING)]
     baseline: Option<PathBuf>,
     /// Discard the data that Tagma loaded in an earlier run, and load it again; also for `predict`,
-    /// `production` and `shop`
+    /// `production`, `shop` and `questions`
     #[arg(long)]
     reload: bool,
+    /// For `questions`: the number of questions [default: 100]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    questions: Option<u32>,
+    /// For `questions`: print their texts, and measure nothing
+    #[arg(long = "print")]
+    print_only: bool,
 }
 
 /// The script's argument; `Session` in `xtask/peers/session.py` has the same fields.
@@ -152,6 +194,8 @@ pub(crate) struct Plan<'a> {
     no_peers: bool,
     reload: bool,
     only: &'a [String],
+    questions: Option<u32>,
+    print_only: bool,
 }
 
 impl Options {
@@ -220,6 +264,28 @@ impl Options {
         self.check_scale(SHOP_SCALE_MAX)
     }
 
+    /// Rejects the options and parts that `questions` does not have.
+    pub(crate) fn check_questions(&self) -> Result<()> {
+        let is_part = |part: &String| {
+            part == "export" || QUESTION_PARTS.contains(&part.as_str()) || is_question_number(part)
+        };
+        ensure!(
+            self.only.iter().all(is_part),
+            "the parts of `questions` are {}, export and the numbers of its questions",
+            QUESTION_PARTS.join(", ")
+        );
+        ensure!(
+            self.tag_people.is_none(),
+            "`questions` does not accept --tag-people"
+        );
+        self.check_scale(SHOP_SCALE_MAX)
+    }
+
+    /// Whether a flag is given that only `questions` has.
+    pub(crate) fn needs_questions(&self) -> bool {
+        self.questions.is_some() || self.print_only
+    }
+
     /// Rejects a `--scale` above the benchmark's maximum.
     pub(crate) fn check_scale(&self, max: f64) -> Result<()> {
         ensure!(
@@ -267,6 +333,8 @@ impl<'a> Plan<'a> {
             no_peers: options.no_peers,
             reload: options.reload,
             only: &options.only,
+            questions: options.questions,
+            print_only: options.print_only,
         };
         ensure!(
             plan.baseline.as_ref() != Some(&plan.program),
@@ -342,12 +410,15 @@ mod tests {
                 options.fits_peers(),
                 options.check_production().is_ok(),
                 options.check_shop().is_ok(),
+                options.check_questions().is_ok(),
             ]
         };
-        assert_eq!(accepted("funnel"), [true, false, false]);
-        assert_eq!(accepted("load"), [true, true, false]);
-        assert_eq!(accepted("scaling"), [false, true, false]);
-        assert_eq!(accepted("win-back"), [false, false, true]);
+        assert_eq!(accepted("funnel"), [true, false, false, false]);
+        assert_eq!(accepted("load"), [true, true, false, false]);
+        assert_eq!(accepted("scaling"), [false, true, false, false]);
+        assert_eq!(accepted("win-back"), [false, false, true, false]);
+        assert_eq!(accepted("export"), [false, false, true, true]);
+        assert_eq!(accepted("17"), [false, false, false, true]);
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(crate) struct Arguments {
     #[arg(value_enum, default_value_t)]
     what: What,
     /// Rows per loaded file [default: 3000000, changes: 20000000, live: 50000000, peers and shop:
-    /// 2.5 per person, postgres: 1000000]
+    /// 2.5 per person, questions: 3 per person, postgres: 1000000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     rows: Option<u64>,
     /// Number of people [default: 2000000, changes: 200000, delivery: 5000000, console, erasure,
@@ -27,12 +27,12 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     people: Option<u64>,
     /// Loads per file, each into an empty cluster; for other benchmarks, the number of rounds
-    #[arg(long, value_name = "N", default_value_t = 3,
+    #[arg(long, visible_alias = "repeats", value_name = "N", default_value_t = 3,
         value_parser = clap::value_parser!(u32).range(1..=100))]
     runs: u32,
-    /// Timed calls per query; for `peers` and `shop`, the maximum per round; for `delivery` and
-    /// `journey`, triggering events, of which at most 100 are sent; for `lookup`, per connection
-    /// and round
+    /// Timed calls per query; for `peers`, `shop` and `questions`, the maximum per round; for
+    /// `delivery` and `journey`, triggering events, of which at most 100 are sent; for `lookup`,
+    /// per connection and round
     #[arg(long, value_name = "N", default_value_t = 2_000,
         value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     calls: u32,
@@ -48,15 +48,15 @@ pub(crate) struct Arguments {
     /// of 2 million refusals
     #[arg(long)]
     consent: bool,
-    /// Seed for the generated data
+    /// Seed for the generated data; for `questions`, only for the questions
     #[arg(long, value_name = "N", default_value_t = 7)]
     seed: u64,
     /// File to which the results are also written, as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Directory for generated and server data; must be empty or new, and is removed at the end,
-    /// except by `peers`, `predict`, `production` and `shop` [default: target/bench, for these
-    /// four: target/bench-NAME]
+    /// except by `peers`, `predict`, `production`, `shop` and `questions` [default: target/bench,
+    /// for these five: target/bench-NAME]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Existing `tagma` binary to measure instead of building one
@@ -103,6 +103,8 @@ enum What {
     Peers,
     /// The console's queries over keyed order lines, compared with ClickHouse and DuckDB
     Shop,
+    /// Random audiences, charts, tags and SQL over an imported shop, compared with the same peers
+    Questions,
     /// Training and scoring a predicted tag, compared with DuckDB and LightGBM, which it installs
     Predict,
     /// The Helm chart's cluster on an S3 server, with 800 tags; needs Python, and MinIO or
@@ -119,7 +121,7 @@ enum What {
     /// Time to read a million rows over the PostgreSQL protocol, compared with PostgreSQL
     Postgres,
     /// All benchmarks except `peers`, `predict`, `console`, `changes`, `erasure`, `undo`, `lookup`,
-    /// `postgres`, `production`, `shop` and `live`
+    /// `postgres`, `production`, `shop`, `questions` and `live`
     #[default]
     All,
 }
@@ -128,19 +130,27 @@ impl What {
     fn has(self, what: Self) -> bool {
         let is_separate = matches!(
             what,
-            Self::Peers | Self::Console | Self::Changes | Self::Erasure | Self::Undo | Self::Lookup
+            Self::Console | Self::Changes | Self::Erasure | Self::Undo | Self::Lookup
         );
-        let is_separate = is_separate
-            || matches!(
-                what,
-                Self::Live | Self::Predict | Self::Postgres | Self::Production | Self::Shop
-            );
+        let is_separate =
+            is_separate || what.is_script() || matches!(what, Self::Live | Self::Postgres);
         self == what || self == Self::All && !is_separate
+    }
+
+    /// Whether a script in `xtask/peers` takes the measurements.
+    fn is_script(self) -> bool {
+        matches!(
+            self,
+            Self::Peers | Self::Predict | Self::Production | Self::Shop | Self::Questions
+        )
     }
 
     /// Whether the benchmark accepts `--baseline` and `--scale`.
     fn has_baseline(self) -> bool {
-        matches!(self, Self::Peers | Self::Predict | Self::Shop | Self::Undo)
+        matches!(
+            self,
+            Self::Peers | Self::Predict | Self::Shop | Self::Questions | Self::Undo
+        )
     }
 }
 
@@ -158,6 +168,13 @@ impl Arguments {
         if let Some(baseline) = self.peers.baseline() {
             ensure!(baseline.is_file(), "cannot find {}", baseline.display());
         }
+        if self.what == What::Questions {
+            return self.peers.check_questions();
+        }
+        ensure!(
+            !self.peers.needs_questions(),
+            "--questions and --print require `cargo xtask bench questions`"
+        );
         if self.what == What::Shop {
             return self.peers.check_shop();
         }
@@ -167,7 +184,8 @@ impl Arguments {
         }
         ensure!(
             self.peers.fits_peers(),
-            "--only names a part that requires `cargo xtask bench production` or `shop`"
+            "--only names a part that requires `cargo xtask bench production`, `shop` or \
+             `questions`"
         );
         ensure!(
             self.what == What::Peers
@@ -229,7 +247,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
         What::Erasure,
     ];
     arguments.check()?;
-    if has(What::Peers) || has(What::Predict) || has(What::Production) || has(What::Shop) {
+    if arguments.what.is_script() {
         compare(&workspace, arguments, &mut report)?;
     }
     if with_cluster.into_iter().any(has) {
@@ -267,15 +285,20 @@ pub(crate) fn run(arguments: &Arguments) -> Result<()> {
 fn compare(workspace: &Workspace, arguments: &Arguments, report: &mut Report) -> Result<()> {
     let options = &arguments.peers;
     let people = arguments.people.unwrap_or(match arguments.what {
-        What::Shop => options.scaled(peers::SHOP_PEOPLE),
+        What::Shop | What::Questions => options.scaled(peers::SHOP_PEOPLE),
         _ => options.default_people(),
     });
-    let scale = arguments.scale(people * 5 / 2, people);
+    let rows = match arguments.what {
+        What::Questions => people * 3,
+        _ => people * 5 / 2,
+    };
+    let scale = arguments.scale(rows, people);
     let program = arguments.program(workspace)?;
     let (script, folder) = match arguments.what {
         What::Predict => (peers::PREDICT_SCRIPT, "target/bench-predict"),
         What::Production => (peers::PRODUCTION_SCRIPT, "target/bench-production"),
         What::Shop => (peers::SHOP_SCRIPT, "target/bench-shop"),
+        What::Questions => (peers::QUESTIONS_SCRIPT, "target/bench-questions"),
         _ => (peers::SCRIPT, "target/bench-peers"),
     };
     let folder = arguments.folder(workspace, folder);
