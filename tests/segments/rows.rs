@@ -141,6 +141,7 @@ impl Sql {
                 owners: Default::default(),
                 inputs: Vec::new(),
                 before: None,
+                history: None,
             }
         };
         world.tables.iter().map(table).collect()

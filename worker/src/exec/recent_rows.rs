@@ -305,6 +305,7 @@ mod tests {
             owners: Default::default(),
             inputs: Vec::new(),
             before: None,
+            history: None,
         };
         let blocks = BlockReader::new(store.object_store(), 16);
         let read = in_memory(&blocks, &table, person).await.expect("two rows");

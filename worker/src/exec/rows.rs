@@ -185,7 +185,7 @@ pub(super) fn shard_rows(snapshot: &Snapshot, plan: &RowPlan) -> Result<ShardRow
     schemas.dedup_by(|a, b| a.name == b.name);
     let tables = schemas.into_iter().map(|schema| {
         // The coordinator has filled the zones in.
-        snapshot.table(Arc::new(schema), Zone::UTC)
+        snapshot.kept_table(schema, Zone::UTC)
     });
     Ok(ShardRows {
         shard: snapshot.shard,

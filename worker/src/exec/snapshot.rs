@@ -13,7 +13,7 @@ use tagma_core::time::{self, TimeError, Zone};
 use tagma_core::{ErrorKind, LogIndex, ShardId};
 use tagma_engine::eval::{Program, RowLeaves, Sections, ShardView};
 use tagma_engine::section::TagSection;
-use tagma_sql::TableAt;
+use tagma_sql::{TableAt, TableHistory};
 
 use super::error::{Error, Result};
 use super::live::{CachedSections, live_sections};
@@ -170,6 +170,27 @@ impl Snapshot {
         Ok(table)
     }
 
+    /// [`Self::table`] for a query that changes none of its rows, so that its blocks may be kept.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn kept_table(&self, schema: TableSchema, default: Zone) -> Result<TableAt, TableError> {
+        let mut table = self.table(Arc::new(schema), default)?;
+        self.add_history(&mut table);
+        Ok(table)
+    }
+
+    fn add_history(&self, table: &mut TableAt) {
+        table.history = Some(TableHistory {
+            shard: self.shard,
+            floor: self.state.floor(),
+            deleted: self.state.deleted.hidden_at(table.schema.name.as_str()),
+        });
+        for input in &mut table.inputs {
+            self.add_history(input);
+        }
+    }
+
     fn add_hot_rows(&self, table: &mut TableAt) {
         if table.schema.derivation.is_none() {
             let hot = self.hot_batches(&table.schema.name, LogIndex::ZERO, self.index);
@@ -224,6 +245,7 @@ impl Snapshot {
             owners: Owners::People,
             inputs,
             before: None,
+            history: None,
         })
     }
 

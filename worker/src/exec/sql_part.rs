@@ -63,7 +63,7 @@ pub async fn sql_part(
         });
     }
     let tables = asked.tables.iter();
-    let tables = tables.map(|schema| snapshot.table(Arc::new(schema.clone()), cluster_zone));
+    let tables = tables.map(|schema| snapshot.kept_table(schema.clone(), cluster_zone));
     let mut tables: Vec<TableAt> = tables.collect::<Result<_, _>>()?;
     for ((name, _), members) in asked.segments.iter().zip(&segments) {
         if let Some(table) = tables.iter_mut().find(|table| table.schema.name == *name) {
@@ -119,6 +119,7 @@ fn set_members(table: &mut TableAt, shard: ShardId, members: &OrdinalSet) -> Res
     });
     let rows = RecordBatch::try_new(Arc::clone(&schema), columns.collect())?;
     table.hot = vec![rows];
+    table.history = None;
     table.runs.clear();
     table.departed = Arc::default();
     table.retracted = Arc::default();

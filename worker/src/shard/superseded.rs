@@ -213,6 +213,7 @@ fn flushed_table(manifest: &ShardManifest, table: &TableManifest, runs: &[&RunMe
         owners: Owners::All,
         inputs: Vec::new(),
         before: None,
+        history: None,
     }
 }
 

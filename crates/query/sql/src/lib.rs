@@ -6,7 +6,8 @@
 //! - [`columns`]: columns of stored rows by name and type;
 //! - [`values`]: columns of results as OneIDs and values;
 //! - [`session`]: what SQL may use and what it means;
-//! - `dense`: aggregation by `oneid` without a merge or a hash table;
+//! - `blocks`: tables as blocks of whole people, and their cache;
+//! - `lowering`: the parts of a plan that run on such blocks;
 //! - [`guard`]: which texts become queries at all;
 //! - [`analyse`]: what a query reads, and whether a shard can answer it alone;
 //! - [`global`]: queries that need data from all shards;
@@ -22,9 +23,10 @@
 
 pub mod analyse;
 mod arrow_types;
-mod dense;
+mod blocks;
 pub mod global;
 pub mod guard;
+mod lowering;
 pub mod metrics;
 mod orders;
 pub mod person_rows;
@@ -40,6 +42,6 @@ pub use analyse::sql_warnings;
 pub use arrow_types::{column_data_type, hidden_data_type, stored_schema};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
 pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
-pub use tables::{PeopleSource, TableAt, TagReader, tag_array};
+pub use tables::{PeopleSource, TableAt, TableHistory, TagReader, tag_array};
 pub use tag_run::{RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag};
 pub use tagma_cells::{column_type, columns, from_ipc, ipc_batches, to_ipc, unpack_columns};

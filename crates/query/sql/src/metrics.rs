@@ -12,7 +12,7 @@ pub const LATE_SECONDS: &str = "tagma_sql_late_seconds";
 pub const MEMORY_BYTES: &str = "tagma_sql_memory_bytes";
 /// Bytes that they hold on disk.
 pub const SPILL_BYTES: &str = "tagma_sql_spill_bytes";
-/// Bytes of decoded columns that are cached.
+/// Bytes of blocks and decoded columns that are cached.
 pub const COLUMN_CACHE_BYTES: &str = "tagma_sql_column_cache_bytes";
 /// Large queries that were considered for the workers, by `outcome`.
 pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";
@@ -20,6 +20,12 @@ pub const DISTRIBUTED: &str = "tagma_sql_distributed_total";
 pub const RECEIVED_ROWS: &str = "tagma_sql_received_rows_total";
 /// Ad hoc queries, or parts of them, that were canceled to free memory for other work.
 pub const EVICTED: &str = "tagma_sql_evicted_total";
+/// Parts of queries that continued with DataFusion's operators, because a block had failed.
+pub const BLOCK_FALLBACKS: &str = "tagma_sql_block_fallbacks_total";
+
+pub(crate) fn block_fallback() {
+    metrics::counter!(BLOCK_FALLBACKS).increment(1);
+}
 
 pub(crate) fn evicted() {
     metrics::counter!(EVICTED).increment(1);

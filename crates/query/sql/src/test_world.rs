@@ -265,6 +265,7 @@ impl World {
             owners: Default::default(),
             inputs: Vec::new(),
             before: None,
+            history: None,
         });
     }
 

@@ -1,7 +1,5 @@
 //! A tag run of one shard, and its results.
 
-use std::sync::Arc;
-
 use tagma_core::catalog::JobId;
 use tagma_core::job::{RuleStats, ShardJobResult, TagJobSpec};
 use tagma_core::live::LiveBase;
@@ -92,6 +90,6 @@ pub(crate) fn tables(
     default: Zone,
 ) -> Result<Vec<TableAt>, Error> {
     let tables = spec.tables.iter();
-    let tables = tables.map(|schema| snapshot.table(Arc::new(schema.clone()), default));
+    let tables = tables.map(|schema| snapshot.kept_table(schema.clone(), default));
     Ok(tables.collect::<Result<_, _>>()?)
 }

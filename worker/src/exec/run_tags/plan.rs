@@ -24,8 +24,6 @@ pub(super) enum Method<'j> {
         reads_people: bool,
         /// Tags share a scan only if they also have the same `now()`; `None` is the job's.
         scan: Option<(ScanKey, Option<i64>)>,
-        /// Whether to try that scan even if no other tag shares it.
-        prefers_scan: bool,
     },
     Rules(&'j RulePlan),
     /// The leader has computed the values of this global tag.
@@ -64,14 +62,12 @@ impl<'j> RunPlan<'j> {
                     spec,
                     reads_people,
                     scan,
-                    prefers_scan,
                 } => {
                     let outline = outlines.next().expect("each SQL tag has an outline");
                     let has_own_rows = job.filtered_tables.contains_key(&spec.name);
                     *reads_people = outline.reads_tags.is_some();
                     let as_of = job.live_as_of.get(&spec.name).map(|as_of| as_of.0);
                     let key = outline.scan.filter(|_| !has_own_rows);
-                    *prefers_scan = outline.has_subgroups && key.is_some();
                     *scan = key.map(|key| (key, as_of));
                     *reads = outline.reads_tags.unwrap_or_default();
                 }
@@ -137,7 +133,6 @@ fn method<'j>(job: &'j TagJobSpec, tag: &TagDefinition) -> Result<Method<'j>, Er
             spec,
             reads_people: true,
             scan: None,
-            prefers_scan: false,
         },
     })
 }

@@ -201,10 +201,7 @@ impl ShardRun<'_> {
                 by_given(self.inputs.store, snapshot, job, spec, given).await
             }
             Method::Sql {
-                spec,
-                reads_people,
-                prefers_scan,
-                ..
+                spec, reads_people, ..
             } => {
                 let mut columns = Vec::new();
                 if *reads_people {
@@ -215,13 +212,6 @@ impl ShardRun<'_> {
                     for table in &mut runner.shard.tables {
                         filter_outcomes(table, filtered);
                     }
-                }
-                if *prefers_scan
-                    && let Ok(mut sections) =
-                        runner.together(vec![spec.clone()], self.scan_bytes).await
-                    && let Some(section) = sections.pop()
-                {
-                    return Ok(Computed::from(section));
                 }
                 runner.alone(&job.spec, snapshot.index, spec, reads).await
             }

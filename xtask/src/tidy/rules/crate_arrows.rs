@@ -56,7 +56,8 @@ const ARROWS: &[(&str, &str)] = &[
     ("load", "cells client kafka macros proto store host core"),
     ("contacts", "cells channels client load macros proto core"),
     ("demo", "client load macros proto core"),
-    ("sql", "store cache cells engine macros ml core"),
+    ("blocks", ""),
+    ("sql", "blocks store cache cells engine macros ml core"),
     ("worker", "cache engine macros ml proto sql store core"),
     (
         "coordinator",

@@ -6,6 +6,8 @@ use datafusion::common::DFSchema;
 use datafusion::logical_expr::utils::split_conjunction;
 use datafusion::logical_expr::{Aggregate, BinaryExpr, Expr, GroupingSet, Operator};
 
+use super::owners::Owned;
+
 /// Numbers of columns.
 pub(crate) type Columns = BTreeSet<usize>;
 
@@ -18,6 +20,16 @@ pub(crate) struct Rows {
     pub(super) pinned: bool,
     /// Columns that are the OneID of the row's person.
     pub(super) oneids: Columns,
+}
+
+impl From<Owned> for Rows {
+    fn from(owned: Owned) -> Self {
+        Self {
+            people: owned.people,
+            pinned: false,
+            oneids: owned.oneids().collect(),
+        }
+    }
 }
 
 impl Rows {
@@ -52,7 +64,7 @@ impl Outer<'_> {
 }
 
 /// `expr` without aliases.
-pub(super) fn unaliased(expr: &Expr) -> &Expr {
+pub(crate) fn unaliased(expr: &Expr) -> &Expr {
     match expr {
         Expr::Alias(alias) => unaliased(&alias.expr),
         other => other,

@@ -14,7 +14,6 @@
 //! Rows of parts come through [`Gather`]. If they are many, the workers run the rest together, and
 //! only that plan is serialized (`exchange`).
 
-mod coded_groups;
 mod columns;
 mod combined;
 mod empty_population;
@@ -25,7 +24,6 @@ mod gather;
 mod ordered;
 mod parameters;
 mod part;
-mod part_plans;
 mod plan;
 mod plan_cache;
 mod pushdown;

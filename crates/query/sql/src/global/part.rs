@@ -15,13 +15,14 @@ use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::PartRef;
 use super::ordered::is_sorted;
-use super::plan::{PlannedQuery, physical, physical_for_sorted, uncorrected};
+use super::plan::{PlannedQuery, physical_for, uncorrected};
 use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
 use super::query::Question;
 use super::scalars::{answered, subqueries};
 use super::shared_groups::{GroupsKey, SharedAggregate};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
+use crate::lowering::Consumer;
 use crate::session::{
     SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, running_session,
 };
@@ -59,12 +60,6 @@ pub async fn answer_part(
         people: Arc::clone(&shard.people),
     };
     let shared = shared_plan(runtime, question).await;
-    if let Some(shared) = &shared {
-        let rows = shared.parts.execute(&part, runtime, &session, &stop);
-        if let Some(rows) = rows.map_err(Error::running)? {
-            return Ok(part_rows(rows));
-        }
-    }
     let runtime = runtime.clone();
     let question = question.clone();
     let shard = shard.clone();
@@ -93,20 +88,14 @@ pub async fn answer_part(
                 kept = Some(groups);
             }
         }
-        let plan = if found.has_order {
-            physical_for_sorted(&context, plan, &stop).await
-        } else {
-            physical(&context, plan, &stop).await
+        // A part that groups across people is the first of two steps.
+        let consumer = Consumer {
+            adds_groups: true,
+            ignores_order: found.has_order && matches!(plan, LogicalPlan::Aggregate(_)),
         };
+        let plan = physical_for(&context, plan, &stop, consumer).await;
         let plan = plan.map_err(Error::planning)?;
-        let task = context.task_ctx();
-        // Any other plan may contain functions of this session.
-        if let Some(shared) = shared.filter(|_| found.is_cached) {
-            let batch_rows = task.session_config().batch_size();
-            let added = shared.parts.add(&part, &plan, batch_rows, &question);
-            added.map_err(Error::planning)?;
-        }
-        let rows = execute_stream(plan, task).map_err(Error::running)?;
+        let rows = execute_stream(plan, context.task_ctx()).map_err(Error::running)?;
         Ok::<_, Error>((rows, kept))
     });
     let (rows, kept) = planning.await.map_err(|_| crate::BrokenOff)??;
@@ -123,8 +112,6 @@ struct FoundPart {
     plan: LogicalPlan,
     /// Whether its query names an order.
     has_order: bool,
-    /// Whether it comes from the cached plan.
-    is_cached: bool,
     /// The groups that the query and its thresholds both read.
     groups: Option<SharedAggregate>,
 }
@@ -142,7 +129,6 @@ fn cached_part(
         context,
         plan,
         has_order: shared.has_order(),
-        is_cached: true,
         groups: None,
     })
 }
@@ -178,7 +164,6 @@ async fn planned_part(
         context,
         plan: found?.ok_or(Error::OtherVersion)?.plan,
         has_order,
-        is_cached: is_cached && !is_missing,
         groups: groups.filter(|_| !is_missing),
     })
 }

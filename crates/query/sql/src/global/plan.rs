@@ -5,7 +5,6 @@ use std::sync::Arc;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{DataFusionError, Result as DataFusionResult};
-use datafusion::datasource::source_as_provider;
 use datafusion::execution::SessionStateBuilder;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::optimizer::Optimizer;
@@ -13,32 +12,18 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser::Statement;
 
-use super::coded_groups::with_coded_groups;
 use super::columns::{columns_of, table_columns};
 use super::combined::combined_subqueries;
 use super::error::Error;
 use super::ordered::ordered;
 use super::plan_cache::reads_instant;
 use super::query::Question;
-use super::two_phase::unordered;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
-use crate::dense::without_merges;
 use crate::guard::{read_ad_hoc_query, read_query};
+use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::session::postgres::{compare_by_length, subtypes};
 use crate::session::{Stop, bounded, stopping, written_plan};
-use crate::tables::ShardTable;
-
-/// The physical rules that can change a plan of which [`is_table_aggregate`] holds, and the check
-/// that each operator gets the order and the distribution that it requires.
-pub(super) const TABLE_AGGREGATE_RULES: [&str; 6] = [
-    "CombinePartialFinalAggregate",
-    "ProjectionPushdown",
-    "EnsureCooperative",
-    "SanityCheckPlan",
-    "time_bounds",
-    "dense_aggregation",
-];
 
 /// The plan of the question, not yet taken apart.
 pub(super) async fn optimised(
@@ -168,48 +153,20 @@ pub(super) async fn physical(
     plan: LogicalPlan,
     stop: &Stop,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
-    bounded(unbounded(context, plan, stop).await?, stop)
+    physical_for(context, plan, stop, Consumer::default()).await
 }
 
-/// As [`physical`], for a shard's part of a query with `ORDER BY`. That order is total, so the
-/// order of the part's groups cannot reach the result, and their scans need no merge.
-pub(super) async fn physical_for_sorted(
+/// As [`physical`], if more is known about what reads its rows.
+pub(super) async fn physical_for(
     context: &SessionContext,
     plan: LogicalPlan,
     stop: &Stop,
-) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
-    // Another part may itself promise an order.
-    let is_aggregate = matches!(plan, LogicalPlan::Aggregate(_));
-    let mut plan = unbounded(context, plan, stop).await?;
-    if is_aggregate && let Some(unmerged) = without_merges(&plan)? {
-        plan = with_coded_groups(unmerged)?;
-    }
-    bounded(plan, stop)
-}
-
-/// The physical plan, before [`bounded`] wraps its operators.
-async fn unbounded(
-    context: &SessionContext,
-    plan: LogicalPlan,
-    stop: &Stop,
+    consumer: Consumer,
 ) -> DataFusionResult<Arc<dyn ExecutionPlan>> {
     limit_batch_size(context, plan.schema().fields().len());
-    let plan = stopping(plan, stop)?;
-    if is_table_aggregate(&plan)? {
-        let state = context.state();
-        let mut rules = state.physical_optimizers().to_vec();
-        rules.retain(|rule| TABLE_AGGREGATE_RULES.contains(&rule.name()));
-        let builder = SessionStateBuilder::new_from_existing(state);
-        let state = builder.with_physical_optimizer_rules(rules).build();
-        let planner = Arc::clone(state.query_planner());
-        // The omitted rules can meet a requirement that the check finds unmet.
-        if let Ok(planned) = planner.create_physical_plan(&plan, &state).await {
-            return Ok(planned);
-        }
-    }
     let mut state = context.state();
-    let planner = Arc::clone(state.query_planner());
-    let mut planned = planner.create_physical_plan(&plan, &state).await;
+    let plan = with_blocks(stopping(plan, stop)?, &state, stop, consumer)?;
+    let mut planned = physical_plan(&plan, &state).await;
     // DataFusion moves a sort into the operands of a UNION, and then rejects its own plan if two
     // keys are equal in one of them, as in `SELECT a.id, b.id … ON a.id = b.id`.
     if planned
@@ -217,7 +174,7 @@ async fn unbounded(
         .is_err_and(|error| error.to_string().contains("SanityCheckPlan"))
     {
         state.config_mut().options_mut().optimizer.repartition_sorts = false;
-        planned = planner.create_physical_plan(&plan, &state).await;
+        planned = physical_plan(&plan, &state).await;
     }
     // This rule only saves work, and can confuse the columns of a join with a filter.
     const PUSHDOWN: &str = "ProjectionPushdown";
@@ -229,34 +186,9 @@ async fn unbounded(
         rules.retain(|rule| rule.name() != PUSHDOWN);
         let builder = SessionStateBuilder::new_from_existing(state);
         state = builder.with_physical_optimizer_rules(rules).build();
-        planned = planner.create_physical_plan(&plan, &state).await;
+        planned = physical_plan(&plan, &state).await;
     }
-    planned
-}
-
-/// Whether `plan` aggregates the filtered and projected rows of one table. It then has a single
-/// partition and nothing to sort, join or limit, which is what most physical rules look for.
-fn is_table_aggregate(plan: &LogicalPlan) -> DataFusionResult<bool> {
-    let LogicalPlan::Aggregate(aggregate) = plan else {
-        return Ok(false);
-    };
-    let mut fits = aggregate
-        .aggr_expr
-        .iter()
-        .all(|own| unordered(own).is_some());
-    plan.apply_with_subqueries(|node| {
-        fits &= match node {
-            LogicalPlan::Projection(_) | LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) => {
-                true
-            }
-            LogicalPlan::TableScan(scan) => {
-                source_as_provider(&scan.source).is_ok_and(|table| table.is::<ShardTable>())
-            }
-            other => std::ptr::eq(other, plan),
-        };
-        Ok(TreeNodeRecursion::Continue)
-    })?;
-    Ok(fits)
+    bounded(planned?, stop)
 }
 
 /// Shortens the batches of a result with many columns. Several batches per shard are in transit,

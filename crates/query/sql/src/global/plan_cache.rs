@@ -23,7 +23,6 @@ use tokio::sync::Mutex as AsyncMutex;
 use super::error::Error;
 use super::gather::PartRef;
 use super::ordered::is_sorted;
-use super::part_plans::PartPlans;
 use super::plan::{PlannedQuery, planned};
 use super::query::Question;
 use super::scalars::answered;
@@ -80,7 +79,6 @@ pub(super) struct SharedPlan {
     /// The parts of a query without scalar subqueries, by number and without tables. A `UNION` can
     /// have a part for each branch, so splitting it again for each would take quadratic time.
     split: OnceLock<Vec<Part>>,
-    pub(super) parts: PartPlans,
 }
 
 impl SharedPlan {
@@ -248,7 +246,6 @@ pub(super) async fn plan_in_session(
                 query,
                 as_of: question.as_of,
                 split: OnceLock::new(),
-                parts: PartPlans::default(),
             })),
             None => Slot::Unshared,
         };

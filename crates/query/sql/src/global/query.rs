@@ -47,6 +47,7 @@ impl Question {
             owners: Default::default(),
             inputs: Vec::new(),
             before: None,
+            history: None,
         };
         SessionSpec {
             shard: ShardId::new(1).expect("1 is a shard number"),

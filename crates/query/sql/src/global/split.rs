@@ -21,7 +21,7 @@ use super::ordered::is_sorted;
 use super::pushdown::TagAggregate;
 use super::ranked::ranked;
 use super::two_phase::{TwoSteps, renamed};
-use crate::analyse::{Rows, rows_of};
+use crate::analyse::{Rows, owners_of, rows_of};
 use crate::arrow_types::ONEID;
 use crate::tables::PEOPLE;
 
@@ -180,7 +180,7 @@ fn source(table: Arc<dyn TableProvider>) -> Arc<dyn TableSource> {
 fn local(plan: &LogicalPlan) -> Result<Option<Rows>> {
     match rows_of(plan, None) {
         Ok(rows) if !mixes(plan)? => Ok(Some(rows)),
-        _ => Ok(None),
+        _ => Ok(owners_of(plan).map(Rows::from)),
     }
 }
 

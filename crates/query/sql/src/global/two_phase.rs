@@ -14,7 +14,7 @@ use datafusion::logical_expr::{
     Aggregate, AggregateUDF, Expr, LogicalPlan, Projection, cast, lit, when,
 };
 
-use crate::analyse::Rows;
+use crate::analyse::{Rows, owners_of};
 use crate::session::{exact_sum, mean};
 
 /// The step of each shard, and how the second one is made of its columns.
@@ -45,7 +45,7 @@ impl TwoSteps {
         let Some(functions) = functions.collect::<Option<Vec<_>>>().filter(|_| !has_sets) else {
             return Ok(None);
         };
-        let Some(values) = distinct_values(&functions, rows, aggregate.input.schema()) else {
+        let Some(values) = distinct_values(&functions, rows, &aggregate.input) else {
             return Ok(None);
         };
         let groups = aggregate.group_expr.len();
@@ -152,16 +152,19 @@ pub(super) fn unordered(expr: &Expr) -> Option<&AggregateFunction> {
 }
 
 /// Of each DISTINCT the values that the second step has to see; none where all of them count
-/// people. `None` where these values alone do not tell.
+/// people or their orders. `None` where these values alone do not tell.
 fn distinct_values(
     functions: &[&AggregateFunction],
     rows: &Rows,
-    schema: &DFSchema,
+    input: &LogicalPlan,
 ) -> Option<Vec<Expr>> {
+    let schema = input.schema();
+    let owners = owners_of(input).unwrap_or_default();
     let distinct = || functions.iter().filter(|function| function.params.distinct);
     let counts_people = |function: &&AggregateFunction| {
         let oneids = |args: &[Expr]| matches!(args, [only] if rows.is_oneid(only, schema));
-        function.func.name() == "count" && oneids(&function.params.args)
+        owners.counts_owners(function, schema)
+            || (function.func.name() == "count" && oneids(&function.params.args))
     };
     if distinct().all(counts_people) {
         return Some(Vec::new());

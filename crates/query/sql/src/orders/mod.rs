@@ -22,6 +22,8 @@ mod strays;
 #[cfg(test)]
 pub(crate) mod tests;
 mod window;
+mod window_scan;
 
 pub(crate) use self::scan::{DerivedOrder, DerivedRead, derived_rows};
 pub(crate) use self::strays::stray_children;
+pub(crate) use self::window_scan::{WindowRead, WindowScan};

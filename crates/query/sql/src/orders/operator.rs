@@ -51,7 +51,7 @@ pub(super) struct OperatorBuilder {
 }
 
 impl OperatorBuilder {
-    /// For the derived table `at`.
+    /// For the table `at`, stored or derived.
     pub(super) fn new(context: &TaskContext, at: &TableAt, windows: Windows) -> Self {
         // Reference tables are loaded once the scan is polled, which outlives `context`.
         let context = TaskContext::new(
@@ -66,7 +66,7 @@ impl OperatorBuilder {
         );
         Self {
             context,
-            tables: at.inputs.clone(),
+            tables: at.stored_tables().to_vec(),
             zone: at.zone,
             windows,
         }

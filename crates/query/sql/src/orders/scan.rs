@@ -11,13 +11,12 @@ use datafusion::logical_expr::Expr;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use tagma_core::schema::TableSchema;
-use tagma_engine::chunk::CHUNK_ORDINALS;
 
 use super::columns::{batch_bytes, converted, named, plain};
 use super::operator::{Operator, OperatorBuilder, TableRequest};
 use super::window::{ALL_ONEIDS, Windows};
 use crate::run::{Bounds, Error, sorted};
-use crate::tables::{BATCH_ROWS, Counting, TableAt, WindowSize, copied};
+use crate::tables::{BATCH_ROWS, Counting, TableAt, copied};
 
 /// What a scan of a derived table returns.
 pub(crate) struct DerivedRead<'a> {
@@ -38,8 +37,8 @@ pub(crate) struct DerivedRead<'a> {
 /// In both orders, each batch ascends by `oneid` and is within one chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DerivedOrder {
-    /// Only by window of this size. No batch has rows of two windows.
-    Windows(WindowSize),
+    /// Only by chunk.
+    Chunks,
     /// By the table's sort columns, which must be among the returned ones.
     Table,
 }
@@ -65,11 +64,7 @@ pub(crate) fn derived_rows(
     read: DerivedRead<'_>,
     context: &TaskContext,
 ) -> Result<SendableRecordBatchStream> {
-    let size = match read.order {
-        DerivedOrder::Windows(size) => size,
-        DerivedOrder::Table => WindowSize(CHUNK_ORDINALS),
-    };
-    let windows = Windows::new(context, size, read.oneids.unwrap_or(ALL_ONEIDS));
+    let windows = Windows::new(context, read.oneids.unwrap_or(ALL_ONEIDS));
     let builder = OperatorBuilder::new(context, read.at, windows);
     let is_sorted = read.order == DerivedOrder::Table;
     let output = Output {

@@ -7,7 +7,6 @@ use datafusion::execution::TaskContext;
 use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::id::{DETACHED, WAITING};
 use tagma_core::row_changes::RowSet;
-use tagma_engine::chunk::CHUNK_ORDINALS;
 
 use super::index::KeyIndex;
 use super::keys::KeyColumns;
@@ -15,7 +14,7 @@ use super::window::{Window, Windows, input_streams};
 use crate::arrow_types::{ONEID, ORIGIN, SEQ};
 use crate::columns::numbers;
 use crate::run::Bounds;
-use crate::tables::{Counting, TableAt, WindowSize};
+use crate::tables::{Counting, TableAt};
 
 /// Up to so many owners are read one by one. For more, all rows between them are read.
 const SINGLE_OWNERS_MAX: usize = 16;
@@ -57,7 +56,7 @@ pub(crate) fn stray_children(
         parts = input_streams(context, child.clone(), &names, Vec::new(), waiting)?;
     }
     for oneids in placed_ranges(owners.as_ref()) {
-        let mut windows = Windows::new(context, WindowSize(CHUNK_ORDINALS), oneids);
+        let mut windows = Windows::new(context, oneids);
         windows.add(context, parent.clone(), &parent_names, Vec::new())?;
         windows.add(context, child.clone(), &names, Vec::new())?;
         let [parent_key, child_key] = keys();

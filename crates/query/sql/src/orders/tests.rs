@@ -22,7 +22,7 @@ use crate::arrow_types::{ONEID, SEQ, stored_schema};
 use crate::columns::numbers;
 use crate::run::{Bounds, encode_run};
 use crate::session::scan_context;
-use crate::tables::{TableAt, WindowSize};
+use crate::tables::TableAt;
 use crate::test_world::{DAY, MARCH, World, block_on, name, options, person, table};
 
 const TABLES: &str = "table: orders
@@ -67,7 +67,7 @@ const LINE_COLUMNS: [&str; 8] = [
     "_is_adjustment",
 ];
 
-const WINDOWS: DerivedOrder = DerivedOrder::Windows(WindowSize(256));
+const WINDOWS: DerivedOrder = DerivedOrder::Chunks;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
@@ -372,19 +372,16 @@ fn expected(orders: &[Order], is_wanted: impl Fn(&Order) -> bool) -> Vec<String>
 
 fn check_scans(shop: &Shop, at: &TableAt, orders: &[Order], context: &str) {
     let all = expected(orders, |_| true);
-    for size in [1, 2, 65_536].map(WindowSize) {
-        let (batches, _) = shop.scan(read(at, &LINE_COLUMNS, DerivedOrder::Windows(size)));
-        assert_eq!(sorted(texts(&batches)), all, "{context}, {size:?}");
-        let mut starts = Vec::new();
-        for batch in &batches {
-            let oneids = numbers(batch, ONEID).unwrap().values();
-            let window = size.around(oneids[0]);
-            assert!(oneids.is_sorted(), "{context}");
-            assert!(window.contains(&oneids[oneids.len() - 1]), "{context}");
-            starts.push(window.start);
-        }
-        assert!(starts.is_sorted(), "{context}");
+    let (batches, _) = shop.scan(read(at, &LINE_COLUMNS, DerivedOrder::Chunks));
+    assert_eq!(sorted(texts(&batches)), all, "{context}");
+    let mut chunks = Vec::new();
+    for batch in &batches {
+        let oneids = numbers(batch, ONEID).unwrap().values();
+        assert!(oneids.is_sorted(), "{context}");
+        assert_eq!(oneids[0] >> 16, oneids[oneids.len() - 1] >> 16, "{context}");
+        chunks.push(oneids[0] >> 16);
     }
+    assert!(chunks.is_sorted(), "{context}");
     let (batches, _) = shop.scan(read(at, &LINE_COLUMNS, DerivedOrder::Table));
     let rows = texts(&batches);
     // OneIDs have one length, and so do times.
@@ -428,7 +425,8 @@ fn the_order_scan_equals_a_nested_loop() {
 fn memory_does_not_grow_with_the_lines() {
     let peak = |people: u32| {
         let order = |ordinal: u32| Order {
-            oneid: person(ordinal).get(),
+            // A window is at most a chunk, which then has 256 of them.
+            oneid: person(ordinal * 256).get(),
             id: format!("{ordinal:05}"),
             at: MARCH,
             state: "paid",

@@ -7,8 +7,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use arrow::array::RecordBatch;
+use arrow::array::{RecordBatch, UInt32Array};
 use arrow::buffer::ScalarBuffer;
+use arrow::compute::take_record_batch;
 use arrow::datatypes::Schema;
 use datafusion::common::{Column, Result};
 use datafusion::execution::TaskContext;
@@ -23,7 +24,7 @@ use super::columns::{batch_bytes, converted, named};
 use crate::arrow_types::{ONEID, stored_schema};
 use crate::columns::numbers;
 use crate::run::Bounds;
-use crate::tables::{Counting, ShardTable, TableAt, WindowSize};
+use crate::tables::{Counting, ShardTable, TableAt};
 
 /// A window ends once it has this many rows of all inputs, and has at most twice as many.
 const WINDOW_ROWS: usize = 131_072;
@@ -50,8 +51,9 @@ pub(super) struct Window {
 
 /// The inputs of a scan, and their rows that have been read.
 pub(super) struct Windows {
-    size: WindowSize,
     oneids: Bounds,
+    /// If set, only the rows of these ascending people are read.
+    pub(super) among: Option<Arc<[i64]>>,
     inputs: usize,
     cursors: Vec<Cursor>,
     /// It never shrinks: an operator that spills could take what is released.
@@ -128,11 +130,30 @@ fn declared_rows(batch: &RecordBatch, schema: &Schema, oneids: Bounds) -> Result
     Ok(RecordBatch::try_from_iter(columns)?)
 }
 
+/// The rows of `people`, who ascend as those of `batch` do.
+fn rows_of(batch: &RecordBatch, people: &[i64]) -> Result<RecordBatch> {
+    let owners = numbers(batch, ONEID)?.values();
+    let first = people.partition_point(|person| Some(person) < owners.first());
+    let mut rows: Vec<u32> = Vec::new();
+    let mut row = 0;
+    for person in people[first..]
+        .iter()
+        .take_while(|own| Some(*own) <= owners.last())
+    {
+        row += owners[row..].partition_point(|owner| owner < person);
+        while owners.get(row) == Some(person) {
+            rows.push(row as u32);
+            row += 1;
+        }
+    }
+    Ok(take_record_batch(batch, &UInt32Array::from(rows))?)
+}
+
 impl Windows {
-    /// No window crosses a multiple of `size`, or a chunk. Only rows within `oneids` are read.
-    pub(super) fn new(context: &TaskContext, size: WindowSize, oneids: Bounds) -> Self {
+    /// No window crosses a chunk. Only rows within `oneids` are read.
+    pub(super) fn new(context: &TaskContext, oneids: Bounds) -> Self {
         Self {
-            size,
+            among: None,
             oneids,
             inputs: 0,
             cursors: Vec::new(),
@@ -152,7 +173,10 @@ impl Windows {
     ) -> Result<usize> {
         let input = self.inputs;
         self.inputs += 1;
-        for rows in input_streams(context, at, names, filters, self.oneids)? {
+        for mut rows in input_streams(context, at, names, filters, self.oneids)? {
+            if let Some(people) = self.among.clone() {
+                rows = rows.map(move |batch| rows_of(&batch?, &people)).boxed();
+            }
             self.cursors.push(Cursor {
                 input,
                 rows,
@@ -180,9 +204,9 @@ impl Windows {
         let Some(start) = self.first_oneid() else {
             return Ok(None);
         };
-        let chunk_end = WindowSize(CHUNK_ORDINALS).around(start).end;
-        let limit = self.size.around(start).end.min(chunk_end);
-        let limit = limit.min(self.oneids.max.saturating_add(1));
+        let chunk = i64::from(CHUNK_ORDINALS);
+        let chunk_end = start - start.rem_euclid(chunk) + chunk;
+        let limit = chunk_end.min(self.oneids.max.saturating_add(1));
         let mut end = loop {
             self.reserve(self.pending_bytes())?;
             let slowest = self.slowest();

@@ -229,6 +229,7 @@ fn add_table(world: &mut World, schema: TableSchema, hot: RecordBatch, runs: &[R
         owners: Default::default(),
         inputs: Vec::new(),
         before: None,
+        history: None,
     });
 }
 

@@ -57,7 +57,6 @@ pub use self::merge::{RunMerger, merge_runs, rows_staying};
 pub use self::meta::{Bounds, Partition, RunMeta, SectionMeta, TimelineMeta};
 pub use self::order::sort_columns;
 pub(crate) use self::order::{Resorter, sorted};
-pub(crate) use self::pages::DeltaChunk;
 pub use self::run_writer::{EncodedRun, RunOptions};
 pub use self::section_file::SectionFile;
 pub(crate) use self::timeline_columns::{CURSOR_BATCH_ROWS, ColumnCursor};

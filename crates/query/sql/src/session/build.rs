@@ -36,7 +36,6 @@ use super::time_literals::TimeLiterals;
 use super::types::LocalTypes;
 use super::variables::Variables;
 use super::whole_days::WholeDayPlanner;
-use crate::dense::DenseAggregation;
 use crate::tables::{
     BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt, TimeBoundsRule,
 };
@@ -88,18 +87,12 @@ pub(crate) fn running_session(
     with_tables(running_state(env, config, spec), spec)
 }
 
-/// The context of a [`running_session`] without the session, for a plan that is already physical.
-pub(crate) fn running_context(runtime: &SqlRuntime, batch_rows: usize, stop: &Stop) -> TaskContext {
-    let env = runtime.query_env(stop);
-    let config = query_config(runtime, &env).with_batch_size(batch_rows);
-    task_context(config, env)
-}
-
 fn query_config(runtime: &SqlRuntime, env: &RuntimeEnv) -> SessionConfig {
     let meter = ScanMeter::of(Arc::clone(&env.memory_pool));
     config()
         .with_extension(Arc::new(runtime.reader().with_meter(meter)))
         .with_extension(Arc::new(runtime.workload()))
+        .with_extension(Arc::new(runtime.clone()))
 }
 
 /// A session that only plans, for checks without a server.
@@ -138,12 +131,10 @@ fn running_state(
     config: SessionConfig,
     spec: &SessionSpec,
 ) -> SessionStateBuilder {
-    let dense = DenseAggregation::new(env.memory_pool.as_ref());
     SessionStateBuilder::new()
-        .with_config(config)
+        .with_config(config.with_extension(Arc::new(spec.zone)))
         .with_runtime_env(env)
         .with_physical_optimizer_rule(Arc::new(TimeBoundsRule))
-        .with_physical_optimizer_rule(Arc::new(dense))
         .with_execution_props(execution_props(spec))
 }
 
@@ -180,7 +171,9 @@ fn task_context(config: SessionConfig, env: Arc<RuntimeEnv>) -> TaskContext {
 
 /// The configuration of a session that reads runs: scans take the verified reader from it.
 fn reading_config(runtime: &SqlRuntime) -> SessionConfig {
-    config().with_extension(Arc::new(runtime.reader().clone()))
+    config()
+        .with_extension(Arc::new(runtime.reader().clone()))
+        .with_extension(Arc::new(runtime.clone()))
 }
 
 /// A reference that is not taken apart at dots nor folded.

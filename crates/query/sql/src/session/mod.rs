@@ -49,7 +49,7 @@ mod whole_days;
 pub(crate) use self::bounded::bounded;
 pub use self::build::{CATALOG, SCHEMA};
 pub(crate) use self::build::{
-    SessionSpec, build_session, planning_session, running_context, running_session, scan_context,
+    SessionSpec, build_session, planning_session, running_session, scan_context,
 };
 pub(crate) use self::classify::{exhaustion_cause, kind_of};
 pub(crate) use self::conversions::Conversion;
@@ -57,7 +57,9 @@ pub(crate) use self::corrections::safe_to_simplify;
 pub(crate) use self::functions::with_column_casts;
 pub(crate) use self::functions::{NOW_NAMES, TODAY_NAMES, TRAIN_MODEL};
 pub use self::functions::{aggregate_names, function_reference, scalar_names, window_names};
-pub(crate) use self::functions::{exact_sum, is_arithmetic, mean, register_operators};
+pub(crate) use self::functions::{
+    exact_decimals, exact_sum, is_arithmetic, mean, register_operators,
+};
 pub(crate) use self::memory::{Metered, ScanMeter};
 pub(crate) use self::messages::{
     in_sql_terms, missing_table, planning_diagnostic, reason_of, reworded, type_list,
@@ -68,7 +70,6 @@ pub use self::runtime::{SqlRuntime, SqlRuntimeOptions};
 pub(crate) use self::shareable::{is_shareable_aggregate, is_shareable_scalar};
 pub use self::stop::{Late, Stop};
 pub(crate) use self::stop::{spelled, stopping};
-pub(crate) use self::stoppable::without_stop;
 pub use self::threads::{BrokenOff, SqlThreads};
 pub(crate) use self::unnest::UNNEST_ELEMENT;
 pub(crate) use self::variables::AS_OF;

@@ -21,6 +21,7 @@ use tokio::task::JoinError;
 use super::corrections::{corrected, shadowed_outer_names, with_guards};
 use super::stop::Stop;
 use super::unnest::unnest_joins;
+use crate::analyse::{owners_of, unaliased};
 use crate::guard::{
     self, check_bare_names, make_casts_visible, make_names_unique, quoted_names, resolve_using,
     sorts_by_position,
@@ -38,6 +39,9 @@ const NAME_CLASHES: [&str; 4] = [
 /// Parts of a condition. On its way down a plan it doubles at each column that is computed from
 /// another one twice.
 const CONDITION_PARTS_MAX: usize = 20_000;
+
+/// The rule that turns a lone `DISTINCT` aggregate into two groupings.
+const DISTINCT_AS_GROUPS: &str = "single_distinct_aggregation_to_group_by";
 
 pub(super) type Rule = Arc<dyn OptimizerRule + Send + Sync>;
 
@@ -69,8 +73,33 @@ impl OptimizerRule for Until {
             let reason = "a condition is too large after its computed columns are expanded";
             return Err(DataFusionError::ResourcesExhausted(reason.into()));
         }
+        if self.rule.name() == DISTINCT_AS_GROUPS && counts_within_people(&plan) {
+            return Ok(Transformed::no(plan));
+        }
         self.rule.rewrite(plan, config)
     }
+}
+
+/// Whether `plan` is an aggregation whose distinct values each have one owner. Blocks count those
+/// where they are, and groups of them could have to leave their shard.
+fn counts_within_people(plan: &LogicalPlan) -> bool {
+    let LogicalPlan::Aggregate(aggregate) = plan else {
+        return false;
+    };
+    let schema = aggregate.input.schema();
+    let calls = aggregate
+        .aggr_expr
+        .iter()
+        .filter_map(|expr| match unaliased(expr) {
+            Expr::AggregateFunction(call) if call.params.distinct => Some(call),
+            _ => None,
+        });
+    let calls = Vec::from_iter(calls);
+    !calls.is_empty()
+        && owners_of(&aggregate.input).is_some_and(|rows| {
+            (rows.people && rows.are_separate(&aggregate.group_expr, schema))
+                || calls.iter().all(|call| rows.counts_owners(call, schema))
+        })
 }
 
 fn parts(condition: &Expr) -> Result<usize> {

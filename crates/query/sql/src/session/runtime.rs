@@ -13,6 +13,7 @@ use tagma_core::job::Workload;
 use super::memory::SqlMemory;
 use super::stop::Stop;
 use super::stores::no_stores;
+use crate::blocks::BlockCache;
 use crate::global::{GroupStore, PlanCache};
 use crate::metrics;
 use crate::run::{BlockReader, ColumnCache};
@@ -41,6 +42,7 @@ pub struct SqlRuntime {
     resources: Arc<Resources>,
     workload: Workload,
     reader: BlockReader,
+    blocks: Arc<BlockCache>,
     plans: Arc<PlanCache>,
     groups: Arc<GroupStore>,
     time_limit: Duration,
@@ -83,11 +85,20 @@ impl Resources {
         Ok(resources)
     }
 
-    /// A reader that keeps decoded columns in the memory that queries do not use.
-    fn reader(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> BlockReader {
+    /// A cache of blocks in the memory that queries do not use, and a reader that keeps decoded
+    /// columns in the rest of it.
+    fn caches(
+        &self,
+        store: Arc<dyn ObjectStore>,
+        cached_blocks: usize,
+    ) -> (Arc<BlockCache>, BlockReader) {
         let memory = Arc::clone(&self.memory);
-        let columns = ColumnCache::new(move || memory.idle());
-        BlockReader::new(store, cached_blocks).with_column_cache(columns)
+        let blocks = Arc::new(BlockCache::new(move || memory.idle()));
+        let memory = Arc::clone(&self.memory);
+        let first = Arc::clone(&blocks);
+        let columns = ColumnCache::new(move || memory.idle().saturating_sub(first.bytes()));
+        let reader = BlockReader::new(store, cached_blocks).with_column_cache(columns);
+        (blocks, reader)
     }
 
     /// Each side may use what the other leaves, but ad hoc SQL at most half.
@@ -144,8 +155,10 @@ impl SqlRuntime {
     ) -> Result<Self, DataFusionError> {
         remove_spill_files(&options.spill_dir)?;
         let resources = Arc::new(Resources::new(options)?);
+        let (blocks, reader) = resources.caches(store, options.cached_blocks);
         Ok(Self {
-            reader: resources.reader(store, options.cached_blocks),
+            reader,
+            blocks,
             resources,
             workload: Workload::Batch,
             plans: Arc::default(),
@@ -157,8 +170,10 @@ impl SqlRuntime {
     /// One with the same memory, disk and time, that reads runs from `store` through a cache of its
     /// own: what the queries of both hold counts together.
     pub fn beside(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
+        let (blocks, reader) = self.resources.caches(store, cached_blocks);
         Self {
-            reader: self.resources.reader(store, cached_blocks),
+            reader,
+            blocks,
             ..self.clone()
         }
     }
@@ -171,6 +186,10 @@ impl SqlRuntime {
         }
     }
 
+    pub(crate) fn blocks(&self) -> &Arc<BlockCache> {
+        &self.blocks
+    }
+
     pub(crate) fn plans(&self) -> &PlanCache {
         &self.plans
     }
@@ -179,9 +198,10 @@ impl SqlRuntime {
         &self.groups
     }
 
-    /// Drops all cached plans and their SQL, whose literals may identify an erased person, and the
-    /// groups that wait for the second part of a tag.
+    /// Drops all cached plans and their SQL, whose literals may identify an erased person, all
+    /// blocks, and the groups that wait for the second part of a tag.
     pub fn clear_caches(&self) {
+        self.blocks.clear();
         self.plans.clear();
         self.groups.clear();
     }
@@ -203,10 +223,11 @@ impl SqlRuntime {
             memory.evict_unread();
             self.plans.trim(Instant::now());
             self.groups.trim(Instant::now());
+            self.blocks.trim(Instant::now());
             if let Some(columns) = self.reader.column_cache() {
                 columns.trim(Instant::now());
-                let before = std::mem::replace(&mut reported, columns.bytes());
-                metrics::column_cache_changed(before, reported);
+                let bytes = columns.bytes() + self.blocks.bytes();
+                metrics::column_cache_changed(std::mem::replace(&mut reported, bytes), bytes);
             }
             self.resources.divide_spill_space();
         }

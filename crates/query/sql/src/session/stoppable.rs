@@ -22,12 +22,6 @@ pub(super) struct Stoppable {
     pub(super) stop: Stop,
 }
 
-/// The operator that `plan` makes stoppable, or else `plan` itself.
-pub(crate) fn without_stop(plan: &Arc<dyn ExecutionPlan>) -> &Arc<dyn ExecutionPlan> {
-    let stoppable = plan.downcast_ref::<Stoppable>();
-    stoppable.map_or(plan, |own| &own.input)
-}
-
 impl DisplayAs for Stoppable {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Stoppable")

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, BooleanBufferBuilder, Int64Array};
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::ToByteSlice;
+use arrow::datatypes::{DataType, Decimal64Type};
 use tagma_core::schema::{Name, TagKind};
 use tagma_core::segment::{Predicate, TagSlot};
 use tagma_core::{ErrorKind, Ordinal, ShardId, Value};
@@ -16,7 +17,7 @@ use tagma_engine::section::{DecodedChunk, TagSection};
 
 use super::error::PeopleError;
 use super::people::{PeopleSource, TagReader};
-use super::tag_array::{raw_array, tag_array};
+use super::tag_array::{coded_categories, raw_array, tag_array};
 use crate::arrow_types::UTC;
 
 /// A declared tag and its newest version at the index, if one is published.
@@ -193,6 +194,24 @@ impl TagReader for SectionReader {
         if kind == TagKind::Set {
             return self.read_sets(ordinals);
         }
+        raw_array(kind, Some(&self.section), self.raws(ordinals)?, UTC)
+    }
+
+    fn read_compact(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError> {
+        match self.section.kind() {
+            TagKind::Category => coded_categories(&self.section, self.raws(ordinals)?),
+            TagKind::Decimal { precision, scale } => {
+                let unscaled = self.raws(ordinals)?.reinterpret_cast::<Decimal64Type>();
+                let data_type = DataType::Decimal64(precision, scale.cast_signed());
+                Ok(Arc::new(unscaled.with_data_type(data_type)))
+            }
+            _ => self.read(ordinals),
+        }
+    }
+}
+
+impl SectionReader {
+    fn raws(&self, ordinals: &[Ordinal]) -> Result<Int64Array, PeopleError> {
         let mut raws = Vec::with_capacity(ordinals.len());
         let mut validity = BooleanBufferBuilder::new(ordinals.len());
         let (mut mask, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
@@ -209,12 +228,9 @@ impl TagReader for SectionReader {
             validity.append_packed_range(0..decoded.raws.len(), decoded.validity.to_byte_slice());
         }
         let nulls = Some(NullBuffer::new(validity.finish())).filter(|own| own.null_count() > 0);
-        let raws = Int64Array::new(raws.into(), nulls);
-        raw_array(kind, Some(&self.section), raws, UTC)
+        Ok(Int64Array::new(raws.into(), nulls))
     }
-}
 
-impl SectionReader {
     fn read_sets(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError> {
         let mut values = Vec::with_capacity(ordinals.len());
         for (chunk, people) in by_chunk(ordinals) {

@@ -192,6 +192,7 @@ fn every_index_is_read_by_its_own_schema_however_rows_are_stored() {
                     owners: Default::default(),
                     inputs: Vec::new(),
                     before: None,
+                    history: None,
                 }];
                 let context = format!("seed {seed}, layout {number}, index {index}");
                 check(&world, &rows, index, &context);

@@ -22,7 +22,7 @@ pub(super) const EVENT: &str = "event";
 
 /// How a stored column becomes an exposed one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum How {
+pub(crate) enum How {
     /// As it is.
     Same,
     /// The same instants under the session's zone.
@@ -152,7 +152,7 @@ impl Exposure {
 }
 
 /// The same instants, labelled `zone`.
-pub(super) fn labelled(array: &ArrayRef, zone: Zone) -> ArrayRef {
+pub(crate) fn labelled(array: &ArrayRef, zone: Zone) -> ArrayRef {
     match array.as_any().downcast_ref::<TimestampMicrosecondArray>() {
         Some(instants) => Arc::new(instants.clone().with_timezone(zone.name())),
         None => Arc::clone(array),

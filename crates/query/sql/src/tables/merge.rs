@@ -155,7 +155,7 @@ fn rows_through(feed: &Feed, limit: Option<Key>, rows: usize) -> usize {
 
 /// The positions of `keys` in ascending order: a stable counting sort by OneID, and then a sort of
 /// each bucket that is not in order yet. A bucket usually holds one person.
-fn sort_order(keys: &Keys) -> Vec<u32> {
+pub(crate) fn sort_order(keys: &Keys) -> Vec<u32> {
     let oneids = keys.oneids();
     let (first, last) = oneids.iter().fold((i64::MAX, i64::MIN), |ends, oneid| {
         (ends.0.min(*oneid), ends.1.max(*oneid))

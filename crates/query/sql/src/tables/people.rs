@@ -69,13 +69,21 @@ pub trait TagReader: fmt::Debug + Send + Sync {
     /// # Errors
     /// Where the version is damaged.
     fn read(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError>;
+
+    /// The same values, but categories may be a dictionary, and decimals may have 64 bits.
+    ///
+    /// # Errors
+    /// The same.
+    fn read_compact(&self, ordinals: &[Ordinal]) -> Result<ArrayRef, PeopleError> {
+        self.read(ordinals)
+    }
 }
 
 /// The table `people` of a shard.
 #[derive(Debug, Clone)]
 pub struct PeopleTable {
-    shard: ShardId,
-    source: Arc<dyn PeopleSource>,
+    pub(crate) shard: ShardId,
+    pub(crate) source: Arc<dyn PeopleSource>,
     /// The columns after `oneid`.
     tags: Arc<[(Name, TagKind)]>,
     schema: SchemaRef,

@@ -18,7 +18,7 @@ use tagma_core::time::Zone;
 
 use super::exposure::Exposure;
 use super::scan::StoredRows;
-use super::{ShardTable, TableAt, WindowSize, scan_keys, scan_related};
+use super::{ShardTable, TableAt, scan_keys, scan_related};
 use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::columns::numbers;
 use crate::run::encode_run;
@@ -180,17 +180,8 @@ fn people_scans_omit_waiting_and_guest_rows() {
         let at = at.clone().with_owners(owners);
         let stored = StoredRows::new(&at, &Exposure::new(&at.schema, at.zone, Zone::UTC), &[]);
         let columns = [ONEID, "id"].map(|name| stored.schema.index_of(name).expect("a column"));
-        let cached = Arc::clone(&stored).with_dictionaries().cached();
-        let scans = [
-            stored.merged(&columns, &context),
-            stored.in_windows(&columns, WindowSize(64), &context),
-            stored.unordered(&columns, &context),
-            cached.unordered(&columns, &context),
-        ];
-        for (number, scan) in scans.into_iter().enumerate() {
-            let found = values(&read(scan.expect("opens")), "id");
-            assert_eq!(found, expected, "{owners:?}, scan {number}");
-        }
+        let rows = stored.merged(&columns, &context).expect("opens");
+        assert_eq!(values(&read(rows), "id"), expected, "{owners:?}");
     }
     let counts = world.ints("SELECT oneid, count(*) AS value FROM lines GROUP BY oneid");
     assert_eq!(counts, [(1, 6), (2, 6)]);

@@ -1,28 +1,22 @@
-//! The stored rows of a table that are visible at its index: as separate ordered streams, merged
-//! into one, or window by window. A derived table has one stream, which the order scan computes.
+//! The stored rows of a table that are visible at its index: as separate ordered streams, or merged
+//! into one. A derived table has one stream, which the order scan computes.
 
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 use datafusion::common::{DataFusionError, Result};
-use datafusion::execution::memory_pool::MemoryPool;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::logical_expr::Expr;
 use datafusion::physical_plan::coop::make_cooperative;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
-use futures::future::{BoxFuture, join_all, try_join_all};
-use futures::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
-use tagma_core::limits::CHUNK_ORDINALS;
+use futures::{Stream, StreamExt, stream};
 use tagma_core::schema::{Derivation, LineLink, Name, TableKind, TableSchema};
 
-use super::event_filter::EventFilter;
 use super::exposure::Exposure;
 use super::feed::Feeds;
 use super::hidden::HiddenSeqs;
 use super::hot::HotRows;
-use super::integer_column::is_integer;
-use super::integer_scan::{IntegerSection, integer_windows};
 use super::merge::merge;
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
 use super::predicate::{
@@ -32,7 +26,6 @@ use super::section_rows::SectionScan;
 use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
 use super::time_bounds::{SeenTimes, outer_and_inner_periods};
-use super::windows::{WindowSize, by_window};
 use crate::arrow_types::{ONEID, stored_schema};
 use crate::orders::{DerivedOrder, DerivedRead, derived_rows};
 use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
@@ -42,14 +35,6 @@ pub(crate) const BATCH_ROWS: usize = 8_192;
 
 /// A batch with this many rows is returned as it is, and not copied together with others.
 pub(super) const UNCOPIED_ROWS_MIN: usize = BATCH_ROWS / 4;
-
-/// A scan in windows holds a batch of every section. Its batches shrink, down to the minimum, so
-/// that together they have about this many rows and stay in the processor's cache.
-const WINDOWED_ROWS: usize = 65_536;
-const WINDOWED_BATCH_ROWS_MIN: usize = 2_048;
-
-/// A scan without an order opens this many sections concurrently, to hide the store's latency.
-const OPENED_TOGETHER: usize = 8;
 
 /// What a scan of one table reads. Columns are given by their position in the stored schema, and
 /// must include `oneid`.
@@ -68,8 +53,6 @@ pub(super) struct StoredRows {
     pub(super) ranges: ColumnRanges,
     /// Stored columns that are NULL in all matching rows.
     pub(super) null_columns: Vec<String>,
-    /// If set, exactly the rows of one event are returned.
-    pub(super) only: Option<EventFilter>,
     /// Whether sections may return dictionaries in the place of the schema's strings, and decimals
     /// with 64 bits.
     pub(super) keeps_dictionaries: bool,
@@ -102,7 +85,6 @@ impl StoredRows {
             input_filters,
             ranges,
             null_columns: null_columns(filters, exposure),
-            only: None,
             keeps_dictionaries: false,
             sorts_hot_rows: true,
             cache_priority: match at.schema.kind {
@@ -127,8 +109,8 @@ impl StoredRows {
     /// The same rows, for a consumer of [`Self::parts`] that also reads the compact types.
     pub(super) fn with_dictionaries(self: Arc<Self>) -> Arc<Self> {
         let mut rows = Arc::unwrap_or_clone(self);
-        // These filters read plain strings.
-        rows.keeps_dictionaries = rows.at.schema.outcome_filter.is_none() && rows.only.is_none();
+        // That filter reads plain strings.
+        rows.keeps_dictionaries = rows.at.schema.outcome_filter.is_none();
         Arc::new(rows)
     }
 
@@ -140,20 +122,11 @@ impl StoredRows {
         })
     }
 
-    /// Whether its sections are read through the cache of decoded columns.
-    pub(super) fn is_cached(&self) -> bool {
-        self.cache_priority.is_some() && !self.is_derived()
-    }
-
-    /// Exactly those of the rows that pass `filter`.
-    pub(super) fn filtered(&self, filter: EventFilter) -> Arc<Self> {
-        let mut rows = self.clone();
-        rows.sections.retain(|(run, section)| {
-            let event = run.sections[*section].event.as_ref();
-            event.is_none_or(|event| *event == filter.event)
-        });
-        rows.only = Some(filter);
-        Arc::new(rows)
+    /// The number of stored rows that it may have to read.
+    pub(super) fn row_count(&self) -> u64 {
+        let all = self.at.runs_to_read().map(|run| run.rows).sum::<u64>();
+        let needed = self.sections.iter().map(|(run, at)| run.sections[*at].rows);
+        self.at.row_count() - all + needed.sum::<u64>()
     }
 
     /// `columns`, followed by those of the table's sort columns that are not among them.
@@ -204,8 +177,11 @@ impl StoredRows {
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
         if self.is_derived() {
-            let order = DerivedOrder::Windows(WindowSize(CHUNK_ORDINALS));
-            return Ok(vec![self.derived(columns, order, context)?]);
+            return Ok(vec![self.derived(
+                columns,
+                DerivedOrder::Chunks,
+                context,
+            )?]);
         }
         let batch_rows = BATCH_ROWS.min(context.session_config().batch_size());
         self.parts_in_batches(columns, batch_rows, context)
@@ -243,18 +219,6 @@ impl StoredRows {
         context: &TaskContext,
     ) -> Result<Vec<SendableRecordBatchStream>> {
         let schema = self.projected(columns)?;
-        let mut with_event = columns.to_vec();
-        let event = self.only.as_ref().map(|only| only.column);
-        with_event.extend(event.filter(|event| !columns.contains(event)));
-        let unfiltered = self.projected(&with_event)?;
-        let filtered = |rows| match &self.only {
-            // A consumer skips empty batches without yielding.
-            Some(only) => with_schema(
-                &schema,
-                only.apply(make_cooperative(rows), &with_event, columns.len()),
-            ),
-            None => rows,
-        };
         let reader = context.session_config().get_extension::<BlockReader>();
         let mut parts = Vec::with_capacity(self.sections.len() + 1);
         for (run, section) in &self.sections {
@@ -262,17 +226,14 @@ impl StoredRows {
                 let reason = "this session cannot read runs";
                 return Err(DataFusionError::Internal(reason.into()));
             };
-            let all_pass = self.only.is_none() || run.sections[*section].event.is_some();
-            let schema = if all_pass { &schema } else { &unfiltered };
             let scan = SectionScan {
                 stored: Arc::clone(self),
                 run: Arc::clone(run),
                 section: *section,
                 batch_rows,
-                schema: Arc::clone(schema),
+                schema: Arc::clone(&schema),
             };
-            let rows = with_schema(schema, scan.rows(BlockReader::clone(reader)));
-            parts.push(if all_pass { rows } else { filtered(rows) });
+            parts.push(with_schema(&schema, scan.rows(BlockReader::clone(reader))));
         }
         let hot = HotRows {
             at: &self.at,
@@ -281,14 +242,14 @@ impl StoredRows {
             oneids: self.ranges.get(ONEID).copied(),
         };
         let hot = if self.sorts_hot_rows {
-            hot.sorted(&with_event)
+            hot.sorted(columns)
         } else {
-            hot.unsorted(&with_event)
+            hot.unsorted(columns)
         };
         let hot = hot.map_err(|error| DataFusionError::External(Box::new(error)))?;
         if !hot.is_empty() {
             let batches = stream::iter(hot).map(Ok);
-            parts.push(filtered(with_schema(&unfiltered, batches)));
+            parts.push(with_schema(&schema, batches));
         }
         Ok(parts)
     }
@@ -424,139 +385,14 @@ impl StoredRows {
         let time = time.to_string();
         let mut narrowed = self.clone();
         narrowed.ranges = intersection(narrowed.ranges, [(time.clone(), period)].into());
-        let order = DerivedOrder::Windows(WindowSize(CHUNK_ORDINALS));
-        let rows = narrowed.derived(columns, order, context)?;
+        let rows = narrowed.derived(columns, DerivedOrder::Chunks, context)?;
         let rows = rows.map(move |batch| Ok(rows_within(&batch?, &time, period)?));
         Ok(with_schema(&self.projected(columns)?, rows))
-    }
-
-    /// All rows, section by section.
-    pub(super) fn unordered(
-        self: &Arc<Self>,
-        columns: &[usize],
-        context: &TaskContext,
-    ) -> Result<SendableRecordBatchStream> {
-        let parts = self.with_unsorted_hot_rows().parts(columns, context)?;
-        let groups = stream::iter(parts).chunks(OPENED_TOGETHER);
-        let opened = groups.then(with_first_batches).flat_map(stream::iter);
-        Ok(with_schema(&self.projected(columns)?, opened.flatten()))
-    }
-
-    /// [`Self::parts`] for a consumer that holds a batch of each, and reads windows of `size`.
-    pub(super) fn parts_for_windows(
-        self: &Arc<Self>,
-        columns: &[usize],
-        size: WindowSize,
-        context: &TaskContext,
-    ) -> Result<Vec<SendableRecordBatchStream>> {
-        if self.is_derived() {
-            return Ok(vec![self.derived(
-                columns,
-                DerivedOrder::Windows(size),
-                context,
-            )?]);
-        }
-        let share = WINDOWED_ROWS / self.sections.len().next_power_of_two();
-        let batch_rows = share.clamp(WINDOWED_BATCH_ROWS_MIN, BATCH_ROWS);
-        self.parts_in_batches(columns, batch_rows, context)
-    }
-
-    /// All rows, ordered only by their window of `size`.
-    pub(super) fn in_windows(
-        self: &Arc<Self>,
-        columns: &[usize],
-        size: WindowSize,
-        context: &TaskContext,
-    ) -> Result<SendableRecordBatchStream> {
-        let parts = self.parts_for_windows(columns, size, context)?;
-        let (schema, pool) = (self.projected(columns)?, Arc::clone(context.memory_pool()));
-        let mut types = schema.fields().iter().map(|field| field.data_type());
-        let are_integers = self.at.schema.outcome_filter.is_none() && types.all(is_integer);
-        let reader = context.session_config().get_extension::<BlockReader>();
-        let Some(reader) = reader.filter(|_| are_integers) else {
-            return Ok(windowed(parts, &schema, size, &pool));
-        };
-        let reader = BlockReader::clone(&reader);
-        let opening =
-            Arc::clone(self).with_integer_reader(parts, Arc::clone(&schema), size, reader, pool);
-        let rows = stream::once(opening.boxed()).try_flatten();
-        Ok(with_schema(&schema, rows))
-    }
-
-    /// [`windowed`], with one reader of integers in the place of those `parts` that it can read.
-    async fn with_integer_reader(
-        self: Arc<Self>,
-        parts: Vec<SendableRecordBatchStream>,
-        schema: SchemaRef,
-        size: WindowSize,
-        reader: BlockReader,
-        pool: Arc<dyn MemoryPool>,
-    ) -> Result<SendableRecordBatchStream> {
-        let mut opening = Vec::with_capacity(self.sections.len());
-        for (run, section) in &self.sections {
-            let meta = &run.sections[*section];
-            let is_whole = self.at.shows_all(meta)
-                && !self.hidden.overlaps(meta.seq)
-                && (self.only.is_none() || meta.event.is_some());
-            let scan = SectionScan {
-                stored: Arc::clone(&self),
-                run: Arc::clone(run),
-                section: *section,
-                batch_rows: BATCH_ROWS,
-                schema: Arc::clone(&schema),
-            };
-            opening.push(if is_whole {
-                IntegerSection::open(scan, reader.clone()).boxed()
-            } else {
-                std::future::ready(Ok(None)).boxed()
-            });
-        }
-        // The parts of the sections come first, and have not read anything yet.
-        let mut opened = try_join_all(opening).await?.into_iter();
-        let (mut sections, mut others) = (Vec::new(), Vec::new());
-        for part in parts {
-            match opened.next().flatten() {
-                Some(section) => sections.push(section),
-                None => others.push(part),
-            }
-        }
-        if !sections.is_empty() {
-            let rows = integer_windows(sections, Arc::clone(&schema), size, Arc::clone(&pool));
-            others.push(with_schema(&schema, rows.await?));
-        }
-        Ok(windowed(others, &schema, size, &pool))
     }
 
     fn projected(&self, columns: &[usize]) -> Result<SchemaRef> {
         Ok(Arc::new(self.schema.project(columns)?))
     }
-}
-
-/// The same `parts`, after their first batches have been read concurrently.
-fn with_first_batches(
-    parts: Vec<SendableRecordBatchStream>,
-) -> BoxFuture<'static, Vec<SendableRecordBatchStream>> {
-    let opening = parts.into_iter().map(|mut rows| async move {
-        let schema = rows.schema();
-        match rows.next().await {
-            Some(first) => with_schema(&schema, stream::iter([first]).chain(rows)),
-            None => with_schema(&schema, stream::empty()),
-        }
-    });
-    join_all(opening).boxed()
-}
-
-/// The rows of `parts`, each of which is ordered at least by window, ordered by window.
-pub(super) fn windowed(
-    mut parts: Vec<SendableRecordBatchStream>,
-    schema: &SchemaRef,
-    size: WindowSize,
-    pool: &Arc<dyn MemoryPool>,
-) -> SendableRecordBatchStream {
-    if parts.len() == 1 {
-        return parts.remove(0);
-    }
-    with_schema(schema, by_window(Feeds::new(parts, pool), size))
 }
 
 pub(super) fn with_schema(

@@ -15,13 +15,17 @@ use tagma_core::time::Zone;
 use tagma_engine::OrdinalSet;
 
 use super::combine::{Absent, Combine, Counting};
-use super::exec::{ScanRequest, ShardScan, ShardScanExec};
-use super::exposure::Exposure;
+use super::exec::{ShardScan, ShardScanExec};
+use super::exposure::{Exposure, How, TS};
+use super::predicate::column_ranges;
 use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::run::{Bounds, sort_columns};
+
+/// A scan of a smaller range of `oneid`s finds their pages, and needs no blocks.
+const FEW_OWNERS: i64 = 1_024;
 
 /// A table of a shard: `oneid` (but for a reference table), the declared columns, and `ts` and
 /// `event` where the table declares them and no column has that name.
@@ -77,6 +81,42 @@ impl ShardTable {
     /// The table's definition.
     pub(crate) fn definition(&self) -> &TableSchema {
         &self.definition
+    }
+
+    /// The only people whose rows it has; `None`: all people.
+    pub(crate) fn row_scope(&self) -> Option<&Arc<OrdinalSet>> {
+        self.row_scope.as_ref()
+    }
+
+    /// The table whose blocks have its rows. `None` if it is read at an earlier time, or if the
+    /// rows that `filters` leave are those of a few owners.
+    pub(crate) fn for_blocks(&self, filters: &[Expr]) -> Option<&TableAt> {
+        let at = &self.at;
+        let is_rewound = self.rewind.is_some() || at.inputs.iter().any(|own| own.before.is_some());
+        let ranges = column_ranges(filters, &self.exposure);
+        let oneids = ranges.get(ONEID).copied().or(at.owner_bounds());
+        let is_narrow = oneids.is_some_and(|own| own.max.saturating_sub(own.min) < FEW_OWNERS);
+        (!is_rewound && !is_narrow && at.before.is_none()).then_some(at)
+    }
+
+    /// Those of `filters` by which a scan may skip rows.
+    pub(crate) fn pushed_filters(&self, filters: &[Expr]) -> Vec<Expr> {
+        // A filter must not see rows outside the row scope: its errors could quote their values.
+        let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
+        filters.iter().filter(is_pushed).cloned().collect()
+    }
+
+    /// The stored column of its column `name`, and how that is converted.
+    pub(crate) fn source_of(&self, name: &str) -> Option<(&str, How)> {
+        let column = self.exposure.column(name)?;
+        Some((&column.source, column.how))
+    }
+
+    /// Its column by which each person's rows are ordered.
+    pub(crate) fn time_order(&self) -> Option<(&str, SortOptions)> {
+        // A column named `ts` that is not the declared time has no order.
+        let is_time = self.exposure.time.as_ref() == Some(&self.exposure.column(TS)?.source);
+        (is_time && self.combine() != Combine::Latest).then(|| (TS, self.time_options()))
     }
 
     /// Under table-wide keys, all versions of a key but one are hidden as outranked (ADR 78). Such
@@ -208,24 +248,19 @@ impl ShardTable {
         Ok(streams)
     }
 
-    /// The scan that serves `request` from the rows of this table.
-    pub(super) fn shard_scan(&self, request: Arc<ScanRequest>) -> Result<ShardScan> {
-        // A filter must not see rows outside the row scope: its errors could quote their values.
-        let is_pushed = |filter: &&Expr| self.row_scope.is_none() && self.may_skip_by(filter);
-        let filters: Vec<Expr> = request.filters.iter().filter(is_pushed).cloned().collect();
+    /// The scan of the columns `projection`, which may skip rows by `filters`.
+    fn shard_scan(&self, projection: Vec<usize>, filters: &[Expr]) -> Result<ShardScan> {
         Ok(ShardScan {
-            table: Arc::clone(&self.definition),
-            stored: StoredRows::new(&self.at, &self.exposure, &filters),
-            columns: self.stored_columns(&request.projection)?,
-            conditions: Vec::new(),
+            table: self.definition.name.clone(),
+            stored: StoredRows::new(&self.at, &self.exposure, &self.pushed_filters(filters)),
+            columns: self.stored_columns(&projection)?,
             absent: Absent::after_scan(&self.at, self.row_scope.clone()),
             exposure: self.exposure.clone(),
-            projection: request.projection.clone(),
+            projection,
             combine: self.combine(),
             rewind: self.rewind.clone(),
-            time_options: self.time_options(),
+            time_order: self.time_order().map(|(_, options)| options),
             rows: usize::try_from(self.at.row_count()).unwrap_or(usize::MAX),
-            request,
         })
     }
 
@@ -272,11 +307,7 @@ impl TableProvider for ShardTable {
         _limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let all = || (0..self.exposure.columns.len()).collect();
-        let request = ScanRequest {
-            projection: projection.cloned().unwrap_or_else(all),
-            filters: filters.to_vec(),
-        };
-        let scan = self.shard_scan(Arc::new(request))?;
+        let scan = self.shard_scan(projection.cloned().unwrap_or_else(all), filters)?;
         Ok(Arc::new(ShardScanExec::new(scan)?))
     }
 }

@@ -6,15 +6,19 @@ use arrow::array::{BooleanArray, RecordBatch};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::filter_record_batch;
 use arrow::error::ArrowError;
+use datafusion::logical_expr::Expr;
 use tagma_core::id::{DETACHED, GUEST_SLOTS, Owners, RowSeq, WAITING};
 use tagma_core::row_changes::{HiddenAt, HiddenRows};
 use tagma_core::schema::{Derivation, TableKind, TableSchema};
 use tagma_core::time::Zone;
-use tagma_core::{LogIndex, OneId};
+use tagma_core::{LogIndex, OneId, ShardId};
 
 use super::departed::Departed;
 use super::erased::Erased;
+use super::exposure::Exposure;
+use super::predicate::column_ranges;
 use super::retracted::Retracted;
+use super::scan::StoredRows;
 use crate::arrow_types::ONEID;
 use crate::columns;
 use crate::run::{Bounds, RunMeta, SectionMeta};
@@ -51,6 +55,19 @@ pub struct TableAt {
     /// If set, a table with a rank column is read as it was before this value of that column, which
     /// is in microseconds or in days.
     pub before: Option<i64>,
+    /// Set only if it has exactly the rows that its shard has. Its blocks may then be kept.
+    pub history: Option<TableHistory>,
+}
+
+/// What relates the rows of a table at one index to those at another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TableHistory {
+    /// The shard.
+    pub shard: ShardId,
+    /// The changes after this index are known.
+    pub floor: LogIndex,
+    /// The last deletion of a table with its name, or 0.
+    pub deleted: LogIndex,
 }
 
 impl TableAt {
@@ -86,7 +103,7 @@ impl TableAt {
 
     /// The table that a scan reads in the place of this one: a stored table, or one that the order
     /// scan computes. Rows are omitted from the inputs of that, and never from its result.
-    pub(super) fn resolved(mut self) -> Self {
+    pub(crate) fn resolved(mut self) -> Self {
         let Some(derivation) = self.schema.derivation.clone() else {
             return self;
         };
@@ -118,6 +135,14 @@ impl TableAt {
             hidden: HiddenRows::default(),
             ..self.with_owners(owners)
         }
+    }
+
+    /// The stored tables that it is or reads.
+    pub(crate) fn stored_tables(&self) -> &[Self] {
+        if self.schema.derivation.is_some() {
+            return &self.inputs;
+        }
+        std::slice::from_ref(self)
     }
 
     /// The bounds of its owners' `oneid`s, if they exclude all people.
@@ -160,6 +185,7 @@ impl TableAt {
         Ok(Self {
             hot,
             inputs,
+            history: None,
             ..self.clone()
         })
     }
@@ -200,6 +226,18 @@ impl TableAt {
         let runs: u64 = self.runs_to_read().map(|run| run.rows).sum();
         let inputs: u64 = self.inputs.iter().map(Self::row_count).sum();
         hot as u64 + runs + inputs
+    }
+
+    /// The same for a scan that may skip the rows for which one of `filters` is not true.
+    pub(crate) fn rows_passing(&self, filters: &[Expr]) -> u64 {
+        let exposure = Exposure::new(&self.schema, self.zone, self.zone);
+        StoredRows::new(self, &exposure, filters).row_count()
+    }
+
+    /// Bounds of the declared time of the rows for which all `filters` are true.
+    pub(crate) fn times_passing(&self, filters: &[Expr]) -> Option<Bounds> {
+        let exposure = Exposure::new(&self.schema, self.zone, self.zone);
+        column_ranges(filters, &exposure).remove(self.schema.time.as_ref()?.as_str())
     }
 
     /// Whether a section may hold a visible row.

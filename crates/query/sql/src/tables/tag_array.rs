@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, BooleanArray, Date32Array, Decimal128Array, Int64Array, ListBuilder,
-    StringArray, StringBuilder, TimestampMicrosecondArray, new_null_array,
+    Array, ArrayRef, BooleanArray, Date32Array, Decimal128Array, DictionaryArray, Int64Array,
+    ListBuilder, StringArray, StringBuilder, TimestampMicrosecondArray, new_null_array,
 };
 use arrow::buffer::BooleanBuffer;
-use arrow::compute::{TakeOptions, take};
-use arrow::datatypes::{Date32Type, Decimal128Type, TimestampMicrosecondType};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Date32Type, Decimal128Type, Int32Type, TimestampMicrosecondType};
 use tagma_core::schema::TagKind;
 use tagma_core::{ErrorKind, Value};
 use tagma_engine::section::TagSection;
@@ -96,7 +96,7 @@ pub(crate) fn raw_array(
             let micros = raws.reinterpret_cast::<TimestampMicrosecondType>();
             Arc::new(micros.with_timezone(zone))
         }
-        TagKind::Category => categories(section, &raws)?,
+        TagKind::Category => categories(section, raws)?,
         TagKind::Text => {
             let texts = section.texts()?;
             strings(&raws, |code| texts.text(code))?
@@ -105,15 +105,24 @@ pub(crate) fn raw_array(
     })
 }
 
-fn categories(section: &TagSection, codes: &Int64Array) -> Result<ArrayRef, PeopleError> {
+fn categories(section: &TagSection, codes: Int64Array) -> Result<ArrayRef, PeopleError> {
+    cast(&coded_categories(section, codes)?, &DataType::Utf8).map_err(|_| unknown_code())
+}
+
+/// The categories with these `codes`, as a dictionary unless that has too many strings for them.
+pub(super) fn coded_categories(
+    section: &TagSection,
+    codes: Int64Array,
+) -> Result<ArrayRef, PeopleError> {
     let dictionary = section.dictionary()?;
     if dictionary.len() > codes.len() / 2 {
-        return strings(codes, |code| dictionary.text(code));
+        return strings(&codes, |code| dictionary.text(code));
     }
     let by_code = (0..dictionary.len() as u32).map(|code| dictionary.text(code));
     let by_code: StringArray = by_code.collect();
-    let options = TakeOptions { check_bounds: true };
-    take(&by_code, codes, Some(options)).map_err(|_| unknown_code())
+    let codes = codes.unary::<_, Int32Type>(|code| code as i32);
+    let coded = DictionaryArray::try_new(codes, Arc::new(by_code)).map_err(|_| unknown_code())?;
+    Ok(Arc::new(coded))
 }
 
 fn strings<T: AsRef<str>>(

@@ -193,14 +193,6 @@ fn with_skipping_scans(plan: &Plan, column: usize, seen: &Arc<SeenTimes>) -> Res
         let skipping = scan.beyond(column, seen);
         return Ok(skipping.map(|scan| Arc::new(scan) as Plan));
     }
-    if let Some(filter) = plan.downcast_ref::<FilterExec>()
-        && filter.fetch().is_none()
-        && let Some(scan) = ShardScanExec::below(filter)
-        && let Some(scan) = scan.absorbing(filter)?
-        && let Some(skipping) = scan.beyond(column, seen)
-    {
-        return Ok(Some(Arc::new(CooperativeExec::new(Arc::new(skipping)))));
-    }
     let mut children = Vec::from_iter(plan.children().into_iter().cloned());
     let mut is_changed = false;
     for (number, child) in children.iter_mut().enumerate() {

@@ -8,7 +8,6 @@ mod deadline;
 mod error;
 mod job;
 mod outline;
-mod person_steps;
 mod plan;
 mod prepared;
 mod preview;

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::TreeNodeRecursion;
@@ -61,8 +62,6 @@ pub struct TagOutline {
     pub reads_clock: bool,
     /// The scan that it can share; `None`: it runs alone.
     pub scan: Option<ScanKey>,
-    /// Whether it groups by `oneid` and a key, which that scan does faster even for one tag.
-    pub has_subgroups: bool,
 }
 
 /// The outline of each tag. `people_columns` gives the columns of `people` as a tag sees them. SQL
@@ -88,7 +87,6 @@ pub async fn outline_tags(
             reads_tags: Some(query.reads_tags),
             reads_clock: query.reads_clock,
             scan: None,
-            has_subgroups: false,
         }));
     }
     outlines
@@ -257,8 +255,6 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
     let is_short = spec.sql.len() <= VALIDATED_TOGETHER_SQL_BYTES_MAX;
     let is_flat =
         |shape: &TagShape| shape.steps.len() == 1 && matches!(shape.source, RowSource::Table(..));
-    let grouping = shape.as_ref().and_then(|shape| shape.grouping.as_ref());
-    let has_subgroups = grouping.is_some_and(|grouping| grouping.key.is_some());
     Some(QuickOutline {
         reads: reads_of_one_select(&written),
         warnings: warnings(&spec.sql, &written),
@@ -269,7 +265,6 @@ async fn quick_outline(state: &SessionState, spec: &TagSpec) -> Option<QuickOutl
             reads_tables,
             reads_tags: None,
             reads_clock,
-            has_subgroups,
             scan: shape.map(|shape| ScanKey {
                 source: shape.source.key(),
                 zone: spec.zone.name().to_owned(),
@@ -295,7 +290,9 @@ async fn validate(
     }
     for group in groups.into_values() {
         let members: Vec<TagSpec> = group.iter().map(|at| specs[*at].clone()).collect();
-        let is_valid = shared_plan(state, &members).await.is_ok();
+        let is_valid = shared_plan(state, &members, &Stop::after(Duration::MAX))
+            .await
+            .is_ok();
         for position in group {
             if let Some(one) = &mut found[position] {
                 one.is_valid = is_valid;

@@ -16,6 +16,7 @@ use crate::analyse::{
 };
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
+use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::session::{
     SessionSpec, SqlRuntime, Stop, bounded, build_session, kind_of, on_deep_stack, reason_of,
     stopping, written_plan,
@@ -129,10 +130,9 @@ pub(super) async fn physical_in_order(
     let order = Vec::from_iter(order.into_iter().map(|one| col(one).sort(true, false)));
     let ordered = LogicalPlanBuilder::from(written).sort(order)?;
     let optimised = state.optimize(&ordered.build()?)?;
-    let plan = state
-        .query_planner()
-        .create_physical_plan(&stopping(optimised.clone(), stop)?, &state)
-        .await?;
+    let plan = stopping(optimised.clone(), stop)?;
+    let plan = with_blocks(plan, &state, stop, Consumer::default())?;
+    let plan = physical_plan(&plan, &state).await?;
     Ok((optimised, bounded(plan, stop)?))
 }
 

@@ -5,29 +5,22 @@
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, BooleanArray, RecordBatch};
-use arrow::compute::{SortOptions, filter_record_batch};
+use arrow::compute::filter_record_batch;
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
 use datafusion::common::tree_node::TreeNode;
 use datafusion::common::{DFSchema, DFSchemaRef, Result, internal_err, plan_err};
 use datafusion::execution::SessionState;
 use datafusion::logical_expr::Expr;
-use datafusion::logical_expr::expr::AggregateFunction;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
 use datafusion::optimizer::simplify_expressions::{ExprSimplifier, SimplifyContext};
-use datafusion::physical_expr::aggregate::AggregateExprBuilder;
-use datafusion::physical_expr::{PhysicalExpr, PhysicalSortExpr, create_physical_expr};
+use datafusion::physical_expr::{PhysicalExpr, create_physical_expr};
 
-use super::person_steps::{aggregated, row_numbers};
 use super::shape::LogicalStep;
-use crate::arrow_types::ONEID;
-use crate::dense::Call;
 use crate::session::{safe_to_simplify, with_column_casts};
 
 /// What a tag reads of a shared scan.
 pub(super) struct TagColumns {
-    /// The position of its batch among those that the scan returns together.
-    pub(super) batch: usize,
-    /// The positions of its columns there, by the names that its steps use.
+    /// The positions of its columns in the shared batch, by the names that its steps use.
     pub(super) columns: Vec<(String, usize)>,
     /// As in [`RowSteps`].
     pub(super) presence: Option<usize>,
@@ -35,8 +28,6 @@ pub(super) struct TagColumns {
 
 /// Turns batches of a shared scan into the `oneid` and `value` of one tag.
 pub(super) struct RowSteps {
-    /// As in [`TagColumns`].
-    batch: usize,
     /// The columns of the shared batch that the tag reads.
     columns: Vec<usize>,
     input: SchemaRef,
@@ -49,24 +40,17 @@ pub(super) struct RowSteps {
 enum Step {
     Filter(Arc<dyn PhysicalExpr>),
     Project(Vec<Arc<dyn PhysicalExpr>>, SchemaRef),
-    Aggregate(Vec<Call>, SchemaRef),
-    RowNumber(Vec<PhysicalSortExpr>, SchemaRef),
 }
 
 impl RowSteps {
-    /// Compiles `steps` over the tag's columns of batches with `schemas`.
+    /// Compiles `steps` over the tag's columns of batches with the schema `shared`.
     pub(super) fn new(
         state: &SessionState,
-        schemas: &[SchemaRef],
+        shared: &Schema,
         own: TagColumns,
         steps: Vec<LogicalStep>,
     ) -> Result<Self> {
-        let TagColumns {
-            batch,
-            columns,
-            presence,
-        } = own;
-        let shared = &schemas[batch];
+        let TagColumns { columns, presence } = own;
         let field = |(name, column): &(String, usize)| {
             Field::new(name, shared.field(*column).data_type().clone(), true)
         };
@@ -75,16 +59,12 @@ impl RowSteps {
         let mut compiled = Vec::with_capacity(steps.len());
         for step in steps {
             let step = compile(state, step, &output)?;
-            if let Step::Project(_, schema)
-            | Step::Aggregate(_, schema)
-            | Step::RowNumber(_, schema) = &step
-            {
+            if let Step::Project(_, schema) = &step {
                 output = Arc::clone(schema);
             }
             compiled.push(step);
         }
         Ok(Self {
-            batch,
             columns: columns.into_iter().map(|(_, column)| column).collect(),
             input,
             presence,
@@ -99,8 +79,7 @@ impl RowSteps {
     }
 
     /// The tag's rows; `None`: the batch has none.
-    pub(super) fn evaluate(&self, batches: &[RecordBatch]) -> Result<Option<RecordBatch>> {
-        let shared = &batches[self.batch];
+    pub(super) fn evaluate(&self, shared: &RecordBatch) -> Result<Option<RecordBatch>> {
         let present = self.presence.and_then(|at| shared.column(at).nulls());
         if present.is_some_and(|present| present.null_count() == present.len()) {
             return Ok(None);
@@ -136,15 +115,6 @@ impl Step {
                 let columns = exprs.iter().map(column).collect::<Result<_>>()?;
                 Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
             }
-            Self::Aggregate(calls, schema) => {
-                let columns = aggregated(batch, calls)?;
-                Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
-            }
-            Self::RowNumber(order, schema) => {
-                let mut columns = batch.columns().to_vec();
-                columns.push(row_numbers(batch, order)?);
-                Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
-            }
         }
     }
 }
@@ -168,58 +138,17 @@ fn compile(state: &SessionState, step: LogicalStep, input: &SchemaRef) -> Result
             }
             Ok(Step::Project(exprs, Arc::new(Schema::new(fields))))
         }
-        LogicalStep::Aggregate(columns) => {
-            let mut calls = Vec::with_capacity(columns.len());
-            let mut fields = vec![Field::new(ONEID, DataType::Int64, true)];
-            for (name, call) in columns {
-                let call = physical_call(call, input, &physical)?;
-                fields.push(Field::new(name, call.result_type(), true));
-                calls.push(call);
-            }
-            Ok(Step::Aggregate(calls, Arc::new(Schema::new(fields))))
-        }
-        LogicalStep::RowNumber(name, keys) => {
-            let mut order = Vec::with_capacity(keys.len());
-            for key in keys {
-                let options = SortOptions::new(!key.asc, key.nulls_first);
-                order.push(PhysicalSortExpr::new(physical(key.expr)?, options));
-            }
-            let mut fields = input.fields().to_vec();
-            fields.push(Arc::new(Field::new(name, DataType::UInt64, true)));
-            Ok(Step::RowNumber(order, Arc::new(Schema::new(fields))))
-        }
     }
 }
 
 /// Compiles an expression that is already simplified.
-pub(super) fn physical_expr(
+fn physical_expr(
     state: &SessionState,
     expr: &Expr,
     schema: &DFSchema,
 ) -> Result<Arc<dyn PhysicalExpr>> {
     let context = PhysicalPlanningContext::default();
     create_physical_expr(expr, schema, state.execution_props(), &context)
-}
-
-/// Compiles an aggregate over `input`. `physical` compiles its argument and its filter.
-pub(super) fn physical_call(
-    call: AggregateFunction,
-    input: &SchemaRef,
-    physical: &dyn Fn(Expr) -> Result<Arc<dyn PhysicalExpr>>,
-) -> Result<Call> {
-    let AggregateFunction { func, params } = call;
-    let name = func.name().to_owned();
-    let arguments = params.args.into_iter().map(physical);
-    let function = AggregateExprBuilder::new(func, arguments.collect::<Result<_>>()?)
-        .schema(Arc::clone(input))
-        .alias(name)
-        .with_distinct(params.distinct)
-        .build()?;
-    let filter = params.filter.map(|filter| physical(*filter)).transpose()?;
-    match Call::new(&Arc::new(function), filter) {
-        Some(call) => Ok(call),
-        None => internal_err!("an aggregate cannot be computed in a shared scan"),
-    }
 }
 
 /// The simplifier that the optimizer would use for expressions over `schema`.

@@ -3,11 +3,10 @@
 //! A shared scan either returns exactly the sections of separate runs, or fails. Its error is not
 //! for users: the caller splits the tags, until a tag that runs alone reports its own error.
 
-use arrow::array::RecordBatch;
 use datafusion::common::DataFusionError;
+use datafusion::execution::SendableRecordBatchStream;
 use datafusion::physical_plan::execute_stream;
-use futures::stream::BoxStream;
-use futures::{StreamExt, TryStreamExt};
+use futures::TryStreamExt;
 use tagma_core::ErrorKind;
 use tagma_engine::section::EncodedSection;
 
@@ -16,13 +15,10 @@ use super::job::{ShardAt, TagSpec};
 use super::row_steps::RowSteps;
 use super::scan_budget::ScanBudget;
 use super::section::{AlivePeople, SectionTarget, SectionWriter};
-use super::shared_plan::{SharedRows, shared_plan};
+use super::shared_plan::shared_plan;
 use crate::session::{
     Late, SessionSpec, SqlRuntime, Stop, bounded, build_session, kind_of, on_deep_stack,
 };
-
-/// The batches that a shared query returns together: one for each of its groupings.
-type SharedBatches = BoxStream<'static, Result<Vec<RecordBatch>, DataFusionError>>;
 
 /// Why a shared scan has no result.
 #[derive(Debug, thiserror::Error)]
@@ -104,10 +100,10 @@ async fn scan(
         writers.push(SectionWriter::new(spec, shard, &alive, target));
     }
     let mut budget = ScanBudget::new(memory_bytes, target.population);
-    while let Some(batches) = stop.within(stream.try_next()).await?? {
+    while let Some(batch) = stop.within(stream.try_next()).await?? {
         for (steps, writer) in tags.iter().zip(&mut writers) {
             stop.check()?;
-            if let Some(rows) = steps.evaluate(&batches)? {
+            if let Some(rows) = steps.evaluate(&batch)? {
                 writer.write(&rows)?;
             }
         }
@@ -130,15 +126,9 @@ async fn start(
     session: SessionSpec,
     specs: Vec<TagSpec>,
     stop: Stop,
-) -> Result<(SharedBatches, Vec<RowSteps>), DataFusionError> {
+) -> Result<(SendableRecordBatchStream, Vec<RowSteps>), DataFusionError> {
     let context = build_session(&runtime, &session, &stop)?;
-    let shared = shared_plan(&context.state(), &specs).await?;
-    let stream = match shared.rows {
-        SharedRows::Query(plan) => {
-            let batches = execute_stream(bounded(plan, &stop)?, context.task_ctx())?;
-            batches.map_ok(|batch| vec![batch]).boxed()
-        }
-        SharedRows::Subgroups(scan) => scan.execute(&context.task_ctx(), &stop)?,
-    };
+    let shared = shared_plan(&context.state(), &specs, &stop).await?;
+    let stream = execute_stream(bounded(shared.rows, &stop)?, context.task_ctx())?;
     Ok((stream, shared.tags))
 }

@@ -18,7 +18,7 @@ use datafusion::logical_expr::{
 use tagma_core::schema::{Name, TableKind};
 
 use super::shape::{filtered_scan, unqualified};
-use crate::dense::is_key_type;
+use crate::lowering::is_key_type;
 use crate::tables::ShardTable;
 
 /// Where the rows of a tag come from.
@@ -88,15 +88,6 @@ impl RowSource {
             return internal_err!("the tags of a shared scan must read the same rows");
         }
         Ok(())
-    }
-
-    /// Whether it has lookups, and no other join.
-    pub(super) fn joins_only_lookups(&self) -> bool {
-        let Self::View(branches) = self else {
-            return false;
-        };
-        let is_scan = |branch: &ViewBranch| filtered_scan(&branch.rows).is_some();
-        branches.iter().all(is_scan) && branches.iter().any(|branch| !branch.lookups.is_empty())
     }
 
     /// The plan of all rows and columns. The table of a lookup is the build side of its join.

@@ -8,5 +8,4 @@ mod meaning;
 mod order_lines;
 mod recipes;
 mod shared;
-mod subgroups;
 mod values;

@@ -269,6 +269,7 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
             owners: Default::default(),
             inputs: Vec::new(),
             before: None,
+            history: None,
         });
     let values = |value: &dyn Fn(&Person) -> Option<Value>| -> BTreeMap<u32, Value> {
         let there = own

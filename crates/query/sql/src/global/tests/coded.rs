@@ -1,4 +1,4 @@
-//! Filters inside scans and groups by dictionary codes, over sections and rows in memory.
+//! Filters and groups across people on blocks, over sections and rows in memory.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,11 +13,12 @@ use tagma_engine::OrdinalSet;
 
 use super::cluster::{asked_of, chance, texts};
 use crate::global::Question;
-use crate::global::plan::{optimised, physical_for_sorted};
+use crate::global::plan::{optimised, physical_for};
 use crate::global::plan_cache::shared_plan;
 use crate::global::split::Splitter;
+use crate::lowering::Consumer;
 use crate::session::{SessionSpec, Stop, build_session, on_deep_stack, scan_context};
-use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader, is_same_dictionary};
+use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader};
 use crate::tag_run::ShardAt;
 use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
 
@@ -59,8 +60,8 @@ fn question(world: &World, sql: &str) -> Question {
     }
 }
 
-/// The physical plan of a shard's part, as text.
-fn shard_plan(world: &World, sql: &str) -> String {
+/// Asserts that all of a shard's part runs on the blocks of so many `scans`.
+fn assert_on_blocks(world: &World, sql: &str, scans: usize) {
     let spec = SessionSpec {
         shard: shard(),
         as_of: AsOf(world.as_of),
@@ -81,11 +82,16 @@ fn shard_plan(world: &World, sql: &str) -> String {
         };
         splitter.rest(whole).expect("splits");
         let part = splitter.parts.remove(0).plan;
-        let plan = physical_for_sorted(&context, part, &stop).await;
+        let consumer = Consumer {
+            adds_groups: true,
+            ignores_order: true,
+        };
+        let plan = physical_for(&context, part, &stop, consumer).await;
         let plan = plan.expect("plans");
         displayable(plan.as_ref()).indent(false).to_string()
     };
-    block_on(async { on_deep_stack(planning).await }).expect("no panic")
+    let plan = block_on(async { on_deep_stack(planning).await }).expect("no panic");
+    assert_eq!(plan, format!("Stoppable\n  BlockExec: scans={scans}\n"));
 }
 
 /// For each kind, NULL first: the number of rows, and the sum of their quantities.
@@ -142,9 +148,7 @@ fn assert_filtered_groups(world: &World, rows: &[Row]) {
     ];
     for (condition, matches) in cases {
         let sql = by_kind(&format!("{LINES} WHERE {condition}"));
-        let plan = shard_plan(world, &sql);
-        assert!(plan.contains("CodedAggregateExec"), "{plan}");
-        assert!(plan.contains("conditions="), "{plan}");
+        assert_on_blocks(world, &sql, 1);
         assert_totals(world, &sql, &totals(rows.iter().filter(|one| matches(one))));
     }
 }
@@ -199,7 +203,9 @@ fn the_shared_dictionaries_of_a_keyed_table_give_the_same_groups() {
     let found = dictionaries(&world);
     assert_eq!(found.len(), 4);
     let is_shared = |own: &ArrayRef| {
-        let same = found.iter().filter(|other| is_same_dictionary(own, other));
+        let same = found
+            .iter()
+            .filter(|other| own.to_data().ptr_eq(&other.to_data()));
         same.count() > 1
     };
     assert!(found.iter().any(is_shared));
@@ -211,8 +217,7 @@ fn a_union_is_grouped_by_codes() {
     let rows = lines();
     let world = world_of(&rows);
     let sql = by_kind(&format!("{LINES} UNION ALL {LINES} WHERE qty > 4"));
-    let plan = shard_plan(&world, &sql);
-    assert!(plan.contains("CodedAggregateExec"), "{plan}");
+    assert_on_blocks(&world, &sql, 2);
     let again = rows.iter().filter(|one| one.qty > Some(4));
     assert_totals(&world, &sql, &totals(rows.iter().chain(again)));
 }
@@ -244,7 +249,7 @@ impl PeopleSource for RowScope {
 }
 
 #[test]
-fn a_cached_physical_plan_reads_only_the_rows_of_its_execution() {
+fn a_cached_plan_reads_only_the_rows_of_its_execution() {
     let rows = lines();
     let world = world_of(&rows);
     let branch = format!("{LINES} WHERE qty > 4");
@@ -267,7 +272,7 @@ fn a_cached_physical_plan_reads_only_the_rows_of_its_execution() {
             let matching = all.filter(|one| one.qty > Some(4) && is_visible(one));
             assert_eq!(texts(&found), totals(matching), "{sql}");
             let shared = block_on(shared_plan(&world.runtime, &asked)).expect("cached");
-            assert_eq!(shared.parts.count(), 1, "{sql}");
+            assert_eq!(shared.split_parts(), 1, "{sql}");
         }
     }
     // No cached plan refers to the table that it was made for.
@@ -275,12 +280,11 @@ fn a_cached_physical_plan_reads_only_the_rows_of_its_execution() {
 }
 
 #[test]
-fn a_condition_that_computes_stays_above_the_scan() {
+fn a_condition_that_computes_runs_on_blocks_too() {
     let rows = lines();
     let world = world_of(&rows);
     let sql = by_kind(&format!("{LINES} WHERE length(kind) = 4 AND qty > 1"));
-    let plan = shard_plan(&world, &sql);
-    assert!(plan.contains("FilterExec"), "{plan}");
+    assert_on_blocks(&world, &sql, 1);
     let matches = |one: &&Row| one.event.is_some_and(|kind| kind.len() == 4) && one.qty > Some(1);
     assert_totals(&world, &sql, &totals(rows.iter().filter(matches)));
 }

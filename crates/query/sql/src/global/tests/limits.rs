@@ -53,7 +53,8 @@ const ROOMY: Bounds = Bounds {
 fn what_runs_too_long_is_stopped() {
     let long = |letter: &str| {
         let long = letter.repeat(5_000);
-        format!("replace(replace(kind, 'a', '{long}'), 'i', '{long}')")
+        // A function of the kind alone would be computed once for each kind.
+        format!("replace(replace(concat(kind, amount), 'a', '{long}'), 'i', '{long}')")
     };
     let distance = format!(
         "SELECT max(levenshtein({}, {})) FROM events",

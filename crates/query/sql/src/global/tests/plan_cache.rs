@@ -8,9 +8,8 @@ use tagma_core::time::Zone;
 
 use super::cluster::{asked_of, texts};
 use crate::global::Question;
-use crate::global::plan::TABLE_AGGREGATE_RULES;
 use crate::global::plan_cache::{plan_in_session, shared_plan};
-use crate::session::{Stop, on_deep_stack, running_session};
+use crate::session::{Stop, on_deep_stack};
 use crate::test_world::{DAY, MARCH, World, block_on, name, row, table, zone};
 
 const HOUR: i64 = DAY / 24;
@@ -77,18 +76,6 @@ fn no_plan_is_reused_after_a_purge() {
     assert!(is_cached(&world, &personal));
     world.runtime.clear_caches();
     assert!(!is_cached(&world, &personal));
-}
-
-#[test]
-fn a_session_for_cached_plans_has_every_rule_of_a_table_aggregate() {
-    let world = World::new();
-    let spec = question("SELECT 1", MARCH).of_nobody();
-    let context = running_session(&world.runtime, &spec, &Stop::after(Duration::MAX));
-    let state = context.expect("a session").state();
-    for wanted in TABLE_AGGREGATE_RULES {
-        let mut rules = state.physical_optimizers().iter();
-        assert!(rules.any(|rule| rule.name() == wanted), "{wanted}");
-    }
 }
 
 #[test]

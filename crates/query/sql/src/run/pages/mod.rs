@@ -1,7 +1,6 @@
 //! Reads pages directly, where Parquet's general reader costs too much.
 
 mod delta;
-mod delta_chunk;
 mod oneids;
 mod person_index;
 mod rows;
@@ -11,5 +10,4 @@ mod rows_tests;
 mod tests;
 mod values;
 
-pub(crate) use self::delta_chunk::DeltaChunk;
 pub(super) use self::person_index::PersonIndex;

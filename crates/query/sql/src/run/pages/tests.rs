@@ -12,7 +12,6 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::delta::{DeltaValues, GROUP_VALUES};
-use super::delta_chunk::DeltaChunk;
 use super::oneids::OneIdPage;
 
 const LENGTHS: [usize; 9] = [1, 2, 32, 33, 34, 65, 257, 258, 1_000];
@@ -97,32 +96,4 @@ fn a_page_of_oneids_has_each_persons_rows() {
             assert_eq!(page.rows_of(oneid), below(oneid)..below(oneid + 1));
         }
     }
-}
-
-#[test]
-fn a_chunk_is_read_in_pieces_of_any_size_across_its_pages() {
-    let mut random = StdRng::seed_from_u64(3);
-    let mut expected = Vec::from_iter((0..2_001).map(|n| random.random::<i64>() >> (n / 32)));
-    expected[100..150].fill(7);
-    let kinds = |rows| [0, 8, 2_400].map(|bytes| [(rows, false, bytes), (rows, true, bytes)]);
-    for (page_rows, is_nullable, dictionary) in LENGTHS.into_iter().flat_map(kinds).flatten() {
-        let values = expected.clone().into();
-        let file = file_with_dictionary(values, is_nullable, page_rows, dictionary);
-        let group = file.get_row_group(0).expect("a row group");
-        let column = group.metadata().column(0);
-        assert!(DeltaChunk::can_read(column));
-        assert_eq!(column.dictionary_page_offset().is_some(), dictionary > 0);
-        let mut chunk = DeltaChunk::new(group.get_column_page_reader(0).expect("pages"), column);
-        let mut found = Vec::new();
-        while found.len() < expected.len() {
-            let rows = (expected.len() - found.len()).min(random.random_range(0..100));
-            chunk.read(rows, &mut found).expect("values");
-        }
-        assert_eq!(found, expected, "{page_rows}, {is_nullable}");
-        assert!(chunk.read(1, &mut found).is_err());
-    }
-    let with_null = file(vec![Some(1_i64), None].into(), true, 2);
-    assert!(!DeltaChunk::can_read(
-        with_null.metadata().row_group(0).column(0)
-    ));
 }

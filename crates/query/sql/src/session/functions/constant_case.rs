@@ -11,12 +11,13 @@ use arrow::compute::take;
 use arrow::datatypes::{DataType, FieldRef, Schema};
 use datafusion::common::tree_node::TreeNode;
 use datafusion::common::{Result, ScalarValue};
-use datafusion::logical_expr::ColumnarValue;
+use datafusion::logical_expr::{ColumnarValue, Operator};
 use datafusion::physical_expr::PhysicalExpr;
-use datafusion::physical_expr::expressions::{CaseExpr, Literal};
+use datafusion::physical_expr::expressions::{
+    BinaryExpr, CaseExpr, Column, InListExpr, IsNotNullExpr, IsNullExpr, Literal, NotExpr,
+};
 
 use super::column_cast::replaced;
-use crate::tables::is_infallible;
 
 type Expression = Arc<dyn PhysicalExpr>;
 
@@ -58,6 +59,23 @@ impl ConstantCase {
         let case = copied(case).ok()?;
         Some(Self { case, results })
     }
+}
+
+/// Whether `part` has no error for any row, if its operands have none.
+fn is_infallible(part: &Expression) -> bool {
+    use Operator::{And, Eq, Gt, GtEq, IsDistinctFrom, IsNotDistinctFrom, Lt, LtEq, NotEq, Or};
+    if let Some(binary) = part.downcast_ref::<BinaryExpr>() {
+        return matches!(
+            binary.op(),
+            And | Or | Eq | NotEq | Lt | LtEq | Gt | GtEq | IsDistinctFrom | IsNotDistinctFrom
+        );
+    }
+    part.is::<Column>()
+        || part.is::<Literal>()
+        || part.is::<InListExpr>()
+        || part.is::<IsNullExpr>()
+        || part.is::<IsNotNullExpr>()
+        || part.is::<NotExpr>()
 }
 
 fn copied(case: &CaseExpr) -> Result<CaseExpr> {
@@ -123,8 +141,7 @@ impl PhysicalExpr for ConstantCase {
 #[cfg(test)]
 mod tests {
     use arrow::array::{ArrayRef, BooleanArray, StringArray};
-    use datafusion::logical_expr::Operator;
-    use datafusion::physical_expr::expressions::{BinaryExpr, Column, lit};
+    use datafusion::physical_expr::expressions::lit;
 
     use super::*;
 

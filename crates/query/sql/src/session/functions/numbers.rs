@@ -55,6 +55,12 @@ pub(super) fn unscaled(array: &ArrayRef, expression: &str) -> Result<Decimal128A
     }
 }
 
+/// A column of a coerced type as the decimals that `sum` adds.
+pub(crate) fn exact_decimals(array: &ArrayRef) -> Result<ArrayRef> {
+    let (_, scale) = digits_and_scale(array.data_type())?;
+    decimals(unscaled(array, "sum")?, DIGITS, scale)
+}
+
 /// `values` as Decimal128(`precision`, `scale`).
 pub(super) fn decimals(values: Decimal128Array, precision: u8, scale: u8) -> Result<ArrayRef> {
     let typed = values.with_precision_and_scale(precision, scale.cast_signed())?;

@@ -122,6 +122,11 @@ impl RowCache {
         }
     }
 
+    /// One that keeps nothing.
+    pub(crate) fn empty(runtime: &SqlRuntime) -> Self {
+        Self::new(runtime.clone(), RowCacheBudget::with_limit(runtime, 0))
+    }
+
     /// Drops the idle runs, and those whose object is no longer in use.
     pub fn retain(&self, is_in_use: &dyn Fn(&str) -> bool) {
         let mut runs = self.runs();

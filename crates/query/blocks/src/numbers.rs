@@ -1,0 +1,310 @@
+//! `Numbers`: integers with known bounds, stored in as few bytes as those allow.
+//!
+//! The bounds include the arbitrary values of NULLs. Arithmetic can thus exclude an overflow before
+//! it starts, and a key can index an array.
+
+use arrow::buffer::{BooleanBuffer, ScalarBuffer};
+
+use crate::bits::{gather, mask_where};
+
+/// Instants in microseconds need only 32 bits if they are whole seconds.
+const SECOND: i64 = 1_000_000;
+
+/// A column of integers without NULLs.
+#[derive(Debug, Clone)]
+pub struct Numbers {
+    storage: Storage,
+    min: i64,
+    max: i64,
+    /// A packed value is `min + offset * step`.
+    step: i64,
+}
+
+#[derive(Debug, Clone)]
+enum Storage {
+    /// So many times `min`.
+    Constant(usize),
+    U8(ScalarBuffer<u8>),
+    U16(ScalarBuffer<u16>),
+    U32(ScalarBuffer<u32>),
+    Plain(ScalarBuffer<i64>),
+}
+
+/// Matches on a [`Storage`], with one arm for the offsets of any width.
+macro_rules! by_storage {
+    ($storage:expr, $($other:pat => $result:expr,)+ @ $offsets:ident => $packed:expr) => {
+        match $storage {
+            $($other => $result,)+
+            Storage::U8($offsets) => $packed,
+            Storage::U16($offsets) => $packed,
+            Storage::U32($offsets) => $packed,
+        }
+    };
+}
+
+/// An unsigned integer that stores offsets.
+trait Offset: arrow::datatypes::ArrowNativeType + Into<u32> {
+    fn storage(offsets: ScalarBuffer<Self>) -> Storage;
+
+    /// Whether each is from `low` to `high`, which fit the type.
+    fn between(offsets: &[Self], low: u32, high: u32) -> BooleanBuffer;
+}
+
+macro_rules! offset {
+    ($type:ty, $variant:ident) => {
+        impl Offset for $type {
+            fn storage(offsets: ScalarBuffer<Self>) -> Storage {
+                Storage::$variant(offsets)
+            }
+
+            fn between(offsets: &[Self], low: u32, high: u32) -> BooleanBuffer {
+                let width = (high - low) as Self;
+                mask_where(offsets, |offset| offset.wrapping_sub(low as Self) <= width)
+            }
+        }
+    };
+}
+
+offset!(u8, U8);
+offset!(u16, U16);
+offset!(u32, U32);
+
+fn widened<T: Offset>(offset: T) -> u32 {
+    offset.into()
+}
+
+impl Numbers {
+    /// These values.
+    pub fn new(values: impl Into<ScalarBuffer<i64>>) -> Self {
+        let values = values.into();
+        let (min, max) = bounds_of(&values);
+        Self::bounded(values, min, max)
+    }
+
+    /// Values that are all from `min` to `max`.
+    pub fn bounded(values: impl Into<ScalarBuffer<i64>>, min: i64, max: i64) -> Self {
+        Self {
+            storage: Storage::Plain(values.into()),
+            min,
+            max,
+            step: 1,
+        }
+    }
+
+    /// Codes that are all below `count`.
+    pub(crate) fn of_codes(codes: Vec<u32>, count: usize) -> Self {
+        Self {
+            storage: Storage::U32(codes.into()),
+            min: 0,
+            max: count.saturating_sub(1) as i64,
+            step: 1,
+        }
+    }
+
+    /// `rows` times `value`.
+    pub fn constant(value: i64, rows: usize) -> Self {
+        Self {
+            storage: Storage::Constant(rows),
+            min: value,
+            max: value,
+            step: 1,
+        }
+    }
+
+    /// The number of rows.
+    pub fn rows(&self) -> usize {
+        by_storage!(&self.storage,
+            Storage::Constant(rows) => *rows,
+            Storage::Plain(values) => values.len(),
+            @ offsets => offsets.len())
+    }
+
+    /// No value is outside these, which both count.
+    pub fn bounds(&self) -> (i64, i64) {
+        (self.min, self.max)
+    }
+
+    /// The value of one row.
+    #[inline]
+    pub fn value(&self, row: usize) -> i64 {
+        by_storage!(&self.storage,
+            Storage::Constant(_) => self.min,
+            Storage::Plain(values) => values[row],
+            @ offsets => self.unpacked(widened(offsets[row])))
+    }
+
+    #[inline]
+    fn unpacked(&self, offset: u32) -> i64 {
+        let distance = i64::from(offset).wrapping_mul(self.step);
+        self.min.wrapping_add(distance)
+    }
+
+    /// `convert` of each value.
+    #[inline]
+    pub fn map<T: Clone>(&self, convert: impl Fn(i64) -> T) -> Vec<T> {
+        let min = self.min;
+        by_storage!(&self.storage,
+        Storage::Constant(rows) => vec![convert(min); *rows],
+        Storage::Plain(values) => values.iter().map(|value| convert(*value)).collect(),
+        @ offsets => {
+            let offsets = offsets.iter().map(|offset| widened(*offset));
+            if self.step == 1 {
+                let values = offsets.map(|offset| min.wrapping_add(offset.into()));
+                values.map(convert).collect()
+            } else {
+                offsets.map(|offset| convert(self.unpacked(offset))).collect()
+            }
+        })
+    }
+
+    /// All values with 64 bits.
+    pub fn values(&self) -> ScalarBuffer<i64> {
+        match &self.storage {
+            Storage::Plain(values) => values.clone(),
+            _ => self.map(|value| value).into(),
+        }
+    }
+
+    /// The distance of each value from `first`, which must fit 32 bits.
+    pub fn distances(&self, first: i64) -> ScalarBuffer<u32> {
+        match &self.storage {
+            Storage::U32(offsets) if self.min == first && self.step == 1 => offsets.clone(),
+            _ => self.map(|value| value.wrapping_sub(first) as u32).into(),
+        }
+    }
+
+    /// Numbers from 0 that have the same order, and their upper bound.
+    pub(crate) fn ordinals(&self) -> (Vec<u64>, u64) {
+        let greatest = self.max.abs_diff(self.min) / self.step.unsigned_abs();
+        let ordinals = by_storage!(&self.storage,
+            Storage::Constant(_) | Storage::Plain(_) => self.map(|own| own.abs_diff(self.min)),
+            @ offsets => offsets.iter().map(|own| widened(*own).into()).collect());
+        (ordinals, greatest)
+    }
+
+    /// Whether each value is from `low` to `high`.
+    pub fn within(&self, low: i64, high: i64) -> BooleanBuffer {
+        if low <= self.min && self.max <= high {
+            return BooleanBuffer::new_set(self.rows());
+        }
+        let low = low.max(self.min);
+        let high = high.min(self.max);
+        let step = self.step.unsigned_abs();
+        let first = low.abs_diff(self.min).div_ceil(step);
+        let last = high.abs_diff(self.min) / step;
+        if low > high || first > last {
+            return BooleanBuffer::new_unset(self.rows());
+        }
+        let width = high.abs_diff(low);
+        by_storage!(&self.storage,
+            Storage::Constant(rows) => BooleanBuffer::new_set(*rows),
+            Storage::Plain(values) => {
+                mask_where(values, |value| value.wrapping_sub(low).cast_unsigned() <= width)
+            },
+            @ offsets => Offset::between(offsets, first as u32, last as u32))
+    }
+
+    /// The number of leading values below `bound`, if they ascend.
+    pub fn rows_below(&self, bound: i64) -> usize {
+        by_storage!(&self.storage,
+            Storage::Constant(rows) => if self.min < bound { *rows } else { 0 },
+            Storage::Plain(values) => values.partition_point(|value| *value < bound),
+            @ offsets => offsets.partition_point(|own| self.unpacked(widened(*own)) < bound))
+    }
+
+    /// Some consecutive rows, without a copy.
+    #[must_use]
+    pub fn slice(&self, start: usize, rows: usize) -> Self {
+        let storage = by_storage!(&self.storage,
+            Storage::Constant(_) => Storage::Constant(rows),
+            Storage::Plain(values) => Storage::Plain(values.slice(start, rows)),
+            @ offsets => Offset::storage(offsets.slice(start, rows)));
+        Self { storage, ..*self }
+    }
+
+    /// The values at `rows`.
+    #[must_use]
+    pub fn take(&self, rows: &[u32]) -> Self {
+        let storage = by_storage!(&self.storage,
+            Storage::Constant(_) => Storage::Constant(rows.len()),
+            Storage::Plain(values) => Storage::Plain(gather(values, rows).into()),
+            @ offsets => Offset::storage(gather(offsets, rows).into()));
+        Self { storage, ..*self }
+    }
+
+    /// Each value times a positive `factor`; `None` if that may overflow.
+    pub(crate) fn scaled(&self, factor: i64) -> Option<Self> {
+        let min = self.min.checked_mul(factor)?;
+        let max = self.max.checked_mul(factor)?;
+        if factor != 1 && matches!(self.storage, Storage::Plain(_)) {
+            let values = self.map(|value| value.wrapping_mul(factor));
+            return Some(Self::bounded(values, min, max));
+        }
+        Some(Self {
+            storage: self.storage.clone(),
+            min,
+            max,
+            step: self.step.checked_mul(factor)?,
+        })
+    }
+
+    /// The same values in the fewest bytes, with exact bounds.
+    #[must_use]
+    pub fn packed(&self) -> Self {
+        let values = self.values();
+        let (min, max) = bounds_of(&values);
+        let range = max.abs_diff(min);
+        let distances = values.iter().map(|value| value.abs_diff(min));
+        let second = SECOND.unsigned_abs();
+        let mut step = 1;
+        let storage = if range == 0 {
+            Storage::Constant(values.len())
+        } else if range <= u8::MAX.into() {
+            Storage::U8(distances.map(|own| own as u8).collect())
+        } else if range <= u16::MAX.into() {
+            Storage::U16(distances.map(|own| own as u16).collect())
+        } else if range <= u32::MAX.into() {
+            Storage::U32(distances.map(|own| own as u32).collect())
+        } else if range / second <= u32::MAX.into() && distances.clone().all(|d| d % second == 0) {
+            step = SECOND;
+            Storage::U32(distances.map(|own| (own / second) as u32).collect())
+        } else {
+            // A slice would keep all of its buffer.
+            Storage::Plain(values.to_vec().into())
+        };
+        Self {
+            storage,
+            min,
+            max,
+            step,
+        }
+    }
+
+    /// The rows of all `parts`, in turn.
+    pub(crate) fn concat(parts: &[&Self]) -> Self {
+        let mut values = Vec::with_capacity(parts.iter().map(|part| part.rows()).sum());
+        let mut min = i64::MAX;
+        let mut max = i64::MIN;
+        for part in parts.iter().filter(|part| part.rows() > 0) {
+            values.extend_from_slice(&part.values());
+            min = min.min(part.min);
+            max = max.max(part.max);
+        }
+        Self::bounded(values, min.min(max), max)
+    }
+
+    /// The memory of its rows.
+    pub fn bytes(&self) -> usize {
+        by_storage!(&self.storage,
+            Storage::Constant(_) => 0,
+            Storage::Plain(values) => size_of_val(&values[..]),
+            @ offsets => size_of_val(&offsets[..]))
+    }
+}
+
+/// The least and the greatest value, or zeros.
+pub(crate) fn bounds_of(values: &[i64]) -> (i64, i64) {
+    let first = values.first().copied().unwrap_or(0);
+    let widen = |(min, max): (i64, i64), value: &i64| (min.min(*value), max.max(*value));
+    values.iter().fold((first, first), widen)
+}

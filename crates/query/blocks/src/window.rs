@@ -1,0 +1,292 @@
+//! `Window`: functions over the partitions of each person's rows.
+//!
+//! Rows keep their order. Only their positions are sorted, and rows with equal keys stay in turn.
+
+use std::ops::Range;
+
+use arrow::buffer::NullBuffer;
+use arrow::compute::SortOptions;
+use arrow::datatypes::DataType;
+use arrow::error::ArrowError;
+
+use crate::aggregate::{Aggregate, Fold, aggregated, sum_bound};
+use crate::bits::{gather, mask_where, replace_where};
+use crate::column::{Column, Values};
+use crate::expr::Expr;
+use crate::frame::{Frame, LazyColumn};
+use crate::groups::Groups;
+use crate::numbers::Numbers;
+use crate::order::{Buckets, order_keys};
+use crate::{NONE, Result};
+
+/// Calls with the same `PARTITION BY` and `ORDER BY`. Each adds a column.
+#[derive(Debug, Clone)]
+pub struct Window {
+    /// The keys of a partition besides the person.
+    pub keys: Vec<Expr>,
+    /// The order within a partition.
+    pub order: Vec<(Expr, SortOptions)>,
+    /// What is computed for each row.
+    pub calls: Vec<WindowCall>,
+}
+
+/// A function over the frame of each row.
+#[derive(Debug, Clone)]
+pub struct WindowCall {
+    /// What it computes.
+    pub function: WindowFunction,
+    /// The first row of the frame.
+    pub start: Bound,
+    /// Its last row.
+    pub end: Bound,
+}
+
+/// One end of a row's frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Bound {
+    /// That of the partition.
+    Partition,
+    /// That of the rows with the same keys of `ORDER BY`.
+    Peers,
+    /// So many rows after the row itself.
+    Rows(i64),
+}
+
+/// What a [`WindowCall`] computes.
+#[derive(Debug, Clone)]
+pub enum WindowFunction {
+    /// The number of rows in the frame, as `UInt64`.
+    Rows,
+    /// The position of the frame's first row in the partition, from 1, as `UInt64`.
+    Rank,
+    /// The number of different keys up to the row, as `UInt64`.
+    DenseRank,
+    /// The value of the frame's first row, or the second expression if it has none.
+    First(Expr, Option<Expr>),
+    /// The value of the frame's last row.
+    Last(Expr),
+    /// Any aggregate if the frame is the partition. Otherwise a count or a sum without `DISTINCT`,
+    /// or a minimum or maximum of frames that start with their partition.
+    Aggregate(Aggregate),
+}
+
+/// The rows of a frame, sorted by partition and then by keys.
+struct Sorted {
+    buckets: Buckets,
+    /// By position.
+    keys: Vec<u64>,
+}
+
+impl WindowCall {
+    /// Whether it can be computed.
+    pub fn is_supported(&self) -> bool {
+        let WindowFunction::Aggregate(aggregate) = &self.function else {
+            return true;
+        };
+        let is_running = match aggregate.fold {
+            Fold::Count | Fold::Sum => true,
+            Fold::Min | Fold::Max => self.start == Bound::Partition,
+            _ => false,
+        };
+        self.is_whole() || (is_running && !aggregate.is_distinct)
+    }
+
+    fn is_whole(&self) -> bool {
+        self.start == Bound::Partition && self.end == Bound::Partition
+    }
+}
+
+impl Window {
+    pub(crate) fn apply(&self, frame: &Frame) -> Result<Frame> {
+        let keys = self.keys.iter().map(|key| key.evaluate(frame));
+        let keys = keys.collect::<Result<Vec<_>>>()?;
+        let groups = Groups::by_person(frame.people()?).divided(&keys)?;
+        let count = groups.firsts.len();
+        let mut sorted = None;
+        let mut columns = frame.columns.clone();
+        for call in &self.calls {
+            if let (WindowFunction::Aggregate(aggregate), true) = (&call.function, call.is_whole())
+            {
+                let aggregates = std::slice::from_ref(aggregate);
+                let results = aggregated(aggregates, frame, groups.of_row.clone(), count, true)?;
+                columns.push(LazyColumn::new(results[0].take(&groups.of_row)?));
+                continue;
+            }
+            let sorted = match &mut sorted {
+                Some(sorted) => sorted,
+                unsorted => unsorted.insert(self.sorted(frame, &groups)?),
+            };
+            columns.push(LazyColumn::new(sorted.column(call, frame)?));
+        }
+        Ok(frame.with_columns(columns))
+    }
+
+    fn sorted(&self, frame: &Frame, groups: &Groups) -> Result<Sorted> {
+        let keys = self.order.iter();
+        let keys = keys.map(|(key, options)| Ok((key.evaluate(frame)?, *options)));
+        let keys = order_keys(&keys.collect::<Result<Vec<_>>>()?, frame.rows())?;
+        let mut buckets = Buckets::new(&groups.of_row, groups.firsts.len());
+        let keys = buckets.sort_by(&keys);
+        Ok(Sorted { buckets, keys })
+    }
+}
+
+impl Sorted {
+    fn partitions(&self) -> impl Iterator<Item = Range<usize>> {
+        let bounds = self.buckets.starts.windows(2);
+        bounds.map(|bounds| bounds[0] as usize..bounds[1] as usize)
+    }
+
+    /// For each row, `compute` of the positions of its partition and of its frame.
+    #[inline]
+    fn by_frame<T: Clone + Default>(
+        &self,
+        call: &WindowCall,
+        compute: impl Fn(&Range<usize>, Range<usize>) -> T,
+    ) -> Vec<T> {
+        let mut results = vec![T::default(); self.keys.len()];
+        let needs_peers = call.start == Bound::Peers || call.end == Bound::Peers;
+        for partition in self.partitions() {
+            let mut peers = partition.start..partition.start;
+            for position in partition.clone() {
+                if needs_peers && position == peers.end {
+                    let later = self.keys[position..partition.end].iter();
+                    let equal = later.take_while(|key| **key == self.keys[position]);
+                    peers = position..position + equal.count();
+                }
+                let start = call.start.position(&partition, &peers, position, false);
+                let end = call.end.position(&partition, &peers, position, true);
+                let row = self.buckets.rows[position] as usize;
+                results[row] = compute(&partition, start.min(end)..end);
+            }
+        }
+        results
+    }
+
+    fn column(&self, call: &WindowCall, frame: &Frame) -> Result<Column> {
+        let rows = &self.buckets.rows;
+        let unsigned = |numbers: Vec<u32>| {
+            let numbers = Numbers::of_codes(numbers, rows.len() + 1);
+            Column::new(DataType::UInt64, Values::Numbers(numbers), None)
+        };
+        let row_at = |position: Option<usize>| position.map_or(NONE, |own| rows[own]);
+        Ok(match &call.function {
+            WindowFunction::Rows => unsigned(self.by_frame(call, |_, own| own.len() as u32)),
+            WindowFunction::Rank => {
+                unsigned(self.by_frame(call, |all, own| (own.start - all.start + 1) as u32))
+            }
+            WindowFunction::DenseRank => {
+                let changes = self.keys.windows(2).map(|pair| pair[0] != pair[1]);
+                let changes = prefix_sums(changes.map(i64::from));
+                let rank = |all: &Range<usize>, own: Range<usize>| {
+                    (changes[own.start] - changes[all.start] + 1) as u32
+                };
+                unsigned(self.by_frame(call, rank))
+            }
+            WindowFunction::First(value, default) => {
+                let mut found = self.by_frame(call, |_, mut own| row_at(own.next()));
+                let mut values = value.evaluate(frame)?;
+                if let Some(default) = default {
+                    let missing = mask_where(&found, |row| row == NONE);
+                    replace_where(&mut found, &missing, |row| (rows.len() + row) as u32);
+                    values = Column::concat(&[&values, &default.evaluate(frame)?])?;
+                }
+                values.take_or_null(&found)?
+            }
+            WindowFunction::Last(value) => {
+                let found = self.by_frame(call, |_, mut own| row_at(own.next_back()));
+                value.evaluate(frame)?.take_or_null(&found)?
+            }
+            WindowFunction::Aggregate(aggregate) => self.running(call, aggregate, frame)?,
+        })
+    }
+
+    fn running(&self, call: &WindowCall, aggregate: &Aggregate, frame: &Frame) -> Result<Column> {
+        let rows = &self.buckets.rows;
+        let mut argument = match aggregate.arguments.first() {
+            Some(argument) => argument.evaluate(frame)?,
+            None => Column::of_integers(Numbers::constant(1, rows.len())),
+        };
+        if let Some(filter) = &aggregate.filter {
+            let passed = NullBuffer::new(filter.evaluate(frame)?.true_rows());
+            argument.nulls = NullBuffer::union(argument.nulls.as_ref(), Some(&passed));
+        }
+        if matches!(aggregate.fold, Fold::Min | Fold::Max) {
+            let options = SortOptions::new(matches!(aggregate.fold, Fold::Max), false);
+            let keys = order_keys(&[(argument.clone(), options)], rows.len())?;
+            let best = self.running_least(&keys);
+            let found = self.by_frame(call, |_, mut own| {
+                own.next_back().map_or(NONE, |at| best[at])
+            });
+            return argument.take_or_null(&found);
+        }
+        let valid = argument.valid_rows();
+        let is_valid = || rows.iter().map(|row| valid.value(*row as usize));
+        let counts = prefix_sums(is_valid().map(i64::from));
+        let counts = self.by_frame(call, |_, own| counts[own.end] - counts[own.start]);
+        if matches!(aggregate.fold, Fold::Count) {
+            let counts = Numbers::bounded(counts, 0, rows.len() as i64);
+            return Ok(Column::of_integers(counts));
+        }
+        let numbers = argument.numbers();
+        let Some((numbers, bound)) = numbers.zip(numbers.and_then(sum_bound)) else {
+            let reason = "a running sum may exceed 64 bits";
+            return Err(ArrowError::ArithmeticOverflow(reason.into()));
+        };
+        let values = gather(&numbers.values(), rows).into_iter().zip(is_valid());
+        let sums = prefix_sums(values.map(|(value, is_valid)| value * i64::from(is_valid)));
+        let sums = self.by_frame(call, |_, own| sums[own.end] - sums[own.start]);
+        let values = Values::Numbers(Numbers::bounded(sums, -bound, bound));
+        let nulls = NullBuffer::new(mask_where(&counts, |count| count > 0));
+        Ok(Column::new(
+            aggregate.data_type.clone(),
+            values,
+            Some(nulls),
+        ))
+    }
+
+    /// For each position, the row with the least of `keys` from the start of its partition on.
+    fn running_least(&self, keys: &[u64]) -> Vec<u32> {
+        let mut best = self.buckets.rows.clone();
+        for partition in self.partitions() {
+            for position in partition.skip(1) {
+                if keys[best[position - 1] as usize] <= keys[best[position] as usize] {
+                    best[position] = best[position - 1];
+                }
+            }
+        }
+        best
+    }
+}
+
+impl Bound {
+    /// Where the frame of `row` starts or, if it `is_end`, the position after it.
+    #[inline]
+    fn position(
+        self,
+        partition: &Range<usize>,
+        peers: &Range<usize>,
+        row: usize,
+        is_end: bool,
+    ) -> usize {
+        let side = |range: &Range<usize>| if is_end { range.end } else { range.start };
+        match self {
+            Self::Partition => side(partition),
+            Self::Peers => side(peers),
+            Self::Rows(offset) => {
+                let position = (row + usize::from(is_end)).saturating_add_signed(offset as isize);
+                position.clamp(partition.start, partition.end)
+            }
+        }
+    }
+}
+
+/// The sum of the values before each position, and then of all.
+fn prefix_sums(values: impl Iterator<Item = i64>) -> Vec<i64> {
+    let mut total = 0;
+    let sums = values.map(|value| {
+        total += value;
+        total
+    });
+    std::iter::once(0).chain(sums).collect()
+}

@@ -1,0 +1,347 @@
+//! The blocks of a table at the index of a query: from the cache, from storage, or from both.
+//!
+//! | A range of people | What the scan does |
+//! | --- | --- |
+//! | Has no block | Reads all its rows and keeps them, or reads those that the filters leave |
+//! | Lacks a column | Reads that column. The order of rows is total, so it fits the others |
+//! | Has changed people | Reads only their rows, and replaces those |
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use datafusion::common::{Result, internal_datafusion_err};
+use datafusion::execution::TaskContext;
+use datafusion::logical_expr::Expr;
+use futures::{FutureExt, StreamExt, TryStreamExt, stream};
+use tagma_blocks::{Block, Groups, mask_where, set_rows};
+use tagma_core::schema::TableKind;
+use tagma_core::{LogIndex, OneId};
+use tagma_engine::OrdinalSet;
+
+use super::cache::{CacheEntry, TableKey};
+use super::changes::changed_people;
+use super::cursor::{BlockCursor, CursorRead, empty_block};
+use super::frames::BlockSource;
+use super::kept_table::{Found, KeptBlock};
+use crate::arrow_types::ONEID;
+use crate::session::SqlRuntime;
+use crate::tables::TableAt;
+
+/// Every person and guest.
+pub(crate) const ALL_ONEIDS: Range<i64> = 0..i64::MAX;
+
+/// An event table is kept once scans have read one part in so many of its rows. Most are large,
+/// and are read in small parts or once a night.
+const STREAMED_PARTS: u64 = 8;
+
+/// A block has about this many rows, and this many bytes for each value.
+const BLOCK_ROWS: u64 = 1 << 18;
+const VALUE_BYTES: u64 = 4;
+
+/// While changes arrive more often, a kept block stays as it is, and each scan replaces the rows of
+/// the changed people. That ends when it has one such person for so many rows.
+const QUIET_INTERVAL: Duration = Duration::from_secs(2);
+const ROWS_PER_REPLACED_PERSON: usize = 256;
+
+/// What a scan returns.
+#[derive(Debug, Clone)]
+pub(crate) struct BlockRead {
+    /// See [`TableAt::resolved`].
+    pub(crate) at: TableAt,
+    /// Stored columns, each once.
+    pub(crate) names: Vec<String>,
+    /// Rows for which one of these is not true may be skipped.
+    pub(crate) filters: Vec<Expr>,
+    pub(crate) oneids: Range<i64>,
+    /// The only people whose rows are returned; `None`: all.
+    pub(crate) row_scope: Option<Arc<OrdinalSet>>,
+    /// Whether each person's rows must be in the table's order.
+    pub(crate) needs_order: bool,
+}
+
+struct BlockScan {
+    context: Arc<TaskContext>,
+    /// Its `oneids` are those that have not been returned.
+    read: BlockRead,
+    entry: Option<CacheEntry>,
+    /// Whether what is missing is added to the entry.
+    is_keeping: bool,
+    /// For whole ranges, and for changed people.
+    cursors: [Option<BlockCursor>; 2],
+    /// The people who have changed since an index.
+    changed: Option<(LogIndex, Arc<[i64]>)>,
+}
+
+/// The blocks of `read`. Nothing is read before the stream is polled.
+pub(crate) fn table_blocks(read: BlockRead, context: &Arc<TaskContext>) -> Result<BlockSource> {
+    let empty = empty_block(&read.at.schema, &read.names)?;
+    if !read.at.may_have_rows() {
+        let blocks = stream::empty().boxed();
+        return Ok(BlockSource { empty, blocks });
+    }
+    let opening = BlockScan::open(Arc::clone(context), read).boxed();
+    let blocks = stream::once(opening).map_ok(|scan| stream::try_unfold(scan, BlockScan::next));
+    let blocks = blocks.try_flatten().boxed();
+    Ok(BlockSource { empty, blocks })
+}
+
+impl BlockRead {
+    /// The stored column `name` in its frames, which is added to those that it reads.
+    pub(crate) fn column(&mut self, name: &str) -> tagma_blocks::Expr {
+        if name == ONEID {
+            return tagma_blocks::Expr::PERSON;
+        }
+        let known = self.names.iter().position(|own| own == name);
+        tagma_blocks::Expr::input(known.unwrap_or_else(|| {
+            self.names.push(name.to_owned());
+            self.names.len() - 1
+        }))
+    }
+}
+
+impl BlockScan {
+    async fn open(context: Arc<TaskContext>, read: BlockRead) -> Result<Self> {
+        let at = &read.at;
+        let runtime = context.session_config().get_extension::<SqlRuntime>();
+        let known = runtime.as_ref().zip(TableKey::of(at));
+        let entry = known.and_then(|(own, key)| own.blocks().open(key, at.index, &read.names));
+        let mut is_keeping = false;
+        if let Some((entry, runtime)) = entry.as_ref().zip(runtime) {
+            if let Some((newest, is_empty)) = entry.with(|table| (table.newest, table.is_empty()))
+                && newest < at.index
+            {
+                let mut people = None;
+                if !is_empty {
+                    people = changed_people(&runtime, at, newest).boxed().await?;
+                }
+                entry.with(|table| table.record(newest..at.index, people));
+            }
+            is_keeping = is_worth_keeping(entry, &read);
+        }
+        Ok(Self {
+            context,
+            read,
+            entry,
+            is_keeping,
+            cursors: [None, None],
+            changed: None,
+        })
+    }
+
+    async fn next(mut self) -> Result<Option<(Block, Self)>> {
+        while !self.read.oneids.is_empty() {
+            let wanted = self.read.oneids.clone();
+            let index = self.read.at.index;
+            let entry = self.entry.as_ref();
+            let find = |entry: &CacheEntry| {
+                entry.with(|table| table.covers(index).then(|| table.find(wanted.start, index)))
+            };
+            let (block, end) = match entry.and_then(find).flatten() {
+                Some(Found::Block(kept, changed)) => self.completed(kept, changed).await?,
+                Some(Found::Gap(end)) if self.has_room(self.read.names.len()) => {
+                    self.built(end.min(wanted.end)).await?
+                }
+                Some(Found::Gap(end)) => self.streamed(end.min(wanted.end)).await?,
+                None => self.streamed(wanted.end).await?,
+            };
+            self.read.oneids.start = end;
+            let block = self.in_scope(block.within(&wanted))?;
+            if block.rows() > 0 {
+                return Ok(Some((block, self)));
+            }
+            tokio::task::consume_budget().await;
+        }
+        Ok(None)
+    }
+
+    /// Whether another block with so many columns is kept. After a refusal, none is.
+    fn has_room(&mut self, columns: usize) -> bool {
+        let rows = BLOCK_ROWS.min(self.read.at.row_count());
+        let bytes = (rows * VALUE_BYTES) as usize * (columns + 1);
+        let entry = self.entry.as_ref().filter(|_| self.is_keeping);
+        self.is_keeping = entry.is_some_and(|entry| entry.admits(bytes));
+        self.is_keeping
+    }
+
+    /// The next rows below `limit` that may pass the filters, and where their people end.
+    async fn streamed(&mut self, limit: i64) -> Result<(Block, i64)> {
+        let read = CursorRead {
+            names: self.read.names.clone(),
+            filters: self.read.filters.clone(),
+            among: None,
+            is_ordered: self.read.needs_order,
+        };
+        let cursor = self.cursor(read, self.read.oneids.start..limit).await?;
+        Ok((cursor.next(limit).await?, cursor.oneids.start))
+    }
+
+    /// All rows of the next people below `limit`, which are kept, and where those end.
+    async fn built(&mut self, limit: i64) -> Result<(Block, i64)> {
+        let start = self.read.oneids.start;
+        let names = self.read.names.clone();
+        let cursor = self.cursor(whole(&names, None), start..limit).await?;
+        let block = cursor.next(limit).await?.packed()?;
+        let end = cursor.oneids.start;
+        self.kept(KeptBlock {
+            oneids: start..end,
+            index: self.read.at.index,
+            people: block.people,
+            columns: names.into_iter().zip(block.columns).collect(),
+        })
+    }
+
+    /// The rows of `kept` at the query's index, at which those of `changed` differ.
+    async fn completed(&mut self, mut kept: KeptBlock, changed: Vec<i64>) -> Result<(Block, i64)> {
+        let index = self.read.at.index;
+        let end = kept.oneids.end;
+        let names = self.read.names.clone();
+        if let Some(block) = kept.block(&names) {
+            if changed.is_empty() {
+                return Ok((block, end));
+            }
+            if kept.index > index || !self.should_rewrite(&kept, &changed) {
+                return Ok((self.replaced(&kept, &names, &changed).await?, end));
+            }
+        }
+        let mut missing = names;
+        missing.retain(|name| !kept.columns.contains_key(name));
+        let is_newer = kept.index > index && !changed.is_empty();
+        if is_newer || !(missing.is_empty() || self.has_room(missing.len())) {
+            return self.streamed(end.min(self.read.oneids.end)).await;
+        }
+        if !changed.is_empty() {
+            let names = Vec::from_iter(kept.columns.keys().cloned());
+            let block = self.replaced(&kept, &names, &changed).await?.packed()?;
+            kept.index = index;
+            kept.people = block.people;
+            kept.columns = BTreeMap::from_iter(names.into_iter().zip(block.columns));
+        }
+        if !missing.is_empty() {
+            let cursor = self.cursor(whole(&missing, None), kept.oneids.clone());
+            let block = cursor.await?.read(&kept.oneids).await?.packed()?;
+            if block.people.values() != kept.people.values() {
+                tracing::error!(table = %self.read.at.schema.name, "a kept block is outdated");
+                return self.rebuilt(kept.oneids).await;
+            }
+            kept.columns.extend(missing.into_iter().zip(block.columns));
+        }
+        self.kept(kept)
+    }
+
+    /// Drops all blocks of the table, and reads on from storage.
+    async fn rebuilt(&mut self, oneids: Range<i64>) -> Result<(Block, i64)> {
+        if let Some(entry) = self.entry.take() {
+            entry.with(|table| table.clear());
+        }
+        self.streamed(oneids.end.min(self.read.oneids.end)).await
+    }
+
+    fn should_rewrite(&self, kept: &KeptBlock, changed: &[i64]) -> bool {
+        let entry = self.entry.as_ref();
+        let last = entry.and_then(|entry| entry.with(|table| table.last_change()));
+        changed.len() * ROWS_PER_REPLACED_PERSON > kept.people.rows()
+            || last
+                .flatten()
+                .is_none_or(|at| at.elapsed() > QUIET_INTERVAL)
+    }
+
+    /// The columns `names` of `kept`, with the rows that `changed` have at the query's index.
+    async fn replaced(
+        &mut self,
+        kept: &KeptBlock,
+        names: &[String],
+        changed: &[i64],
+    ) -> Result<Block> {
+        let is_known = |(since, all): &(LogIndex, Arc<[i64]>)| {
+            *since == kept.index && changed.iter().all(|own| all.binary_search(own).is_ok())
+        };
+        let among = match self.changed.take().filter(is_known) {
+            Some((_, all)) => all,
+            None => {
+                let index = self.read.at.index;
+                let later = kept.oneids.end..i64::MAX;
+                let entry = self.entry.as_ref();
+                let later =
+                    entry.and_then(|own| own.with(|t| t.changed(kept.index, index, &later)));
+                [changed, &later.unwrap_or_default()].concat().into()
+            }
+        };
+        self.changed = Some((kept.index, Arc::clone(&among)));
+        let cursor = self.cursor(whole(names, Some(among)), kept.oneids.clone());
+        let fresh = cursor.await?.read(&kept.oneids).await?;
+        let block = kept.block(names);
+        let block = block.ok_or_else(|| internal_datafusion_err!("a column is not kept"))?;
+        Ok(block.replaced(changed, fresh)?)
+    }
+
+    /// Keeps `block`, unless new people have made it too large, and returns the query's columns.
+    fn kept(&mut self, mut block: KeptBlock) -> Result<(Block, i64)> {
+        let people = &block.people;
+        let is_too_large = people.rows() as u64 > 4 * BLOCK_ROWS
+            && people.rows_below(people.value(people.rows() - 1)) as u64 > 4 * BLOCK_ROWS;
+        if let Some(entry) = &self.entry {
+            entry.with(|table| {
+                if is_too_large {
+                    table.remove(&block.oneids);
+                } else {
+                    table.insert(&mut block);
+                }
+            });
+        }
+        let rows = block.block(&self.read.names);
+        let rows = rows.ok_or_else(|| internal_datafusion_err!("a column is not kept"))?;
+        Ok((rows, block.oneids.end))
+    }
+
+    /// A cursor that is at the start of `oneids`, or before it if it reads changed people.
+    async fn cursor(&mut self, read: CursorRead, oneids: Range<i64>) -> Result<&mut BlockCursor> {
+        let skips = read.among.is_some();
+        let slot = &mut self.cursors[usize::from(skips)];
+        let open = slot.take().filter(|cursor| {
+            let start = cursor.oneids.start;
+            let is_there = start == oneids.start || (skips && start < oneids.start);
+            is_there && oneids.end <= cursor.oneids.end && cursor.read == read
+        });
+        if let Some(cursor) = open {
+            return Ok(slot.insert(cursor));
+        }
+        let oneids = oneids.start..oneids.end.max(self.read.oneids.end);
+        let opening = BlockCursor::open(&self.context, &self.read.at, read, oneids);
+        Ok(slot.insert(opening.boxed().await?))
+    }
+
+    fn in_scope(&self, block: Block) -> Result<Block> {
+        let Some(scope) = &self.read.row_scope else {
+            return Ok(block);
+        };
+        let groups = Groups::by_person(&block.people);
+        let is_visible = block.people.take(&groups.firsts).map(|oneid| {
+            OneId::from_i64(oneid).is_some_and(|person| scope.contains(person.ordinal()))
+        });
+        let visible = mask_where(&groups.of_row, |group| is_visible[group as usize]);
+        Ok(block.take(&set_rows(&visible))?)
+    }
+}
+
+/// All rows of people, in the order that the cache needs.
+fn whole(names: &[String], among: Option<Arc<[i64]>>) -> CursorRead {
+    CursorRead {
+        names: names.to_vec(),
+        filters: Vec::new(),
+        among,
+        is_ordered: true,
+    }
+}
+
+fn is_worth_keeping(entry: &CacheEntry, read: &BlockRead) -> bool {
+    let at = &read.at;
+    let mut tables = at.stored_tables().iter();
+    if tables.all(|table| table.schema.kind != TableKind::Events) {
+        return true;
+    }
+    let rows = at.rows_passing(&read.filters);
+    let before = entry.add_streamed(rows);
+    before > 0 && before + rows >= at.row_count() / STREAMED_PARTS
+}
