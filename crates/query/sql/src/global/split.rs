@@ -72,8 +72,10 @@ impl Splitter {
                 if let Some(rows) = local(&aggregate.input)?
                     && let Some(steps) = TwoSteps::of(aggregate, &rows)?
                 {
-                    let firsts = self.table(steps.first.clone(), rows.people)?;
-                    return steps.second(firsts, aggregate);
+                    let firsts = steps.firsts.iter();
+                    let tables = firsts.map(|first| self.table(first.clone(), rows.people));
+                    let tables = tables.collect::<Result<_>>()?;
+                    return steps.second(tables, aggregate);
                 }
             }
             _ => {}

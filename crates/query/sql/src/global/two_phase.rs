@@ -1,31 +1,34 @@
 //! Aggregates over everybody in two steps: each shard over its own people, then over the shards.
 //!
 //! Only those whose results add up exactly. Of DISTINCT each shard sends the different values that
-//! it has, or a number alone where people are counted: nobody is on two shards. What needs all
-//! values at once (`quantile`, `first_value`) gets the rows.
+//! it has, or a number alone where people or their orders are counted: none is on two shards. What
+//! needs all values at once (`quantile`, `first_value`) gets the rows.
 
 use std::sync::Arc;
 
 use arrow::datatypes::DataType;
-use datafusion::common::{Column, DFSchema, Result};
+use datafusion::common::{Column, DFSchema, Result, ScalarValue};
 use datafusion::functions_aggregate::count::count_udaf;
-use datafusion::logical_expr::expr::{AggregateFunction, AggregateFunctionParams};
+use datafusion::logical_expr::expr::AggregateFunction;
 use datafusion::logical_expr::{
-    Aggregate, AggregateUDF, Expr, LogicalPlan, Projection, cast, lit, when,
+    Aggregate, AggregateUDF, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Union, cast, lit,
+    when,
 };
 
 use crate::analyse::{Rows, owners_of};
 use crate::session::{exact_sum, mean};
 
-/// The step of each shard, and how the second one is made of its columns.
+/// The steps of each shard, and how the second one is made of their columns.
 pub(super) struct TwoSteps {
-    /// Groups, the values of each DISTINCT, then one or two columns an aggregate.
-    pub(super) first: LogicalPlan,
+    /// Each has the groups, then the values of some DISTINCTs, then one or two columns for each
+    /// other aggregate. If there are two, the first has only the values, and the second the rest:
+    /// counts of people would not add up across the groups of a value.
+    pub(super) firsts: Vec<LogicalPlan>,
     groups: usize,
     seconds: Vec<Second>,
 }
 
-/// How the values of the shards become one; numbers are columns of the first step.
+/// How the values of the shards become one; numbers are columns of the first steps, joined.
 enum Second {
     /// By the function itself: `min` of `min`.
     Same(Arc<AggregateUDF>, usize),
@@ -45,14 +48,25 @@ impl TwoSteps {
         let Some(functions) = functions.collect::<Option<Vec<_>>>().filter(|_| !has_sets) else {
             return Ok(None);
         };
-        let Some(values) = distinct_values(&functions, rows, &aggregate.input) else {
+        let schema = aggregate.input.schema();
+        let owners = owners_of(&aggregate.input).unwrap_or_default();
+        let counts_owners = |function: &AggregateFunction| {
+            let is_oneid = matches!(&*function.params.args, [only] if rows.is_oneid(only, schema));
+            owners.counts_owners(function, schema) || (function.func.name() == "count" && is_oneid)
+        };
+        let sends_values = |own: &&&AggregateFunction| own.params.distinct && !counts_owners(own);
+        let values = functions.iter().filter(sends_values);
+        let Some(values) = values
+            .map(|own| distinct_value(own))
+            .collect::<Option<Vec<_>>>()
+        else {
             return Ok(None);
         };
         let groups = aggregate.group_expr.len();
         let mut value = groups;
         let (mut firsts, mut seconds) = (Vec::new(), Vec::new());
-        for function in functions {
-            if function.params.distinct && !values.is_empty() {
+        for function in &functions {
+            if sends_values(&function) {
                 seconds.push(Second::Distinct(Arc::clone(&function.func), value));
                 value += 1;
                 continue;
@@ -65,29 +79,35 @@ impl TwoSteps {
                 firsts.push(with_function(function, exact_sum()));
                 firsts.push(with_function(function, count_udaf()));
             } else {
-                firsts.push(Expr::AggregateFunction(function.clone()));
+                firsts.push(Expr::AggregateFunction(AggregateFunction::clone(function)));
             }
             seconds.push(second);
         }
-        let keys = aggregate.group_expr.iter().cloned();
-        let keys = keys.chain(numbered("value", values)).collect();
-        let firsts = numbered("first", firsts).collect();
-        let first = Aggregate::try_new(Arc::clone(&aggregate.input), keys, firsts)?;
+        let step = |values: Vec<Expr>, firsts: Vec<Expr>| {
+            let keys = aggregate.group_expr.iter().cloned();
+            let keys = keys.chain(numbered("value", values)).collect();
+            let firsts = numbered("first", firsts).collect();
+            Aggregate::try_new(Arc::clone(&aggregate.input), keys, firsts)
+                .map(LogicalPlan::Aggregate)
+        };
+        let distinct = functions.iter().filter(|own| own.params.distinct).count();
+        let firsts = if (1..distinct).contains(&values.len()) {
+            vec![step(values, Vec::new())?, step(Vec::new(), firsts)?]
+        } else {
+            vec![step(values, firsts)?]
+        };
         Ok(Some(Self {
-            first: LogicalPlan::Aggregate(first),
+            firsts,
             groups,
             seconds,
         }))
     }
 
-    /// The second step over `rows`, the columns of the first; it gives those of `whole`.
-    pub(super) fn second(self, rows: LogicalPlan, whole: &Aggregate) -> Result<LogicalPlan> {
-        let columns: Vec<Expr> = rows
-            .schema()
-            .columns()
-            .into_iter()
-            .map(Expr::Column)
-            .collect();
+    /// The second step over `tables`, the rows of the first ones; it gives the columns of `whole`.
+    pub(super) fn second(self, tables: Vec<LogicalPlan>, whole: &Aggregate) -> Result<LogicalPlan> {
+        let is_united = tables.len() > 1;
+        let rows = united(tables, self.groups)?;
+        let columns = Vec::from_iter(rows.schema().columns().into_iter().map(Expr::Column));
         let (mut sums, mut results) = (Vec::new(), Vec::new());
         let mut sum = |function: Arc<AggregateUDF>, column: usize, distinct: bool| {
             let name = format!("second_{}", sums.len());
@@ -113,9 +133,41 @@ impl TwoSteps {
         }
         let groups = columns[..self.groups].to_vec();
         let results: Vec<Expr> = groups.iter().cloned().chain(results).collect();
+        let order = Vec::from_iter(groups.iter().map(|key| key.clone().sort(true, false)));
         let second = Aggregate::try_new(Arc::new(rows), groups, sums)?;
-        renamed(LogicalPlan::Aggregate(second), results, &whole.schema)
+        let mut second = LogicalPlanBuilder::from(LogicalPlan::Aggregate(second));
+        // The rows of a union come as they are ready.
+        if is_united && !order.is_empty() {
+            second = second.sort(order)?;
+        }
+        renamed(second.build()?, results, &whole.schema)
     }
+}
+
+/// The rows of all `tables`, with their first `groups` columns and then the others of each in turn.
+fn united(mut tables: Vec<LogicalPlan>, groups: usize) -> Result<LogicalPlan> {
+    if tables.len() == 1 {
+        return Ok(tables.remove(0));
+    }
+    let mut inputs = Vec::with_capacity(tables.len());
+    for (number, table) in tables.iter().enumerate() {
+        let own = Vec::from_iter(table.schema().columns().into_iter().map(Expr::Column));
+        let mut columns = own[..groups].to_vec();
+        for (other, fields) in tables.iter().map(|own| own.schema().fields()).enumerate() {
+            for (field, column) in fields.iter().zip(0..).skip(groups) {
+                let null = lit(ScalarValue::try_new_null(field.data_type())?);
+                columns.push(if other == number {
+                    own[column].clone()
+                } else {
+                    null
+                });
+            }
+        }
+        let columns = numbered("column", columns).collect();
+        let padded = Projection::try_new(columns, Arc::new(table.clone()))?;
+        inputs.push(Arc::new(LogicalPlan::Projection(padded)));
+    }
+    Union::try_new_with_loose_types(inputs).map(LogicalPlan::Union)
 }
 
 /// Counts are added with the exact `sum`, since a distributed plan finds functions by name.
@@ -151,31 +203,12 @@ pub(super) fn unordered(expr: &Expr) -> Option<&AggregateFunction> {
     }
 }
 
-/// Of each DISTINCT the values that the second step has to see; none where all of them count
-/// people or their orders. `None` where these values alone do not tell.
-fn distinct_values(
-    functions: &[&AggregateFunction],
-    rows: &Rows,
-    input: &LogicalPlan,
-) -> Option<Vec<Expr>> {
-    let schema = input.schema();
-    let owners = owners_of(input).unwrap_or_default();
-    let distinct = || functions.iter().filter(|function| function.params.distinct);
-    let counts_people = |function: &&AggregateFunction| {
-        let oneids = |args: &[Expr]| matches!(args, [only] if rows.is_oneid(only, schema));
-        owners.counts_owners(function, schema)
-            || (function.func.name() == "count" && oneids(&function.params.args))
-    };
-    if distinct().all(counts_people) {
-        return Some(Vec::new());
-    }
-    let values = distinct().map(|function| match &function.params {
-        AggregateFunctionParams {
-            args, filter: None, ..
-        } if args.len() == 1 => args.first().cloned(),
+/// The value of a DISTINCT that the second step has to see; `None` where that alone does not tell.
+fn distinct_value(function: &AggregateFunction) -> Option<Expr> {
+    match (function.params.args.as_slice(), &function.params.filter) {
+        ([only], None) => Some(only.clone()),
         _ => None,
-    });
-    values.collect()
+    }
 }
 
 fn second(function: &AggregateFunction, column: usize) -> Option<Second> {

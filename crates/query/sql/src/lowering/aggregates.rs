@@ -23,9 +23,9 @@ const SUM_DIGITS: u8 = 38;
 
 /// An aggregate as the operators compute it.
 pub(super) enum LoweredCall {
-    Direct(Aggregate),
+    Direct(Box<Aggregate>),
     /// A sum and a count, whose quotient has this type.
-    Mean([Aggregate; 2], DataType),
+    Mean(Box<[Aggregate; 2]>, DataType),
 }
 
 /// An aggregate of DataFusion.
@@ -83,9 +83,9 @@ pub(super) fn lower_call(exprs: &mut Exprs<'_>, call: &AggregateFunction) -> Opt
             let by_key = SortOptions::new(name == "max_by", false);
             aggregate.fold = Fold::First(vec![by_key, ascending]);
         }
-        _ => return accumulated(exprs, &expr, aggregate).map(LoweredCall::Direct),
+        _ => aggregate = accumulated(exprs, &expr, aggregate)?,
     }
-    Some(LoweredCall::Direct(aggregate))
+    Some(LoweredCall::Direct(aggregate.into()))
 }
 
 /// The keys of an `ORDER BY`.
@@ -118,14 +118,14 @@ fn summed(
         sum.arguments.push(exact);
     }
     if call.func.name() == "sum" {
-        return (sum.data_type == result).then_some(LoweredCall::Direct(sum));
+        return (sum.data_type == result).then(|| LoweredCall::Direct(sum.into()));
     }
     let count = Aggregate {
         fold: Fold::Count,
         data_type: DataType::Int64,
         ..sum.clone()
     };
-    Some(LoweredCall::Mean([sum, count], result))
+    Some(LoweredCall::Mean([sum, count].into(), result))
 }
 
 /// The mean of the `sum` in the column at `position`, and of the count in the next one.

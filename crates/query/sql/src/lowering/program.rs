@@ -261,11 +261,11 @@ impl<'a> Lowering<'a> {
                     needs_order |= own.fold.depends_on_order();
                     own.is_of_person = owner.is_some_and(|owner| owner.key == OwnerKey::Person);
                     columns.push(blocks::Expr::input(position));
-                    aggregates.push(own);
+                    aggregates.push(*own);
                 }
                 LoweredCall::Mean(both, result) if is_by_person => {
                     columns.push(mean_of(&both[0], position, result)?);
-                    aggregates.extend(both);
+                    aggregates.extend(*both);
                 }
                 LoweredCall::Mean(..) => return None,
             }

@@ -39,7 +39,7 @@ pub(super) fn lower_window_call(
         None,
     );
     let aggregates = match lower_call(exprs, &as_aggregate)? {
-        LoweredCall::Direct(only) => vec![only],
+        LoweredCall::Direct(only) => vec![*only],
         LoweredCall::Mean(both, result) => {
             value = mean_of(&both[0], position, result)?;
             both.to_vec()
