@@ -85,6 +85,7 @@ mod tests {
             (LATE_SECONDS, "_seconds"),
             (DISTRIBUTED, "_total"),
             (EVICTED, "_total"),
+            (BLOCK_FALLBACKS, "_total"),
             (RECEIVED_ROWS, "_total"),
             (MEMORY_BYTES, "_bytes"),
             (SPILL_BYTES, "_bytes"),
