@@ -133,7 +133,8 @@ impl Frame {
     }
 
     /// The rows at `rows`, whose people must ascend.
-    pub(crate) fn selected(&self, rows: Vec<u32>) -> Self {
+    #[must_use]
+    pub fn selected(&self, rows: Vec<u32>) -> Self {
         let rows = Arc::new(rows);
         let mut composed = Vec::new();
         let people = self.people.selected(&rows, &mut composed);

@@ -5,14 +5,15 @@
 
 use std::sync::Arc;
 
-use arrow::buffer::BooleanBuffer;
+use arrow::buffer::{BooleanBuffer, NullBuffer};
 use arrow::error::ArrowError;
 
 use crate::bits::{gather, mask_where, set_rows};
-use crate::column::Column;
+use crate::column::{Column, Values};
 use crate::expr::Expr;
 use crate::frame::{Frame, LazyColumn};
 use crate::numbering::Numbering;
+use crate::numbers::Numbers;
 use crate::order::Buckets;
 use crate::{NONE, Result};
 
@@ -84,6 +85,30 @@ impl LookupTable {
             numbering,
             row_of,
         })
+    }
+
+    /// Its column at `position` for each row of at least one key; NULL where it has no such key.
+    /// Its own keys must be distinct.
+    ///
+    /// # Errors
+    /// The keys have other types than its own.
+    pub fn column_for(&self, keys: &[Column], position: usize) -> Result<Column> {
+        let rows = keys[0].rows();
+        if let [key] = keys
+            && let Values::Texts(codes, dictionary) = &key.values
+            && dictionary.size() < rows
+        {
+            let size = dictionary.size();
+            let all = Numbers::of_codes(Vec::from_iter(0..size as u32), size);
+            let all = Values::Texts(all, Arc::clone(dictionary));
+            let all = Column::new(key.data_type.clone(), all, None);
+            let found = self.column_for(&[all], position)?;
+            let found = found.take(&codes.distances(0))?;
+            let nulls = NullBuffer::union(found.nulls.as_ref(), key.nulls.as_ref());
+            return Ok(Column { nulls, ..found });
+        }
+        let partners = self.any_partners(&self.numbering.find(keys, rows, false)?);
+        self.rows.column(position)?.take_or_null(&partners)
     }
 
     /// For each of `numbers`, one of its rows or [`NONE`].

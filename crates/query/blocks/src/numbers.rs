@@ -92,7 +92,7 @@ impl Numbers {
     }
 
     /// Codes that are all below `count`.
-    pub(crate) fn of_codes(codes: Vec<u32>, count: usize) -> Self {
+    pub fn of_codes(codes: Vec<u32>, count: usize) -> Self {
         Self {
             storage: Storage::U32(codes.into()),
             min: 0,

@@ -11,6 +11,7 @@ use arrow::datatypes::{
     ArrowPrimitiveType, DataType, Date32Type, Decimal64Type, Decimal128Type, Float64Type,
     Int32Type, Int64Type, TimeUnit, TimestampMicrosecondType,
 };
+use tagma_blocks::{Column, Values};
 use tagma_core::number::from_f64;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{Value, ValueType};
@@ -271,6 +272,28 @@ fn each_number<T: ArrowPrimitiveType<Native: Into<i128>>>(
             take(row, Cell::Number(values[row].into()));
         }
     }
+}
+
+/// The value in a row of `column`. A float is read as a decimal with nine digits after the point.
+///
+/// # Errors
+/// For a float of more than 38 digits.
+pub(super) fn cell_of(column: &Column, row: usize) -> Result<Cell<'_>, EvalError> {
+    if column.nulls.as_ref().is_some_and(|own| own.is_null(row)) {
+        return Ok(Cell::Null);
+    }
+    Ok(match &column.values {
+        Values::Bools(bools) => Cell::Number(bools.value(row).into()),
+        Values::Numbers(numbers) => Cell::Number(numbers.value(row).into()),
+        Values::Texts(codes, own) => Cell::Text(own.strings().value(codes.value(row) as usize)),
+        Values::Other(array) => Cell::Number(match array.as_primitive_opt::<Float64Type>() {
+            Some(floats) => decimal(floats.value(row))?,
+            None => {
+                let wide = array.as_primitive_opt::<Decimal128Type>();
+                wide.ok_or(EvalError::Malformed("row column"))?.value(row)
+            }
+        }),
+    })
 }
 
 fn decimal(value: f64) -> Result<i128, EvalError> {

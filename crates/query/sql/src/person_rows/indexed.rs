@@ -64,6 +64,9 @@ impl<'p> SourceIndex<'p> {
         let runs = std::mem::take(&mut at.runs).into_iter();
         let (indexed, scanned): (Vec<_>, Vec<_>) = runs.partition(|run| is_usable(at, run));
         at.runs = scanned;
+        if !indexed.is_empty() {
+            at.history = None;
+        }
         let mut wanted = Vec::new();
         for run in &indexed {
             for (number, meta) in run.sections.iter().enumerate() {

@@ -31,6 +31,7 @@ mod extremes;
 mod feed;
 mod few_people;
 mod filter;
+mod formula;
 mod in_order;
 mod index_plan;
 #[cfg(test)]
@@ -42,6 +43,7 @@ mod lines;
 mod lines_tests;
 mod lookup;
 mod merged_timeline;
+mod occurrence_groups;
 mod occurrences;
 #[cfg(test)]
 mod order_tests;
@@ -50,7 +52,10 @@ mod plan_reader;
 mod pruning;
 mod reader;
 mod recent;
+mod references;
 mod results;
+mod rewrite;
+mod row_exprs;
 mod span;
 mod sums;
 mod tally;

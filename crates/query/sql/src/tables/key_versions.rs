@@ -66,6 +66,7 @@ impl TableAt {
         Ok(Self {
             hot,
             runs: Vec::new(),
+            history: None,
             ..self.clone()
         })
     }
