@@ -16,7 +16,7 @@ use crate::expr::Expr;
 use crate::frame::{Frame, LazyColumn};
 use crate::groups::Groups;
 use crate::kernel::magnitude;
-use crate::numbers::Numbers;
+use crate::numbers::{Numbers, bounds_of};
 use crate::order::order_keys;
 use crate::{NONE, Result};
 
@@ -268,6 +268,11 @@ fn summed(column: &Column, groups: &[u32], count: usize, data_type: &DataType) -
 
 fn extremes(numbers: &Numbers, groups: &[u32], count: usize, is_max: bool) -> Numbers {
     let (min, max) = numbers.bounds();
+    if count == 1 {
+        // The result stays in a register.
+        let (least, greatest) = bounds_of(&numbers.values());
+        return Numbers::constant(if is_max { greatest } else { least }, 1);
+    }
     let mut extremes = vec![if is_max { min } else { max }; count];
     for (group, value) in groups.iter().zip(numbers.values().iter()) {
         let known = &mut extremes[*group as usize];

@@ -1,9 +1,12 @@
 //! `Groups`: numbers the people of a frame, and the keys of each person.
 
 use crate::Result;
-use crate::column::Column;
+use crate::column::{Column, Values};
 use crate::numbering::Numbering;
 use crate::numbers::Numbers;
+
+/// The order of keys is tested for so many rows at a time.
+const TESTED_ROWS: usize = 512;
 
 /// A division of rows. Groups are numbered from 0, in the order of their first rows.
 #[derive(Debug)]
@@ -55,6 +58,13 @@ impl Groups {
         if keys.is_empty() {
             return Ok(self);
         }
+        if let [key] = keys
+            && let (Values::Numbers(keys) | Values::Texts(keys, _), None) =
+                (&key.values, &key.nulls)
+            && self.has_ascending(keys)
+        {
+            return Ok(self.divided_into_runs(&keys.values()));
+        }
         let rows = self.of_row.len();
         let (numbering, numbers) = Numbering::new(keys, rows)?;
         // By the number of a key, its newest group plus one. It counts if it is above `floor`.
@@ -76,5 +86,35 @@ impl Groups {
         }
         firsts.truncate(count as usize);
         Ok(Self { of_row, firsts })
+    }
+
+    /// Whether there are several groups, and no key of one is below an earlier one. That is usual
+    /// for days and for order numbers, whose codes are in the order of their first rows.
+    fn has_ascending(&self, keys: &Numbers) -> bool {
+        let ascends = |start: usize| {
+            let rows = (TESTED_ROWS + 1).min(keys.rows() - start);
+            let keys = keys.slice(start, rows).values();
+            let pairs = self.of_row[start..].windows(2).zip(keys.windows(2));
+            pairs.fold(true, |all, (groups, keys)| {
+                all & ((groups[0] != groups[1]) | (keys[0] <= keys[1]))
+            })
+        };
+        self.firsts.len() > 1 && (0..keys.rows()).step_by(TESTED_ROWS).all(ascends)
+    }
+
+    /// Divides each group where its key changes.
+    fn divided_into_runs(self, keys: &[i64]) -> Self {
+        let mut of_row = self.of_row;
+        let mut firsts = vec![0_u32; keys.len() + 1];
+        let mut last = (0, keys[0]);
+        let mut count = 0_u32;
+        for ((group, key), row) in of_row.iter_mut().zip(keys).zip(0..) {
+            firsts[count as usize + 1] = row;
+            count += u32::from((*group != last.0) | (*key != last.1));
+            last = (*group, *key);
+            *group = count;
+        }
+        firsts.truncate(count as usize + 1);
+        Self { of_row, firsts }
     }
 }

@@ -125,8 +125,10 @@ pub async fn analyze(
     if query.split_buyers {
         for (own, tally) in plan.passes.iter().zip(&mut tallies) {
             tally.new_buyers = buyer_cells(&*shards, own, tally, BuyerType::New).await?;
-            tally.returning_buyers =
-                buyer_cells(&*shards, own, tally, BuyerType::Returning).await?;
+            tally.returning_buyers = match remaining_cells(&own.spec, tally) {
+                Some(cells) => cells,
+                None => buyer_cells(&*shards, own, tally, BuyerType::Returning).await?,
+            };
         }
     }
     // They report values that no person has, also outside a row scope.
@@ -288,6 +290,33 @@ async fn buyer_cells(
         Some(_) => Ok(Vec::new()),
         None => Ok(named_pass(shards, pass.of_buyers(wanted), &[]).await?.all),
     }
+}
+
+/// The part of `tally` that belongs to neither guests nor new buyers. In each cell, a person is
+/// either new or returning. `None` if a figure does not add up across people.
+fn remaining_cells(spec: &EventSpec, tally: &EventTally) -> Option<Vec<EventCell>> {
+    if spec
+        .figures
+        .iter()
+        .any(|own| matches!(own, EventFigure::Distinct(_)))
+    {
+        return None;
+    }
+    let mut cells = tally.all.clone();
+    for part in [&tally.guests, &tally.new_buyers] {
+        for (cell, own) in cells.iter_mut().zip(part) {
+            if [cell.sum, own.sum].contains(&EventCell::OVERFLOW) {
+                return None;
+            }
+            *cell = EventCell {
+                rows: cell.rows.checked_sub(own.rows)?,
+                nulls: cell.nulls.checked_sub(own.nulls)?,
+                people: cell.people.checked_sub(own.people)?,
+                sum: cell.sum.checked_sub(own.sum)?,
+            };
+        }
+    }
+    Some(cells)
 }
 
 /// One pass is enough unless the split has too many values to keep all their periods, or the

@@ -2,7 +2,11 @@
 
 use tagma_core::{
     Value,
-    business_event::columns::IS_REFUND,
+    business_event::{
+        Branch, EventRead, Grain, Lines,
+        columns::{IS_REFUND, TS},
+        expand,
+    },
     schema::Name,
     sql_text::quoted,
     time::{MICROS_PER_DAY, local_date, local_to_utc, print_date, print_timestamp, utc_to_local},
@@ -51,11 +55,8 @@ pub(super) async fn align(
     let time = quoted(&clock.column.name);
     let mut spans = Vec::new();
     for table in tables {
-        let mut sql = format!("SELECT min({time}), max({time}) FROM {}", quoted(table));
-        sql += &format!(" WHERE {time} < '{limit}'");
-        if is_event(point, table) {
-            sql += &format!(" AND NOT {IS_REFUND}");
-        }
+        let rows = timed_rows(point, table);
+        let sql = format!("SELECT min({time}), max({time}) FROM {rows} WHERE {time} < '{limit}'");
         let rows = point.select_with_guests(&sql).await?;
         match rows.first().map(Vec::as_slice) {
             Some([Value::Timestamp(first), Value::Timestamp(last)]) => spans.push((*first, *last)),
@@ -89,6 +90,27 @@ pub(super) async fn align(
         is_shortened: previous.end.is_some(),
         is_comparable: ends_alike && from <= previous.whole.from && to >= current.whole.from,
     }))
+}
+
+/// A relation with the times of a table, or with those of an event's occurrences. It reads no lines
+/// if the orders are enough.
+fn timed_rows(point: &dyn Snapshot, table: &Name) -> String {
+    if !is_event(point, table) {
+        return quoted(table);
+    }
+    let names = point.names();
+    let mut read = EventRead::new(&[TS], Lines::Counted);
+    read.grain = Grain::Orders;
+    let event = names.business_event(table.as_str());
+    let orders = event.and_then(|event| expand(&event, &*names, &read).ok());
+    let is_stored = |branch: &Branch| {
+        branch.table.derivation.is_none() && names.table(branch.table.name.as_str()).is_some()
+    };
+    let query = match orders.filter(|orders| orders.branches.iter().all(is_stored)) {
+        Some(orders) => orders.sql(),
+        None => format!("SELECT {TS} FROM {} WHERE NOT {IS_REFUND}", quoted(table)),
+    };
+    format!("({query}) AS timed_rows")
 }
 
 /// Ends `previous` on the day that corresponds to `last_day`, after the local hour of `last`.

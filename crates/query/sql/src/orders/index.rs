@@ -7,7 +7,7 @@ use arrow::buffer::BooleanBuffer;
 
 use super::keys::{Key, KeyedRows};
 use super::window::Window;
-use crate::person_rows::{is_same, mask_where};
+use crate::person_rows::mask_where;
 
 /// In the place of a position: no row matches.
 pub(super) const NO_MATCH: u32 = u32::MAX;
@@ -193,7 +193,42 @@ fn is_same_key(left: Key<'_>, right: Key<'_>) -> bool {
     }
 }
 
+/// `a == b`, without a call for the usual lengths of order numbers.
+#[inline]
+fn is_same(a: &[u8], b: &[u8]) -> bool {
+    match a.len() {
+        length if length != b.len() => false,
+        8..=16 => has_same_ends::<8>(a, b),
+        17..=32 => has_same_ends::<16>(a, b),
+        _ => a == b,
+    }
+}
+
+#[inline]
+fn has_same_ends<const N: usize>(a: &[u8], b: &[u8]) -> bool {
+    (a.first_chunk::<N>() == b.first_chunk::<N>()) & (a.last_chunk::<N>() == b.last_chunk::<N>())
+}
+
 /// The rows that have a match.
 pub(super) fn matched(found: &[u32]) -> BooleanBuffer {
     mask_where(found, |position| position != NO_MATCH)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_of_any_length_differ_in_any_byte() {
+        for length in 0..40 {
+            let key = vec![b'0'; length];
+            assert!(is_same(&key, &vec![b'0'; length]));
+            assert!(!is_same(&key, &vec![b'0'; length + 1]));
+            for at in 0..length {
+                let mut other = key.clone();
+                other[at] = b'1';
+                assert!(!is_same(&key, &other), "{at} of {length}");
+            }
+        }
+    }
 }

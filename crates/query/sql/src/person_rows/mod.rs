@@ -66,7 +66,6 @@ mod uniform;
 pub(crate) use self::conditions::mask_where;
 pub use self::error::Error;
 pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
-pub(crate) use self::events::is_same;
 pub use self::events::{tally_events, tally_guests};
 pub use self::few_people::subqueries_of_people;
 pub use self::lines::person_lines;

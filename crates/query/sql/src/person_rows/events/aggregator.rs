@@ -1,121 +1,37 @@
-//! Adds the selected rows of a batch to their cells, wherever the batch was read from.
+//! Adds the rows of a frame to their cells, wherever the frame was read from.
 
-use arrow::array::{Array, ArrayRef, AsArray};
-use arrow::datatypes::Int32Type;
-use tagma_core::insight::{EventSpec, EventSplit, EventTally};
-use tagma_core::segment::{OccurrenceKey, RowQuery, RowSource};
-use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{ChunkSet, split};
+use std::sync::Arc;
+
+use arrow::buffer::BooleanBuffer;
+use tagma_blocks::{Expr, Frame, mask_where, set_rows};
+use tagma_core::insight::{EventFigure, EventSpec, EventSplit, EventTally};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet};
 use tagma_engine::eval::Sections;
+use tagma_engine::section::TagSection;
 
+use super::branch::{Branch, BranchCodes, Purpose};
 use super::buyers::FirstOccurrences;
-use super::duplicates::remove_adjacent;
-use super::groups::{ADJUSTMENT, CodeCache, Groups, NO_MATCH, TagChunk};
-use super::periods::{OUTSIDE, PeriodTable};
+use super::periods::OUTSIDE;
+use super::series::{ADJUSTMENT, NO_MATCH, NO_VALUE, SeriesNumbers, TagChunk};
 use super::totals::Totals;
-use crate::person_rows::batch::RowBatch;
-use crate::person_rows::conditions::uncertain;
 use crate::person_rows::error::Error;
-use crate::person_rows::reader::Range;
-
-/// The rows of one table.
-pub(super) struct Branch<'p> {
-    pub(super) spec: &'p EventSpec,
-    pub(super) source: &'p RowSource,
-    pub(super) query: &'p RowQuery,
-    periods: PeriodTable,
-    /// If its rows only date each person's first occurrence, the bounds of all ranges.
-    first_bounds: Option<Vec<i64>>,
-}
 
 pub(super) struct Aggregator<'p> {
     spec: &'p EventSpec,
-    /// The rows of the next batch that pass the query's tests, in ascending order.
-    pub(super) rows: Vec<u32>,
-    /// The cell of each.
-    cells: Vec<u32>,
-    /// The people of the current chunk who are in the audience.
-    members: ChunkSet,
-    has_all_people: bool,
-    people: u64,
-    /// `None` also for a tag that has never been published.
+    /// The people of the current chunk whose rows count; `None`: all.
+    members: Option<ChunkSet>,
+    /// The tag of the split. `None` also if it has never been published.
+    section: Option<Arc<TagSection>>,
     tag: Option<TagChunk>,
     /// Only if new or returning buyers are selected.
     firsts: Option<FirstOccurrences>,
-    groups: Groups<'p>,
-    totals: Totals,
-}
-
-impl<'p> Branch<'p> {
-    pub(super) fn new(spec: &'p EventSpec) -> Result<Self, Error> {
-        let ([source], [query]) = (&*spec.rows.sources, &*spec.rows.queries) else {
-            return Err(Error::Shape("a branch has one source and query"));
-        };
-        let branch = Self {
-            spec,
-            source,
-            query,
-            periods: PeriodTable::new(&spec.ranges)?,
-            first_bounds: None,
-        };
-        if branch
-            .places()
-            .chain([spec.time])
-            .any(|place| place >= source.columns.len())
-        {
-            return Err(Error::Shape("a column was not read"));
-        }
-        Ok(branch)
-    }
-
-    /// One of [`EventSpec::first_branches`].
-    pub(super) fn of_first_occurrences(spec: &'p EventSpec) -> Result<Self, Error> {
-        Ok(Self {
-            first_bounds: Some(spec.ranges.concat()),
-            ..Self::new(spec)?
-        })
-    }
-
-    /// The columns that the request names by their places, except the time.
-    pub(super) fn places(&self) -> impl Iterator<Item = usize> {
-        let split = match self.spec.split {
-            Some(EventSplit::Column(place)) => Some(place),
-            _ => None,
-        };
-        [
-            self.spec.value,
-            self.spec.matched,
-            self.spec.adjustment,
-            split,
-        ]
-        .into_iter()
-        .flatten()
-    }
+    series: SeriesNumbers<'p>,
+    pub(super) totals: Totals,
 }
 
 impl<'p> Aggregator<'p> {
-    pub(super) fn new(spec: &'p EventSpec, sections: &Sections) -> Result<Self, Error> {
-        let mut aggregator = Self::without_tag(spec)?;
-        if let Some(EventSplit::Tag(slot)) = spec.split {
-            let section = sections.get(slot);
-            let section = section.ok_or(Error::Shape("a tag was not provided"))?;
-            aggregator.tag = section.clone().map(TagChunk::new);
-        }
-        Ok(aggregator)
-    }
-
-    /// For the rows of guests, which need no [`Self::start`]: they have no audience and no tags.
-    pub(super) fn of_guests(spec: &'p EventSpec) -> Result<Self, Error> {
-        if spec.buyers.is_some() {
-            return Err(Error::Shape("guests are neither new nor returning"));
-        }
-        let mut aggregator = Self::without_tag(spec)?;
-        aggregator.has_all_people = true;
-        aggregator.totals.has_people = false;
-        Ok(aggregator)
-    }
-
-    fn without_tag(spec: &'p EventSpec) -> Result<Self, Error> {
+    /// `sections` are the tags of people. Guests have none, and need no [`Self::start`].
+    pub(super) fn new(spec: &'p EventSpec, sections: Option<&Sections>) -> Result<Self, Error> {
         let shape = |own: &EventSpec| (own.periods(), own.figures.len());
         if spec.others.iter().any(|other| shape(other) != shape(spec))
             || spec
@@ -124,243 +40,241 @@ impl<'p> Aggregator<'p> {
         {
             return Err(Error::Shape("branches have different periods or figures"));
         }
+        if sections.is_none() && spec.buyers.is_some() {
+            return Err(Error::Shape("guests are neither new nor returning"));
+        }
+        let mut section = None;
+        if let (Some(EventSplit::Tag(slot)), Some(sections)) = (&spec.split, sections) {
+            let given = sections.get(*slot);
+            section.clone_from(given.ok_or(Error::Shape("a tag was not provided"))?);
+        }
         Ok(Self {
             spec,
-            rows: Vec::new(),
-            cells: Vec::new(),
-            members: ChunkSet::default(),
-            has_all_people: false,
-            people: 0,
+            members: None,
+            section,
             tag: None,
             firsts: FirstOccurrences::new(spec),
-            groups: Groups::new(spec.named.as_deref(), spec.values_max()),
-            totals: Totals::new(spec),
+            series: SeriesNumbers::new(spec.named.as_deref(), spec.values_max()),
+            totals: Totals::new(spec, sections.is_some()),
         })
+    }
+
+    /// What the rows of a branch that adds to the cells are read for.
+    pub(super) fn purpose_of(&self, branch: &EventSpec) -> Purpose {
+        if self.totals.visits.needs_keys() && !branch.is_refund {
+            return Purpose::Occurrences;
+        }
+        Purpose::Figures
     }
 
     /// Whether all rows of a chunk must be added between one [`Self::start`] and its [`Self::end`].
     pub(super) fn needs_whole_chunks(&self) -> bool {
-        self.needs_visits() || self.tag.is_some() || self.firsts.is_some()
+        self.totals.visits.needs_people() || self.section.is_some() || self.firsts.is_some()
     }
 
-    fn needs_visits(&self) -> bool {
-        self.spec.counts_people || self.totals.visits.needs_keys
+    /// Whether it reads the people of the current chunk's rows.
+    pub(super) fn reads_people(&self) -> bool {
+        self.needs_whole_chunks() || self.members.is_some()
     }
 
-    /// The key of a branch's occurrences, if a figure reads it.
-    pub(super) fn key<'b>(&self, branch: &Branch<'b>) -> Option<&'b OccurrenceKey> {
-        let is_read = self.totals.visits.needs_keys && !branch.spec.is_refund;
-        branch.query.occurrence.as_ref().filter(|_| is_read)
-    }
-
-    /// Prepares for rows of a chunk, and returns how many of its people are in the audience.
-    pub(super) fn select(&mut self, range: Range, audience: &AliveView) -> u32 {
-        audience.chunk(split(range.first).0, &mut self.members);
-        self.members.truncate(range.people);
-        let people = self.members.count();
-        self.has_all_people = people == range.people;
-        people
-    }
-
-    /// Starts a chunk, and returns whether any of its people are in the audience.
-    pub(super) fn start(&mut self, range: Range, audience: &AliveView) -> Result<bool, Error> {
-        let (chunk, _) = split(range.first);
-        let people = self.select(range, audience);
-        self.people += u64::from(people);
-        if let Some(tag) = self.tag.as_mut().filter(|_| people > 0) {
-            tag.load(chunk, range.people)?;
-        }
+    /// Starts a chunk with this number of `people`, of whom only `members` count.
+    pub(super) fn start(
+        &mut self,
+        chunk: u32,
+        people: u32,
+        members: ChunkSet,
+    ) -> Result<(), Error> {
+        self.members = (members.count() < people).then_some(members);
+        let section = self.section.as_ref().filter(|_| people > 0);
+        self.tag = section
+            .map(|own| TagChunk::load(own, chunk, people))
+            .transpose()?;
         if let Some(firsts) = &mut self.firsts {
-            firsts.start(range.people);
+            firsts.start(people);
         }
-        Ok(people > 0)
+        Ok(())
     }
 
-    /// Adds [`Self::rows`] of a batch. The closures return the position of a row's person in the
-    /// chunk, and the row's time.
+    /// Adds the rows of `frame` that the branch selects. `time` dates them.
     pub(super) fn add(
         &mut self,
         branch: &Branch<'_>,
-        batch: &RowBatch,
-        codes: &mut CodeCache,
-        position: impl Fn(usize) -> u16,
-        time: impl Fn(usize) -> i64,
+        codes: &mut BranchCodes,
+        time: &Expr,
+        frame: &Frame,
     ) -> Result<(), Error> {
-        if !self.has_all_people {
-            retain(&mut self.rows, |row| self.members.contains(position(row)));
-        }
-        let mut failed = None;
-        uncertain(
-            batch,
-            &branch.query.checks,
-            &mut self.rows,
-            &mut |_, error| {
-                failed.get_or_insert(error);
-            },
-        );
-        if let Some(error) = failed {
-            return Err(Error::Row(error));
-        }
-        if let (Some(bounds), Some(firsts)) = (&branch.first_bounds, &mut self.firsts) {
-            for row in self.rows.iter().map(|row| *row as usize) {
-                firsts.add(bounds, position(row), time(row));
-            }
+        let frame = self.selected(branch, frame)?;
+        if frame.rows() == 0 {
             return Ok(());
         }
-        self.find_periods(&branch.periods, time);
-        let Some(firsts) = &self.firsts else {
-            return self.add_to_cells(branch, batch, codes, &position);
+        // The tests compare the time with the range, so they leave no row without one.
+        let times = time.evaluate(&frame)?;
+        let times = times.numbers();
+        let times = times.ok_or(Error::Shape("the time is neither a date nor a timestamp"))?;
+        let periods = || times.map(|time| branch.periods.period(time));
+        let Some(firsts) = &mut self.firsts else {
+            return self.add_to_periods(branch, codes, frame, periods());
         };
-        for selected in firsts.select(&self.rows, &self.cells, &position) {
-            self.rows = selected.rows;
-            self.cells = selected.cells;
-            self.add_to_cells(branch, batch, codes, &position)?;
+        if branch.purpose == Purpose::FirstOccurrences {
+            firsts.add(&branch.periods, &positions(&frame)?, times);
+            return Ok(());
+        }
+        for cells in firsts.select(&positions(&frame)?, &periods()) {
+            self.add_to_periods(branch, codes, frame.clone(), cells)?;
         }
         Ok(())
     }
 
-    /// Adds [`Self::rows`], whose cells are still those of the first series.
-    fn add_to_cells(
+    /// A row of somebody else must not fail the analysis, but testing a person costs more than most
+    /// conditions.
+    fn selected(&self, branch: &Branch<'_>, frame: &Frame) -> Result<Frame, Error> {
+        let Some(members) = &self.members else {
+            return branch.selection.rows(frame);
+        };
+        let of_members = |frame: &Frame| -> Result<Frame, Error> {
+            let is_member = |position: u32| members.contains(position as u16);
+            Ok(frame.filtered(&mask_where(&positions(frame)?, is_member)))
+        };
+        match branch.selection.rows(frame) {
+            Ok(rows) => of_members(&rows),
+            Err(_) => branch.selection.rows(&of_members(frame)?),
+        }
+    }
+
+    /// Adds rows whose `cells` are still those of the first series, or [`OUTSIDE`].
+    fn add_to_periods(
         &mut self,
         branch: &Branch<'_>,
-        batch: &RowBatch,
-        codes: &mut CodeCache,
-        position: &impl Fn(usize) -> u16,
+        codes: &mut BranchCodes,
+        mut frame: Frame,
+        mut cells: Vec<u32>,
     ) -> Result<(), Error> {
-        if let Some(tag) = &mut self.tag {
+        if cells.contains(&OUTSIDE) {
+            let inside = set_rows(&mask_where(&cells, |cell| cell != OUTSIDE));
+            cells = inside.iter().map(|row| cells[*row as usize]).collect();
+            frame = frame.selected(inside);
+        }
+        if cells.is_empty() {
+            return Ok(());
+        }
+        if let Some(series) = self.series_of(branch, codes, &frame)? {
             let width = self.totals.layout.width;
-            for (row, cell) in self.rows.iter().zip(&mut self.cells) {
-                *cell += self.groups.of_person(tag, position(*row as usize))? * width;
+            for (cell, series) in cells.iter_mut().zip(series) {
+                *cell += series * width;
             }
         }
-        self.find_series(branch, batch, codes)?;
-        self.totals.grow(self.groups.series());
-        self.totals
-            .add(branch.spec, batch, &self.rows, &self.cells)?;
-        if self.needs_visits() && !branch.spec.is_refund {
-            self.add_visits(branch, batch, position)?;
+        self.totals.grow(self.series.count());
+        self.add_figures(branch, codes, &frame, &cells)?;
+        let Totals { visits, layout, .. } = &mut self.totals;
+        if branch.spec.is_refund || (branch.key.is_empty() && !visits.needs_people()) {
+            return Ok(());
         }
-        Ok(())
+        let key = branch.key.iter().map(|column| column.evaluate(&frame));
+        visits.add(
+            layout,
+            frame.people()?,
+            &cells,
+            key.collect::<Result<_, _>>()?,
+        )
     }
 
-    /// Adds the people and occurrences of [`Self::rows`], which then lacks some duplicates.
-    fn add_visits(
+    /// The series of each row; `None` if there is no split.
+    fn series_of(
         &mut self,
         branch: &Branch<'_>,
-        batch: &RowBatch,
-        position: impl Fn(usize) -> u16,
-    ) -> Result<(), Error> {
-        let key = self.key(branch);
-        let visits = &mut self.totals.visits;
-        // If occurrences are counted but have no key, each row is one.
-        if key.is_some() || !visits.needs_keys {
-            let places = key.iter().flat_map(|key| &key.columns);
-            let columns = Vec::from_iter(places.map(|place| &batch.columns[*place]));
-            remove_adjacent(&mut self.rows, &mut self.cells, &position, &columns);
+        codes: &mut BranchCodes,
+        frame: &Frame,
+    ) -> Result<Option<Vec<u32>>, Error> {
+        let mut series = match (&self.tag, &branch.split) {
+            (Some(tag), _) => self.series.of_people(tag, &positions(frame)?)?,
+            (None, Some(split)) => {
+                let values = split.formula.values(frame)?;
+                self.series
+                    .of_column(&values, split.value_type, &mut codes.split)?
+            }
+            (None, None) if branch.matched.is_none() && branch.adjustment.is_none() => {
+                return Ok(None);
+            }
+            (None, None) => vec![NO_VALUE; frame.rows()],
+        };
+        if branch.matched.is_none() && branch.adjustment.is_none() {
+            return Ok(Some(series));
         }
-        let positions = self.rows.iter().map(|row| position(*row as usize));
-        visits.add(positions.zip(self.cells.iter().copied()))?;
-        if let Some(key) = key {
-            visits.set_keys(batch, key, &self.rows)?;
+        let mut valueless = mask_where(&series, |own| own == NO_VALUE);
+        if let Some(adjustment) = &branch.adjustment {
+            let flags = adjustment.evaluate(frame)?.true_rows();
+            assign(&mut series, &(&valueless & &flags), ADJUSTMENT);
+            valueless = &valueless & &!&flags;
         }
-        Ok(())
+        if let Some(matched) = &branch.matched {
+            let rows = set_rows(&valueless);
+            let matches = matched.evaluate(&frame.selected(rows.clone()))?;
+            for unmatched in (!&matches.valid_rows()).set_indices() {
+                series[rows[unmatched] as usize] = NO_MATCH;
+            }
+        }
+        Ok(Some(series))
     }
 
-    /// Moves each row's cell into the series of its value, unless the split is by a tag.
-    fn find_series(
+    /// Adds the rows to each layer, except for what depends on their people and keys.
+    fn add_figures(
         &mut self,
         branch: &Branch<'_>,
-        batch: &RowBatch,
-        codes: &mut CodeCache,
+        codes: &mut BranchCodes,
+        frame: &Frame,
+        cells: &[u32],
     ) -> Result<(), Error> {
-        let width = self.totals.layout.width;
-        let rows = &self.rows;
-        let cells = &mut self.cells;
-        match &branch.spec.split {
-            Some(EventSplit::Column(place)) => {
-                let column = (
-                    &batch.columns[*place],
-                    branch.source.columns[*place].column_type,
-                );
-                self.groups.add_column(column, codes, rows, cells, width)?;
-            }
-            Some(EventSplit::Computed(node)) => {
-                self.groups.add_computed(batch, node, rows, cells, width)?;
-            }
-            Some(EventSplit::Tag(_)) | None => {}
-        }
-        if let Some(place) = branch.spec.adjustment {
-            let flags = batch.columns[place].as_boolean_opt();
-            let flags = flags.ok_or(Error::Shape("adjustment lines are not marked by a bool"))?;
-            for (row, cell) in rows.iter().zip(cells.iter_mut()) {
-                if *cell < width && flags.value(*row as usize) {
-                    *cell += ADJUSTMENT * width;
+        let totals = &mut self.totals;
+        let figures = std::iter::once(None).chain(branch.spec.figures.iter().map(Some));
+        for (layer, (figure, value)) in figures.zip(&branch.layers).enumerate() {
+            match (figure, value) {
+                (Some(EventFigure::Distinct(_)), Some(value)) => {
+                    let column = value.formula.values(frame)?;
+                    let cache = &mut codes.distinct[layer];
+                    totals.add_distinct(layer, &column, value.value_type, cache, cells)?;
                 }
-            }
-        }
-        if let Some(place) = branch.spec.matched {
-            let is_unmatched = null_test(&batch.columns[place]);
-            for (row, cell) in rows.iter().zip(cells) {
-                if *cell < width && is_unmatched(*row as usize) {
-                    *cell += NO_MATCH * width;
+                (_, Some(value)) => {
+                    totals.layers[layer].add_numbers(&value.formula.values(frame)?, cells)?;
                 }
+                _ if branch.spec.is_refund => {}
+                (None, None) => totals.layers[layer].add_rows(cells),
+                (Some(EventFigure::Occurrences), None) if branch.key.is_empty() => {
+                    totals.layers[layer].add_rows(cells);
+                }
+                (Some(_), None) => {}
             }
         }
         Ok(())
-    }
-
-    /// Sets each row's cell to its period, and drops the rows between two ranges.
-    fn find_periods(&mut self, table: &PeriodTable, time: impl Fn(usize) -> i64) {
-        self.cells.resize(self.rows.len(), 0);
-        if table.fill(&self.rows, time, &mut self.cells) {
-            let mut periods = self.cells.iter();
-            self.rows.retain(|_| periods.next() != Some(&OUTSIDE));
-            self.cells.retain(|period| *period != OUTSIDE);
-        }
     }
 
     /// Ends the chunk that [`Self::start`] began.
     pub(super) fn end(&mut self) {
-        self.totals.visits.count(&self.totals.layout);
+        self.totals.visits.flush(&self.totals.layout);
     }
 
     /// Whether there are too many values, so that further rows cannot change the result.
     pub(super) fn has_too_many(&self) -> bool {
-        self.groups.has_too_many || self.totals.has_too_many()
+        self.series.has_too_many || self.totals.has_too_many()
     }
 
     pub(super) fn bytes(&self) -> usize {
         let firsts = self.firsts.as_ref().map_or(0, FirstOccurrences::bytes);
-        self.groups.bytes + self.totals.bytes() + firsts
+        self.series.bytes + self.totals.bytes() + firsts
     }
 
+    /// The result, without the number of people in the audience.
     pub(super) fn finish(self) -> EventTally {
-        EventTally {
-            people: self.people,
-            ..self.totals.finish(self.spec, self.groups)
-        }
+        self.totals.finish(self.spec, self.series)
     }
 }
 
-/// Tests whether a row is NULL. In a dictionary-coded column, its code or its string may be.
-fn null_test(column: &ArrayRef) -> impl Fn(usize) -> bool {
-    let nulls = column.nulls();
-    let coded = column.as_dictionary_opt::<Int32Type>();
-    let coded = coded.and_then(|coded| Some((coded.keys().values(), coded.values().nulls()?)));
-    move |row: usize| {
-        nulls.is_some_and(|nulls| nulls.is_null(row))
-            || coded.is_some_and(|(codes, strings)| strings.is_null(codes[row] as usize))
-    }
+/// The position of each row's person in their chunk.
+fn positions(frame: &Frame) -> Result<Vec<u32>, Error> {
+    Ok(frame.people()?.map(|oneid| oneid as u32 % CHUNK_ORDINALS))
 }
 
-/// Like `Vec::retain`, but without a jump that the data would make unpredictable.
-#[inline]
-pub(super) fn retain(rows: &mut Vec<u32>, keeps: impl Fn(usize) -> bool) {
-    let mut kept = 0;
-    for at in 0..rows.len() {
-        let row = rows[at];
-        rows[kept] = row;
-        kept += usize::from(keeps(row as usize));
+fn assign(series: &mut [u32], rows: &BooleanBuffer, number: u32) {
+    for row in set_rows(rows) {
+        series[row as usize] = number;
     }
-    rows.truncate(kept);
 }

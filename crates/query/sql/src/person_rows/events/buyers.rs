@@ -3,12 +3,16 @@
 //! A time's *rank* is the number of bounds, of all ranges, that are not after it. Ranks of dates
 //! and of timestamps are comparable, and each period has exactly one.
 
+use std::hint::select_unpredictable;
 use std::ops::Range;
 
+use tagma_blocks::Numbers;
 use tagma_core::business_event::BuyerType;
 use tagma_core::insight::EventSpec;
 
-/// The rank of a person without an occurrence.
+use super::periods::{OUTSIDE, PeriodTable};
+
+/// The rank of a person without an occurrence before the last bound.
 const NEVER: u32 = u32::MAX;
 
 /// The first occurrences of the people of one chunk.
@@ -25,13 +29,6 @@ struct PeriodRanks {
     range: Range<u32>,
     /// The cell of its range's total.
     total: u32,
-}
-
-/// Rows of a batch, and the cell of each.
-#[derive(Default)]
-pub(super) struct RowCells {
-    pub(super) rows: Vec<u32>,
-    pub(super) cells: Vec<u32>,
 }
 
 impl FirstOccurrences {
@@ -62,36 +59,34 @@ impl FirstOccurrences {
         self.ranks.resize(people as usize, NEVER);
     }
 
-    /// Records an occurrence. `bounds` are those of all ranges, in the unit of `time`.
-    #[inline]
-    pub(super) fn add(&mut self, bounds: &[i64], position: u16, time: i64) {
-        let first = &mut self.ranks[usize::from(position)];
-        if *first > 0 {
-            let rank = bounds.partition_point(|bound| *bound <= time);
-            *first = (*first).min(rank as u32);
+    /// Records occurrences of the people at `positions`. `table` has one range with all bounds.
+    pub(super) fn add(&mut self, table: &PeriodTable, positions: &[u32], times: &Numbers) {
+        let ranks = times.map(|time| {
+            let rank = table.period(time).saturating_add(1);
+            select_unpredictable(time < table.start, 0, rank)
+        });
+        for (position, rank) in positions.iter().zip(ranks) {
+            let first = &mut self.ranks[*position as usize];
+            *first = rank.min(*first);
         }
     }
 
-    /// Of `rows` with their `periods`, those that count in their period, and those that count in
-    /// the total of their range. A person can be new in a range, and returning in a later period.
-    pub(super) fn select(
-        &self,
-        rows: &[u32],
-        periods: &[u32],
-        position: impl Fn(usize) -> u16,
-    ) -> [RowCells; 2] {
-        let mut in_periods = RowCells::default();
-        let mut in_totals = RowCells::default();
-        for (row, period) in rows.iter().zip(periods) {
-            let first = self.ranks[usize::from(position(*row as usize))];
-            let ranks = &self.periods[*period as usize];
-            if (first == ranks.own) == self.wants_new {
-                in_periods.rows.push(*row);
-                in_periods.cells.push(*period);
-            }
-            if ranks.range.contains(&first) == self.wants_new {
-                in_totals.rows.push(*row);
-                in_totals.cells.push(ranks.total);
+    /// For rows with these `positions` and `periods`, the cell of each in its period, and that in
+    /// the total of its range, or [`OUTSIDE`] where it does not count. A person can be new in a
+    /// range, and returning in a later period.
+    pub(super) fn select(&self, positions: &[u32], periods: &[u32]) -> [Vec<u32>; 2] {
+        let mut in_periods = vec![OUTSIDE; periods.len()];
+        let mut in_totals = in_periods.clone();
+        for (row, (position, period)) in positions.iter().zip(periods).enumerate() {
+            let first = self.ranks[*position as usize];
+            if let Some(ranks) = self.periods.get(*period as usize) {
+                let cell =
+                    |is_new, cell| select_unpredictable(is_new == self.wants_new, cell, OUTSIDE);
+                in_periods[row] = cell(first == ranks.own, *period);
+                in_totals[row] = cell(
+                    (ranks.range.start <= first) & (first < ranks.range.end),
+                    ranks.total,
+                );
             }
         }
         [in_periods, in_totals]

@@ -23,7 +23,8 @@ struct Step {
 /// The periods of all ranges, numbered consecutively.
 #[derive(Debug)]
 pub(super) struct PeriodTable {
-    start: i64,
+    /// The first bound.
+    pub(super) start: i64,
     /// A step spans `1 << shift` units of time.
     shift: u32,
     steps: Vec<Step>,
@@ -69,26 +70,9 @@ impl PeriodTable {
         })
     }
 
-    /// Writes the period of each row's time to `periods`, and returns whether any is [`OUTSIDE`].
-    /// As separate arguments, the table and `periods` are known not to overlap.
-    #[inline(never)]
-    pub(super) fn fill(
-        &self,
-        rows: &[u32],
-        time: impl Fn(usize) -> i64,
-        periods: &mut [u32],
-    ) -> bool {
-        let mut highest = 0;
-        for (row, period) in rows.iter().zip(periods) {
-            *period = self.period(time(*row as usize));
-            highest |= *period;
-        }
-        highest == OUTSIDE
-    }
-
     /// The period of a time, or [`OUTSIDE`].
     #[inline]
-    fn period(&self, time: i64) -> u32 {
+    pub(super) fn period(&self, time: i64) -> u32 {
         // An earlier time wraps around to a step beyond the table.
         let number = time.wrapping_sub(self.start).cast_unsigned() >> self.shift;
         match self.steps.get(number as usize) {

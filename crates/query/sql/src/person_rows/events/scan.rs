@@ -1,79 +1,57 @@
-//! Reads the rows of an event analysis: through the timeline index where possible, else by a scan.
+//! Reads the rows of an event analysis: through the timeline index where possible, else as blocks.
 
-use std::ops;
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
-use datafusion::logical_expr::Expr;
+use tagma_blocks::{Expr, Frame};
 use tagma_core::OneId;
 use tagma_core::id::{GUEST_SLOTS, Owners};
 use tagma_core::insight::{EventSpec, EventSplit, EventTally, SeriesKind};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{CHUNK_ORDINALS, chunk_count, chunk_len, join};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_len};
 use tagma_engine::eval::Sections;
 
-use super::aggregator::{Aggregator, Branch};
-use super::groups::CodeCache;
-use super::slices::{IndexedSource, SectionCodes, SliceDecoder};
-use crate::person_rows::batch::RowBatch;
-use crate::person_rows::cells::Cells;
-use crate::person_rows::dictionary_cache::CodeResults;
+use super::aggregator::Aggregator;
+use super::branch::{Branch, BranchCodes, Purpose, parts_of};
+use super::indexed_rows::{SectionFrames, StoredColumn, indexed_source};
+use crate::blocks::{Frames, table_blocks};
 use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
-use crate::person_rows::feed::Feed;
 use crate::person_rows::index_plan::IndexPlan;
-use crate::person_rows::indexed::{IndexedSection, SourceIndex};
-use crate::person_rows::lookup::Lookups;
-use crate::person_rows::pruning::of_people;
-use crate::person_rows::reader::{Range, table};
-use crate::run::{BlockReader, CURSOR_BATCH_ROWS, StoredBlock};
+use crate::person_rows::indexed::SourceIndex;
+use crate::person_rows::reader::table;
+use crate::person_rows::references::References;
+use crate::person_rows::row_exprs::RowExprs;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
 
 /// After this time, other tasks get a turn and the query can be cancelled.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The runs that are read through their timeline index.
-struct Indexed<'p> {
-    index: SourceIndex<'p>,
-    /// By section.
-    codes: Vec<SectionCodes<'p>>,
-    slices: SliceReader<'p>,
+/// Some of the rows of a branch.
+struct Reader<'p> {
+    branch: Arc<Branch<'p>>,
+    codes: BranchCodes,
+    time: Expr,
+    rows: Rows,
 }
 
-/// Reads the Parquet columns for the selected rows of index blocks.
-struct SliceReader<'p> {
-    branch: &'p Branch<'p>,
-    decoder: SliceDecoder<'p>,
-    /// The rows of the current block that the index selects.
-    selected: Vec<u32>,
+enum Rows {
+    Indexed(Box<SectionFrames>),
+    Blocks(Frames),
 }
 
-/// The rows that are scanned.
-struct Scanned<'p> {
-    input: &'p BranchInput<'p>,
-    feeds: Vec<Feed>,
-    /// For all feeds, because most sections share their dictionaries.
-    codes: CodeResults<'p>,
-    series: CodeCache,
-}
-
-/// What the readers of one branch share.
-struct BranchInput<'p> {
-    branch: Branch<'p>,
-    lookups: Lookups,
-    indexed: Option<IndexedSource>,
-}
-
-/// The readers of one branch.
-struct BranchReaders<'p> {
-    indexed: Option<Indexed<'p>>,
-    scanned: Scanned<'p>,
-}
-
-/// The state that all readers of one pass share.
+/// One pass over the rows of some people, or over those of guests.
 struct Pass<'p> {
+    runtime: &'p SqlRuntime,
+    context: Arc<TaskContext>,
+    tables: &'p [TableAt],
+    oneids: Range<i64>,
+    /// `None` for guests.
+    audience: Option<&'p AliveView>,
     aggregator: Aggregator<'p>,
     memory: MemoryReservation,
     turn: Instant,
@@ -91,65 +69,64 @@ pub async fn tally_events(
     spec: &EventSpec,
     audience: &AliveView,
     sections: &Sections,
-    chunks: ops::Range<u32>,
+    chunks: Range<u32>,
 ) -> Result<EventTally, Error> {
-    let context = scan_context(runtime);
-    let mut pass = Pass::new(&context, Aggregator::new(spec, sections)?);
     let first = OneId::new(rows.shard, 0).get();
     let oneid = |chunk: u32| first + i64::from(chunk) * i64::from(CHUNK_ORDINALS);
     let oneids = oneid(chunks.start)..oneid(chunks.end);
-    let is_part = chunks != (0..chunk_count(rows.ordinals));
-    let mut inputs = Vec::new();
-    // Each chunk's first occurrences must be known before its rows are added.
-    for first in spec.first_branches() {
-        let branch = Branch::of_first_occurrences(first)?;
-        inputs.push(BranchInput::load(&context, branch, rows).await?);
-    }
-    for own in spec.branches() {
-        inputs.push(BranchInput::load(&context, Branch::new(own)?, rows).await?);
-    }
+    let aggregator = Aggregator::new(spec, Some(sections))?;
+    let mut pass = Pass::new(runtime, rows, oneids, Some(audience), aggregator);
     let mut readers = Vec::new();
-    for input in &inputs {
-        let mut at = table(&rows.tables, &input.branch.source.table)?;
-        // Only a scan can tell which rows a person has lost to another, as in an unmerge.
-        let has_split_people = at
-            .departed
-            .people_in(oneids.clone())
-            .any(|person| audience.contains(person.ordinal()));
-        let mut indexed = None;
-        if !has_split_people {
-            let opened = Indexed::open(runtime.reader(), input, &pass, &mut at, oneids.clone());
-            indexed = opened.await?;
-        }
-        let own = is_part.then(|| of_people(&oneids));
-        let scanned = Scanned::open(&context, input, at, own)?;
-        readers.push(BranchReaders { indexed, scanned });
+    // Each chunk's first occurrences must be known before its rows are added.
+    for own in spec.first_branches() {
+        readers.extend(pass.open(own, Purpose::FirstOccurrences).await?);
     }
-    let range_of = |chunk| Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
-    let ranges = Vec::from_iter(chunks.map(range_of));
-    if !pass.aggregator.needs_whole_chunks() {
-        for reader in &mut readers {
-            if let Some(runs) = reader.indexed.take() {
-                runs.read_all(&ranges, audience, &mut pass).await?;
-            }
-        }
+    let firsts = readers.len();
+    for own in spec.branches() {
+        readers.extend(pass.open(own, pass.aggregator.purpose_of(own)).await?);
     }
-    for range in ranges {
-        let has_people = pass.aggregator.start(range, audience)?;
-        for reader in &mut readers {
-            if let Some(runs) = &mut reader.indexed {
-                runs.read(range, has_people, &mut pass).await?;
+    let counted = readers[firsts..]
+        .iter()
+        .filter(|own| !own.branch.spec.is_refund);
+    let parts = counted.map(|own| 1 + usize::from(matches!(own.rows, Rows::Indexed(_))));
+    pass.aggregator.totals.visits.is_deferred = parts.sum::<usize>() > 1;
+    // Otherwise sections are read in turn, so that the buffers of one stay in the CPU's cache.
+    let together = if pass.aggregator.needs_whole_chunks() {
+        readers.len()
+    } else {
+        1
+    };
+    while !readers.is_empty() {
+        let mut group = Vec::from_iter(readers.drain(..together));
+        for chunk in chunks.clone() {
+            let people = chunk_len(rows.ordinals, chunk);
+            let members = members_of(audience, chunk, people);
+            // An index must also pass the chunks that have no members.
+            let people = if members.is_empty() { 0 } else { people };
+            pass.aggregator.start(chunk, people, members)?;
+            for reader in &mut group {
+                pass.read(reader, oneid(chunk)..oneid(chunk) + i64::from(people))
+                    .await?;
             }
-            if has_people {
-                reader.scanned.read(range, &mut pass).await?;
+            if pass.aggregator.has_too_many() {
+                return Ok(pass.aggregator.finish());
             }
-        }
-        pass.aggregator.end();
-        if pass.aggregator.has_too_many() {
-            break;
+            pass.aggregator.end();
         }
     }
-    Ok(pass.aggregator.finish())
+    let members = chunks.map(|chunk| members_of(audience, chunk, chunk_len(rows.ordinals, chunk)));
+    Ok(EventTally {
+        people: members.map(|own| u64::from(own.count())).sum(),
+        ..pass.aggregator.finish()
+    })
+}
+
+/// Those of the first `people` people of a chunk who are in `audience`.
+fn members_of(audience: &AliveView, chunk: u32, people: u32) -> ChunkSet {
+    let mut members = ChunkSet::default();
+    audience.chunk(chunk, &mut members);
+    members.truncate(people);
+    members
 }
 
 /// Aggregates the guests' rows of the branches that count them. The result is to be added to that
@@ -163,31 +140,16 @@ pub async fn tally_guests(
     rows: &ShardRows,
     spec: &EventSpec,
 ) -> Result<EventTally, Error> {
-    let context = scan_context(runtime);
-    let mut pass = Pass::new(&context, Aggregator::of_guests(spec)?);
-    let mut inputs = Vec::new();
-    for own in spec.branches() {
-        if own.counts_guests {
-            inputs.push(BranchInput::load(&context, Branch::new(own)?, rows).await?);
-        }
-    }
-    let mut readers = Vec::new();
-    for input in &inputs {
-        let at = table(&rows.tables, &input.branch.source.table)?.with_owners(Owners::Guests);
-        readers.push(Scanned::open(
-            &context,
-            input,
-            at,
-            Some(of_people(&GUEST_SLOTS)),
-        )?);
-    }
-    for range in Vec::from_iter(Range::guest_chunks()) {
-        for reader in &mut readers {
-            reader.read(range, &mut pass).await?;
-        }
-        pass.aggregator.end();
-        if pass.aggregator.has_too_many() {
-            break;
+    let mut pass = Pass::new(
+        runtime,
+        rows,
+        GUEST_SLOTS,
+        None,
+        Aggregator::new(spec, None)?,
+    );
+    for own in spec.branches().filter(|own| own.counts_guests) {
+        for mut reader in pass.open(own, pass.aggregator.purpose_of(own)).await? {
+            pass.read(&mut reader, GUEST_SLOTS).await?;
         }
     }
     Ok(as_guests(pass.aggregator.finish(), spec))
@@ -212,227 +174,142 @@ fn as_guests(mut tally: EventTally, spec: &EventSpec) -> EventTally {
     tally
 }
 
-impl<'p> BranchInput<'p> {
-    async fn load(
-        context: &TaskContext,
-        branch: Branch<'p>,
-        rows: &ShardRows,
-    ) -> Result<Self, Error> {
-        let lookups = Lookups::load(context, branch.source, &rows.tables).await?;
-        Ok(Self {
-            indexed: IndexedSource::of(&branch),
-            branch,
-            lookups,
-        })
-    }
-}
-
 impl<'p> Pass<'p> {
-    fn new(context: &TaskContext, aggregator: Aggregator<'p>) -> Self {
+    fn new(
+        runtime: &'p SqlRuntime,
+        rows: &'p ShardRows,
+        oneids: Range<i64>,
+        audience: Option<&'p AliveView>,
+        aggregator: Aggregator<'p>,
+    ) -> Self {
+        let context = Arc::new(scan_context(runtime));
         Self {
-            aggregator,
             memory: MemoryConsumer::new("event analysis").register(context.memory_pool()),
+            tables: &rows.tables,
             turn: Instant::now(),
+            runtime,
+            context,
+            oneids,
+            audience,
+            aggregator,
         }
     }
 
-    /// Accounts for memory, and lets other tasks run when it is their turn.
-    async fn pause(&mut self) -> Result<(), Error> {
-        self.memory.try_resize(self.aggregator.bytes())?;
-        if self.turn.elapsed() >= YIELD_INTERVAL {
-            tokio::task::yield_now().await;
-            self.turn = Instant::now();
-        }
-        Ok(())
-    }
-}
-
-impl<'p> Indexed<'p> {
-    /// Removes the runs from `at` whose index can be used; `None` if the table has no index of the
-    /// requested time.
+    /// The readers of all rows of a branch.
     async fn open(
-        reader: &BlockReader,
-        input: &'p BranchInput<'p>,
-        pass: &Pass<'_>,
-        at: &mut TableAt,
-        oneids: ops::Range<i64>,
-    ) -> Result<Option<Self>, Error> {
-        let branch = &input.branch;
-        let Some(source) = &input.indexed else {
-            return Ok(None);
-        };
-        let Some(mut plan) = IndexPlan::of(&source.source, &[branch.query]) else {
-            return Ok(None);
-        };
-        let tests = &plan.queries[0].tests.rest;
-        let key = pass.aggregator.key(branch);
-        let decoder = SliceDecoder::new(source, &input.lookups, branch, tests, key);
-        plan.columns = decoder.stored().collect();
-        let memory = pass.memory.new_empty();
-        let mut index = SourceIndex::open(plan, reader, at, oneids, memory).await?;
-        let mut codes = Vec::new();
-        for section in &mut index.sections {
-            section.columns.read_compactly(decoder.compact());
-            codes.push(SectionCodes::default());
-        }
-        Ok(Some(Self {
-            index,
-            codes,
-            slices: SliceReader {
-                branch,
-                decoder,
-                selected: Vec::new(),
-            },
-        }))
-    }
-
-    /// Reads one section after the other, so that only one has buffers and they stay in the CPU's
-    /// cache.
-    async fn read_all(
-        mut self,
-        ranges: &[Range],
-        audience: &AliveView,
-        pass: &mut Pass<'_>,
-    ) -> Result<(), Error> {
-        for mut section in std::mem::take(&mut self.index.sections) {
-            let section = &mut section;
-            let codes = &mut SectionCodes::default();
-            for range in ranges {
-                if pass.aggregator.has_too_many() {
-                    return Ok(());
+        &mut self,
+        spec: &'p EventSpec,
+        purpose: Purpose,
+    ) -> Result<Vec<Reader<'p>>, Error> {
+        let (source, query) = parts_of(spec)?;
+        let references = References::load(&self.context, source, self.tables).await?;
+        let mut exprs = RowExprs::new(source, &references);
+        let branch = Branch::new(spec, purpose, &query.tests, &mut exprs)?;
+        let time = exprs.column(spec.time)?;
+        let mut at = table(self.tables, &source.table)?;
+        let mut readers = Vec::new();
+        match self.audience {
+            None => at = at.with_owners(Owners::Guests),
+            // Only a scan can tell which rows a person has lost to another, as in an unmerge.
+            Some(audience) => {
+                let is_split = (at.departed.people_in(self.oneids.clone()))
+                    .any(|person| audience.contains(person.ordinal()));
+                // The lines of an occurrence can be in several sections.
+                if !is_split && branch.key.is_empty() {
+                    readers = self.open_index(&branch, &references, &mut at).await?;
                 }
-                let chunk = (*range, pass.aggregator.select(*range, audience) > 0);
-                self.slices.read_chunk(section, codes, chunk, pass).await?;
             }
         }
-        Ok(())
+        if at.may_have_rows() {
+            let read = exprs.read(at, self.oneids.clone(), &[query], false);
+            let blocks = table_blocks(read, &self.context)?;
+            readers.push(Reader {
+                codes: branch.codes(),
+                branch: Arc::new(branch),
+                time,
+                rows: Rows::Blocks(Frames::new(vec![blocks], usize::MAX)),
+            });
+        }
+        Ok(readers)
     }
 
-    /// Reads a chunk of every section.
-    async fn read(
+    /// A reader for each section whose index can be used. Their runs are removed from `at`.
+    async fn open_index(
         &mut self,
-        range: Range,
-        has_people: bool,
-        pass: &mut Pass<'_>,
-    ) -> Result<(), Error> {
-        let chunk = (range, has_people);
-        for (section, codes) in self.index.sections.iter_mut().zip(&mut self.codes) {
-            self.slices.read_chunk(section, codes, chunk, pass).await?;
+        scanned: &Branch<'p>,
+        references: &References,
+        at: &mut TableAt,
+    ) -> Result<Vec<Reader<'p>>, Error> {
+        let (source, query) = parts_of(scanned.spec)?;
+        let plain = indexed_source(source, scanned.spec.time);
+        let Some(mut plan) = plain.as_ref().and_then(|own| IndexPlan::of(own, &[query])) else {
+            return Ok(Vec::new());
+        };
+        let mut exprs = RowExprs::new(source, references);
+        let tests = &plan.queries[0].tests.rest;
+        let branch = Arc::new(Branch::new(
+            scanned.spec,
+            scanned.purpose,
+            tests,
+            &mut exprs,
+        )?);
+        let mut columns = Vec::new();
+        plan.columns.clear();
+        for name in exprs.names() {
+            let mut all = plan.source.columns.iter().enumerate();
+            let found = all.find(|(_, own)| !own.joined && own.name.as_str() == name);
+            let (place, column) = found.ok_or(Error::Shape("a column was not read"))?;
+            plan.columns.insert(place);
+            columns.push(StoredColumn::new(column));
+        }
+        let memory = self.memory.new_empty();
+        let opening =
+            SourceIndex::open(plan, self.runtime.reader(), at, self.oneids.clone(), memory);
+        let readers = opening.await?.sections.into_iter().map(|section| {
+            let frames = SectionFrames::new(section, columns.clone());
+            Reader {
+                branch: Arc::clone(&branch),
+                codes: branch.codes(),
+                time: frames.time(),
+                rows: Rows::Indexed(Box::new(frames)),
+            }
+        });
+        Ok(readers.collect())
+    }
+
+    /// Adds the rows of `oneids`, which are one chunk or all guests.
+    async fn read(&mut self, reader: &mut Reader<'_>, oneids: Range<i64>) -> Result<(), Error> {
+        let reads_people = self.aggregator.reads_people();
+        while let Some(frame) = reader.rows.next(&oneids, reads_people).await? {
+            let aggregator = &mut self.aggregator;
+            aggregator.add(&reader.branch, &mut reader.codes, &reader.time, &frame)?;
+            self.memory.try_resize(aggregator.bytes())?;
+            if aggregator.has_too_many() {
+                break;
+            }
+            if self.turn.elapsed() >= YIELD_INTERVAL {
+                tokio::task::yield_now().await;
+                self.turn = Instant::now();
+            }
         }
         Ok(())
     }
 }
 
-impl<'p> SliceReader<'p> {
-    /// Reads the blocks of a chunk. They must be passed even if the chunk has no wanted people.
-    async fn read_chunk(
+impl Rows {
+    /// More rows of `oneids`. Those of earlier people are skipped.
+    async fn next(
         &mut self,
-        section: &mut IndexedSection,
-        codes: &mut SectionCodes<'p>,
-        (range, has_people): (Range, bool),
-        pass: &mut Pass<'_>,
-    ) -> Result<(), Error> {
-        let start = range.oneids().start;
-        while let Some(stored) = section.timeline.next_block(start).await? {
-            if has_people && let Some(filter) = &section.filters[0] {
-                let block = stored.block();
-                let rows = block.rows_of(0..range.people);
-                filter.select(&block, rows, &mut self.selected);
-                self.read(section, codes, &stored, pass).await?;
-            }
-            pass.pause().await?;
-        }
-        Ok(())
-    }
-
-    /// Adds the selected rows of a block, in slices that end with a decoded batch of its columns.
-    async fn read(
-        &self,
-        section: &mut IndexedSection,
-        codes: &mut SectionCodes<'p>,
-        stored: &StoredBlock,
-        pass: &mut Pass<'_>,
-    ) -> Result<(), Error> {
-        let (block, mut remaining) = (stored.block(), self.selected.as_slice());
-        let has_columns = self.decoder.stored().next().is_some();
-        while let (Some(&first), Some(&last)) = (remaining.first(), remaining.last()) {
-            let offset = first as usize;
-            let mut length = CURSOR_BATCH_ROWS.min(last as usize + 1 - offset);
-            let mut columns = None;
-            if has_columns {
-                let start = stored.rows.start + offset;
-                let read = section.columns.read_some(start..start + length).await?;
-                length = read.num_rows();
-                columns = Some(read);
-            }
-            let aggregator = &mut pass.aggregator;
-            let batch = self.decoder.batch(columns.as_ref(), length, codes)?;
-            let count = remaining.partition_point(|row| (*row as usize) < offset + length);
-            let (rows, later) = remaining.split_at(count);
-            remaining = later;
-            aggregator.rows.clear();
-            aggregator.rows.extend(rows.iter().map(|row| row - first));
-            self.decoder.filter(&batch, codes, &mut aggregator.rows)?;
-            let position = move |row| block.position(offset + row);
-            let time = move |row| block.time(offset + row);
-            aggregator.add(self.branch, &batch, &mut codes.series, position, time)?;
-        }
-        Ok(())
-    }
-}
-
-impl<'p> Scanned<'p> {
-    /// `own` bounds the people whose rows will be requested.
-    fn open(
-        context: &TaskContext,
-        input: &'p BranchInput<'p>,
-        at: TableAt,
-        own: Option<Expr>,
-    ) -> Result<Self, Error> {
-        let branch = &input.branch;
-        Ok(Self {
-            input,
-            feeds: Feed::scan(context, branch.source, &[branch.query], at, own)?,
-            codes: CodeResults::default(),
-            series: CodeCache::default(),
-        })
-    }
-
-    async fn read(&mut self, range: Range, pass: &mut Pass<'_>) -> Result<(), Error> {
-        let ops::Range { start, end } = range.oneids();
-        let branch = &self.input.branch;
-        for feed in &mut self.feeds {
-            while let Some(stored) = feed.next(start, end).await? {
-                let codes = &mut self.codes;
-                let batch = self.input.lookups.batch(branch.source, &stored, codes)?;
-                let aggregator = &mut pass.aggregator;
-                // The tests compare the time with the range, so they leave no row without one.
-                aggregator.rows = feed.filter(&batch, codes).rows(&branch.query.tests)?;
-                add_scanned(branch, &batch, start, &mut self.series, aggregator)?;
-                pass.pause().await?;
+        oneids: &Range<i64>,
+        reads_people: bool,
+    ) -> Result<Option<Frame>, Error> {
+        match self {
+            Self::Indexed(section) => section.next(oneids, reads_people).await,
+            Self::Blocks(frames) => {
+                while frames.next(oneids.start).await?.is_some() {}
+                let next = frames.next(oneids.end).await?;
+                Ok(next.and_then(|(mut frames, _)| frames.pop()))
             }
         }
-        Ok(())
-    }
-}
-
-/// Adds the selected rows of a scanned batch of the chunk that starts at the OneID `start`.
-fn add_scanned(
-    branch: &Branch<'_>,
-    batch: &RowBatch,
-    start: i64,
-    codes: &mut CodeCache,
-    aggregator: &mut Aggregator<'_>,
-) -> Result<(), Error> {
-    let oneids: &[i64] = batch.oneids.values();
-    let position = |row: usize| (oneids[row] - start) as u16;
-    match Cells::of(&batch.columns[branch.spec.time])? {
-        Cells::Timestamp(times) => {
-            aggregator.add(branch, batch, codes, position, |row| times.value(row))
-        }
-        Cells::Date(days) => {
-            aggregator.add(branch, batch, codes, position, |row| days.value(row).into())
-        }
-        _ => Err(Error::Shape("the time is neither a date nor a timestamp")),
     }
 }

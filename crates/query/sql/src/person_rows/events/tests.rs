@@ -105,6 +105,14 @@ fn spec(world: &World, (condition, _, value, split): Case) -> EventSpec {
 
 /// The tally of the shard in two parts.
 fn tally(world: &World, spec: &EventSpec) -> Result<EventTally, Error> {
+    tally_among(world, spec, is_member)
+}
+
+fn tally_among(
+    world: &World,
+    spec: &EventSpec,
+    is_member: fn(u32) -> bool,
+) -> Result<EventTally, Error> {
     let mut alive = LiveBitmap::new();
     let others = Vec::from_iter((0..PEOPLE).filter(|ordinal| !is_member(*ordinal)));
     let applied = alive.apply(LogIndex(1), Some(0..PEOPLE), others);
@@ -200,6 +208,20 @@ fn cells_equal_a_direct_computation_at_any_index() {
             assert_eq!(found, expected(&rows, case, named), "{} at {index}", case.0);
         }
     }
+}
+
+#[test]
+fn a_person_counts_once_across_branches_and_after_a_chunk_without_members() {
+    let world = world(9, 10_000);
+    let mut rows = random_rows(&mut StdRng::seed_from_u64(9), 10_000);
+    let is_member = |ordinal: u32| ordinal >> 16 != 1;
+    rows.retain(|row| is_member(row.ordinal) && row.event.is_some());
+    let both = EventSpec {
+        others: vec![spec(&world, ("event <> 'a'", is_not_a, "amount", ""))],
+        ..spec(&world, ("event = 'a'", |_| true, "amount", ""))
+    };
+    let found = tally_among(&world, &both, is_member).expect("a tally");
+    assert_eq!(found.all, series(&Vec::from_iter(&rows), "amount"));
 }
 
 /// Adds a reference table that has the events `a` and `c`.
@@ -531,4 +553,6 @@ fn a_condition_that_cannot_be_evaluated_fails_the_analysis() {
     let case: Case = ("qty * qty * qty > 0", |_| true, "", "");
     let found = tally(&world, &spec(&world, case));
     assert!(matches!(found, Err(Error::Row(_))), "{found:?}");
+    let others = tally_among(&world, &spec(&world, case), |ordinal| ordinal != 1);
+    assert_eq!(others.expect("the row is not read").all[3].rows, 0);
 }

@@ -2,18 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use arrow::array::{Array, ArrayRef, AsArray};
-use arrow::datatypes::{Decimal64Type, Int64Type};
+use arrow::array::AsArray;
+use arrow::datatypes::Decimal128Type;
 use datafusion::common::HashSet;
-use tagma_core::Value;
+use tagma_blocks::{Column, Values, set_rows};
 use tagma_core::insight::{EventCell, EventFigure, EventSpec, EventTally, SeriesKind, VALUES_MAX};
-use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{Node, NodeKind};
+use tagma_core::{Value, ValueType};
 
-use super::groups::{ADJUSTMENT, ALL, Groups, NO_MATCH, NO_VALUE, OTHER};
+use super::series::{ADJUSTMENT, ALL, CodeSeries, NO_MATCH, NO_VALUE, OTHER, SeriesNumbers};
 use super::visits::Visits;
-use crate::person_rows::batch::RowBatch;
-use crate::person_rows::cells::{Cell, Cells};
 use crate::person_rows::error::Error;
 
 /// Approximate bytes of a distinct value in a cell, including its part of the result.
@@ -40,7 +37,7 @@ pub(super) struct CellLayout {
 }
 
 #[derive(Clone, Default)]
-struct Layer {
+pub(super) struct Layer {
     running: Vec<Running>,
     /// What `running` does not hold.
     cells: Vec<EventCell>,
@@ -49,7 +46,7 @@ struct Layer {
 /// The values of one [`EventFigure::Distinct`].
 struct DistinctValues {
     /// Numbers the values.
-    numbers: Groups<'static>,
+    numbers: SeriesNumbers<'static>,
     /// The number of a value, and a cell in which it occurs.
     seen: HashSet<(u32, u32)>,
 }
@@ -57,9 +54,8 @@ struct DistinctValues {
 pub(super) struct Totals {
     pub(super) layout: CellLayout,
     pub(super) visits: Visits,
-    /// False for guests, who are never counted as people.
-    pub(super) has_people: bool,
-    layers: Vec<Layer>,
+    /// That of [`EventFigure::Occurrences`] has the rows that are an occurrence each.
+    pub(super) layers: Vec<Layer>,
     /// By layer.
     distinct: BTreeMap<usize, DistinctValues>,
 }
@@ -104,11 +100,11 @@ impl CellLayout {
 }
 
 impl Totals {
-    pub(super) fn new(spec: &EventSpec) -> Self {
+    /// See [`Visits::new`].
+    pub(super) fn new(spec: &EventSpec, has_people: bool) -> Self {
         Self {
             layout: CellLayout::new(spec),
-            visits: Visits::new(spec),
-            has_people: true,
+            visits: Visits::new(spec, has_people),
             layers: vec![Layer::default(); 1 + spec.figures.len()],
             distinct: BTreeMap::new(),
         }
@@ -138,51 +134,37 @@ impl Totals {
         self.distinct.values().any(|own| own.numbers.has_too_many)
     }
 
-    /// Adds `rows` of a branch to their `cells`, except for what [`Visits`] counts.
-    pub(super) fn add(
+    /// Adds the values of the [`EventFigure::Distinct`] of a layer to their `cells`.
+    pub(super) fn add_distinct(
         &mut self,
-        branch: &EventSpec,
-        batch: &RowBatch,
-        rows: &[u32],
+        layer: usize,
+        column: &Column,
+        value_type: ValueType,
+        cache: &mut CodeSeries,
         cells: &[u32],
     ) -> Result<(), Error> {
-        match branch.value {
-            Some(place) => self.layers[0].add_numbers(&batch.columns[place], rows, cells)?,
-            None if branch.is_refund => {}
-            None => self.layers[0].add_rows(cells),
-        }
-        for (number, figure) in (1_usize..).zip(&branch.figures) {
-            match figure {
-                EventFigure::Sum(node) => self.layers[number].add_sum(batch, node, rows, cells)?,
-                EventFigure::Distinct(node) => {
-                    let own = self
-                        .distinct
-                        .entry(number)
-                        .or_insert_with(|| DistinctValues {
-                            numbers: Groups::new(None, VALUES_MAX),
-                            seen: HashSet::default(),
-                        });
-                    let mut values = vec![0; rows.len()];
-                    own.numbers
-                        .add_computed(batch, node, rows, &mut values, 1)?;
-                    own.seen
-                        .extend(values.into_iter().zip(cells.iter().copied()));
-                }
-                EventFigure::Occurrences | EventFigure::Repeaters(_) => {}
-            }
-        }
+        let own = self
+            .distinct
+            .entry(layer)
+            .or_insert_with(|| DistinctValues {
+                numbers: SeriesNumbers::new(None, VALUES_MAX),
+                seen: HashSet::default(),
+            });
+        let values = own.numbers.of_column(column, value_type, cache)?;
+        own.seen
+            .extend(values.into_iter().zip(cells.iter().copied()));
         Ok(())
     }
 
     /// The result, without the number of people in the audience.
-    pub(super) fn finish(mut self, spec: &EventSpec, groups: Groups<'_>) -> EventTally {
+    pub(super) fn finish(mut self, spec: &EventSpec, groups: SeriesNumbers<'_>) -> EventTally {
         if groups.has_too_many || self.has_too_many() {
             return EventTally {
                 has_too_many: true,
                 ..EventTally::default()
             };
         }
-        self.grow(groups.series());
+        self.grow(groups.count());
         for layer in &mut self.layers {
             layer.add_totals(&self.layout);
         }
@@ -213,24 +195,31 @@ impl Totals {
     }
 
     fn copy_visit_counts(&mut self, spec: &EventSpec) {
-        for (cell, counts) in self.visits.counts.iter().enumerate() {
-            if self.has_people {
-                self.layers[0].cells[cell].people = counts.people.into();
-            }
-            let mut repeaters = self.visits.repeaters.iter().map(|(_, people)| people[cell]);
+        for (cell, people) in self.visits.people.iter().enumerate() {
+            self.layers[0].cells[cell].people = people.count;
+            let mut repeaters = self.visits.repeaters.iter();
             for (layer, figure) in self.layers[1..].iter_mut().zip(&spec.figures) {
-                layer.cells[cell].sum = match figure {
-                    EventFigure::Occurrences => counts.occurrences.into(),
-                    EventFigure::Repeaters(_) if !self.has_people => 0,
-                    EventFigure::Repeaters(_) => repeaters.next().map_or(0, i128::from),
+                let own = &mut layer.cells[cell];
+                let count = match figure {
+                    EventFigure::Occurrences => own.rows + self.visits.occurrences[cell].count,
+                    EventFigure::Repeaters(_) => {
+                        repeaters.next().map_or(0, |(_, all)| all[cell].count)
+                    }
                     EventFigure::Sum(_) | EventFigure::Distinct(_) => continue,
+                };
+                *own = EventCell {
+                    sum: count.into(),
+                    ..EventCell::default()
                 };
             }
         }
     }
 
     /// See [`EventTally::distinct`].
-    fn distinct_cells(&self, groups: &Groups<'_>) -> BTreeMap<(SeriesKind, Value), BTreeSet<u32>> {
+    fn distinct_cells(
+        &self,
+        groups: &SeriesNumbers<'_>,
+    ) -> BTreeMap<(SeriesKind, Value), BTreeSet<u32>> {
         let width = self.layout.width as usize;
         let returned = self.layout.returned;
         let mut found = BTreeMap::<_, BTreeSet<u32>>::new();
@@ -256,79 +245,45 @@ impl Totals {
 
 impl Layer {
     /// Counts one row in each of `cells`.
-    fn add_rows(&mut self, cells: &[u32]) {
+    pub(super) fn add_rows(&mut self, cells: &[u32]) {
         let running = self.running.as_mut_slice();
         for cell in cells {
             running[*cell as usize].rows += 1;
         }
     }
 
-    /// Counts `rows` in their `cells`, and adds their numbers.
-    fn add_numbers(&mut self, column: &ArrayRef, rows: &[u32], cells: &[u32]) -> Result<(), Error> {
-        let pairs = rows.iter().zip(cells);
-        let pairs = pairs.map(|(row, cell)| (*row as usize, *cell as usize));
-        let ints = column.as_primitive_opt::<Int64Type>();
-        let decimals = column.as_primitive_opt::<Decimal64Type>();
-        let narrow = ints.map(|array| array.values());
-        let Some(numbers) = narrow.or(decimals.map(|array| array.values())) else {
-            return self.add_values(&Cells::of(column)?, rows, cells);
-        };
+    /// Counts the rows of `column` in their `cells`, and adds their numbers.
+    pub(super) fn add_numbers(&mut self, column: &Column, cells: &[u32]) -> Result<(), Error> {
         let running = self.running.as_mut_slice();
         let rest = self.cells.as_mut_slice();
-        let numbers: &[i64] = numbers;
-        let Some(nulls) = column.nulls().filter(|nulls| nulls.null_count() > 0) else {
-            pairs.for_each(|(row, cell)| add(running, rest, cell, numbers[row]));
-            return Ok(());
-        };
-        for (row, cell) in pairs {
-            let is_valid = nulls.is_valid(row);
-            add(running, rest, cell, numbers[row] * i64::from(is_valid));
-            rest[cell].nulls += u64::from(!is_valid);
+        let nulls = column.nulls.as_ref();
+        let null_rows = nulls.map_or_else(Vec::new, |nulls| set_rows(&!nulls.inner()));
+        for row in &null_rows {
+            rest[cells[*row as usize] as usize].nulls += 1;
         }
-        Ok(())
-    }
-
-    fn add_sum(
-        &mut self,
-        batch: &RowBatch,
-        node: &Node,
-        rows: &[u32],
-        cells: &[u32],
-    ) -> Result<(), Error> {
-        match &node.kind {
-            NodeKind::Column(place) => self.add_numbers(&batch.columns[*place], rows, cells),
-            NodeKind::Literal(Value::Null) => Ok(()),
-            _ => self.add_values(&evaluate(batch, node, rows)?, rows, cells),
-        }
-    }
-
-    fn add_values(&mut self, values: &Cells<'_>, rows: &[u32], cells: &[u32]) -> Result<(), Error> {
-        let running = self.running.as_mut_slice();
-        let rest = self.cells.as_mut_slice();
-        let mut failed = None;
-        let mut fail = |_: usize, error: EvalError| {
-            failed.get_or_insert(error);
-        };
-        // The index in `rows` after the last number. The rows between two numbers are NULL.
-        let mut next = 0;
-        values.for_each(rows, &mut fail, |row, value| {
-            let Cell::Number(number) = value else {
-                return;
-            };
-            while rows[next] as usize != row {
-                add_null(running, rest, cells[next] as usize);
-                next += 1;
+        match &column.values {
+            Values::Numbers(numbers) => {
+                let mut numbers = numbers.map(|number| number);
+                for row in null_rows {
+                    numbers[row as usize] = 0;
+                }
+                add_narrow(running, rest, cells, &numbers);
+                return Ok(());
             }
-            add_wide(running, rest, cells[next] as usize, number);
-            next += 1;
-        });
-        for cell in &cells[next..] {
-            add_null(running, rest, *cell as usize);
+            Values::Other(array) if null_rows.len() < cells.len() => {
+                let wide = array.as_primitive_opt::<Decimal128Type>();
+                let wide = wide.ok_or(Error::Shape("a sum is not of numbers"))?;
+                for row in column.valid_rows().set_indices() {
+                    rest[cells[row] as usize].add_number(wide.value(row));
+                }
+            }
+            _ if null_rows.len() < cells.len() => {
+                return Err(Error::Shape("a sum is not of numbers"));
+            }
+            _ => {}
         }
-        match failed {
-            Some(error) => Err(Error::Row(error)),
-            None => Ok(()),
-        }
+        self.add_rows(cells);
+        Ok(())
     }
 
     /// Moves `running` into `cells`, and adds each period to its totals.
@@ -345,49 +300,20 @@ impl Layer {
     }
 }
 
-/// The values of an expression for `rows`. An error in any of them fails the analysis.
-pub(super) fn evaluate<'b>(
-    batch: &'b RowBatch,
-    node: &Node,
-    rows: &[u32],
-) -> Result<Cells<'b>, Error> {
-    let mut failed = None;
-    let values = batch.cells(node, rows, &mut |_, error| {
-        failed.get_or_insert(error);
-    })?;
-    match failed {
-        Some(error) => Err(Error::Row(error)),
-        None => Ok(values),
+/// As separate arguments, the slices are known not to overlap.
+#[inline(never)]
+fn add_narrow(running: &mut [Running], rest: &mut [EventCell], cells: &[u32], numbers: &[i64]) {
+    for (cell, number) in cells.iter().zip(numbers) {
+        let own = &mut running[*cell as usize];
+        own.rows += 1;
+        match own.sum.checked_add(*number) {
+            Some(sum) => own.sum = sum,
+            None => add_large(&mut rest[*cell as usize], *number),
+        }
     }
-}
-
-#[inline]
-fn add(running: &mut [Running], rest: &mut [EventCell], cell: usize, number: i64) {
-    let own = &mut running[cell];
-    own.rows += 1;
-    match own.sum.checked_add(number) {
-        Some(sum) => own.sum = sum,
-        None => add_large(rest, cell, number.into()),
-    }
-}
-
-#[inline]
-fn add_wide(running: &mut [Running], rest: &mut [EventCell], cell: usize, number: i128) {
-    if let Ok(narrow) = i64::try_from(number) {
-        add(running, rest, cell, narrow);
-    } else {
-        running[cell].rows += 1;
-        add_large(rest, cell, number);
-    }
-}
-
-#[inline]
-fn add_null(running: &mut [Running], rest: &mut [EventCell], cell: usize) {
-    running[cell].rows += 1;
-    rest[cell].nulls += 1;
 }
 
 #[cold]
-fn add_large(rest: &mut [EventCell], cell: usize, number: i128) {
-    rest[cell].add_number(number);
+fn add_large(cell: &mut EventCell, number: i64) {
+    cell.add_number(number.into());
 }
