@@ -47,8 +47,19 @@ impl RowKeys {
             let common = group(None)?;
             alike.for_each(|position| groups[position] = common);
         }
+        let few = match (&*self.slots, &*self.node.row_queries()) {
+            ([], [query]) => people.rows.few(*query),
+            _ => None,
+        };
+        // The key is computed once for each different answer, such as a funnel's level.
+        let mut known = [None; 1 << u8::BITS];
         for position in asked.iter() {
-            groups[usize::from(position)] = group(Some(position))?;
+            let place = usize::from(position);
+            groups[place] = match few.map(|answers| &mut known[usize::from(answers[place])]) {
+                Some(Some(group)) => *group,
+                Some(unknown) => *unknown.insert(group(Some(position))?),
+                None => group(Some(position))?,
+            };
         }
         self.groups.push(groups.into());
         Ok(())

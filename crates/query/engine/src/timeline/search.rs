@@ -27,10 +27,6 @@ const KEPT_ROWS: usize = 1 << 20;
 /// For a person with many rows, so many of the earliest are searched first.
 const FIRST_ROWS: usize = 64;
 
-/// In a funnel across tables, these bits of a row's conditions number its table. They order rows
-/// with the same time.
-const TABLE_BITS: u64 = 0xff << 40;
-
 /// What is searched for in one person's rows.
 #[derive(Debug, Clone)]
 pub enum Matcher {
@@ -88,10 +84,7 @@ impl Matcher {
     /// The level of rows that are in order.
     fn level(&mut self, rows: &[Row], moments: &mut Vec<Moment>) -> u8 {
         moments.clear();
-        moments.extend(rows.iter().map(|row| Moment {
-            time: row.moment.time,
-            conditions: row.moment.conditions & !TABLE_BITS,
-        }));
+        moments.extend(rows.iter().map(|row| row.moment));
         self.level_of(moments)
     }
 
@@ -174,22 +167,6 @@ impl TimelineSearch {
         }
     }
 
-    /// Takes the scanned rows of table number `table`, from 1, of the same funnel. Among rows with
-    /// the same time, they follow those of lower numbers.
-    pub fn take_scanned(&mut self, other: &mut Self, table: u8) {
-        let offset = self.positions.len();
-        self.breaks.push(offset);
-        self.breaks
-            .extend(other.breaks.iter().map(|row| offset + row));
-        self.positions.extend(&other.positions);
-        self.scanned.extend(other.scanned.iter().map(|row| {
-            let mut row = *row;
-            row.moment.conditions |= u64::from(table) << TABLE_BITS.trailing_zeros();
-            row
-        }));
-        other.clear();
-    }
-
     /// Drops the scanned rows, for the next chunk.
     pub fn clear(&mut self) {
         self.scanned.clear();
@@ -263,9 +240,7 @@ impl TimelineSearch {
     ) {
         for (position, rows) in space.tied.drain(..) {
             let rows = &mut space.grouped[rows];
-            rows.sort_unstable_by_key(|Row { moment, arrival }| {
-                (moment.time, moment.conditions & TABLE_BITS, *arrival)
-            });
+            rows.sort_unstable_by_key(|row| (row.moment.time, row.arrival));
             let level = self.matcher.level(rows, &mut space.moments);
             self.report(position, level, levels, matched);
         }

@@ -21,6 +21,6 @@ mod scan;
 mod tests;
 
 pub(crate) use self::cache::BlockCache;
-pub(crate) use self::frames::Frames;
+pub(crate) use self::frames::{BlockSource, FRAME_ROWS, Frames};
 pub(crate) use self::people::people_blocks;
 pub(crate) use self::scan::{ALL_ONEIDS, BlockRead, table_blocks};

@@ -11,6 +11,7 @@ use arrow::buffer::BooleanBuffer;
 use arrow::compute::take;
 use arrow::datatypes::DataType;
 use datafusion::common::Result;
+use tagma_blocks::mask_where;
 use tagma_core::Value;
 use tagma_core::schema::{Name, OrderFacts, TableSchema};
 use tagma_core::segment::{Node, NodeKind};
@@ -21,7 +22,7 @@ use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
 use super::window::Window;
 use crate::arrow_types::{ONEID, column_data_type};
 use crate::columns::numbers;
-use crate::person_rows::{Numbers, PlanReader, mask_where};
+use crate::person_rows::{Numbers, PlanReader};
 use crate::run::Bounds;
 use crate::tables::rows_within;
 

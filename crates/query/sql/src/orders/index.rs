@@ -4,10 +4,10 @@
 //! compared one by one, and the lines of an order are mostly adjacent.
 
 use arrow::buffer::BooleanBuffer;
+use tagma_blocks::mask_where;
 
 use super::keys::{Key, KeyedRows};
 use super::window::Window;
-use crate::person_rows::mask_where;
 
 /// In the place of a position: no row matches.
 pub(super) const NO_MATCH: u32 = u32::MAX;

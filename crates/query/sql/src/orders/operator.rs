@@ -43,7 +43,7 @@ pub(super) struct TableRequest {
 
 /// Opens operators, and collects the inputs that they read.
 pub(super) struct OperatorBuilder {
-    context: TaskContext,
+    context: Arc<TaskContext>,
     tables: Vec<TableAt>,
     /// Of times without an offset.
     pub(super) zone: Zone,
@@ -65,7 +65,7 @@ impl OperatorBuilder {
             context.runtime_env(),
         );
         Self {
-            context,
+            context: Arc::new(context),
             tables: at.stored_tables().to_vec(),
             zone: at.zone,
             windows,

@@ -3,6 +3,7 @@
 use arrow::array::{RecordBatch, UInt32Array};
 use arrow::buffer::BooleanBuffer;
 use datafusion::common::Result;
+use tagma_blocks::mask_where;
 use tagma_core::schema::LineJoin;
 
 use super::columns::{is_within, times};
@@ -11,7 +12,7 @@ use super::keys::{KeyColumns, KeyedRows};
 use super::window::Window;
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;
-use crate::person_rows::{PlanReader, mask_where};
+use crate::person_rows::PlanReader;
 use crate::run::Bounds;
 
 /// The rows of the orders' table. A row's *position* is its number among those of all batches.

@@ -1,32 +1,37 @@
-//! The questions of a plan over one shard: about everybody, or about one person.
+//! The questions of a plan over one shard: about everybody, or about a few people.
 
 use std::collections::BTreeMap;
 use std::ops;
 use std::panic::resume_unwind;
+use std::sync::Arc;
 use std::time::Instant;
 
 use datafusion::common::DataFusionError;
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
-use datafusion::logical_expr::Expr;
 use tagma_core::insight::{GroupTally, VALUES_MAX};
 use tagma_core::segment::RowPlan;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{ErrorKind, OneId, Ordinal, ShardId, Value};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len, join};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len};
 use tagma_engine::eval::{RowLeaves, Sections};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::error::Error;
-use super::pruning::{of_people, of_person};
-use super::reader::{ChunkPass, Range, Reader, YIELD_INTERVAL, read_all};
+use super::reader::{ChunkPass, People, Range, Reader, YIELD_INTERVAL};
 use super::results::ChunkAnswers;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::TableAt;
 
 /// Each part of a query loads its reference tables, so a query with more rows there is not divided.
 const PART_REFERENCE_ROWS_MAX: u64 = 16_384;
+
+/// Where fewer than one in so many people are asked about, their rows are selected first.
+const FEW_PEOPLE_RATIO: u32 = 4;
+
+/// So many listed people are answered together.
+const LISTED_PEOPLE: usize = 1_024;
 
 /// A shard at an index, with the tables that a plan asks about.
 #[derive(Debug, Clone)]
@@ -37,6 +42,25 @@ pub struct ShardRows {
     pub ordinals: u32,
     /// At least those that the plan names, all at the same index.
     pub tables: Vec<TableAt>,
+}
+
+impl ShardRows {
+    /// The first OneID of `chunk`.
+    fn first_oneid(&self, chunk: u32) -> i64 {
+        OneId::new(self.shard, 0).get() + i64::from(chunk) * i64::from(CHUNK_ORDINALS)
+    }
+
+    /// The people of `chunk`, and those of them who are in `people`.
+    fn chunk(&self, chunk: u32, people: &AliveView) -> (Range, ChunkSet) {
+        let range = Range {
+            start: self.first_oneid(chunk),
+            people: chunk_len(self.ordinals, chunk),
+        };
+        let mut members = ChunkSet::default();
+        people.chunk(chunk, &mut members);
+        members.truncate(range.people);
+        (range, members)
+    }
 }
 
 /// Finds who of the living is in each of `leaves`, those of the segment that `plan` belongs to;
@@ -141,37 +165,28 @@ async fn find_in_chunks(
     mut leaves: RowLeaves,
     chunks: ops::Range<u32>,
 ) -> Result<RowLeaves, Error> {
-    let context = scan_context(runtime);
-    let first = OneId::new(rows.shard, 0).get();
-    let oneid = |chunk: u32| first + i64::from(chunk) * i64::from(CHUNK_ORDINALS);
+    if chunks.is_empty() {
+        return Ok(leaves);
+    }
+    let context = Arc::new(scan_context(runtime));
     let pass = ChunkPass {
         reader: runtime.reader(),
-        oneids: oneid(chunks.start)..oneid(chunks.end),
         alive,
         leaves: &leaves,
     };
-    let is_part = chunks != (0..chunk_count(rows.ordinals));
-    let own = is_part.then(|| of_people(&pass.oneids));
-    let mut readers = open(&context, rows, plan, own, Some(&pass)).await?;
-    let (memory, found) = (reserve(&context), reserve(&context));
-    let (mut living, mut turn) = (ChunkSet::default(), Instant::now());
-    let mut reused: Option<ChunkAnswers<'_>> = None;
+    let oneids = rows.first_oneid(chunks.start)..rows.first_oneid(chunks.end);
+    let people = People::Chunks(oneids, Some(pass));
+    let mut reader = Reader::open(&context, plan, &rows.tables, &people).await?;
+    let found = reserve(&context);
+    let mut turn = Instant::now();
+    let mut answers = ChunkAnswers::new(plan, chunk_len(rows.ordinals, chunks.start), &context)?;
     for chunk in chunks {
-        let range = Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
-        let mut answers = match reused.take() {
-            Some(mut answers) => {
-                answers.reset(range.people, &memory)?;
-                answers
-            }
-            None => ChunkAnswers::new(plan, range.people, &memory)?,
-        };
-        read_all(&mut readers, range, &mut answers, &memory).await?;
-        answers.finish();
-        alive.chunk(chunk, &mut living);
-        living.truncate(range.people);
+        let (range, living) = rows.chunk(chunk, alive);
+        answers.reset(range.people)?;
+        let among = (living.count() < range.people / FEW_PEOPLE_RATIO).then_some(&living);
+        reader.read(range, among, &mut answers).await?;
         leaves.add_chunk(&living, sections, &answers)?;
         found.try_resize(leaves.bytes())?;
-        reused = Some(answers);
         if turn.elapsed() >= YIELD_INTERVAL {
             tokio::task::yield_now().await;
             turn = Instant::now();
@@ -192,20 +207,19 @@ pub async fn count_paths(
     plan: &RowPlan,
     people: &AliveView,
 ) -> Result<GroupTally, Error> {
-    let context = scan_context(runtime);
-    let mut readers = open(&context, rows, plan, None, None).await?;
-    let (memory, counted) = (reserve(&context), reserve(&context));
+    let context = Arc::new(scan_context(runtime));
+    let chunks = chunk_count(rows.ordinals);
+    let all = People::Chunks(rows.first_oneid(0)..rows.first_oneid(chunks), None);
+    let mut reader = Reader::open(&context, plan, &rows.tables, &all).await?;
+    let counted = reserve(&context);
     let mut paths: BTreeMap<Value, Vec<u64>> = BTreeMap::new();
-    let mut members = ChunkSet::default();
-    for chunk in 0..chunk_count(rows.ordinals) {
-        let range = Range::new(rows.shard, join(chunk, 0), chunk_len(rows.ordinals, chunk));
-        people.chunk(chunk, &mut members);
-        members.truncate(range.people);
+    for chunk in 0..chunks {
+        let (range, members) = rows.chunk(chunk, people);
         if members.is_empty() {
             continue;
         }
-        let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-        read_all(&mut readers, range, &mut answers, &memory).await?;
+        let mut answers = ChunkAnswers::new(plan, range.people, &context)?;
+        reader.read(range, Some(&members), &mut answers).await?;
         for place in members.iter() {
             let Some(labels) = answers.path(place.into()).map_err(Error::Path)? else {
                 continue;
@@ -237,38 +251,66 @@ pub async fn ask_person(
     person: Ordinal,
 ) -> Result<Vec<Result<Value, EvalError>>, Error> {
     let oneid = OneId::new(rows.shard, person);
-    let own = |table: &TableAt| match table.schema.kind.is_of_people() {
-        true => table.of_person(oneid),
-        false => Ok(table.clone()),
+    let own = |table: &TableAt| {
+        if table.schema.kind.is_of_people() {
+            return table.of_person(oneid);
+        }
+        Ok(table.clone())
     };
-    let rows = ShardRows {
-        shard: rows.shard,
-        ordinals: rows.ordinals,
-        tables: rows.tables.iter().map(own).collect::<Result<_, _>>()?,
-    };
-    let context = scan_context(runtime);
-    let range = Range::new(rows.shard, person, 1);
-    let memory = reserve(&context);
-    let mut answers = ChunkAnswers::new(plan, range.people, &memory)?;
-    let mut readers = open(&context, &rows, plan, Some(of_person(oneid)), None).await?;
-    read_all(&mut readers, range, &mut answers, &memory).await?;
-    let asked = plan.queries.iter().zip(&answers.answers);
-    Ok(asked.map(|(query, answer)| answer.of(query, 0)).collect())
+    let tables = rows.tables.iter().map(own).collect::<Result<_, _>>()?;
+    let mut results = ask_listed(runtime, tables, plan, [oneid.get()].into()).await?;
+    Ok(results.swap_remove(0))
 }
 
-async fn open<'p>(
-    context: &TaskContext,
+/// For each of `people`, who ascend and whose rows are in memory, the result of each subquery.
+///
+/// # Errors
+/// See [`Error`]. A subquery that fails for a person has that error as its result.
+#[tagma_macros::boxed]
+pub async fn subqueries_of_people(
+    runtime: &SqlRuntime,
     rows: &ShardRows,
-    plan: &'p RowPlan,
-    own: Option<Expr>,
-    pass: Option<&ChunkPass<'_>>,
-) -> Result<Vec<Reader<'p>>, Error> {
-    let mut readers = Vec::with_capacity(plan.sources.len());
-    for number in 0..plan.sources.len() {
-        let reader = Reader::open(context, plan, number, &rows.tables, own.clone(), pass);
-        readers.push(reader.await?);
+    plan: &RowPlan,
+    people: &[Ordinal],
+) -> Result<Vec<Vec<Result<Value, EvalError>>>, Error> {
+    let oneids = people.iter().map(|own| OneId::new(rows.shard, *own).get());
+    ask_listed(runtime, rows.tables.clone(), plan, oneids.collect()).await
+}
+
+async fn ask_listed(
+    runtime: &SqlRuntime,
+    mut tables: Vec<TableAt>,
+    plan: &RowPlan,
+    oneids: Arc<[i64]>,
+) -> Result<Vec<Vec<Result<Value, EvalError>>>, Error> {
+    let count = oneids.len();
+    let mut results = Vec::with_capacity(count);
+    if count == 0 {
+        return Ok(results);
     }
-    Ok(readers)
+    tables.iter_mut().for_each(without_blocks);
+    let context = Arc::new(scan_context(runtime));
+    let mut reader = Reader::open(&context, plan, &tables, &People::Listed(oneids)).await?;
+    for start in (0..count).step_by(LISTED_PEOPLE) {
+        let people = LISTED_PEOPLE.min(count - start);
+        let range = Range {
+            start: start as i64,
+            people: people as u32,
+        };
+        let mut answers = ChunkAnswers::new(plan, range.people, &context)?;
+        reader.read(range, None, &mut answers).await?;
+        for place in 0..people {
+            let asked = plan.queries.iter().zip(&answers.answers);
+            results.push(asked.map(|(query, own)| own.of(query, place)).collect());
+        }
+    }
+    Ok(results)
+}
+
+/// Makes the scans of `at` read from storage, and neither use nor build kept blocks.
+pub(super) fn without_blocks(at: &mut TableAt) {
+    at.history = None;
+    at.inputs.iter_mut().for_each(without_blocks);
 }
 
 fn reserve(context: &TaskContext) -> MemoryReservation {

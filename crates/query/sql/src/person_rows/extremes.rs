@@ -53,6 +53,20 @@ impl Extremes {
         }
     }
 
+    /// Takes each of `numbers`, which are above `i64::MIN`, for its place.
+    pub(super) fn add_rows(&mut self, numbers: &[i64], places: &[u32]) {
+        let rows = numbers.iter().zip(places.iter().map(|own| *own as usize));
+        let known = self.narrow.as_mut_slice();
+        if self.wanted == Ordering::Greater {
+            rows.for_each(|(number, place)| known[place] = known[place].max(*number));
+            return;
+        }
+        // One less than `NONE` is the greatest number.
+        for (number, place) in rows {
+            known[place] = known[place].wrapping_sub(1).min(number - 1) + 1;
+        }
+    }
+
     fn add_wide(&mut self, place: usize, cell: Cell<'_>) {
         self.wide.resize(self.narrow.len(), Kept::Null);
         let kept = &mut self.wide[place];

@@ -12,10 +12,10 @@ use arrow::array::{
 use arrow::buffer::BooleanBuffer;
 use arrow::datatypes::DataType;
 use arrow::error::ArrowError;
-use tagma_blocks::{self as blocks, Column, Expr, Frame, Function};
+use tagma_blocks::{self as blocks, Column, Expr, Frame, Function, Values};
 use tagma_core::number::DIGITS_MAX;
 use tagma_core::segment::scalar::{EvalError, Input, eval};
-use tagma_core::segment::{LikePattern, Node, NodeKind};
+use tagma_core::segment::{CompareOp, LikePattern, Node, NodeKind};
 use tagma_core::{Value, ValueType};
 
 use super::cells::{Cell, Kept, cell_of};
@@ -52,7 +52,7 @@ pub(super) struct Condition {
 }
 
 impl Scalar {
-    fn value(&self, arguments: &[Column], row: usize) -> Result<Value, EvalError> {
+    pub(super) fn value(&self, arguments: &[Column], row: usize) -> Result<Value, EvalError> {
         let mut failed = None;
         let value = eval(&self.node, &mut |input| {
             let mut inputs = self.inputs.iter().zip(arguments);
@@ -82,18 +82,10 @@ impl Scalar {
 
 impl Function for Scalar {
     fn call(&self, arguments: Vec<ArrayRef>, rows: usize) -> blocks::Result<ArrayRef> {
-        // The pattern is compiled once, and not for each row.
-        if let NodeKind::Like {
-            value,
-            pattern,
-            negated,
-        } = &self.node.kind
-            && matches!(value.kind, NodeKind::Column(_))
-            && let Some(texts) = arguments[0].as_string_opt::<i32>()
+        if let [only] = arguments.as_slice()
+            && let Some(truths) = only.as_string_opt().and_then(|own| tested(&self.node, own))
         {
-            let pattern = LikePattern::new(pattern);
-            let holds = |text| pattern.matches(text) != *negated;
-            return Ok(Arc::new(BooleanArray::from_unary(texts, holds)));
+            return Ok(Arc::new(truths));
         }
         let columns = arguments.iter().map(Column::from_arrow);
         let columns = columns.collect::<blocks::Result<Vec<_>>>()?;
@@ -104,14 +96,66 @@ impl Function for Scalar {
     }
 }
 
+/// The result of a plain test of one column, whose `texts` may all differ, as order numbers do.
+fn tested(test: &Node, texts: &StringArray) -> Option<BooleanArray> {
+    fn text_of(value: &Value) -> Option<&str> {
+        let Value::Text(text) = value else {
+            return None;
+        };
+        Some(text)
+    }
+    let NodeKind::Column(_) = test.operands().first()?.kind else {
+        return None;
+    };
+    Some(match &test.kind {
+        NodeKind::Compare { op, right, .. } => {
+            let NodeKind::Literal(Value::Text(constant)) = &right.kind else {
+                return None;
+            };
+            match op {
+                CompareOp::Eq => BooleanArray::from_unary(texts, |text| text == constant),
+                _ => BooleanArray::from_unary(texts, |text| op.holds(text.cmp(constant))),
+            }
+        }
+        NodeKind::In { list, negated, .. } => {
+            let list = list.iter().map(text_of).collect::<Option<Vec<_>>>()?;
+            BooleanArray::from_unary(texts, |text| list.binary_search(&text).is_ok() != *negated)
+        }
+        NodeKind::Like {
+            pattern, negated, ..
+        } => {
+            let pattern = LikePattern::new(pattern);
+            BooleanArray::from_unary(texts, |text| pattern.matches(text) != *negated)
+        }
+        NodeKind::Prefix { start, .. } => {
+            BooleanArray::from_unary(texts, |text| text.starts_with(start))
+        }
+        NodeKind::Contains { part, .. } => {
+            BooleanArray::from_unary(texts, |text| text.contains(part))
+        }
+        _ => return None,
+    })
+}
+
+/// The same values, with codes if they are the plain strings of a decoded batch.
+pub(super) fn encoded(column: Column) -> Result<Column, Error> {
+    if column.data_type == DataType::Utf8 && matches!(column.values, Values::Other(_)) {
+        return Ok(Column::from_arrow(&column.to_arrow()?)?);
+    }
+    Ok(column)
+}
+
 impl Formula {
     /// Its values, with NULL for each row that `fail` receives. Numbers have the node's scale.
     pub(super) fn evaluate(&self, frame: &Frame, fail: Fail<'_>) -> Result<Column, Error> {
         if let Ok(values) = self.expr.evaluate(frame) {
-            return Ok(values);
+            return encoded(values);
         }
-        let columns = self.columns.iter().map(|column| column.evaluate(frame));
-        let columns = columns.collect::<blocks::Result<Vec<_>>>()?;
+        let columns = self
+            .columns
+            .iter()
+            .map(|column| encoded(column.evaluate(frame)?));
+        let columns = columns.collect::<Result<Vec<_>, _>>()?;
         let values = self.scalar.values(&columns, frame.rows(), fail);
         Ok(Column::from_arrow(&values)?)
     }

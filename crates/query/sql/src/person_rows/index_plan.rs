@@ -1,17 +1,14 @@
 //! Splits the conditions of queries into what the timeline index decides and what needs columns.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
 
-use arrow::array::StringArray;
-use tagma_core::ValueType;
 use tagma_core::schema::Name;
+use tagma_core::segment::scalar::matches;
 use tagma_core::segment::{Aggregate, CompareOp, Node, NodeKind, RowFigure, RowQuery, RowSource};
+use tagma_core::{Value, ValueType};
 use tagma_engine::timeline::{RowFilter, TimeRange};
 
-use super::batch::RowBatch;
 use super::error::Error;
-use super::filter::certain;
 use super::in_order::ordered_conditions;
 use super::span::Span;
 use crate::run::{Bounds, EventCode, has_timeline};
@@ -85,8 +82,8 @@ impl<'p> IndexPlan<'p> {
     ) -> Result<Vec<Option<RowFilter>>, Error> {
         for code in codes {
             if !self.by_event.contains_key(&code.event) {
-                let row = row_of(self.source, code.event.as_deref());
-                let bits = self.queries.iter().map(|query| query.bits(&row));
+                let event = code.event.clone().map_or(Value::Null, Value::Text);
+                let bits = self.queries.iter().map(|query| query.bits(&event));
                 let bits = bits.collect::<Result<_, _>>()?;
                 self.by_event.insert(code.event.clone(), bits);
             }
@@ -129,16 +126,23 @@ impl QueryPlan {
         (plan.tests.rest.is_empty() && query.checks.is_empty()).then_some(plan)
     }
 
-    /// The entry of [`RowFilter::by_code`] for the event of `row`.
-    fn bits(&self, row: &RowBatch) -> Result<u64, Error> {
+    /// The entry of [`RowFilter::by_code`] for `event`.
+    fn bits(&self, event: &Value) -> Result<u64, Error> {
+        let passes = |tests: &SplitTests| {
+            let mut each = tests.events.iter();
+            let all = each.try_fold(true, |all, test| {
+                Ok(all & matches(test, &mut |_| event.clone())?)
+            });
+            all.map_err(Error::Row)
+        };
         let mut bits = 0;
         for (bit, tests) in &self.conditions {
-            if !certain(row, &tests.events)?.is_empty() {
+            if passes(tests)? {
                 bits |= bit;
             }
         }
         let is_unseen = bits == 0 && self.sees_others == Some(false);
-        if is_unseen || certain(row, &self.tests.events)?.is_empty() {
+        if is_unseen || !passes(&self.tests)? {
             return Ok(0);
         }
         Ok(bits | RowFilter::SELECTED)
@@ -243,13 +247,4 @@ pub(super) fn columns_of(node: &Node) -> Vec<usize> {
         open.extend(node.operands());
     }
     places
-}
-
-/// One row of which only the event is known.
-fn row_of(source: &RowSource, event: Option<&str>) -> RowBatch {
-    let mut row = RowBatch::placeholders(source.columns.len(), vec![0_i64].into());
-    if let Some(place) = place_of(source, source.table.event.as_ref()) {
-        row.columns[place] = Arc::new(StringArray::from(vec![event]));
-    }
-    row
 }

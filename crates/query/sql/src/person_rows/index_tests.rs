@@ -23,13 +23,15 @@ use crate::test_world::{MARCH, Row, World, batch, block_on, options, person, row
 pub(super) const PEOPLE: u32 = 140_000;
 pub(super) const MINUTE: i64 = 60_000_000;
 
-const SEGMENTS: [&str; 16] = [
+const SEGMENTS: [&str; 17] = [
     "EXISTS (SELECT 1 FROM events WHERE event = 'c' AND ts >= '2026-03-01 00:30')",
     "NOT EXISTS (SELECT 1 FROM events WHERE event LIKE 'a%' AND '2026-03-01 00:10' > ts)",
     "EXISTS (SELECT 1 FROM events WHERE event IS NULL AND ts IS NULL)",
     "EXISTS (SELECT 1 FROM events WHERE event <> 'a' AND qty = 3 AND price * 2 > 1)",
     "EXISTS (SELECT 1 FROM events WHERE ts <> '2026-03-01 00:05' AND (event = 'd' OR qty = 1))",
     "(SELECT count(*) FROM events) = 4",
+    "(SELECT count(DISTINCT event) FROM events) = 3 \
+     OR (SELECT count(DISTINCT qty) FROM events) = 2",
     "(SELECT count(*) FROM events WHERE ts BETWEEN '2026-03-01 00:05' AND '2026-03-01 00:20') > 1",
     "growth((SELECT sum(amount) FROM events WHERE event = 'a' AND ts >= '2026-03-01 00:20'), \
      (SELECT sum(amount) FROM events WHERE event = 'a' AND ts < '2026-03-01 00:20')) >= 1.2",
@@ -151,9 +153,9 @@ fn parts_that_exhaust_the_memory_are_repeated_as_one() {
     let mut world = World::new();
     let rows = [row(1, 1, "a"), row(70_000, 2, "a")];
     world.add(table("events", TableKind::Events), 100, &rows, &[]);
-    // The counts of one chunk take 256 KiB.
+    // The counts of one chunk take 256 KiB, and so does the window of its scan.
     let taken = MemoryConsumer::new("other queries").register(world.runtime.memory_pool());
-    taken.grow(world.runtime.memory_bytes() - (384 << 10));
+    taken.grow(world.runtime.memory_bytes() - (640 << 10));
     let found = members_among(&world, "(SELECT count(*) FROM events) = 1", PEOPLE, 3);
     assert_eq!(found.expect("one part fits"), [1, 70_000]);
 }

@@ -5,24 +5,25 @@
 //! from Parquet, by row number.
 
 use std::ops;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array, NullArray, RecordBatch, new_null_array};
 use datafusion::execution::memory_pool::MemoryReservation;
 use futures::future::try_join_all;
-use tagma_core::schema::{ColumnType, Name};
-use tagma_core::segment::RowQuery;
-use tagma_engine::timeline::{Block, RowFilter};
+use tagma_blocks::{Frame, Numbers};
+use tagma_core::schema::Name;
+use tagma_core::segment::{Node, RowPlan};
+use tagma_engine::chunk::CHUNK_ORDINALS;
+use tagma_engine::timeline::RowFilter;
 
-use super::batch::{RowBatch, declared};
+use super::aggregation::Aggregation;
 use super::error::Error;
-use super::filter::certain;
+use super::formula::Condition;
 use super::index_plan::IndexPlan;
 use super::reader::Range;
 use super::results::ChunkAnswers;
+use super::row_exprs::RowExprs;
 use super::tally::Tally;
-use crate::arrow_types::{SEQ, column_data_type};
-use crate::columns::numbers;
+use crate::arrow_types::SEQ;
 use crate::run::{
     BlockReader, ColumnCursor, EventCode, RunMeta, SectionMeta, StoredBlock, TimelineReader,
 };
@@ -49,6 +50,28 @@ pub(super) struct SourceIndex<'p> {
     /// For the filters and those blocks.
     memory: MemoryReservation,
     selected: Vec<u32>,
+}
+
+/// An `EXISTS` or an aggregate, for the rows that the index selects.
+pub(super) struct IndexedQuery {
+    /// What the index cannot decide.
+    rest: Condition,
+    aggregation: Aggregation,
+}
+
+impl IndexedQuery {
+    /// Query number `own` of the plan, of whose tests the index leaves `rest`.
+    pub(super) fn new(
+        plan: &RowPlan,
+        own: usize,
+        rest: &[Node],
+        exprs: &mut RowExprs,
+    ) -> Result<Self, Error> {
+        Ok(Self {
+            rest: exprs.condition(rest, &plan.queries[own].checks)?,
+            aggregation: Aggregation::new(plan, own, exprs)?,
+        })
+    }
 }
 
 impl<'p> SourceIndex<'p> {
@@ -117,22 +140,24 @@ impl<'p> SourceIndex<'p> {
         rows
     }
 
-    /// Reads the blocks of a chunk. `aggregates` are the first queries of the plan, with their
-    /// numbers in `answers`, whose bytes `memory` holds. For the others, the blocks are kept.
+    /// Reads the blocks of a chunk. `aggregates` are the first queries of the plan, over the frames
+    /// of `exprs`. For the others, the blocks are kept.
     pub(super) async fn read(
         &mut self,
         range: Range,
-        aggregates: &[(usize, &RowQuery)],
+        exprs: &RowExprs,
+        aggregates: &[IndexedQuery],
         answers: &mut ChunkAnswers<'_>,
-        memory: &MemoryReservation,
     ) -> Result<(), Error> {
         let kept: usize = self.blocks.drain(..).map(|(_, block)| block.bytes()).sum();
         self.memory.shrink(kept);
-        let (start, mut rows) = (range.oneids().start, 0);
+        let start = range.start;
+        let mut rows = 0;
         for number in 0..self.sections.len() {
             while let Some(stored) = self.sections[number].timeline.next_block(start).await? {
-                self.aggregate(number, &stored, range, aggregates, answers, memory)
+                self.aggregate(number, &stored, range, exprs, aggregates, answers)
                     .await?;
+                answers.count_keys(false)?;
                 rows += stored.rows.len();
                 let ordered = &self.sections[number].filters[aggregates.len()..];
                 if ordered.iter().any(Option::is_some) {
@@ -153,56 +178,51 @@ impl<'p> SourceIndex<'p> {
         section: usize,
         stored: &StoredBlock,
         range: Range,
-        aggregates: &[(usize, &RowQuery)],
+        exprs: &RowExprs,
+        aggregates: &[IndexedQuery],
         answers: &mut ChunkAnswers<'_>,
-        memory: &MemoryReservation,
     ) -> Result<(), Error> {
-        let (section, block) = (&mut self.sections[section], stored.block());
-        let mut decoded = None;
-        for (slot, (number, query)) in aggregates.iter().enumerate() {
-            let Some(filter) = &section.filters[slot] else {
-                continue;
-            };
+        let section = &mut self.sections[section];
+        let block = stored.block();
+        // Its people are places.
+        let mut decoded: Option<Frame> = None;
+        for (query, filter) in aggregates.iter().zip(&section.filters) {
+            let Some(filter) = filter else { continue };
             filter.select(&block, block.rows_of(0..range.people), &mut self.selected);
             if self.selected.is_empty() {
                 continue;
             }
-            let answer = &mut answers.answers[*number];
-            let rest = &self.plan.queries[slot].tests.rest;
+            let answer = &mut answers.answers[query.aggregation.number];
             if let Tally::Exists(found) = &mut answer.tally
-                && rest.is_empty()
-                && query.checks.is_empty()
+                && query.rest.tests.is_empty()
+                && query.rest.checks.is_empty()
             {
                 block.add_people(&self.selected, found);
                 continue;
             }
-            let (batch, places) = match &mut decoded {
-                Some(decoded) => decoded,
-                empty => {
-                    let columns = match self.plan.columns.is_empty() && !self.plan.needs_order {
-                        true => None,
-                        false => Some(section.columns.read(stored.rows.clone()).await?),
-                    };
-                    empty.insert(decode(&self.plan, &block, range, columns.as_ref())?)
+            let mut rows = match &decoded {
+                Some(frame) => frame.clone(),
+                None => {
+                    let mut columns = None;
+                    if !self.plan.columns.is_empty() || self.plan.needs_order {
+                        columns = Some(section.columns.read(stored.rows.clone()).await?);
+                    }
+                    let places = Numbers::of_codes(block.positions(), CHUNK_ORDINALS as usize);
+                    decoded
+                        .insert(exprs.frame(places, columns.as_ref())?)
+                        .clone()
                 }
             };
-            if !rest.is_empty() {
-                intersect(&mut self.selected, certain(batch, rest)?);
+            if self.selected.len() < rows.rows() {
+                rows = rows.selected(self.selected.clone());
             }
-            answer.add(query, batch, &mut self.selected, places, memory)?;
-            block.add_people(&self.selected, &mut answers.met);
+            let mut fail = |place: i64, error| answer.fail(place as u32, error);
+            let rows = query.rest.filter(&rows, &mut fail)?;
+            let aggregation = std::slice::from_ref(&query.aggregation);
+            answers.aggregate(aggregation, &rows, &rows.people()?.distances(0))?;
         }
         Ok(())
     }
-}
-
-/// Keeps the rows that are also in `others`. Both ascend.
-fn intersect(rows: &mut Vec<u32>, others: Vec<u32>) {
-    let mut others = others.into_iter().peekable();
-    rows.retain(|row| {
-        while others.next_if(|other| other < row).is_some() {}
-        others.peek() == Some(row)
-    });
 }
 
 fn is_usable(at: &TableAt, run: &RunMeta) -> bool {
@@ -236,44 +256,4 @@ fn stored_names(plan: &IndexPlan<'_>) -> Vec<String> {
     let time = plan.source.table.time.iter().map(Name::as_str);
     let order = time.chain([SEQ]).filter(|_| plan.needs_order);
     columns.chain(order).map(str::to_owned).collect()
-}
-
-/// The rows of a block and the places of their people. Columns that are not needed are
-/// placeholders.
-fn decode(
-    plan: &IndexPlan<'_>,
-    block: &Block<'_>,
-    range: Range,
-    stored: Option<&RecordBatch>,
-) -> Result<(RowBatch, Vec<u32>), Error> {
-    let (places, start) = (block.positions(), range.oneids().start);
-    let oneids = Vec::from_iter(places.iter().map(|place| start | i64::from(*place)));
-    let oneids = Int64Array::from(oneids);
-    let unread: ArrayRef = Arc::new(NullArray::new(places.len()));
-    let mut batch = RowBatch {
-        seqs: oneids.clone(),
-        oneids,
-        time: None,
-        columns: vec![unread; plan.source.columns.len()],
-        uniform: OnceLock::new(),
-    };
-    let Some(stored) = stored else {
-        return Ok((batch, places));
-    };
-    let table = &plan.source.table;
-    let read = |name: &Name, column_type| match stored.column_by_name(name.as_str()) {
-        Some(_) => declared(table, stored, name),
-        None => Ok(new_null_array(&column_data_type(column_type), places.len())),
-    };
-    for place in &plan.columns {
-        let column = &plan.source.columns[*place];
-        batch.columns[*place] = read(&column.name, column.column_type)?;
-    }
-    if plan.needs_order {
-        let time = table.time.as_ref();
-        let time = time.map(|time| read(time, ColumnType::Timestamp));
-        batch.time = time.transpose()?;
-        batch.seqs = numbers(stored, SEQ)?.clone();
-    }
-    Ok((batch, places))
 }

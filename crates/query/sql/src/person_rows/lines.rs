@@ -1,27 +1,30 @@
 //! One person's lines of a business event, with the values of the event's columns.
 //!
-//! Planning SQL takes far longer than reading them, so they are computed row by row from a bound
-//! plan. Of each reference table, only the rows that these lines look up are ranked and hashed.
+//! Planning SQL takes far longer than reading them, so they are computed from a bound plan.
+//! Of each reference table, only the rows that these lines look up are ranked and hashed.
+
+use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
 use datafusion::execution::TaskContext;
 use futures::TryStreamExt;
 use futures::stream::select_all;
+use tagma_blocks::{Column, Numbers};
 use tagma_core::schema::Name;
-use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{LinePlan, RowQuery, RowSource};
 use tagma_core::time::Zone;
-use tagma_core::{OneId, Value};
+use tagma_core::{OneId, Value, ValueType};
 
-use super::batch::{PreparedNode, RowBatch, declared};
-use super::dictionary_cache::CodeResults;
+use super::cells::{cell_of, declared};
 use super::error::Error;
-use super::lookup::Lookups;
+use super::evaluate::without_blocks;
 use super::pruning::{needed, of_person};
 use super::reader::table;
-use crate::arrow_types::{ONEID, SEQ};
-use crate::columns::numbers;
+use super::recent::rows_of_person;
+use super::references::References;
+use super::row_exprs::RowExprs;
+use crate::arrow_types::SEQ;
 use crate::run::BlockReader;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::{ShardTable, TableAt};
@@ -55,7 +58,7 @@ pub async fn person_lines(
     };
     let mut own = table(tables, &source.table)?.of_person(person)?;
     retain_runs_with(person, &mut own, runtime.reader());
-    let context = scan_context(runtime);
+    let context = Arc::new(scan_context(runtime));
     let Some(batches) = stored_rows(&context, own, source, query, person).await? else {
         return Ok(None);
     };
@@ -63,23 +66,22 @@ pub async fn person_lines(
         return Ok(Some(Vec::new()));
     };
     let stored = concat_batches(first.schema_ref(), &batches)?;
-    let references = looked_up(&context, tables, source, &stored).await?;
-    let lookups = Lookups::load(&context, source, &references).await?;
-    let batch = lookups.batch(source, &stored, &mut CodeResults::default())?;
-    let conditions = query.tests.iter().chain(&query.checks);
-    let conditions = Vec::from_iter(conditions.map(PreparedNode::new));
-    let columns = Vec::from_iter(plan.values.iter().map(PreparedNode::new));
+    let mut references = looked_up(&context, tables, source, &stored).await?;
+    references.iter_mut().for_each(without_blocks);
+    let references = References::load(&context, source, &references).await?;
+    let columns = match line_columns(RowExprs::new(source, &references), plan, &stored) {
+        Err(Error::Row(_)) => return Ok(None),
+        other => other?,
+    };
     let mut lines = Vec::new();
     let mut bytes = 0;
-    for row in 0..batch.rows() {
-        match line(&batch, &conditions, &columns, row) {
-            Ok(Some(values)) => {
-                bytes += values.iter().map(text_bytes).sum::<usize>();
-                lines.push(values);
-            }
-            Ok(None) => {}
-            Err(_) => return Ok(None),
+    for row in 0..columns.last().map_or(0, |(arrivals, _)| arrivals.rows()) {
+        let mut line = Vec::with_capacity(columns.len());
+        for (column, value_type) in &columns {
+            line.push(cell_of(column, row).map_err(Error::Row)?.value(*value_type));
         }
+        bytes += line.iter().map(text_bytes).sum::<usize>();
+        lines.push(line);
         if bytes > BYTES_MAX {
             return Ok(None);
         }
@@ -125,13 +127,10 @@ async fn stored_rows(
     let mut rows = 0;
     let mut bytes = 0;
     while let Some(batch) = streams.try_next().await? {
-        let oneids = numbers(&batch, ONEID)?.values();
-        let start = oneids.partition_point(|oneid| *oneid < person.get());
-        let end = oneids.partition_point(|oneid| *oneid <= person.get());
-        if start == end {
+        let batch = rows_of_person(&batch, person)?;
+        if batch.num_rows() == 0 {
             continue;
         }
-        let batch = batch.slice(start, end - start);
         rows += batch.num_rows();
         for column in batch.columns() {
             bytes += column.to_data().get_slice_memory_size()?;
@@ -173,24 +172,25 @@ async fn looked_up(
     Ok(references)
 }
 
-/// The `values` and the `_seq` of a row; `None` unless all `conditions` are true.
-fn line(
-    batch: &RowBatch,
-    conditions: &[PreparedNode<'_>],
-    values: &[PreparedNode<'_>],
-    row: usize,
-) -> Result<Option<Vec<Value>>, EvalError> {
-    for condition in conditions {
-        if batch.eval(condition, row)? != Value::Bool(true) {
-            return Ok(None);
-        }
+/// The plan's values and `_seq`, each with its type, for the rows of `stored` that it selects.
+fn line_columns(
+    mut exprs: RowExprs,
+    plan: &LinePlan,
+    stored: &RecordBatch,
+) -> Result<Vec<(Column, ValueType)>, Error> {
+    let query = &plan.rows.queries[0];
+    let selection = exprs.selection(&query.tests, &query.checks)?;
+    let values = plan.values.iter().map(|value| exprs.formula(value));
+    let values = values.collect::<Result<Vec<_>, _>>()?;
+    let arrival = exprs.stored(SEQ);
+    let people = Numbers::constant(0, stored.num_rows());
+    let lines = selection.rows(&exprs.frame(people, Some(stored))?)?;
+    let mut columns = Vec::with_capacity(values.len() + 1);
+    for (formula, value) in values.iter().zip(&plan.values) {
+        columns.push((formula.values(&lines)?, value.value_type));
     }
-    let mut line = Vec::with_capacity(values.len() + 1);
-    for value in values {
-        line.push(batch.eval(value, row)?);
-    }
-    line.push(Value::Int(batch.seqs.value(row).into()));
-    Ok(Some(line))
+    columns.push((arrival.evaluate(&lines)?, ValueType::Int));
+    Ok(columns)
 }
 
 fn text_bytes(value: &Value) -> usize {

@@ -1,49 +1,38 @@
 //! What segments ask about the rows of each person: subqueries, EXISTS.
 //!
-//! All questions of a plan over one table are answered by one reading of its rows. DataFusion scans
-//! (which rows are visible, which count, which parts of runs can be skipped); the rest is ours:
+//! All questions of a plan are answered by one reading of its tables, as blocks (ADR 142):
 //!
 //! ```text
-//! sections, each in the order of OneIDs ──▶ rows of one chunk of people
-//!   (no merge: 36 ns a row)            ──▶ conditions, columns at a time ──▶ a tally a person
+//! frames of whole people ──▶ conditions and lookups ──▶ a tally for each person of a chunk
 //! ```
 //!
 //! Runs of event tables are read through their timeline index instead, where they can (`indexed`).
-//! Strings stay dictionary codes, by which conditions and lookups are evaluated (`filter`).
 //!
 //! So memory is that of one chunk of 65,536 people, whatever the table holds, and the answers go to
-//! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what the
-//! columns-at-a-time forms do not cover is computed by [`tagma_core::segment::scalar`].
+//! the engine chunk by chunk. Conditions and arguments mean what they mean for tags: what has no
+//! kernel is computed by [`tagma_core::segment::scalar`] (`formula`).
 
-mod arithmetic;
-mod batch;
+mod aggregation;
 mod cells;
 #[cfg(test)]
 mod coded_tests;
-mod conditions;
-mod dictionary_cache;
-mod distinct;
 mod edge;
 mod error;
 mod evaluate;
 mod events;
 mod extremes;
-mod feed;
-mod few_people;
-mod filter;
 mod formula;
+#[cfg(test)]
+mod formula_tests;
 mod in_order;
 mod index_plan;
 #[cfg(test)]
 mod index_tests;
 mod indexed;
-mod key_runs;
 mod lines;
 #[cfg(test)]
 mod lines_tests;
-mod lookup;
 mod merged_timeline;
-mod occurrence_groups;
 mod occurrences;
 #[cfg(test)]
 mod order_tests;
@@ -61,13 +50,13 @@ mod sums;
 mod tally;
 #[cfg(test)]
 mod tests;
-mod uniform;
+mod timeline_part;
 
-pub(crate) use self::conditions::mask_where;
 pub use self::error::Error;
-pub use self::evaluate::{ShardRows, ask_person, count_paths, find_people, find_people_in_parts};
+pub use self::evaluate::{
+    ShardRows, ask_person, count_paths, find_people, find_people_in_parts, subqueries_of_people,
+};
 pub use self::events::{tally_events, tally_guests};
-pub use self::few_people::subqueries_of_people;
 pub use self::lines::person_lines;
 pub(crate) use self::plan_reader::{Numbers, PlanReader, not_computable};
 pub use self::recent::{RecentRow, RowPosition, recent_rows, text_of};

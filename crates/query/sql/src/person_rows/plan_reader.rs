@@ -2,27 +2,25 @@
 //!
 //! Errors quote no value, because a caller's row scope is applied only to that scan's result.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::{
-    Array, ArrayRef, BooleanBufferBuilder, Decimal128Array, Int64Array, RecordBatch, UInt32Array,
+    Array, ArrayRef, AsArray, Decimal128Array, Int64Array, RecordBatch, UInt32Array,
 };
 use arrow::buffer::BooleanBuffer;
-use arrow::datatypes::{DataType, Decimal64Type, Int64Type};
+use arrow::datatypes::{DataType, Decimal64Type, Decimal128Type, Int64Type};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
-use tagma_core::Value;
+use tagma_blocks::{self as blocks, Column, Frame};
 use tagma_core::schema::TableSchema;
-use tagma_core::segment::{LinePlan, Node, NodeKind, RowQuery, RowSource};
+use tagma_core::segment::{LinePlan, Node, RowQuery, RowSource};
 
-use super::batch::{PreparedNode, RowBatch};
-use super::cells::{Cell, Cells};
-use super::dictionary_cache::CodeResults;
 use super::error::Error;
-use super::filter::BatchFilter;
-use super::lookup::Lookups;
+use super::formula::{Condition, Formula};
 use super::pruning::needed;
+use super::references::References;
+use super::row_exprs::RowExprs;
 use crate::tables::TableAt;
 
 /// The first number with more than 38 digits.
@@ -32,13 +30,15 @@ const NUMBER_END: u128 = 10_u128.pow(38);
 pub(crate) struct PlanReader {
     source: RowSource,
     query: RowQuery,
-    lookups: Lookups,
+    condition: Condition,
+    /// It has all columns of the source.
+    exprs: Mutex<RowExprs>,
 }
 
 /// A batch, and the rows of it that a plan selects.
 pub(crate) struct PlanRows<'p> {
-    source: &'p RowSource,
-    batch: RowBatch,
+    exprs: &'p Mutex<RowExprs>,
+    frame: Frame,
     pub(crate) selected: BooleanBuffer,
 }
 
@@ -51,7 +51,7 @@ pub(crate) enum Numbers {
 impl PlanReader {
     /// `tables` include the plan's reference tables.
     pub(crate) async fn open(
-        context: &TaskContext,
+        context: &Arc<TaskContext>,
         plan: &LinePlan,
         tables: &[TableAt],
     ) -> Result<Self> {
@@ -59,11 +59,17 @@ impl PlanReader {
         else {
             return Err(scan_error(Error::Shape("a line plan has several parts")));
         };
-        let lookups = Lookups::load(context, source, tables).await;
+        let references = References::load(context, source, tables).await;
+        let mut exprs = RowExprs::new(source, &references.map_err(scan_error)?);
+        for place in 0..source.columns.len() {
+            exprs.column(place).map_err(scan_error)?;
+        }
+        let condition = exprs.selection(&query.tests, &query.checks);
         Ok(Self {
             source: source.clone(),
             query: query.clone(),
-            lookups: lookups.map_err(scan_error)?,
+            condition: condition.map_err(scan_error)?,
+            exprs: Mutex::new(exprs),
         })
     }
 
@@ -89,81 +95,59 @@ impl PlanReader {
         stored: &RecordBatch,
         candidates: BooleanBuffer,
     ) -> Result<PlanRows<'_>> {
-        let mut codes = CodeResults::default();
-        let batch = self.lookups.batch(&self.source, stored, &mut codes);
-        let batch = batch.map_err(scan_error)?;
+        let exprs = self.exprs.lock().unwrap_or_else(PoisonError::into_inner);
+        let people = blocks::Numbers::constant(0, stored.num_rows());
+        let frame = exprs.frame(people, Some(stored)).map_err(scan_error)?;
         let mut selected = candidates;
-        if !self.query.tests.is_empty() {
-            let passed = BatchFilter::new(&batch, &mut codes).mask(&self.query.tests);
-            selected = &selected & &passed.map_err(scan_error)?;
+        let tested = self.condition.tests.iter();
+        for formula in tested.chain(&self.condition.checks) {
+            selected = &selected & &values_of(formula, &frame, &selected)?.true_rows();
         }
-        let mut rows = PlanRows {
-            source: &self.source,
-            batch,
+        Ok(PlanRows {
+            exprs: &self.exprs,
+            frame,
             selected,
-        };
-        for check in &self.query.checks {
-            rows.selected = rows.passing(check)?;
-        }
-        Ok(rows)
+        })
     }
 }
 
 impl PlanRows<'_> {
     /// The selected rows for which `condition` is TRUE.
     pub(crate) fn passing(&self, condition: &Node) -> Result<BooleanBuffer> {
-        if self.source.is_certain(condition) {
-            // Only a test of a single column is evaluated once per dictionary code.
-            let tests = match &condition.kind {
-                NodeKind::And(parts) => parts.as_slice(),
-                _ => std::slice::from_ref(condition),
-            };
-            let mut codes = CodeResults::default();
-            let passed = BatchFilter::new(&self.batch, &mut codes).mask(tests);
-            return Ok(&self.selected & &passed.map_err(scan_error)?);
-        }
-        let prepared = PreparedNode::new(condition);
-        let mut passed = BooleanBufferBuilder::new(self.selected.len());
-        passed.append_n(self.selected.len(), false);
-        for row in self.selected.set_indices() {
-            let value = self
-                .batch
-                .eval(&prepared, row)
-                .map_err(|_| not_computable())?;
-            passed.set_bit(row, value == Value::Bool(true));
-        }
-        Ok(passed.finish())
+        Ok(&self.selected & &self.values(condition)?.true_rows())
     }
 
     /// The values of a numeric node for all rows; arbitrary unless a row is selected.
     pub(crate) fn numbers(&self, node: &Node) -> Result<Numbers> {
-        let rows: Vec<u32> = if self.selected.has_false() {
-            self.selected.set_indices_u32().collect()
-        } else {
-            (0..self.selected.len() as u32).collect()
-        };
-        let mut has_failed = false;
-        let cells = self.batch.cells(node, &rows, &mut |_, _| has_failed = true);
-        let numbers = match cells.map_err(scan_error)? {
-            Cells::Int(values) => Numbers::Narrow(values.clone()),
-            Cells::Narrow(values) => Numbers::Narrow(values),
-            Cells::Decimal(values) => Numbers::Wide(values.clone()),
-            Cells::Numbers(values) => Numbers::Wide(values),
-            other => {
-                let mut values: Vec<Option<i128>> = vec![None; self.batch.rows()];
-                other.for_each(&rows, &mut |_, _| has_failed = true, |row, cell| {
-                    if let Cell::Number(number) = cell {
-                        values[row] = Some(number);
-                    }
-                });
-                Numbers::Wide(Decimal128Array::from(values))
-            }
-        };
-        if has_failed {
-            return Err(not_computable());
+        let column = self.values(node)?;
+        if let Some(numbers) = column.numbers() {
+            let values = Int64Array::new(numbers.values(), column.nulls.clone());
+            return Ok(Numbers::Narrow(values));
         }
-        Ok(numbers)
+        Ok(
+            match column.to_arrow()?.as_primitive_opt::<Decimal128Type>() {
+                Some(wide) => Numbers::Wide(wide.clone()),
+                // A bare NULL.
+                None => Numbers::Narrow(Int64Array::new_null(column.rows())),
+            },
+        )
     }
+
+    fn values(&self, node: &Node) -> Result<Column> {
+        let mut exprs = self.exprs.lock().unwrap_or_else(PoisonError::into_inner);
+        let formula = exprs.formula(node).map_err(scan_error)?;
+        values_of(&formula, &self.frame, &self.selected)
+    }
+}
+
+/// The values of `formula`, which may fail only for rows that are not `selected`.
+fn values_of(formula: &Formula, frame: &Frame, selected: &BooleanBuffer) -> Result<Column> {
+    let mut has_failed = false;
+    let values = formula.evaluate(frame, &mut |row, _| has_failed |= selected.value(row));
+    if has_failed {
+        return Err(not_computable());
+    }
+    values.map_err(scan_error)
 }
 
 impl Numbers {

@@ -1,7 +1,5 @@
 //! Conditions by which a scan may skip rows: what any of the questions asks for.
 
-use std::ops::Range;
-
 use datafusion::common::{Column, ScalarValue};
 use datafusion::logical_expr::utils::{conjunction, disjunction};
 use datafusion::logical_expr::{Expr, lit};
@@ -62,13 +60,6 @@ fn seen(source: &RowSource, figure: &RowFigure) -> Option<Expr> {
 pub(super) fn of_person(person: OneId) -> Expr {
     let oneid = Expr::Column(Column::new_unqualified(ONEID));
     oneid.eq(lit(person.get()))
-}
-
-/// Rows of a range of people.
-pub(super) fn of_people(oneids: &Range<i64>) -> Expr {
-    let oneid = || Expr::Column(Column::new_unqualified(ONEID));
-    let from = oneid().gt_eq(lit(oneids.start));
-    from.and(oneid().lt(lit(oneids.end)))
 }
 
 /// The condition over stored columns, or a weaker one; `None` where it bounds nothing.

@@ -1,378 +1,408 @@
-//! Reads a source once for all questions about it, people by people.
+//! Reads all sources of a plan together, the same people of each at a time.
 
+use std::collections::BTreeMap;
 use std::ops;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use datafusion::execution::TaskContext;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
-use datafusion::logical_expr::Expr;
-use tagma_core::id::GUEST_SLOTS;
+use futures::{StreamExt, TryStreamExt, future};
+use tagma_blocks::{Block, Frame, Numbers};
+use tagma_core::OneId;
 use tagma_core::schema::TableSchema;
-use tagma_core::segment::{RowFigure, RowPlan, RowQuery, RowSource};
-use tagma_core::time::{Zone, zone as zone_named};
-use tagma_core::{OneId, Ordinal, ShardId};
+use tagma_core::segment::scalar::EvalError;
+use tagma_core::segment::{Node, RowFigure, RowPlan, RowQuery};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::CHUNK_ORDINALS;
+use tagma_engine::chunk::ChunkSet;
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
-use super::batch::RowBatch;
-use super::dictionary_cache::CodeResults;
+use super::aggregation::Aggregation;
 use super::error::Error;
-use super::feed::Feed;
-use super::filter::BatchFilter;
-use super::in_order::{InOrder, SearchMemory, instants, join_parts};
+use super::formula::Condition;
+use super::in_order::{InOrder, SearchMemory};
 use super::index_plan::IndexPlan;
-use super::indexed::SourceIndex;
-use super::lookup::Lookups;
-use super::paths::{PathRows, join_paths};
+use super::indexed::{IndexedQuery, SourceIndex};
+use super::paths::Path;
+use super::pruning::of_person;
+use super::references::References;
 use super::results::ChunkAnswers;
+use super::row_exprs::{RowExprs, rows_among};
+use super::timeline_part::{TimelinePart, is_read_in_order};
+use crate::blocks::{BlockSource, FRAME_ROWS, Frames, table_blocks};
 use crate::run::BlockReader;
 use crate::tables::TableAt;
 
 /// After this time, other tasks get a turn and the query can be cancelled.
 pub(super) const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Consecutive people of a shard, or consecutive guest slots.
+/// With so many queries a frame has half the rows, because no other task runs during one.
+const QUERIES_PER_FRAME: usize = 64;
+
+/// Consecutive people.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Range {
-    /// The first stored `oneid`.
+    /// The first one's number in a frame.
     pub(super) start: i64,
-    /// The first ordinal, or the position among the guest slots.
-    pub(super) first: Ordinal,
     /// How many, at least one; up to a chunk.
     pub(super) people: u32,
 }
 
-impl Range {
-    pub(super) fn new(shard: ShardId, first: Ordinal, people: u32) -> Self {
-        Self {
-            start: OneId::new(shard, first).get(),
-            first,
-            people,
-        }
-    }
-
-    /// All guest slots, in ascending chunks.
-    pub(super) fn guest_chunks() -> impl Iterator<Item = Self> {
-        let starts = GUEST_SLOTS.step_by(CHUNK_ORDINALS as usize);
-        starts.map(|start| Self {
-            start,
-            first: (start - GUEST_SLOTS.start) as Ordinal,
-            people: CHUNK_ORDINALS,
-        })
-    }
-
-    /// OneIDs from the first person's to behind the last one's.
-    pub(super) fn oneids(self) -> ops::Range<i64> {
-        self.start..self.start + i64::from(self.people)
-    }
+/// Whose rows are read.
+pub(super) enum People<'a> {
+    /// Those of whole chunks, by their OneIDs. With a pass, the timeline index is used.
+    Chunks(ops::Range<i64>, Option<ChunkPass<'a>>),
+    /// These ascending OneIDs, at least one. In a frame, a person's number is their position here.
+    Listed(Arc<[i64]>),
 }
 
-/// A pass over whole chunks of people, for which the timeline index can be used.
+/// What the use of the timeline index needs.
 pub(super) struct ChunkPass<'a> {
     pub(super) reader: &'a BlockReader,
-    /// Those of the chunks.
-    pub(super) oneids: ops::Range<i64>,
     /// The answers about other people are not used.
     pub(super) alive: &'a AliveView,
     /// The only users of the answers.
     pub(super) leaves: &'a RowLeaves,
 }
 
-/// A source with the questions about it.
+/// The queries of a plan, with the rows of their sources.
 pub(super) struct Reader<'p> {
-    source: &'p RowSource,
-    /// With the numbers of their results; those about the order of rows apart.
-    queries: Vec<(usize, &'p RowQuery)>,
-    in_order: Vec<InOrder<'p>>,
-    paths: Vec<PathRows<'p>>,
-    /// The rows that `in_order` and `paths` hold.
+    /// By source.
+    frames: Frames,
+    sources: Vec<Source<'p>>,
+    timelines: Timelines<'p>,
+    /// The rows that `timelines` hold.
     memory: MemoryReservation,
     search_memory: SearchMemory,
-    /// Of the table's dates.
-    zone: Zone,
-    index: Option<SourceIndex<'p>>,
-    /// The rows that are not read through the index.
-    feeds: Vec<Feed>,
-    lookups: Lookups,
-    codes: CodeResults<'p>,
-    /// From when on it lets other tasks run after a batch.
-    turn_end: Instant,
+}
+
+/// The results that depend on the order of rows.
+#[derive(Default)]
+struct Timelines<'p> {
+    searches: Vec<InOrder>,
+    paths: Vec<Path<'p>>,
+}
+
+struct Source<'p> {
+    exprs: RowExprs,
+    selections: Vec<Selection>,
+    /// With the aggregates, which are its first queries. Its rows are in no frame of the scan.
+    index: Option<(SourceIndex<'p>, Vec<IndexedQuery>)>,
+}
+
+/// The queries that have the same conditions.
+struct Selection {
+    condition: Condition,
+    aggregations: Vec<Aggregation>,
+    /// Each with the position of its search or path.
+    searches: Vec<(usize, TimelinePart)>,
+    paths: Vec<(usize, TimelinePart)>,
 }
 
 impl<'p> Reader<'p> {
-    /// Opens source number `number` of the plan; `own` bounds the rows that will be asked for.
     pub(super) async fn open(
-        context: &TaskContext,
+        context: &Arc<TaskContext>,
         plan: &'p RowPlan,
-        number: usize,
         tables: &[TableAt],
-        own: Option<Expr>,
-        pass: Option<&ChunkPass<'_>>,
+        people: &People<'_>,
     ) -> Result<Self, Error> {
-        let source = &plan.sources[number];
-        let zone = source.table.timezone.as_deref().unwrap_or("UTC");
-        let zone =
-            zone_named(zone).map_err(|_| Error::Shape("a table has an unknown time zone"))?;
-        let (mut queries, mut in_order) = (Vec::new(), Vec::new());
-        let numbered = plan.queries.iter().enumerate();
-        for (number, query) in numbered.filter(|(_, query)| query.source == number) {
-            match InOrder::of(plan, number, zone, pass.map(|pass| pass.leaves)) {
-                Some(ordered) => in_order.push(ordered),
-                None => queries.push((number, query)),
-            }
-        }
-        let paths = PathRows::take_from(plan, &mut queries);
-        for (number, _) in &mut queries {
-            *number = plan.target(*number);
-        }
-        let mut asked: Vec<&RowQuery> = queries.iter().map(|(_, query)| *query).collect();
-        asked.extend(in_order.iter().map(|ordered| ordered.query));
-        asked.extend(paths.iter().map(|path| path.query));
-        let lookups = if asked.is_empty() {
-            Lookups::default()
-        } else {
-            Lookups::load(context, source, tables).await?
-        };
         let memory = MemoryConsumer::new("sequence and funnel rows");
-        let memory = memory.register(context.memory_pool());
-        let (mut at, mut index) = (table(tables, &source.table)?, None);
-        if let Some(pass) = pass
-            && paths.is_empty()
-            && source.table.derivation.is_none()
-            && !in_order.iter().any(InOrder::is_part)
-            && let Some(plan) = IndexPlan::of(source, &asked)
-            && !pass.has_split_people(&at)
-        {
-            let (oneids, memory) = (pass.oneids.clone(), memory.new_empty());
-            let opened = SourceIndex::open(plan, pass.reader, &mut at, oneids, memory).await?;
-            for (slot, ordered) in in_order.iter_mut().enumerate() {
-                ordered.use_index(&opened, queries.len() + slot);
-            }
-            index = Some(opened);
-        }
-        let feeds = Feed::scan(context, source, &asked, at, own)?;
-        Ok(Self {
-            source,
-            queries,
-            in_order,
-            paths,
+        let mut reader = Self {
+            frames: Frames::new(Vec::new(), 0),
+            sources: Vec::new(),
+            timelines: Timelines::default(),
             search_memory: SearchMemory {
                 space: Workspace::default(),
-                reserved: memory.new_empty(),
+                reserved: memory.clone_with_new_id().register(context.memory_pool()),
             },
-            memory,
-            zone,
-            index,
-            feeds,
-            lookups,
-            codes: CodeResults::default(),
-            turn_end: Instant::now(),
-        })
-    }
-
-    /// Prepares for ranges that are smaller than a chunk, over rows that are in memory. The batches
-    /// of a derived table ascend only by chunk, so each becomes a feed of its own.
-    pub(super) async fn separate_batches(&mut self) -> Result<(), Error> {
-        if self.source.table.derivation.is_some() {
-            for feed in std::mem::take(&mut self.feeds) {
-                self.feeds.extend(feed.into_batches().await?);
+            memory: memory.register(context.memory_pool()),
+        };
+        let mut scans = Vec::new();
+        for source in 0..plan.sources.len() {
+            let mut numbers = Vec::from_iter(0..plan.queries.len());
+            numbers.retain(|own| plan.queries[*own].source == source);
+            numbers.sort_by_key(|own| !is_aggregate(&plan.queries[*own]));
+            // A source has no queries if conditions exclude its branch of a business event.
+            if !numbers.is_empty() {
+                scans.push(
+                    reader
+                        .add_source(context, plan, &numbers, tables, people)
+                        .await?,
+                );
             }
         }
-        Ok(())
+        let rows = FRAME_ROWS / (1 + plan.queries.len() / QUERIES_PER_FRAME);
+        reader.frames = Frames::new(scans, rows);
+        Ok(reader)
     }
 
-    /// Adds the rows of people to their answers, whose bytes `memory` holds. Ranges ascend.
+    /// Adds the source of the queries with these `numbers`, and returns its scan.
+    async fn add_source(
+        &mut self,
+        context: &Arc<TaskContext>,
+        plan: &'p RowPlan,
+        numbers: &[usize],
+        tables: &[TableAt],
+        people: &People<'_>,
+    ) -> Result<BlockSource, Error> {
+        let queries = Vec::from_iter(numbers.iter().map(|own| &plan.queries[*own]));
+        let source = &plan.sources[queries[0].source];
+        let (oneids, pass) = match people {
+            People::Chunks(oneids, pass) => (oneids.clone(), pass.as_ref()),
+            People::Listed(all) => (all[0]..all[all.len() - 1] + 1, None),
+        };
+        let mut exprs = RowExprs::new(source, &References::load(context, source, tables).await?);
+        let leaves = pass.map(|pass| pass.leaves);
+        let selections = self
+            .timelines
+            .selections(plan, numbers, &mut exprs, leaves)?;
+        let mut searches = selections.iter().flat_map(|own| &own.searches);
+        let needs_frames = searches.any(|(own, _)| self.timelines.searches[*own].is_merged())
+            || selections.iter().any(|own| !own.paths.is_empty());
+        let mut at = table(tables, &source.table)?;
+        let mut index = None;
+        if let Some(pass) = pass
+            && !needs_frames
+            && source.table.derivation.is_none()
+            && let Some(split) = IndexPlan::of(source, &queries)
+            && !has_split_people(&at, oneids.clone(), pass.alive)
+        {
+            let mut aggregates = Vec::new();
+            for (own, tests) in numbers.iter().zip(&split.queries) {
+                if is_aggregate(&plan.queries[*own]) {
+                    aggregates.push(IndexedQuery::new(
+                        plan,
+                        *own,
+                        &tests.tests.rest,
+                        &mut exprs,
+                    )?);
+                }
+            }
+            let memory = self.memory.new_empty();
+            let opened = SourceIndex::open(split, pass.reader, &mut at, oneids.clone(), memory);
+            let opened = opened.await?;
+            for search in &mut self.timelines.searches {
+                if let Some(slot) = numbers.iter().position(|own| *own == search.number) {
+                    search.use_index(&opened, self.sources.len(), slot);
+                }
+            }
+            index = Some((opened, aggregates));
+        }
+        let needs_order = needs_frames && is_read_in_order(source);
+        let mut read = exprs.read(at, oneids, &queries, needs_order);
+        self.sources.push(Source {
+            exprs,
+            selections,
+            index,
+        });
+        let People::Listed(listed) = people else {
+            return Ok(table_blocks(read, context)?);
+        };
+        if let [only] = listed[..] {
+            read.filters.extend(OneId::from_i64(only).map(of_person));
+        }
+        let listed = Arc::clone(listed);
+        let BlockSource { empty, blocks } = table_blocks(read, context)?;
+        let blocks = blocks.map(move |block| Ok(renumbered(&block?, &listed)?));
+        let blocks = blocks.try_filter(|block| future::ready(block.rows() > 0));
+        let blocks = blocks.boxed();
+        Ok(BlockSource { empty, blocks })
+    }
+
+    /// Adds the rows of the people in `range` to their answers. Ranges ascend. If `among` is set,
+    /// the answers about the others are arbitrary.
     pub(super) async fn read(
         &mut self,
         range: Range,
+        among: Option<&ChunkSet>,
         answers: &mut ChunkAnswers<'_>,
-        memory: &MemoryReservation,
     ) -> Result<(), Error> {
-        if let Some(index) = &mut self.index {
-            index.read(range, &self.queries, answers, memory).await?;
-        }
-        let ops::Range { start, end } = range.oneids();
-        let mut places = Places {
-            start,
-            ..Places::default()
-        };
-        for feed in &mut self.feeds {
-            while let Some(stored) = feed.next(start, end).await? {
-                let batch = self.lookups.batch(self.source, &stored, &mut self.codes)?;
-                let mut filter = feed.filter(&batch, &mut self.codes);
-                places.is_complete = false;
-                aggregate(
-                    self.source,
-                    &self.queries,
-                    self.zone,
-                    &mut filter,
-                    &mut places,
-                    answers,
-                    memory,
-                )?;
-                for in_order in &mut self.in_order {
-                    let places = places.of_all(&batch);
-                    in_order.note(&mut filter, places, self.zone, answers)?;
-                }
-                for path in &mut self.paths {
-                    let places = places.of_all(&batch);
-                    path.collect(&mut filter, places, self.zone, answers)?;
-                }
-                let collected: usize = self.paths.iter().map(PathRows::bytes).sum();
-                let noted = self.in_order.iter().map(InOrder::bytes);
-                self.memory.try_resize(noted.sum::<usize>() + collected)?;
-                memory.try_resize(answers.bytes())?;
-                if Instant::now() >= self.turn_end {
-                    tokio::task::yield_now().await;
-                    self.turn_end = Instant::now() + YIELD_INTERVAL;
-                }
+        let mut has_whole_people = true;
+        for source in &mut self.sources {
+            if let Some((index, queries)) = &mut source.index {
+                index.read(range, &source.exprs, queries, answers).await?;
+                has_whole_people &= index.sections.is_empty();
             }
         }
-        for in_order in self.in_order.iter_mut().filter(|own| !own.is_part()) {
-            let (index, memory) = (self.index.as_ref(), &mut self.search_memory);
-            in_order.finish(index, memory, answers).await?;
+        while self.frames.next(range.start).await?.is_some() {}
+        let end = range.start + i64::from(range.people);
+        while let Some((frames, _)) = self.frames.next(end).await? {
+            for (source, mut frame) in self.sources.iter().zip(frames) {
+                if let Some(among) = among {
+                    frame = rows_among(&frame, range.start, among)?;
+                }
+                for selection in &source.selections {
+                    selection.add(&frame, range.start, &mut self.timelines, answers)?;
+                }
+            }
+            self.memory.try_resize(self.timelines.bytes())?;
+            answers.count_keys(has_whole_people)?;
+            self.timelines.answer_merged(answers)?;
+        }
+        answers.count_keys(true)?;
+        for search in &mut self.timelines.searches {
+            let index = search
+                .source
+                .and_then(|own| self.sources[own].index.as_ref());
+            let index = index.map(|(index, _)| index);
+            search
+                .finish(index, &mut self.search_memory, answers)
+                .await?;
+        }
+        answers.finish();
+        Ok(())
+    }
+}
+
+impl<'p> Timelines<'p> {
+    /// The queries with these `numbers`, which have one source. Adds their searches and paths.
+    fn selections(
+        &mut self,
+        plan: &'p RowPlan,
+        numbers: &[usize],
+        exprs: &mut RowExprs,
+        leaves: Option<&RowLeaves>,
+    ) -> Result<Vec<Selection>, Error> {
+        let mut alike: BTreeMap<(&[Node], &[Node]), Vec<usize>> = BTreeMap::new();
+        for own in numbers {
+            let RowQuery { tests, checks, .. } = &plan.queries[*own];
+            alike.entry((tests, checks)).or_default().push(*own);
+        }
+        let mut selections = Vec::with_capacity(alike.len());
+        for ((tests, checks), numbers) in alike {
+            let mut selection = Selection {
+                condition: exprs.selection(tests, checks)?,
+                aggregations: Vec::new(),
+                searches: Vec::new(),
+                paths: Vec::new(),
+            };
+            for own in numbers {
+                self.add_query(plan, own, exprs, leaves, &mut selection)?;
+            }
+            selections.push(selection);
+        }
+        Ok(selections)
+    }
+
+    fn add_query(
+        &mut self,
+        plan: &'p RowPlan,
+        own: usize,
+        exprs: &mut RowExprs,
+        leaves: Option<&RowLeaves>,
+        selection: &mut Selection,
+    ) -> Result<(), Error> {
+        let query = &plan.queries[own];
+        let number = plan.target(own);
+        if is_aggregate(query) {
+            selection
+                .aggregations
+                .push(Aggregation::new(plan, own, exprs)?);
+        } else if matches!(query.figure, RowFigure::PathStep(..)) {
+            let path = Path::position(&mut self.paths, plan, number)?;
+            // The steps of a path share the rows of its first one.
+            if self.paths[path].steps[0].0 == number {
+                selection
+                    .paths
+                    .push((path, TimelinePart::new(plan, own, exprs)?));
+            }
+        } else {
+            let known = self.searches.iter().position(|own| own.number == number);
+            let search = known.unwrap_or(self.searches.len());
+            if known.is_none() {
+                self.searches.push(InOrder::new(plan, number, leaves)?);
+            }
+            selection
+                .searches
+                .push((search, TimelinePart::new(plan, own, exprs)?));
+        }
+        Ok(())
+    }
+
+    /// Answers for the people whose rows have been merged, and drops those.
+    fn answer_merged(&mut self, answers: &mut ChunkAnswers<'_>) -> Result<(), Error> {
+        for search in &mut self.searches {
+            search.search_merged(answers)?;
+        }
+        for path in &mut self.paths {
+            path.follow(answers);
+        }
+        answers.reserve()
+    }
+
+    fn bytes(&self) -> usize {
+        let paths = self.paths.iter().map(|path| path.rows.bytes());
+        self.searches.iter().map(InOrder::bytes).chain(paths).sum()
+    }
+}
+
+impl Selection {
+    /// Adds the rows of a frame, in which the range's first person has the number `start`.
+    fn add(
+        &self,
+        frame: &Frame,
+        start: i64,
+        timelines: &mut Timelines<'_>,
+        answers: &mut ChunkAnswers<'_>,
+    ) -> Result<(), Error> {
+        let mut failed: BTreeMap<u32, EvalError> = BTreeMap::new();
+        let rows = self.condition.filter(frame, &mut |person, error| {
+            failed.entry((person - start) as u32).or_insert(error);
+        })?;
+        if rows.rows() == 0 && failed.is_empty() {
+            return Ok(());
+        }
+        let places = rows.people()?.distances(start);
+        for aggregation in &self.aggregations {
+            answers.fail(aggregation.number, &failed);
+        }
+        answers.aggregate(&self.aggregations, &rows, &places)?;
+        for (search, part) in &self.searches {
+            let search = &mut timelines.searches[*search];
+            let mut failed = failed.clone();
+            search.add(&part.occurrences(&rows, &places, &mut failed)?);
+            answers.fail(search.number, &failed);
+        }
+        for (path, part) in &self.paths {
+            let path = &mut timelines.paths[*path];
+            let mut failed = failed.clone();
+            path.rows
+                .add(&part.occurrences(&rows, &places, &mut failed)?);
+            for (number, _) in &path.steps {
+                answers.fail(*number, &failed);
+            }
         }
         Ok(())
     }
 }
 
-/// Adds the rows of a batch to the results of `queries`, which do not depend on the order of rows.
-fn aggregate<'p>(
-    source: &RowSource,
-    queries: &[(usize, &'p RowQuery)],
-    zone: Zone,
-    filter: &mut BatchFilter<'_, 'p>,
-    places: &mut Places,
-    answers: &mut ChunkAnswers<'_>,
-    memory: &MemoryReservation,
-) -> Result<(), Error> {
-    let batch = filter.batch;
-    // A selection of rows whose people have all been met.
-    let mut met_selection = None;
-    for &(number, query) in queries {
-        let mut rows = filter.rows(&query.tests)?;
-        if rows.is_empty() {
-            continue;
-        }
-        let selection = Some(filter.selection(&rows));
-        let places = places.of(batch, &rows);
-        let timed = needs_instants(answers.plan, number, source)
-            .then(|| with_instants(batch, zone, &mut rows))
-            .transpose()?;
-        let batch = timed.as_ref().unwrap_or(batch);
-        answers.answers[number].add(query, batch, &mut rows, places, memory)?;
-        if selection != met_selection {
-            answers.add_met(number, &rows, places);
-            let keeps_people = query.checks.is_empty() && timed.is_none();
-            met_selection = selection.filter(|_| keeps_people);
-        }
-    }
-    Ok(())
+fn is_aggregate(query: &RowQuery) -> bool {
+    matches!(query.figure, RowFigure::Exists | RowFigure::Aggregate(..))
 }
 
-/// The place in a range of each row's person. It is computed only for rows that are selected.
-#[derive(Default)]
-struct Places {
-    /// The first OneID of the range, which is at most a chunk.
-    start: i64,
-    by_row: Vec<u32>,
-    is_complete: bool,
-}
-
-impl Places {
-    /// Sets at least those of `rows`.
-    fn of(&mut self, batch: &RowBatch, rows: &[u32]) -> &[u32] {
-        if self.is_complete || rows.len() * 4 > batch.rows() {
-            return self.of_all(batch);
+/// The rows of the `listed` people, with their positions as their numbers.
+fn renumbered(block: &Block, listed: &[i64]) -> tagma_blocks::Result<Block> {
+    let mut rows = Vec::new();
+    let mut positions = Vec::new();
+    for (person, row) in block.people.values().iter().zip(0..) {
+        if let Ok(position) = listed.binary_search(person) {
+            rows.push(row);
+            positions.push(position as u32);
         }
-        let oneids: &[i64] = batch.oneids.values();
-        self.by_row.resize(oneids.len(), 0);
-        for row in rows.iter().map(|row| *row as usize) {
-            self.by_row[row] = (oneids[row] - self.start) as u32;
-        }
-        &self.by_row
     }
-
-    fn of_all(&mut self, batch: &RowBatch) -> &[u32] {
-        if !self.is_complete {
-            let start = self.start;
-            let oneids = batch.oneids.values().iter();
-            self.by_row.clear();
-            self.by_row
-                .extend(oneids.map(|oneid| (oneid - start) as u32));
-            self.is_complete = true;
-        }
-        &self.by_row
-    }
-}
-
-/// Whether result `number` compares the dates of `source` with the times of other sources.
-fn needs_instants(plan: &RowPlan, number: usize, source: &RowSource) -> bool {
-    let figure = &plan.queries[number].figure;
-    matches!(figure, RowFigure::Aggregate(aggregate, _) if aggregate.needs_time())
-        && source.has_only_dates()
-        && plan.parts(number).len() > 1
-}
-
-/// The batch with the midnights of `rows` as its times.
-fn with_instants(batch: &RowBatch, zone: Zone, rows: &mut Vec<u32>) -> Result<RowBatch, Error> {
-    let mut failed = None;
-    let times = instants(batch, zone, rows, &mut |_, error| failed = Some(error))?;
-    if let Some(error) = failed {
-        return Err(Error::Row(error));
-    }
-    Ok(RowBatch {
-        time: Some(Arc::new(times)),
-        ..batch.clone()
+    let people = Numbers::of_codes(positions, listed.len());
+    Ok(Block {
+        people,
+        ..block.take(&rows)?
     })
 }
 
-/// Adds the rows of all sources to the answers of the people in `range`.
-pub(super) async fn read_all(
-    readers: &mut [Reader<'_>],
-    range: Range,
-    answers: &mut ChunkAnswers<'_>,
-    memory: &MemoryReservation,
-) -> Result<(), Error> {
-    for reader in readers.iter_mut() {
-        reader.read(range, answers, memory).await?;
-    }
-    let ordered = readers.iter_mut().flat_map(|reader| &mut reader.in_order);
-    join_parts(ordered.filter(|own| own.is_part()).collect());
-    join_paths(
-        readers
-            .iter_mut()
-            .flat_map(|reader| &mut reader.paths)
-            .collect(),
-    );
-    for reader in readers {
-        if reader.in_order.iter().any(InOrder::is_part) || !reader.paths.is_empty() {
-            let noted = reader.in_order.iter().map(InOrder::bytes);
-            let collected = reader.paths.iter().map(PathRows::bytes);
-            reader.memory.try_resize(noted.chain(collected).sum())?;
-        }
-        for path in &mut reader.paths {
-            path.finish(answers);
-            memory.try_resize(answers.bytes())?;
-        }
-        for part in reader.in_order.iter_mut().filter(|own| own.is_part()) {
-            part.finish(None, &mut reader.search_memory, answers)
-                .await?;
-        }
-    }
-    Ok(())
-}
-
-impl ChunkPass<'_> {
-    /// Whether a living person has lost rows to another, as in an unmerge. Only a scan can tell
-    /// which. The rows of a person who was merged away do no harm.
-    fn has_split_people(&self, at: &TableAt) -> bool {
-        let mut people = at.departed.people_in(self.oneids.clone());
-        people.any(|person| self.alive.contains(person.ordinal()))
-    }
+/// Whether one of `people` has lost rows to another, as in an unmerge. Only a scan can tell which.
+/// The rows of a person who was merged away do no harm.
+pub(super) fn has_split_people(at: &TableAt, oneids: ops::Range<i64>, people: &AliveView) -> bool {
+    let mut departed = at.departed.people_in(oneids);
+    departed.any(|person| people.contains(person.ordinal()))
 }
 
 /// A table as the plan has it: one plan may know it by the declarations of two moments.

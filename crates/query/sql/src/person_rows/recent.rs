@@ -4,16 +4,16 @@ use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::{
     Date32Type, Decimal128Type, Float64Type, Int64Type, TimestampMicrosecondType,
 };
+use futures::TryStreamExt;
 use tagma_core::limits::PERSON_BYTES_MAX;
 use tagma_core::schema::{ColumnType, Name, TableSchema};
 use tagma_core::time::{Zone, local_midnight};
 use tagma_core::{OneId, Value};
 
-use super::batch::declared;
+use super::cells::declared;
 use super::error::Error;
-use super::feed::Feed;
 use super::pruning::of_person;
-use crate::arrow_types::SEQ;
+use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
 use crate::session::{SqlRuntime, scan_context};
 use crate::tables::{ShardTable, TableAt};
@@ -65,9 +65,9 @@ pub async fn recent_rows(
     let streams =
         ShardTable::new(own, Zone::UTC).streams(&context, &names, &[of_person(person)])?;
     let mut newest: Vec<Ordered> = Vec::new();
-    for stream in streams {
-        let mut feed = Feed::new(stream);
-        while let Some(rows) = feed.next(person.get(), person.get() + 1).await? {
+    for mut stream in streams {
+        while let Some(rows) = stream.try_next().await? {
+            let rows = rows_of_person(&rows, person)?;
             newest.extend(newest_of(&schema, &rows, zone, limit, before)?);
             newest.sort_unstable_by(|(a, _), (b, _)| b.cmp(a));
             newest.truncate(limit);
@@ -78,6 +78,14 @@ pub async fn recent_rows(
         }
     }
     Ok(newest.into_iter().map(|(_, row)| row).collect())
+}
+
+/// The rows of `person` in a batch that ascends by OneID.
+pub(super) fn rows_of_person(batch: &RecordBatch, person: OneId) -> Result<RecordBatch, Error> {
+    let oneids = numbers(batch, ONEID)?.values();
+    let start = oneids.partition_point(|oneid| *oneid < person.get());
+    let end = oneids.partition_point(|oneid| *oneid <= person.get());
+    Ok(batch.slice(start, end - start))
 }
 
 /// The newest of some rows: no other is turned into text.

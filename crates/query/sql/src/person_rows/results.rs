@@ -2,75 +2,68 @@
 
 use std::collections::BTreeMap;
 
-use datafusion::execution::memory_pool::MemoryReservation;
+use datafusion::execution::TaskContext;
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use tagma_blocks::{Block, Frame};
 use tagma_core::Value;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{RowFigure, RowPlan, RowQuery};
+use tagma_core::segment::{RowPlan, RowQuery};
 use tagma_engine::chunk::ChunkSet;
 use tagma_engine::eval::RowAnswers;
 
-use super::batch::RowBatch;
-use super::conditions::uncertain;
+use super::aggregation::Aggregation;
 use super::error::Error;
-use super::occurrences::Occurrences;
+use super::occurrences::occurrences;
 use super::tally::Tally;
+
+/// Repeated keys are not dropped while all have fewer bytes.
+const UNCOUNTED_BYTES: usize = 4 << 20;
 
 /// A question's tally, and the people whose rows have no answer.
 #[derive(Debug)]
 pub(super) struct Answer {
     pub(super) tally: Tally,
     /// By place, the first error.
-    pub(super) failed: BTreeMap<usize, EvalError>,
-    /// Those that have been counted.
-    occurrences: Occurrences,
+    failed: BTreeMap<usize, EvalError>,
+    /// The keys that count once for each person, until all of that person's are known. They are
+    /// listed by the source of their event, and their people are places.
+    pub(super) uncounted: BTreeMap<usize, Vec<Block>>,
+    /// Their bytes when the repeated ones were last dropped.
+    distinct_bytes: usize,
 }
 
 impl Answer {
-    pub(super) fn new(query: &RowQuery, people: usize) -> Self {
-        Self {
-            tally: Tally::new(&query.figure, people),
-            failed: BTreeMap::new(),
-            occurrences: Occurrences::default(),
-        }
+    /// Notes that a row of the person at `place` has no value.
+    pub(super) fn fail(&mut self, place: u32, error: EvalError) {
+        self.failed.entry(place as usize).or_insert(error);
     }
 
-    /// Adds those of `rows` that pass the query's checks, and leaves only them in `rows`. They have
-    /// passed its tests. `places` are those of the batch's people; `memory` holds the tally.
-    pub(super) fn add(
-        &mut self,
-        query: &RowQuery,
-        batch: &RowBatch,
-        rows: &mut Vec<u32>,
-        places: &[u32],
-        memory: &MemoryReservation,
-    ) -> Result<(), Error> {
-        let before = self.bytes();
-        let Self {
-            tally,
-            failed,
-            occurrences,
-        } = self;
-        let mut fail = |row: usize, error| {
-            failed.entry(places[row] as usize).or_insert(error);
-        };
-        uncertain(batch, &query.checks, rows, &mut fail);
-        let argument = match &query.figure {
-            RowFigure::Aggregate(_, argument) => argument.as_ref(),
-            _ => None,
-        };
-        if let Some(key) = &query.occurrence {
-            occurrences.retain_new(key, batch, rows, places)?;
+    /// See [`ChunkAnswers::count_keys`].
+    fn count_keys(&mut self, is_complete: bool) -> Result<(), Error> {
+        if !is_complete && self.key_bytes() <= 2 * self.distinct_bytes + UNCOUNTED_BYTES {
+            return Ok(());
         }
-        tally.add(batch, argument, (rows.as_slice(), places), &mut fail)?;
-        // One after the other: one row may widen thousands of tallies.
-        if self.bytes() > before {
-            memory.try_grow(self.bytes() - before)?;
+        for (source, blocks) in std::mem::take(&mut self.uncounted) {
+            let keys = match <[Block; 1]>::try_from(blocks) {
+                Ok([only]) => only,
+                Err(blocks) => Block::merged(&blocks)?,
+            };
+            let firsts = occurrences(&keys.people, keys.columns.clone())?.firsts;
+            if is_complete {
+                self.tally
+                    .add_rows(&keys.people.take(&firsts).distances(0))?;
+            } else {
+                self.uncounted
+                    .insert(source, vec![keys.take(&firsts)?.packed()?]);
+            }
         }
+        self.distinct_bytes = self.key_bytes();
         Ok(())
     }
 
-    fn bytes(&self) -> usize {
-        self.tally.bytes() + self.occurrences.bytes()
+    fn key_bytes(&self) -> usize {
+        let blocks = self.uncounted.values().flatten();
+        blocks.map(Block::bytes).sum()
     }
 
     pub(super) fn of(&self, query: &RowQuery, place: usize) -> Result<Value, EvalError> {
@@ -88,49 +81,97 @@ pub(super) struct ChunkAnswers<'p> {
     pub(super) answers: Vec<Answer>,
     /// People of whom a row counted, or failed to. Read it through [`RowAnswers::met`].
     pub(super) met: ChunkSet,
+    memory: MemoryReservation,
 }
 
 impl<'p> ChunkAnswers<'p> {
-    /// Nothing is known yet. What the tallies take is asked of `memory`, one after the other: a
-    /// plan may have thousands.
+    /// Nothing is known yet. The memory of the tallies is reserved one after the other: a plan may
+    /// have thousands.
     pub(super) fn new(
         plan: &'p RowPlan,
         people: u32,
-        memory: &MemoryReservation,
+        context: &TaskContext,
     ) -> Result<Self, Error> {
-        memory.free();
+        let memory = MemoryConsumer::new("subqueries").register(context.memory_pool());
         let mut answers = Vec::with_capacity(plan.queries.len());
         for query in &plan.queries {
-            let answer = Answer::new(query, people as usize);
-            memory.try_grow(answer.tally.bytes())?;
-            answers.push(answer);
+            let tally = Tally::new(&query.figure, people as usize);
+            memory.try_grow(tally.bytes())?;
+            answers.push(Answer {
+                tally,
+                failed: BTreeMap::new(),
+                uncounted: BTreeMap::new(),
+                distinct_bytes: 0,
+            });
         }
         Ok(Self {
             plan,
             answers,
             met: ChunkSet::default(),
+            memory,
         })
     }
 
     /// Starts again for a range of no more people than the first had. The same memory is used,
     /// because the page faults of new memory cost more than the rows of many queries.
-    pub(super) fn reset(&mut self, people: u32, memory: &MemoryReservation) -> Result<(), Error> {
+    pub(super) fn reset(&mut self, people: u32) -> Result<(), Error> {
         for answer in &mut self.answers {
             answer.tally.reset(people as usize);
             answer.failed.clear();
-            answer.occurrences.clear();
         }
         self.met.clear();
-        Ok(memory.try_resize(self.bytes())?)
+        self.reserve()
     }
 
-    /// Adds the people of `rows`, which have been added to result `number`, to `met`.
-    pub(super) fn add_met(&mut self, number: usize, rows: &[u32], places: &[u32]) {
-        // `finish` adds the people of an EXISTS.
-        if !matches!(self.answers[number].tally, Tally::Exists(_)) {
-            let people = rows.iter().map(|row| places[*row as usize] as u16);
-            self.met.insert_ascending(people);
+    /// Adds `rows`, whose people have these `places`, to the result of each of `aggregations`.
+    pub(super) fn aggregate(
+        &mut self,
+        aggregations: &[Aggregation],
+        rows: &Frame,
+        places: &[u32],
+    ) -> Result<(), Error> {
+        let mut needs_met = false;
+        for aggregation in aggregations {
+            let answer = &mut self.answers[aggregation.number];
+            let before = answer.tally.bytes();
+            aggregation.add(rows, places, answer)?;
+            // One after the other: one row may widen thousands of tallies.
+            if answer.tally.bytes() > before {
+                self.memory.try_grow(answer.tally.bytes() - before)?;
+            }
+            // `finish` adds the people of an EXISTS.
+            needs_met |= !matches!(answer.tally, Tally::Exists(_));
         }
+        if needs_met {
+            self.met
+                .insert_ascending(places.iter().map(|own| *own as u16));
+        }
+        Ok(())
+    }
+
+    /// Notes the errors of some people, by place, in result `number`.
+    pub(super) fn fail(&mut self, number: usize, failed: &BTreeMap<u32, EvalError>) {
+        for (place, error) in failed {
+            self.answers[number].fail(*place, error.clone());
+        }
+    }
+
+    /// Counts the distinct values and occurrences so far, if no more of their people's can follow.
+    /// Otherwise it only drops the repeated ones, where there are many.
+    pub(super) fn count_keys(&mut self, is_complete: bool) -> Result<(), Error> {
+        for answer in &mut self.answers {
+            answer.count_keys(is_complete)?;
+        }
+        self.reserve()
+    }
+
+    /// Sets its reservation to what it holds.
+    pub(super) fn reserve(&self) -> Result<(), Error> {
+        let bytes = self
+            .answers
+            .iter()
+            .map(|own| own.tally.bytes() + own.key_bytes());
+        Ok(self.memory.try_resize(bytes.sum())?)
     }
 
     /// Adds the people to `met` whom the answers record themselves.
@@ -169,10 +210,6 @@ impl<'p> ChunkAnswers<'p> {
             }
         }
         Ok(labels)
-    }
-
-    pub(super) fn bytes(&self) -> usize {
-        self.answers.iter().map(Answer::bytes).sum()
     }
 }
 

@@ -130,6 +130,15 @@ pub(super) fn rewritten(whole: &Node) -> Option<Node> {
             };
             negated_if(wanted != (*op == CompareOp::Eq), left.kind.clone())
         }
+        // Adjacent periods thus share the comparison with the bound between them.
+        NodeKind::Compare {
+            op: CompareOp::Lt,
+            left,
+            right,
+        } => {
+            let later = compared(CompareOp::GtEq, left, Node::clone(right));
+            negated_if(true, later.kind)
+        }
         NodeKind::Coalesce(items) if items.len() > 1 => {
             let (last, others) = items.split_last()?;
             let branches = others.iter().map(|item| (is_not_null(item), item.clone()));

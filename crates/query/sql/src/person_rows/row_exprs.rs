@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use arrow::array::RecordBatch;
+use arrow::array::{Array, RecordBatch};
 use arrow::datatypes::DataType;
-use tagma_blocks::{Block, Column, Expr, Frame, Kernel, Numbers, mask_where};
+use tagma_blocks::{Block, Column, Expr, Frame, Kernel, Numbers, Values, mask_where};
 use tagma_core::ValueType;
 use tagma_core::schema::{ColumnType, Name};
-use tagma_core::segment::{Node, NodeKind, RowColumn, RowQuery, RowSource};
+use tagma_core::segment::{Node, NodeKind, OccurrenceKey, RowColumn, RowQuery, RowSource};
 use tagma_core::time::zone as zone_named;
 use tagma_engine::chunk::ChunkSet;
 
@@ -69,7 +69,8 @@ impl RowExprs {
         }
     }
 
-    /// A frame with those columns of `stored`, which are NULL where it lacks them.
+    /// A frame with those columns of `stored`, which are NULL where it lacks them. Plain strings
+    /// stay as they are: testing them costs less than finding their codes.
     pub(super) fn frame(
         &self,
         people: Numbers,
@@ -80,14 +81,17 @@ impl RowExprs {
             let declared = self.source.table.column(name);
             let data_type =
                 declared.map_or(DataType::Int64, |own| column_data_type(own.column_type));
-            columns.push(
-                match stored.filter(|own| own.column_by_name(name).is_some()) {
-                    Some(stored) => {
-                        Column::from_arrow(&WindowScan::column(stored, name, &data_type)?)?
-                    }
-                    None => Column::of_nulls(&data_type, people.rows())?,
-                },
-            );
+            let Some(stored) = stored.filter(|own| own.column_by_name(name).is_some()) else {
+                columns.push(Column::of_nulls(&data_type, people.rows())?);
+                continue;
+            };
+            let array = WindowScan::column(stored, name, &data_type)?;
+            columns.push(if *array.data_type() == DataType::Utf8 {
+                let nulls = array.logical_nulls();
+                Column::new(data_type, Values::Other(array), nulls)
+            } else {
+                Column::from_arrow(&array)?
+            });
         }
         Ok(Block { people, columns }.into())
     }
@@ -109,6 +113,12 @@ impl RowExprs {
             return self.looked_up(column.lookup, &column.name);
         }
         Ok(self.stored(column.name.as_str()))
+    }
+
+    /// The columns that identify an occurrence; none without a `key`.
+    pub(super) fn key(&mut self, key: Option<&OccurrenceKey>) -> Result<Vec<Expr>, Error> {
+        let places = key.iter().flat_map(|key| &key.columns);
+        places.map(|place| self.column(*place)).collect()
     }
 
     /// The column `name` of the lookup with this `number`, or of the JOIN.

@@ -35,23 +35,6 @@ impl Span {
             CompareOp::GtEq => span(ceiling, i128::MAX),
         })
     }
-
-    pub(super) fn holds(self, number: i128) -> bool {
-        (self.low <= number && number <= self.high) != self.outside
-    }
-
-    /// [`Self::holds`] for numbers of 64 bits, with a single comparison.
-    pub(super) fn narrow(self) -> impl Fn(i64) -> bool {
-        let low = self.low.max(i64::MIN.into());
-        let high = self.high.min(i64::MAX.into());
-        let (low, width, outside) = if low <= high {
-            (low as i64, (high - low) as u64, self.outside)
-        } else {
-            // An empty range is the opposite of the full one.
-            (i64::MIN, u64::MAX, !self.outside)
-        };
-        move |number: i64| (number.wrapping_sub(low).cast_unsigned() <= width) != outside
-    }
 }
 
 /// The constant in units of the column's last digit, rounded down and up; what is beyond any number
@@ -93,20 +76,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn narrow_spans_hold_the_same_numbers() {
-        let numbers = [i64::MIN, i64::MIN + 1, -1, 0, 1, i64::MAX - 1, i64::MAX];
-        let mut ends = Vec::from(numbers.map(i128::from));
-        ends.extend([i128::MIN, ends[0] - 1, ends[6] + 1, i128::MAX]);
-        for (low, high) in ends.iter().flat_map(|a| ends.iter().map(move |b| (*a, *b))) {
-            for outside in [false, true] {
-                let span = Span { low, high, outside };
-                let expected = numbers.map(|number| span.holds(number.into()));
-                assert_eq!(numbers.map(span.narrow()), expected, "{span:?}");
-            }
-        }
-    }
-
-    #[test]
     fn spans_agree_with_comparisons_of_values() {
         let scales = [0_u8, 1, 2, 9, 38];
         let greatest = 10_i128.pow(38) - 1;
@@ -126,7 +95,8 @@ mod tests {
                 ] {
                     let constant = decimal(constant, other);
                     let span = Span::of(op, &constant, ValueType::Decimal(own));
-                    let holds = span.expect("numbers").holds(number);
+                    let span = span.expect("numbers");
+                    let holds = (span.low..=span.high).contains(&number) != span.outside;
                     assert_eq!(holds, expected, "{number}e-{own} {op:?} {constant:?}");
                 }
             }

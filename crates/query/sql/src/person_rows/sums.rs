@@ -39,17 +39,16 @@ impl Sums {
         }
     }
 
-    /// Adds the numbers of `rows` to the sums at their `places`. Both are by row.
-    pub(super) fn add_rows(&mut self, numbers: &[i64], rows: &[u32], places: &[u32]) {
-        let places = &places[..numbers.len()];
+    /// Adds each of `numbers` to the sum at its place.
+    pub(super) fn add_rows(&mut self, numbers: &[i64], places: &[u32]) {
         let mut small = self.small.as_mut_slice();
-        for row in rows.iter().map(|row| *row as usize) {
-            let place = places[row] as usize;
+        for (number, place) in numbers.iter().zip(places) {
+            let place = *place as usize;
             // A sum that wraps does not fit into 32 bits either.
-            match i32::try_from(numbers[row].wrapping_add(small[place].into())) {
+            match i32::try_from(number.wrapping_add(small[place].into())) {
                 Ok(sum) => small[place] = sum,
                 Err(_) => {
-                    self.add_large(place, numbers[row].into());
+                    self.add_large(place, (*number).into());
                     small = self.small.as_mut_slice();
                 }
             }
@@ -212,12 +211,11 @@ mod tests {
     #[test]
     fn rows_are_summed_exactly_at_the_ends_of_each_width() {
         let ends = [i32::MIN.into(), i32::MAX.into(), i64::MIN, i64::MAX, -1, 1];
-        let numbers = Vec::from_iter((0..36_usize).flat_map(|at| [ends[at / 6], 9, ends[at % 6]]));
-        let places = Vec::from_iter((0..108_u32).map(|row| row / 3));
-        let rows = Vec::from_iter((0..108_u32).filter(|row| row % 3 != 1));
+        let numbers = Vec::from_iter((0..36_usize).flat_map(|at| [ends[at / 6], ends[at % 6]]));
+        let places = Vec::from_iter((0..72_u32).map(|row| row / 2));
         let mut sums = Sums::new(36);
-        sums.add_rows(&numbers, &rows, &places);
-        sums.add_rows(&numbers, &rows, &places);
+        sums.add_rows(&numbers, &places);
+        sums.add_rows(&numbers, &places);
         for place in 0..36 {
             let expected = 2 * (i128::from(ends[place / 6]) + i128::from(ends[place % 6]));
             let total = sums.of(place).total(ValueType::Int, "s");

@@ -1,19 +1,23 @@
 //! What a question's rows have become so far, for each person of a range.
+//!
+//! A person's place is the group, so rows need no grouping, and those of several branches or of
+//! the sections of a timeline index can be added in any order.
 
 use std::cmp::Ordering;
 
+use tagma_blocks::Column;
+use tagma_core::number::avg_scale;
 use tagma_core::segment::scalar::EvalError;
-use tagma_core::segment::{Aggregate, Node, RowFigure, RowQuery};
+use tagma_core::segment::{Aggregate, RowFigure, RowQuery};
 use tagma_core::{Value, ValueType};
 use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet};
 
-use super::batch::RowBatch;
-use super::cells::{Cell, Cells};
-use super::distinct::Distinct;
+use super::cells::{Cell, cell_of};
 use super::edge::Edges;
 use super::error::Error;
 use super::extremes::Extremes;
 use super::sums::Sums;
+use super::timeline_part::numbers_of;
 
 /// A state a person, by place in the range.
 #[derive(Debug)]
@@ -23,7 +27,6 @@ pub(super) enum Tally {
     /// steps a person came, or whether a pattern was found.
     Steps(Vec<u8>),
     Count(Sums),
-    Distinct(Distinct),
     Sum(Sums),
     /// With how many numbers there were, and their scale.
     Average(Sums, Vec<u64>, u8),
@@ -44,8 +47,9 @@ impl Tally {
         let scale = argument.as_ref().map_or(0, |node| node.value_type.scale());
         match aggregate {
             // No plan has a metric: binding replaces it.
-            Aggregate::Count | Aggregate::Metric => Self::Count(Sums::new(people)),
-            Aggregate::CountDistinct => Self::Distinct(Distinct::new(people)),
+            Aggregate::Count | Aggregate::CountDistinct | Aggregate::Metric => {
+                Self::Count(Sums::new(people))
+            }
             Aggregate::Sum => Self::Sum(Sums::new(people)),
             Aggregate::Avg => Self::Average(Sums::new(people), vec![0; people], scale),
             Aggregate::Min => Self::Extreme(Extremes::new(Ordering::Less, people)),
@@ -64,7 +68,6 @@ impl Tally {
                 steps.resize(people, 0);
             }
             Self::Count(sums) | Self::Sum(sums) => sums.reset(people),
-            Self::Distinct(distinct) => distinct.reset(people),
             Self::Average(sums, counts, _) => {
                 sums.reset(people);
                 counts.clear();
@@ -75,62 +78,61 @@ impl Tally {
         }
     }
 
-    /// Adds ascending `rows` of a batch; `places` are those of their people. A row whose argument
-    /// has no value is told to `fail`.
-    pub(super) fn add(
-        &mut self,
-        batch: &RowBatch,
-        argument: Option<&Node>,
-        (rows, places): (&[u32], &[u32]),
-        fail: &mut dyn FnMut(usize, EvalError),
-    ) -> Result<(), Error> {
-        let place = |row: usize| places[row] as usize;
-        let Some(argument) = argument else {
-            let people = rows.iter().map(|row| place(*row as usize));
-            match self {
-                Self::Exists(found) => found.insert_ascending(people.map(|place| place as u16)),
-                Self::Count(counts) => people.for_each(|place| counts.add(place, 1)),
-                _ => return Err(Error::Shape("an aggregate has no argument")),
-            }
-            return Ok(());
-        };
-        let cells = batch.cells(argument, rows, fail)?;
-        let times = Times::of(batch)?;
+    /// Adds a row without an argument for each of the ascending `places`.
+    pub(super) fn add_rows(&mut self, places: &[u32]) -> Result<(), Error> {
         match self {
-            Self::Exists(_) | Self::Steps(_) => {
-                return Err(Error::Shape(
-                    "a query that is not an aggregate has an argument",
-                ));
-            }
-            Self::Count(counts) => cells.for_each(rows, fail, |row, _| counts.add(place(row), 1)),
-            Self::Distinct(distinct) => {
-                cells.for_each(rows, fail, |row, cell| distinct.add(places[row], cell));
-            }
-            Self::Sum(sums) => match cells.narrow().filter(|_| cells.nulls().is_none()) {
-                Some(numbers) => sums.add_rows(numbers, rows, places),
-                None => cells.for_each(rows, fail, |row, cell| {
-                    if let Cell::Number(number) = cell {
-                        sums.add(place(row), number);
-                    }
-                }),
-            },
-            Self::Average(sums, counts, _) => cells.for_each(rows, fail, |row, cell| {
-                if let Cell::Number(number) = cell {
-                    sums.add(place(row), number);
-                    counts[place(row)] += 1;
-                }
-            }),
-            Self::Extreme(extremes) => {
-                cells.for_each(rows, fail, |row, cell| extremes.add(place(row), cell));
-            }
-            // A row without a time is neither earlier nor later.
-            Self::Edge(edges) => cells.for_each(rows, fail, |row, cell| {
-                if let Some(moment) = times.moment(row) {
-                    edges.add(place(row), moment, cell);
-                }
-            }),
+            Self::Exists(found) => found.insert_ascending(places.iter().map(|own| *own as u16)),
+            Self::Count(counts) => places.iter().for_each(|own| counts.add(*own as usize, 1)),
+            _ => return Err(Error::Shape("an aggregate has no argument")),
         }
         Ok(())
+    }
+
+    /// Adds a row for each of `places`. `columns` have no NULL: the argument, and for `first` and
+    /// `last` the time and the arrival.
+    pub(super) fn add_values(&mut self, places: &[u32], columns: &[Column]) -> Result<(), Error> {
+        let cell = |row: usize| cell_of(&columns[0], row).map_err(Error::Row);
+        let rows = places.iter().map(|own| *own as usize).enumerate();
+        if let Self::Average(_, counts, _) = self {
+            rows.clone().for_each(|(_, place)| counts[place] += 1);
+        }
+        match (&mut *self, columns[0].numbers(), &columns[1..]) {
+            (Self::Sum(sums) | Self::Average(sums, ..), Some(numbers), _) => {
+                sums.add_rows(&numbers.values(), places);
+            }
+            (Self::Sum(sums) | Self::Average(sums, ..), None, _) => {
+                for (row, place) in rows {
+                    if let Cell::Number(number) = cell(row)? {
+                        sums.add(place, number);
+                    }
+                }
+            }
+            (Self::Extreme(extremes), Some(numbers), _) if numbers.bounds().0 > i64::MIN => {
+                extremes.add_rows(&numbers.values(), places);
+            }
+            (Self::Extreme(extremes), ..) => {
+                for (row, place) in rows {
+                    extremes.add(place, cell(row)?);
+                }
+            }
+            (Self::Edge(edges), _, [times, arrivals]) => {
+                let times = numbers_of(times)?.values();
+                let arrivals = numbers_of(arrivals)?.values();
+                for (row, place) in rows {
+                    edges.add(place, (times[row], arrivals[row]), cell(row)?);
+                }
+            }
+            _ => return self.add_rows(places),
+        }
+        Ok(())
+    }
+
+    /// By place, the levels of a sequence or funnel.
+    pub(super) fn levels(&mut self) -> Result<&mut [u8], Error> {
+        match self {
+            Self::Steps(levels) => Ok(levels),
+            _ => Err(Error::Shape("a sequence or funnel has no levels")),
+        }
     }
 
     /// The answer for the person at a place.
@@ -143,7 +145,6 @@ impl Tally {
             }
             Self::Steps(steps) => Ok(Value::Int(steps[place].into())),
             Self::Count(counts) => counts.of(place).total(ValueType::Int, &query.text),
-            Self::Distinct(distinct) => Ok(Value::Int(distinct.count(place).into())),
             Self::Sum(sums) => sums.of(place).total(query.value_type, &query.text),
             Self::Average(sums, counts, scale) => {
                 let numbers = (counts[place], *scale);
@@ -157,11 +158,25 @@ impl Tally {
 
     /// The answers at some places as [`tagma_engine::eval::RowAnswers::numbers`] has them.
     pub(super) fn numbers(&self, places: &[u16]) -> Option<Vec<Option<i64>>> {
-        let Self::Extreme(extremes) = self else {
-            return None;
-        };
-        let places = places.iter().map(|place| usize::from(*place));
-        Some(places.map(extremes.narrow()?).collect())
+        let each = places.iter().map(|place| usize::from(*place));
+        match self {
+            Self::Extreme(extremes) => Some(each.map(extremes.narrow()?).collect()),
+            Self::Average(sums, counts, scale) => {
+                let factor = 10_i64.pow((avg_scale(*scale) - scale).into());
+                let averages = sums
+                    .narrow(places)?
+                    .into_iter()
+                    .zip(each)
+                    .map(|(sum, place)| {
+                        Some(
+                            sum.checked_mul(factor)?
+                                .checked_div(counts[place].cast_signed()),
+                        )
+                    });
+                averages.collect()
+            }
+            _ => None,
+        }
     }
 
     /// The same for [`tagma_engine::eval::RowAnswers::totals`].
@@ -179,32 +194,10 @@ impl Tally {
         match self {
             Self::Exists(_) => CHUNK_ORDINALS as usize / 8,
             Self::Steps(steps) => steps.len(),
-            Self::Distinct(distinct) => distinct.bytes(),
             Self::Count(sums) | Self::Sum(sums) => sums.bytes(),
             Self::Average(sums, counts, _) => sums.bytes() + counts.len() * size_of::<u64>(),
             Self::Extreme(extremes) => extremes.bytes(),
             Self::Edge(edges) => edges.bytes(),
-        }
-    }
-}
-
-/// When rows were.
-struct Times<'a> {
-    times: Option<Cells<'a>>,
-    batch: &'a RowBatch,
-}
-
-impl<'a> Times<'a> {
-    fn of(batch: &'a RowBatch) -> Result<Self, Error> {
-        let times = batch.time.as_ref().map(Cells::of).transpose()?;
-        Ok(Self { times, batch })
-    }
-
-    /// Time and arrival; `None` without a time.
-    fn moment(&self, row: usize) -> Option<(i64, i64)> {
-        match self.times.as_ref()?.cell(row) {
-            Ok(Cell::Number(time)) => Some((time as i64, self.batch.seqs.value(row))),
-            _ => None,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
 use arrow::compute::{self, and, concat_batches, filter_record_batch};
+use tagma_blocks::mask_where;
 use tagma_core::schema::TableSchema;
 
 use super::hidden::HiddenSeqs;
@@ -9,7 +10,6 @@ use super::scan::{BATCH_ROWS, UNCOPIED_ROWS_MIN};
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, SEQ, stored_schema};
 use crate::columns;
-use crate::person_rows::mask_where;
 use crate::run::{Bounds, Error, as_read, sort_columns, sorted};
 
 /// The visible hot rows within `oneids` that are not `hidden`.

@@ -22,7 +22,7 @@ use super::rewind::Rewind;
 use super::scan::StoredRows;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, stored_schema};
-use crate::run::{Bounds, sort_columns};
+use crate::run::sort_columns;
 
 /// A scan of a smaller range of `oneid`s finds their pages, and needs no blocks.
 const FEW_OWNERS: i64 = 1_024;
@@ -199,17 +199,6 @@ impl ShardTable {
         names: &[&str],
         filters: &[Expr],
     ) -> Result<Vec<Counting>> {
-        let streams = self.timed_streams(context, names, filters)?;
-        Ok(streams.into_iter().map(|(rows, _)| rows).collect())
-    }
-
-    /// [`Self::streams`], each with bounds of its declared times if they are known.
-    pub(crate) fn timed_streams(
-        &self,
-        context: &TaskContext,
-        names: &[&str],
-        filters: &[Expr],
-    ) -> Result<Vec<(Counting, Option<Bounds>)>> {
         let schema = stored_schema(&self.at.schema);
         let mut columns = self.stored_columns(&[])?;
         for name in names {
@@ -236,14 +225,12 @@ impl ShardTable {
             _ => vec![stored.merged(&columns, context)?],
         };
         let absent = Absent::after_scan(&self.at, self.row_scope.clone());
-        let mut times = stored.section_times().filter(|_| combine == Combine::Each);
         let mut streams = Vec::with_capacity(parts.len());
         for mut rows in parts {
             if let Some(rewind) = &self.rewind {
                 rows = rewind.apply(rows);
             }
-            let rows = combine.counting(rows, &absent, context.memory_pool())?;
-            streams.push((rows, times.next().flatten()));
+            streams.push(combine.counting(rows, &absent, context.memory_pool())?);
         }
         Ok(streams)
     }

@@ -3,7 +3,7 @@
 use tagma_blocks::Expr;
 use tagma_core::insight::{EventFigure, EventSpec, EventSplit};
 use tagma_core::number::FLOAT_SCALE;
-use tagma_core::schema::{ColumnType, TableKind};
+use tagma_core::schema::ColumnType;
 use tagma_core::segment::{Node, NodeKind, RowQuery, RowSource};
 use tagma_core::{Value, ValueType};
 
@@ -11,6 +11,7 @@ use super::periods::PeriodTable;
 use super::series::CodeSeries;
 use crate::person_rows::error::Error;
 use crate::person_rows::formula::{Condition, Formula};
+use crate::person_rows::occurrences::is_row_key;
 use crate::person_rows::row_exprs::RowExprs;
 
 /// What the rows of a branch are read for.
@@ -148,15 +149,11 @@ fn key_places<'q>(source: &RowSource, query: &'q RowQuery, purpose: Purpose) -> 
     let (Some(key), Purpose::Occurrences) = (&query.occurrence, purpose) else {
         return &[];
     };
-    let table = &source.table;
-    let columns = || key.columns.iter().map(|place| &source.columns[*place]);
-    let is_unique = table.kind == TableKind::Keyed
-        && table.derivation.is_none()
-        && table
-            .key
-            .iter()
-            .all(|name| columns().any(|own| !own.joined && own.name == *name));
-    if is_unique { &[] } else { &key.columns }
+    if is_row_key(source, key) {
+        &[]
+    } else {
+        &key.columns
+    }
 }
 
 fn type_of(column_type: ColumnType) -> ValueType {

@@ -22,7 +22,7 @@ use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::index_plan::IndexPlan;
 use crate::person_rows::indexed::SourceIndex;
-use crate::person_rows::reader::table;
+use crate::person_rows::reader::{has_split_people, table};
 use crate::person_rows::references::References;
 use crate::person_rows::row_exprs::RowExprs;
 use crate::session::{SqlRuntime, scan_context};
@@ -210,10 +210,8 @@ impl<'p> Pass<'p> {
         let mut readers = Vec::new();
         match self.audience {
             None => at = at.with_owners(Owners::Guests),
-            // Only a scan can tell which rows a person has lost to another, as in an unmerge.
             Some(audience) => {
-                let is_split = (at.departed.people_in(self.oneids.clone()))
-                    .any(|person| audience.contains(person.ordinal()));
+                let is_split = has_split_people(&at, self.oneids.clone(), audience);
                 // The lines of an occurrence can be in several sections.
                 if !is_split && branch.key.is_empty() {
                     readers = self.open_index(&branch, &references, &mut at).await?;
