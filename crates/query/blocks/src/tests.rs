@@ -1,1 +1,140 @@
-//! Tests.
+//! The forms of values and keys that small tables never have. `tagma-sql` compares the operators
+//! with DataFusion's.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, Int64Array};
+use arrow::compute::SortOptions;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+
+use crate::numbering::Numbering;
+use crate::order::order_keys;
+use crate::{Column, NONE, Numbers, mask_where, person_order, set_rows};
+
+type Integers = Vec<Option<i64>>;
+
+fn column(values: &Integers) -> Column {
+    let array: ArrayRef = Arc::new(Int64Array::from(values.clone()));
+    Column::from_arrow(&array).unwrap().packed().unwrap()
+}
+
+/// Three columns with NULLs, whose values are adjacent, spread, or at the limits of the type.
+fn random_keys(random: &mut StdRng, rows: usize) -> [Integers; 3] {
+    [(); 3].map(|()| {
+        let step = [1, 1, 90, 1_000_000_000, 1 << 40, i64::MAX / 4].choose(random);
+        let step = *step.unwrap();
+        let value = |_| {
+            let value = step.saturating_mul(random.random_range(-5..6));
+            random.random_bool(0.9).then_some(value)
+        };
+        (0..rows).map(value).collect()
+    })
+}
+
+#[test]
+fn packed_numbers_keep_their_values_at_the_limits_of_each_width() {
+    let second = 1_000_000;
+    let words = i64::from(u32::MAX);
+    for (range, bytes) in [
+        (0, 0),
+        (255, 1),
+        (256, 2),
+        (65_535, 2),
+        (65_536, 4),
+        (words, 4),
+        (words + 1, 8),
+        (words * second, 4),
+        (words * second - 1, 8),
+        ((words + 1) * second, 8),
+    ] {
+        for min in [i64::MIN, -7, i64::MAX - range] {
+            let values = [min + range, min, min + range];
+            let packed = Numbers::new(values.to_vec()).packed();
+            assert_eq!(
+                (&packed.values()[..], packed.bytes()),
+                (&values[..], 3 * bytes)
+            );
+            let near = |value: i64| [value.saturating_sub(1), value, value.saturating_add(1)];
+            let limits = [near(min), near(min + range), [i64::MIN, 0, i64::MAX]].concat();
+            for (low, high) in limits
+                .iter()
+                .flat_map(|low| limits.iter().map(|high| (*low, *high)))
+            {
+                let expected = mask_where(&values, |value| (low..=high).contains(&value));
+                assert_eq!(
+                    packed.within(low, high),
+                    expected,
+                    "{values:?}: {low}, {high}"
+                );
+            }
+            let tripled: Option<Vec<i64>> = values.iter().map(|own| own.checked_mul(3)).collect();
+            assert_eq!(packed.scaled(3).map(|own| own.values().to_vec()), tripled);
+        }
+    }
+}
+
+#[test]
+fn the_set_rows_of_a_slice_are_found_at_any_density() {
+    let rows = Vec::from_iter(0..300_u32);
+    for step in [1, 2, 7, 40, 400] {
+        let mask = mask_where(&rows, |row| row % step == 0).slice(3, 200);
+        let expected = (0..200).filter(|row| (row + 3) % step == 0);
+        assert_eq!(set_rows(&mask), Vec::from_iter(expected));
+    }
+}
+
+#[test]
+fn rows_have_the_same_number_only_if_their_keys_are_equal() {
+    for seed in 0..40 {
+        let keys = random_keys(&mut StdRng::seed_from_u64(seed), 160);
+        let key = |row: usize| keys.each_ref().map(|values| values[row]);
+        let columns = keys.each_ref().map(column);
+        let known = columns.each_ref().map(|own| own.slice(0, 80));
+        let (numbering, numbers) = Numbering::new(&known, 80).unwrap();
+        assert!(numbers.iter().all(|own| (*own as usize) < numbering.count));
+        for matches_null in [true, false] {
+            let found = numbering.find(&columns, 160, matches_null).unwrap();
+            for (row, other) in (0..160).flat_map(|row| (0..80).map(move |other| (row, other))) {
+                let is_equal =
+                    key(row) == key(other) && (matches_null || !key(row).contains(&None));
+                assert_eq!(found[row] == numbers[other], is_equal, "seed {seed}");
+                assert_ne!(numbers[other], NONE);
+            }
+        }
+    }
+}
+
+#[test]
+fn order_keys_sort_as_their_columns_do_beyond_64_bits() {
+    for seed in 0..100 {
+        let random = &mut StdRng::seed_from_u64(seed);
+        let keys = random_keys(random, 40);
+        let options = [(); 3].map(|()| SortOptions::new(random.random(), random.random()));
+        let columns = Vec::from_iter(keys.iter().map(column).zip(options));
+        let numbers = order_keys(&columns, 40).unwrap();
+        let key = |row: usize| {
+            Vec::from_iter(keys.iter().zip(options).map(|(values, options)| {
+                let sign = if options.descending { -1 } else { 1 };
+                let value = values[row].map(|value| sign * i128::from(value));
+                (value.is_none() != options.nulls_first, value)
+            }))
+        };
+        for (a, b) in (0..40).flat_map(|a| (0..a).map(move |b| (a, b))) {
+            assert_eq!(
+                numbers[a].cmp(&numbers[b]),
+                key(a).cmp(&key(b)),
+                "seed {seed}"
+            );
+        }
+    }
+}
+
+#[test]
+fn rows_are_ordered_by_person_whether_people_are_near_or_far() {
+    for step in [1, 1 << 40] {
+        let people = Numbers::new([3, 1, 3, 2, 1].map(|person| person * step).to_vec());
+        assert_eq!(person_order(&people), Some(vec![1, 4, 3, 0, 2]));
+    }
+}

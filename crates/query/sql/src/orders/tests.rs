@@ -95,10 +95,10 @@ struct Line {
 
 /// The values of a stored row as text, by column. Numbers are whole, and times are microseconds.
 #[derive(Clone, Default)]
-struct StoredRow(Vec<(&'static str, String)>);
+pub(crate) struct StoredRow(Vec<(&'static str, String)>);
 
 impl StoredRow {
-    fn with(mut self, column: &'static str, value: impl ToString) -> Self {
+    pub(crate) fn with(mut self, column: &'static str, value: impl ToString) -> Self {
         self.0.insert(0, (column, value.to_string()));
         self
     }
@@ -107,7 +107,7 @@ impl StoredRow {
         self.with("qty", line.qty).with("price", line.price)
     }
 
-    fn get(&self, column: &str) -> Option<&str> {
+    pub(crate) fn get(&self, column: &str) -> Option<&str> {
         let found = self.0.iter().find(|(own, _)| *own == column);
         found.map(|(_, value)| value.as_str())
     }
@@ -169,7 +169,7 @@ fn random_orders(rng: &mut StdRng) -> Vec<Order> {
     orders
 }
 
-fn batch(table: &TableSchema, rows: &[StoredRow]) -> RecordBatch {
+pub(crate) fn batch(table: &TableSchema, rows: &[StoredRow]) -> RecordBatch {
     let schema = stored_schema(table);
     let mut columns: Vec<ArrayRef> = Vec::new();
     for field in schema.fields() {
@@ -186,14 +186,14 @@ fn batch(table: &TableSchema, rows: &[StoredRow]) -> RecordBatch {
     RecordBatch::try_new(schema, columns).unwrap()
 }
 
-struct Shop {
-    world: World,
-    tables: Vec<TableSchema>,
+pub(crate) struct Shop {
+    pub(crate) world: World,
+    pub(crate) tables: Vec<TableSchema>,
 }
 
 impl Shop {
     /// Its first table only serves as a template.
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut world = World::new();
         world.add(table("template", TableKind::Events), 100, &[], &[]);
         let mut tables = Vec::new();
@@ -206,7 +206,7 @@ impl Shop {
     }
 
     /// Deals the rows out to `runs` runs and to memory.
-    fn store(&mut self, name: &str, rows: Vec<StoredRow>, runs: usize) {
+    pub(crate) fn store(&mut self, name: &str, rows: Vec<StoredRow>, runs: usize) {
         let schema = self.tables.iter().find(|own| own.name.as_str() == name);
         let schema = schema.unwrap().clone();
         let mut parts = vec![Vec::new(); runs + 1];
@@ -226,7 +226,7 @@ impl Shop {
     }
 
     /// The derived table of an event whose only source has these keys.
-    fn derived(&self, source: &str) -> TableAt {
+    pub(crate) fn derived(&self, source: &str) -> TableAt {
         let text = format!("business_event: purchase\nsources:\n  - {{{source}}}\n");
         let documents = parse_documents_with(&text, "event.yaml", &self.tables).unwrap();
         let Document::BusinessEvent(event) = &documents[0] else {
