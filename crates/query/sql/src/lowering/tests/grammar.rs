@@ -5,15 +5,16 @@ use rand::rngs::StdRng;
 
 /// A symbol, and its alternatives between semicolons. Those before `=>` end the recursion.
 ///
-/// All `<rows>` have the `<columns>`. Rows that tie in `<total_order>` differ only in `price`, which
-/// no expression reads.
+/// All `<rows>` have the `<columns>`. Rows that tie in `<total_order>` differ only in `price`,
+/// which no expression reads.
 const RULES: &str = "
 columns: oneid, kind, ts, amount, qty, price, day
 left: x.oneid, x.kind, x.ts, x.amount, x.qty, x.price, x.day
 both: x.oneid, y.kind, x.ts, y.amount, x.qty, y.price, y.day
 op: =; <>; <; <=; >; >=
 int: qty; qty; hour(ts); length(kind) => CAST(<int> + 2 AS INT); coalesce(<int>, -1);
-  nullif(<int>, 1); CASE WHEN <condition> THEN <int> ELSE 7 END; datediff(<time>, DATE '2026-03-01');
+  nullif(<int>, 1); CASE WHEN <condition> THEN <int> ELSE 7 END;
+  datediff(<time>, DATE '2026-03-01');
   <day_part>(<time>); CAST(date_part('<part>', <time>) AS BIGINT); days_between(day, <time>);
   datediff('<unit>', TIMESTAMP '2026-02-27 13:00:00', <time>); CASE kind WHEN 'pay' THEN <int> END
 day_part: year; quarter; month; day; dayofweek; weekday; isodow; dayofyear; weekofyear; unix_date;
@@ -27,9 +28,9 @@ number: amount; amount; qty => <int>; <number> + <number>; <number> - 0.005; 3 -
 wide: qty * 2305843009213693952; 9223372036854775805 - qty; abs(qty - 9223372036854775806);
   amount * 92233720368547758; (qty - 9223372036854775806) / -1; qty * 2305843009213693952 + amount;
   CAST(qty * 922337203685477580 AS DECIMAL(30, 1)); <number>; <number>
-text: kind => upper(<text>); coalesce(<text>, ''); <text> || CAST(qty AS TEXT); nullif(<text>, 'pay');
+text: kind => upper(<text>); coalesce(<text>, ''); <text> || CAST(qty AS TEXT);
   CASE WHEN <condition> THEN <text> WHEN <condition> THEN 'view' END; substr(<text>, 2, 1);
-  date_format(<time>, 'yyyy-MM-dd'); date_format(<time>, '%d %H')
+  nullif(<text>, 'pay'); date_format(<time>, 'yyyy-MM-dd'); date_format(<time>, '%d %H')
 time: ts => date_trunc('<unit>', <time>); <time> + INTERVAL '5 hours';
   CASE WHEN <condition> THEN <time> END
 date: day; CAST(ts AS DATE) => to_date(<time>); last_day(<time>); add_months(<time>, 1);
@@ -49,7 +50,7 @@ total_order: <first_key> kind <direction>, ts <direction>, amount, qty DESC, day
 filter: ; ; FILTER (WHERE <condition>)
 total: count(*); count(<value>); sum(<wide>); sum(<number>); sum(price); min(<value>); max(<value>);
   bool_and(<condition>); bool_or(<condition>); count(DISTINCT oneid)
-aggregate: <total> <filter>; <total> <filter>; <other_aggregate> <filter>; <other_aggregate> <filter>
+aggregate: <total> <filter>; <other_aggregate> <filter>
 other_aggregate: avg(<wide>); avg(price); count(DISTINCT <value>); count(DISTINCT <value>);
   sum(DISTINCT <number>); avg(DISTINCT <int>); max_by(<value>, <value>); min_by(<value>, <value>);
   first_value(<value> ORDER BY <total_order>); last_value(<value> ORDER BY <total_order>);
