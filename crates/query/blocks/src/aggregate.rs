@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, Decimal128Array};
-use arrow::buffer::{NullBuffer, ScalarBuffer};
+use arrow::array::{ArrayRef, AsArray, Decimal128Array, ListArray};
+use arrow::buffer::{NullBuffer, OffsetBuffer, ScalarBuffer};
 use arrow::compute::{SortOptions, cast};
 use arrow::datatypes::{DataType, Decimal128Type};
 use arrow::error::ArrowError;
@@ -17,7 +17,7 @@ use crate::frame::{Frame, LazyColumn};
 use crate::groups::Groups;
 use crate::kernel::magnitude;
 use crate::numbers::{Numbers, bounds_of};
-use crate::order::order_keys;
+use crate::order::{Buckets, order_keys};
 use crate::{NONE, Result};
 
 /// The digits of an exact sum.
@@ -47,6 +47,9 @@ pub enum Fold {
     First(Vec<SortOptions>),
     /// The same of the last row.
     Last(Vec<SortOptions>),
+    /// A list of the first argument, in the order of the other arguments. Without rows, it is
+    /// empty if this is set, and else NULL.
+    List(Vec<SortOptions>, bool),
     /// Anything else.
     Other(Arc<dyn GroupFunction>),
 }
@@ -84,7 +87,10 @@ pub struct Grouping {
 impl Fold {
     /// Whether the order of rows may affect the result.
     pub fn depends_on_order(&self) -> bool {
-        matches!(self, Self::First(_) | Self::Last(_) | Self::Other(_))
+        matches!(
+            self,
+            Self::First(_) | Self::Last(_) | Self::List(..) | Self::Other(_)
+        )
     }
 }
 
@@ -176,10 +182,13 @@ impl Aggregate {
         let groups = counted.column(arity)?.numbers();
         let groups = groups.map_or_else(|| Vec::new().into(), |groups| groups.distances(0));
         let argument = || counted.column(0);
-        let picked = |options: &[SortOptions], first_key: usize, takes_last: bool| {
+        let ordered = |options: &[SortOptions], first_key: usize| {
             let keys = (first_key..).zip(options);
             let keys = keys.map(|(key, options)| Ok((counted.column(key)?.clone(), *options)));
-            let keys = order_keys(&keys.collect::<Result<Vec<_>>>()?, counted.rows())?;
+            order_keys(&keys.collect::<Result<Vec<_>>>()?, counted.rows())
+        };
+        let picked = |options: &[SortOptions], first_key: usize, takes_last: bool| {
+            let keys = ordered(options, first_key)?;
             argument()?.take_or_null(&picked_rows(&keys, &groups, count, takes_last))
         };
         let values = match &self.fold {
@@ -194,6 +203,12 @@ impl Aggregate {
             }
             Fold::First(options) => return picked(options, 1, false),
             Fold::Last(options) => return picked(options, 1, true),
+            Fold::List(options, has_empty_lists) => {
+                let mut buckets = Buckets::new(&groups, count);
+                buckets.sort_by(&ordered(options, 1)?);
+                let nulls = (!has_empty_lists).then(|| with_rows(&groups, count));
+                return listed(argument()?, &buckets, &self.data_type, nulls);
+            }
             Fold::Other(_) if count == 0 => return Column::of_nulls(&self.data_type, 0),
             Fold::Other(function) => {
                 let arguments = (0..arity).map(|own| counted.column(own)?.to_arrow());
@@ -205,6 +220,29 @@ impl Aggregate {
         let nulls = (!has_all_rows).then(|| with_rows(&groups, count));
         Ok(Column::new(self.data_type.clone(), values, nulls))
     }
+}
+
+/// A list of `values` for each of `buckets`.
+fn listed(
+    values: &Column,
+    buckets: &Buckets,
+    data_type: &DataType,
+    nulls: Option<NullBuffer>,
+) -> Result<Column> {
+    let DataType::List(item) = data_type else {
+        return Err(ArrowError::SchemaError(format!(
+            "{data_type} is not a list"
+        )));
+    };
+    let offsets = OffsetBuffer::new(buckets.starts.iter().map(|own| own.cast_signed()).collect());
+    let values = values.take(&buckets.rows)?.to_arrow()?;
+    let lists: ArrayRef = Arc::new(ListArray::try_new(
+        Arc::clone(item),
+        offsets,
+        values,
+        nulls,
+    )?);
+    Column::from_arrow(&lists)
 }
 
 /// The groups that have a row.

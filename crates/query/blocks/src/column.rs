@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, BooleanBufferBuilder, Date32Array, Decimal128Array,
-    Int32Array, Int64Array, StringArray, TimestampMicrosecondArray, UInt32Array, UInt64Array,
-    new_null_array,
+    DictionaryArray, Int32Array, Int64Array, StringArray, TimestampMicrosecondArray, UInt32Array,
+    UInt64Array, new_null_array,
 };
 use arrow::buffer::{BooleanBuffer, NullBuffer, ScalarBuffer};
 use arrow::compute::{concat, nullif, take};
@@ -111,6 +111,22 @@ impl Column {
                 _ => Arc::clone(array),
             },
         })
+    }
+
+    /// As [`Self::to_arrow`], but text that repeats is a dictionary with `Int32` codes.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn to_coded_arrow(&self) -> Result<ArrayRef> {
+        match &self.values {
+            Values::Texts(codes, dictionary) if dictionary.size() <= self.rows() => {
+                let codes =
+                    Int32Array::new(codes.distances(0).into_inner().into(), self.nulls.clone());
+                let strings = Arc::new(dictionary.strings().clone());
+                Ok(Arc::new(DictionaryArray::try_new(codes, strings)?))
+            }
+            _ => self.to_arrow(),
+        }
     }
 
     /// The number of rows.

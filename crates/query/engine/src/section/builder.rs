@@ -81,8 +81,12 @@ impl SectionBuilder {
         }
         self.check_ordinal(ordinal)?;
         match (self.kind, value) {
-            (TagKind::Set, Value::Set(texts)) if texts.is_empty() => return Ok(()),
-            (TagKind::Set, Value::Set(texts)) => self.push_set(ordinal, texts)?,
+            (TagKind::Set, Value::Set(texts)) => {
+                let codes = texts.iter().map(|text| self.string_code(text));
+                let mut codes = codes.collect::<Result<Vec<u32>, Error>>()?;
+                codes.sort_unstable();
+                return self.push_codes(ordinal, &codes);
+            }
             (_, Value::Text(text)) => return self.push_str(ordinal, &text),
             (_, value) => {
                 let raw = kind::raw_of_person(ordinal, self.kind, &value)?;
@@ -199,8 +203,18 @@ impl SectionBuilder {
         self.chunk.push(position, raw);
     }
 
-    fn push_set(&mut self, ordinal: u32, texts: Vec<String>) -> Result<(), Error> {
-        let (found, limit) = (texts.len(), SET_TEXTS_MAX);
+    /// Gives a person the set of the strings with these `codes` of [`Self::string_code`], which
+    /// ascend. An empty set is no value.
+    ///
+    /// # Errors
+    /// As [`Self::push`].
+    pub fn push_codes(&mut self, ordinal: u32, codes: &[u32]) -> Result<(), Error> {
+        debug_assert!(self.kind == TagKind::Set && codes.is_sorted());
+        if codes.is_empty() {
+            return Ok(());
+        }
+        self.check_ordinal(ordinal)?;
+        let (found, limit) = (codes.len(), SET_TEXTS_MAX);
         if found > limit {
             return Err(Error::TooManyTexts {
                 ordinal,
@@ -214,12 +228,12 @@ impl SectionBuilder {
             let limit_bytes = PACK_BYTES_MAX as u64;
             return Err(Error::DictionaryFull { limit_bytes });
         }
-        let codes = texts.iter().map(|text| self.code(text));
-        let mut codes = codes.collect::<Result<Vec<i64>, Error>>()?;
-        codes.sort_unstable();
-        codes
-            .into_iter()
-            .for_each(|code| self.push_raw(ordinal, code));
+        for code in codes {
+            self.dictionary.count(*code);
+            self.push_raw(ordinal, i64::from(*code));
+        }
+        self.rows += 1;
+        self.last = Some(ordinal);
         Ok(())
     }
 

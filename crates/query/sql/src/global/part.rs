@@ -92,6 +92,7 @@ pub async fn answer_part(
         let consumer = Consumer {
             adds_groups: true,
             ignores_order: found.has_order && matches!(plan, LogicalPlan::Aggregate(_)),
+            reads_codes: false,
         };
         let plan = physical_for(&context, plan, &stop, consumer).await;
         let plan = plan.map_err(Error::planning)?;

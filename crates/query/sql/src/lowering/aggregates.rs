@@ -75,6 +75,21 @@ pub(super) fn lower_call(exprs: &mut Exprs<'_>, call: &AggregateFunction) -> Opt
                 Fold::Last(options)
             };
         }
+        (name @ ("array_agg" | "collect_list"), [_])
+            if is_comparable && (params.order_by.is_empty() || !params.distinct) =>
+        {
+            // Rows with equal keys are in the order of their values.
+            let mut keys = order_keys(exprs, &params.order_by)?;
+            keys.push((
+                aggregate.arguments[0].clone(),
+                SortOptions::new(false, false),
+            ));
+            let (keys, options) = keys.into_iter().unzip();
+            aggregate.arguments.extend::<Vec<_>>(keys);
+            let collects = name == "collect_list";
+            aggregate.required = (collects || ignores_nulls).then_some(0);
+            aggregate.fold = Fold::List(options, collects);
+        }
         (name @ ("max_by" | "min_by"), [_, _]) if is_comparable => {
             // Of the rows with the best key, they take the least value.
             aggregate.arguments.push(aggregate.arguments[0].clone());

@@ -47,6 +47,8 @@ pub(super) struct BlockQuery {
     pub(super) totals: Option<Totals>,
     /// The columns by which its rows are ordered.
     pub(super) order: Vec<(usize, SortOptions)>,
+    /// Whether a batch may have a dictionary in the place of text.
+    pub(super) keeps_codes: bool,
     pub(super) plan: LogicalPlan,
     pub(super) state: SessionState,
     pub(super) stop: Stop,
@@ -210,10 +212,20 @@ impl Execution {
         };
         let rows = block.rows().min(self.context.session_config().batch_size());
         let columns = block.slice(0, rows).columns.into_iter();
-        let columns = columns.map(|column| column.to_arrow());
+        let columns = columns.map(|column| {
+            if self.query.keeps_codes {
+                column.to_coded_arrow()
+            } else {
+                column.to_arrow()
+            }
+        });
         let columns = columns.collect::<Result<Vec<_>, _>>()?;
         *block = block.slice(rows, block.rows() - rows);
         let schema = Arc::clone(self.query.plan.schema().inner());
+        if self.query.keeps_codes {
+            let names = schema.fields().iter().map(|field| field.name());
+            return Ok(Some(RecordBatch::try_from_iter(names.zip(columns))?));
+        }
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         Ok(Some(RecordBatch::try_new_with_options(
             schema, columns, &options,

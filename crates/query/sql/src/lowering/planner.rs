@@ -33,6 +33,8 @@ pub(crate) struct Consumer {
     pub(crate) adds_groups: bool,
     /// Their order cannot reach the result.
     pub(crate) ignores_order: bool,
+    /// It also reads text as a dictionary, whatever the schema says.
+    pub(crate) reads_codes: bool,
 }
 
 /// A subtree that runs on blocks.
@@ -130,6 +132,7 @@ fn lowered(
     lowering.is_worthwhile.then(|| BlockQuery {
         program: lowering.finish(rows),
         totals,
+        keeps_codes: consumer.reads_codes,
         order,
         plan: plan.clone(),
         state: state.clone(),

@@ -16,6 +16,7 @@ mod row_steps;
 mod rows;
 mod scan_budget;
 mod section;
+mod sets;
 mod shape;
 mod shared_plan;
 mod shared_scan;

@@ -116,7 +116,12 @@ pub(super) async fn physical(
     written: LogicalPlan,
     stop: &Stop,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
-    physical_in_order(context, written, vec![ONEID.into()], stop).await
+    // Whatever reads the values of a tag does so through `ValueReader`.
+    let consumer = Consumer {
+        reads_codes: true,
+        ..Consumer::default()
+    };
+    physical_for(context, written, vec![ONEID.into()], stop, consumer).await
 }
 
 /// The same, with rows in the ascending order of these columns.
@@ -126,12 +131,22 @@ pub(super) async fn physical_in_order(
     order: Vec<Column>,
     stop: &Stop,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
+    physical_for(context, written, order, stop, Consumer::default()).await
+}
+
+async fn physical_for(
+    context: &SessionContext,
+    written: LogicalPlan,
+    order: Vec<Column>,
+    stop: &Stop,
+    consumer: Consumer,
+) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
     let state = context.state();
     let order = Vec::from_iter(order.into_iter().map(|one| col(one).sort(true, false)));
     let ordered = LogicalPlanBuilder::from(written).sort(order)?;
     let optimised = state.optimize(&ordered.build()?)?;
     let plan = stopping(optimised.clone(), stop)?;
-    let plan = with_blocks(plan, &state, stop, Consumer::default())?;
+    let plan = with_blocks(plan, &state, stop, consumer)?;
     let plan = physical_plan(&plan, &state).await?;
     Ok((optimised, bounded(plan, stop)?))
 }

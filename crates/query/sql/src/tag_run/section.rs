@@ -3,8 +3,11 @@
 //! The columnar path accepts only batches without any problem. From the first other batch on,
 //! [`Rows`] takes over, so errors are the same as when every value is checked by itself.
 
-use arrow::array::{Array, AsArray, Int64Array, RecordBatch, StringArray};
+use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArray};
+use arrow::compute::{cast, concat};
 use arrow::datatypes::{DataType, Int32Type, Int64Type};
+use arrow::error::ArrowError;
+use tagma_core::limits::SET_TEXTS_MAX;
 use tagma_core::schema::TagKind;
 use tagma_core::{OneId, Value};
 use tagma_engine::chunk::{ChunkSet, chunk_count, split};
@@ -13,9 +16,11 @@ use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat}
 use super::error::Error;
 use super::job::{ShardAt, TagSpec, execute};
 use super::rows::Rows;
+use super::sets::SetRows;
 use super::values::{ValueReader, rows_with_values};
 use crate::analyse::{TagQuery, VALUE};
 use crate::arrow_types::ONEID;
+use crate::run::plain_type;
 use crate::session::SqlRuntime;
 use crate::tables::EnginePeople;
 
@@ -59,6 +64,16 @@ pub fn section_of_rows(
     let mut writer = SectionWriter::new(spec, shard, &alive, target);
     rows.iter().try_for_each(|batch| writer.write(batch))?;
     writer.finish()
+}
+
+/// The rows of both, with plain strings.
+fn joined_rows(first: &RecordBatch, second: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+    let plain = |column: &ArrayRef| cast(column, &plain_type(column.data_type()));
+    let joined = |name: &'static str| -> Result<_, ArrowError> {
+        let parts = [plain(&first[name])?, plain(&second[name])?];
+        Ok((name, concat(&[parts[0].as_ref(), parts[1].as_ref()])?))
+    };
+    RecordBatch::try_from_iter([joined(ONEID)?, joined(VALUE)?])
 }
 
 /// The living people of a shard as a bitmap.
@@ -109,6 +124,8 @@ pub(super) struct SectionWriter<'a> {
     last: Option<(OneId, Value)>,
     /// The row-by-row path, once it has taken over.
     by_row: Option<Rows<'a>>,
+    /// The rows of the last person of a set tag, who may have more in the next batch.
+    open: Option<RecordBatch>,
 }
 
 /// The rows of a batch that have a value and belong to a living person.
@@ -130,11 +147,51 @@ impl<'a> SectionWriter<'a> {
             alive,
             builder: SectionBuilder::new(spec.kind, target.population).with_format(target.format),
             last: None,
-            by_row: (spec.kind == TagKind::Set).then(|| Rows::new(spec, shard, None)),
+            by_row: None,
+            open: None,
         }
     }
 
     pub(super) fn write(&mut self, batch: &RecordBatch) -> Result<(), Error> {
+        if self.spec.kind != TagKind::Set || self.by_row.is_some() {
+            return self.write_people(batch);
+        }
+        let oneids =
+            |batch: &RecordBatch| batch[ONEID].as_primitive::<Int64Type>().values().clone();
+        let own = oneids(batch);
+        let mut start = 0;
+        if let Some(open) = self.open.take() {
+            let person = oneids(&open)[0];
+            start = own.iter().take_while(|oneid| **oneid == person).count();
+            let all = joined_rows(&open, &batch.slice(0, start));
+            let all = all.map_err(|error| Error::running(&self.spec.name, error.into()))?;
+            if start == own.len() && all.num_rows() <= SET_TEXTS_MAX {
+                self.open = Some(all);
+                return Ok(());
+            }
+            // The rest of a person with so many rows is still to come.
+            if start == own.len() {
+                self.by_row = Some(Rows::new(self.spec, self.shard, None));
+            }
+            self.write_people(&all)?;
+        }
+        let rest = &own[start..];
+        let last = rest
+            .iter()
+            .rev()
+            .take_while(|oneid| Some(*oneid) == rest.last());
+        let end = own.len() - last.count();
+        self.write_people(&batch.slice(start, end - start))?;
+        let last = batch.slice(end, own.len() - end);
+        if self.by_row.is_some() {
+            return self.write_people(&last);
+        }
+        self.open = Some(last).filter(|rows| rows.num_rows() > 0);
+        Ok(())
+    }
+
+    /// Unless the row-by-row path has taken over, `batch` must have all rows of a set's people.
+    fn write_people(&mut self, batch: &RecordBatch) -> Result<(), Error> {
         if self.by_row.is_none()
             && let Some(written) = self.write_columns(batch)
         {
@@ -152,6 +209,15 @@ impl<'a> SectionWriter<'a> {
 
     /// `None`: the batch has a problem, and nothing was written.
     fn write_columns(&mut self, batch: &RecordBatch) -> Option<Result<(), section::Error>> {
+        if self.spec.kind == TagKind::Set {
+            let first = OneId::new(self.shard.shard, 0).get();
+            let rows = SetRows::of(batch, |oneid| {
+                let ordinal = u32::try_from(oneid.checked_sub(first)?).ok();
+                let ordinal = ordinal.filter(|own| *own < self.alive.population)?;
+                Some((ordinal, self.alive.contains(ordinal)))
+            });
+            return Some(rows?.write(&mut self.builder));
+        }
         let column = &batch[VALUE];
         let coded = column.as_dictionary_opt::<Int32Type>();
         let coded = coded.filter(|coded| coded.values().data_type() == &DataType::Utf8);
@@ -235,7 +301,10 @@ impl<'a> SectionWriter<'a> {
     pub(super) fn ordinals_done(&self) -> u32 {
         let last = match &self.by_row {
             Some(rows) => rows.last_person(),
-            None => self.last.as_ref().map(|(person, _)| *person),
+            None => self.last.as_ref().map(|(person, _)| *person).or_else(|| {
+                let open = self.open.as_ref()?[ONEID].as_primitive::<Int64Type>();
+                OneId::from_i64(open.value(0))
+            }),
         };
         last.map_or(0, |person| person.ordinal() + 1)
     }
@@ -245,6 +314,9 @@ impl<'a> SectionWriter<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<EncodedSection, Error> {
+        if let Some(open) = self.open.take() {
+            self.write_people(&open)?;
+        }
         let mut unfit = 0;
         if let Some(rows) = self.by_row.take() {
             let builder = &mut self.builder;

@@ -85,6 +85,7 @@ fn assert_on_blocks(world: &World, sql: &str, scans: usize) {
         let consumer = Consumer {
             adds_groups: true,
             ignores_order: true,
+            reads_codes: false,
         };
         let plan = physical_for(&context, part, &stop, consumer).await;
         let plan = plan.expect("plans");
