@@ -92,6 +92,10 @@ impl TwoSteps {
         };
         let distinct = functions.iter().filter(|own| own.params.distinct).count();
         let firsts = if (1..distinct).contains(&values.len()) {
+            // The other step's rows have NULL as each value, which this function would keep.
+            if functions.iter().any(|own| own.func.name() == "array_agg") {
+                return Ok(None);
+            }
             vec![step(values, Vec::new())?, step(Vec::new(), firsts)?]
         } else {
             vec![step(values, firsts)?]
@@ -205,8 +209,13 @@ pub(super) fn unordered(expr: &Expr) -> Option<&AggregateFunction> {
 
 /// The value of a DISTINCT that the second step has to see; `None` where that alone does not tell.
 fn distinct_value(function: &AggregateFunction) -> Option<Expr> {
-    match (function.params.args.as_slice(), &function.params.filter) {
-        ([only], None) => Some(only.clone()),
+    let params = &function.params;
+    match (
+        params.args.as_slice(),
+        &params.filter,
+        params.null_treatment,
+    ) {
+        ([only], None, None) => Some(only.clone()),
         _ => None,
     }
 }

@@ -259,7 +259,9 @@ impl<'a> Lowering<'a> {
             match lower_call(&mut exprs, call)? {
                 LoweredCall::Direct(mut own) => {
                     needs_order |= own.fold.depends_on_order();
-                    own.is_of_person = owner.is_some_and(|owner| owner.key == OwnerKey::Person);
+                    // A person's rows may also have NULL there, which a list keeps.
+                    own.is_of_person = own.required == Some(0)
+                        && owner.is_some_and(|owner| owner.key == OwnerKey::Person);
                     columns.push(blocks::Expr::input(position));
                     aggregates.push(*own);
                 }

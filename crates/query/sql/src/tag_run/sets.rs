@@ -67,18 +67,19 @@ impl<'b> SetRows<'b> {
 
     pub(super) fn write(&self, builder: &mut SectionBuilder) -> Result<(), section::Error> {
         let mut known: Vec<Option<u32>> = vec![None; self.strings.len()];
+        let mut unknown = Vec::new();
         let mut codes = Vec::new();
         let mut start = 0;
         for (ordinal, end) in &self.people {
-            codes.clear();
-            for position in self.positions[start..*end].iter().map(|own| *own as usize) {
-                let code = match known[position] {
-                    Some(code) => code,
-                    None => builder.string_code(self.strings.value(position))?,
-                };
-                known[position] = Some(code);
-                codes.push(code);
+            let positions = self.positions[start..*end].iter().map(|own| *own as usize);
+            // The section's bytes must not depend on the order of a person's rows.
+            unknown.extend(positions.clone().filter(|own| known[*own].is_none()));
+            unknown.sort_unstable_by_key(|position| self.strings.value(*position));
+            for position in unknown.drain(..) {
+                known[position] = Some(builder.string_code(self.strings.value(position))?);
             }
+            codes.clear();
+            codes.extend(positions.filter_map(|position| known[position]));
             codes.sort_unstable();
             codes.dedup();
             builder.push_codes(*ordinal, &codes)?;

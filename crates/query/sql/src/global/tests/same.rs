@@ -60,6 +60,30 @@ fn aggregates_of_everybody() {
 }
 
 #[test]
+fn a_distinct_aggregate_is_the_same_beside_a_count_of_people() {
+    for call in [
+        "count(DISTINCT qty)",
+        "avg(DISTINCT amount)",
+        "array_agg(DISTINCT event)",
+        "array_agg(DISTINCT nullif(event, 'pay')) IGNORE NULLS",
+    ] {
+        for rest in ["", "GROUP BY qty", "WHERE qty > 1000"] {
+            let first_column = |others: &str| {
+                let rows = answer(&format!("SELECT {call}, {others} FROM events {rest}"), 3);
+                let mut values = Vec::from_iter(rows.into_iter().map(|mut row| row.remove(0)));
+                values.sort();
+                values
+            };
+            // A quantile needs all rows in one place.
+            let expected = first_column("quantile(qty, 0.5)");
+            for others in ["count(*)", "count(DISTINCT oneid), min(qty)"] {
+                assert_eq!(first_column(others), expected, "{call}, {others} {rest}");
+            }
+        }
+    }
+}
+
+#[test]
 fn windows_over_everybody() {
     same(&[
         "SELECT spent, rank() OVER (ORDER BY spent) AS r, dense_rank() OVER (ORDER BY spent), \

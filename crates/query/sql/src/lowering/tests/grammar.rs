@@ -45,7 +45,7 @@ condition: qty <op> 1; amount <op> 2.50; kind <op> 'pay'; ts <op> '2026-03-08 03
 value: <int>; <number>; <wide>; <text>; <time>; <date>; (<condition>)
 key: <value> <direction>
 direction: ASC; DESC; NULLS FIRST; DESC NULLS LAST
-first_key: ; (<condition>) <direction>,; qty * 2305843009213693952 <direction>,
+first_key: ; qty > 1 <direction>,; qty * 2305843009213693952 <direction>,
 total_order: <first_key> kind <direction>, ts <direction>, amount, qty DESC, day
 filter: ; ; FILTER (WHERE <condition>)
 total: count(*); count(<value>); sum(<wide>); sum(<number>); sum(price); min(<value>); max(<value>);
@@ -55,7 +55,8 @@ other_aggregate: avg(<wide>); avg(price); count(DISTINCT <value>); count(DISTINC
   sum(DISTINCT <number>); avg(DISTINCT <int>); max_by(<value>, <value>); min_by(<value>, <value>);
   first_value(<value> ORDER BY <total_order>); last_value(<value> ORDER BY <total_order>);
   max(price); count(DISTINCT price); bit_xor(<int>); quantile(<number>, 0.5); stddev(qty);
-  mode(<text>); array_agg(<value> ORDER BY <key>); string_agg(DISTINCT <text>, ',')
+  mode(<text>); array_agg(<value> ORDER BY <key>); string_agg(DISTINCT <text>, ',');
+  array_agg(DISTINCT <value>); collect_list(<value> ORDER BY <key>, <key>); collect_list(<value>)
 partition: PARTITION BY oneid; PARTITION BY oneid; PARTITION BY <value>, oneid
 rows_frame: UNBOUNDED PRECEDING; BETWEEN 2 PRECEDING AND 1 FOLLOWING;
   BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING; BETWEEN 3 PRECEDING AND 2 PRECEDING

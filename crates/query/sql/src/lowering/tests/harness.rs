@@ -87,6 +87,7 @@ pub(super) fn run(
             let consumer = Consumer {
                 adds_groups: true,
                 ignores_order: totals.is_some(),
+                ..Consumer::default()
             };
             plan = with_blocks(plan, &state, &stop, consumer)?;
         }

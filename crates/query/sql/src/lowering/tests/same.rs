@@ -206,6 +206,17 @@ fn rows_of_different_owners_are_not_taken_for_one_owners() {
 }
 
 #[test]
+fn lists_keep_or_omit_nulls() {
+    let calls = "array_agg(DISTINCT y.oneid), array_agg(y.kind ORDER BY x.qty DESC), \
+        array_agg(y.ts) IGNORE NULLS, collect_list(DISTINCT y.amount) FILTER (WHERE x.qty > 2), \
+        array_agg(DISTINCT y.qty ORDER BY y.qty DESC), \
+        array_agg(x.qty > 0) FILTER (WHERE x.qty > 3)";
+    let joined = "t x LEFT JOIN l y ON x.oneid = y.oneid AND x.kind = y.kind";
+    let sql = format!("SELECT x.oneid, {calls} FROM {joined} GROUP BY x.oneid");
+    assert_same(&random_world(1), &sql, Engine::Blocks);
+}
+
+#[test]
 fn groups_without_rows_are_empty() {
     let world = random_world(0);
     let calls = "max(price) FILTER (WHERE price > 1), bit_xor(qty) FILTER (WHERE qty > 3)";

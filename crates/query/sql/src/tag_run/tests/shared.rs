@@ -272,7 +272,15 @@ fn a_columnar_section_has_the_values_and_errors_of_single_values() {
     ];
     let valid = COLUMNS.map(|tag| column(&world, tag));
     let rescaled = [column(&world, (narrow(9, 1), "amount * 10", ""))];
-    for spec in invalid.iter().chain(&valid).chain(&rescaled) {
+    let sets = [
+        "kind AS value FROM events",
+        "nullif(kind, 'pay') AS value FROM events GROUP BY oneid, kind",
+        "array_agg(kind) AS value FROM events GROUP BY oneid",
+        "collect_list(kind) FILTER (WHERE qty > 7) AS value FROM events GROUP BY oneid",
+        "repeat(kind, 400) AS value FROM events GROUP BY oneid, kind",
+    ];
+    let sets = sets.map(|rest| world.spec(TagKind::Set, &format!("SELECT oneid, {rest}")));
+    for spec in invalid.iter().chain(&valid).chain(&rescaled).chain(&sets) {
         let found = block_on(tag_section(&world.runtime, spec, &world.shard_at(), TARGET));
         let found = found
             .map(|(section, _)| section.bytes)
@@ -282,6 +290,35 @@ fn a_columnar_section_has_the_values_and_errors_of_single_values() {
     for spec in invalid {
         assert!(by_value(&world, &spec).is_err(), "{}", spec.sql);
         assert!(shared(&world, &[spec], usize::MAX).is_err());
+    }
+}
+
+#[test]
+fn the_strings_of_a_set_may_span_batches() {
+    // The second person ends in the second batch, and the third fills a batch.
+    let ends = [8_000, 8_300, 25_000, 25_010];
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(i64::from(number / 100)),
+        ..row(1 + ends.partition_point(|end| *end <= number) as u32, 1, "")
+    };
+    let rows = Vec::from_iter((0..25_010).map(one));
+    let few_each = Vec::from_iter((0..9_000).map(|number| Row {
+        ordinal: number / 300,
+        ..one(number)
+    }));
+    for rows in [rows, few_each] {
+        let mut world = World::events(&rows);
+        world.people.alive = (0..30).collect();
+        let sql = "SELECT oneid, CAST(qty AS TEXT) AS value FROM events";
+        let spec = world.spec(TagKind::Set, sql);
+        let found = block_on(tag_section(
+            &world.runtime,
+            &spec,
+            &world.shard_at(),
+            TARGET,
+        ));
+        assert_eq!(Ok(found.expect(sql).0.bytes), by_value(&world, &spec));
     }
 }
 
