@@ -2,10 +2,10 @@
 //! `on_missing: keep_last` the value of the last published version.
 
 use tagma_core::Value;
-use tagma_core::schema::{Name, OnMissing, TagDefinition};
+use tagma_core::schema::{Name, OnMissing, TagDefinition, TagKind};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{chunk_count, chunk_len, join};
-use tagma_engine::section::{self, EncodedSection, SectionBuilder, TagSection};
+use tagma_engine::chunk::{ChunkSet, chunk_count, chunk_len, join};
+use tagma_engine::section::{self, DecodedChunk, EncodedSection, SectionBuilder, TagSection};
 use tagma_sql::SqlThreads;
 
 use super::error::Result;
@@ -29,15 +29,7 @@ pub(super) async fn fill_zeros(
     let people = living_people(snapshot)?;
     let name = tag.name.clone();
     let filling = async move {
-        let section = fill_with(
-            name.as_str(),
-            &new.section,
-            &people,
-            &mut |_, people, zeros| {
-                zeros.resize(people.len(), zero.clone());
-                Ok(())
-            },
-        );
+        let section = with_zeros(name.as_str(), &new.section, &people, &zero);
         with_section(name, new, section)
     };
     threads.run(filling).await?
@@ -102,6 +94,88 @@ pub(super) fn fill(
     })
 }
 
+/// `new`, with `zero` for the living people who have no value. Numbers and categories stay raw.
+fn with_zeros(
+    name: &str,
+    new: &EncodedSection,
+    people: &(AliveView, u32),
+    zero: &Value,
+) -> Result<EncodedSection, section::Error> {
+    let section = TagSection::parse(new.bytes.clone(), name)?;
+    let kind = section.kind();
+    let label = match (kind, zero) {
+        (TagKind::Category, Value::Text(label)) => Some(label),
+        (TagKind::Int, Value::Int(0))
+        | (TagKind::Decimal { .. }, Value::Decimal { unscaled: 0, .. }) => None,
+        _ => {
+            return fill_with(name, new, people, &mut |_, people, zeros| {
+                zeros.resize(people.len(), zero.clone());
+                Ok(())
+            });
+        }
+    };
+    let (alive, ordinals) = people;
+    let mut builder = SectionBuilder::new(kind, *ordinals).with_format(section.format());
+    let mut codes = Codes::default();
+    let mut decoded = DecodedChunk::default();
+    let mut all = ChunkSet::default();
+    let mut living = ChunkSet::default();
+    for chunk in 0..chunk_count(*ordinals) {
+        let length = chunk_len(*ordinals, chunk);
+        all.fill(length);
+        section.decode(chunk, &all, &mut decoded)?;
+        alive.chunk(chunk, &mut living);
+        let mut filled = Vec::with_capacity(length as usize);
+        let mut raws = Vec::with_capacity(length as usize);
+        for (position, raw) in decoded.raws.iter().enumerate() {
+            let has_value = (decoded.validity[position / 64] >> (position % 64)) & 1 == 1;
+            if !(living.contains(position as u16) || has_value) {
+                continue;
+            }
+            let ordinal = join(chunk, position as u16);
+            filled.push(ordinal);
+            let Some(label) = label else {
+                raws.push(raw * i64::from(has_value));
+                continue;
+            };
+            let slot = (*raw as usize).wrapping_add(1) * usize::from(has_value);
+            raws.push(match codes.get(slot) {
+                Some(Some(code)) => *code,
+                _ => add_code(
+                    &mut codes,
+                    slot,
+                    &mut builder,
+                    &section.value(ordinal)?,
+                    label,
+                )?,
+            });
+        }
+        builder.push_raws(&filled, &raws)?;
+    }
+    Ok(builder.finish())
+}
+
+/// The new raw value of NULL, and then that of each old raw value of a category.
+type Codes = Vec<Option<i64>>;
+
+/// Gives `slot` the code of `value`, or that of `label` if it is NULL.
+fn add_code(
+    codes: &mut Codes,
+    slot: usize,
+    builder: &mut SectionBuilder,
+    value: &Value,
+    label: &str,
+) -> Result<i64, section::Error> {
+    let text = match value {
+        Value::Text(text) => text.as_str(),
+        _ => label,
+    };
+    let code = i64::from(builder.string_code(text)?);
+    codes.resize(codes.len().max(slot + 1), None);
+    codes[slot] = Some(code);
+    Ok(code)
+}
+
 /// Adds the substitutes of some people of a chunk to an empty list.
 type Substitutes<'a> = dyn FnMut(u32, &[u16], &mut Vec<Value>) -> Result<(), section::Error> + 'a;
 
@@ -129,4 +203,50 @@ fn fill_with(
         }
     }
     Ok(builder.finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use tagma_core::LogIndex;
+    use tagma_engine::alive::LiveBitmap;
+
+    use super::*;
+
+    #[test]
+    fn only_living_people_without_a_value_get_the_zero() {
+        const PEOPLE: u32 = 70_000;
+        let mut alive = LiveBitmap::new();
+        let applied = alive.apply(LogIndex(1), Some(0..PEOPLE), [3, 4, 66_001]);
+        applied.expect("in order");
+        let people = (alive.at(LogIndex(1)).expect("readable"), PEOPLE);
+        let number: fn(u32) -> Value = |own| Value::Int(own.into());
+        let label: fn(u32) -> Value = |own| Value::Text(format!("bin {own}"));
+        let cases = [
+            (TagKind::Int, number),
+            (TagKind::Category, label),
+            (TagKind::Text, label),
+        ];
+        for (kind, value) in cases {
+            let mut builder = SectionBuilder::new(kind, PEOPLE);
+            for ordinal in (0..PEOPLE).step_by(3) {
+                builder
+                    .push(ordinal, value(5 - ordinal % 5))
+                    .expect("in order");
+            }
+            let filled = with_zeros("tag", &builder.finish(), &people, &value(0)).expect("fits");
+            let filled = TagSection::parse(filled.bytes, "tag").expect("parses");
+            for ordinal in (0..20).chain(65_990..66_010) {
+                let expected = match ordinal {
+                    4 | 66_001 => Value::Null,
+                    _ if ordinal % 3 == 0 => value(5 - ordinal % 5),
+                    _ => value(0),
+                };
+                assert_eq!(
+                    filled.value(ordinal).expect("readable"),
+                    expected,
+                    "{kind:?} {ordinal}"
+                );
+            }
+        }
+    }
 }
