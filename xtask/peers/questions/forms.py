@@ -74,7 +74,10 @@ def aggregate(draw: Draw) -> Tag:
     # The maximum is that of whole orders.
     form = some_form(draw, items=function != "max")
     fields: dict[str, Any] = {"function": function} | ({"column": of} if of else {})
-    has_zeros = function.startswith("count")
+    has_zeros = function.startswith("count") or function == "sum"
+    if function == "sum":
+        # The default of release 0.5.0, which can be the baseline, differs.
+        fields["include_zero"] = True
     if function in ("count", "sum") and draw.chance(30):
         has_zeros = fields["include_zero"] = not has_zeros
     peers, value, kind = form.per_member(measure.text), "amount", measure.type

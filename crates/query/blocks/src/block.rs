@@ -27,6 +27,10 @@ impl Block {
     /// The rows of these `oneids`, without a copy.
     #[must_use]
     pub fn within(&self, oneids: &Range<i64>) -> Self {
+        let (min, max) = self.people.bounds();
+        if oneids.contains(&min) && oneids.contains(&max) {
+            return self.clone();
+        }
         let start = self.people.rows_below(oneids.start);
         self.slice(
             start,
@@ -46,8 +50,12 @@ impl Block {
 
     /// Removes the rows of the people below `end`, and returns them.
     pub fn take_below(&mut self, end: i64) -> Self {
-        let taken = self.within(&(i64::MIN..end));
-        *self = self.within(&(end..i64::MAX));
+        if self.end_after(usize::MAX).is_none_or(|own| own <= end) {
+            return std::mem::replace(self, self.slice(0, 0));
+        }
+        let rows = self.people.rows_below(end);
+        let taken = self.slice(0, rows);
+        *self = self.slice(rows, self.rows() - rows);
         taken
     }
 

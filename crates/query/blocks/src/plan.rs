@@ -2,11 +2,17 @@
 
 use crate::Result;
 use crate::aggregate::Grouping;
+use crate::bits::mask_where;
 use crate::block::Block;
 use crate::expr::Expr;
 use crate::frame::Frame;
 use crate::join::{Join, LookupTable};
 use crate::window::Window;
+
+/// A join's right side reads only the people of its left side, if that has so many times fewer
+/// rows, and their `oneid`s have at most this range.
+const SPARSE_FACTOR: usize = 6;
+const RANGE_MAX: u64 = 1 << 20;
 
 /// What a plan reads.
 #[derive(Debug, Clone, Copy)]
@@ -44,25 +50,45 @@ impl Plan {
     /// # Errors
     /// A function has failed, or a result is too large.
     pub fn rows(&self, inputs: Inputs<'_>) -> Result<Frame> {
+        self.rows_among(inputs, None)
+    }
+
+    /// The same, but the rows of other people than `among` may be missing.
+    fn rows_among(&self, inputs: Inputs<'_>, among: Option<&Frame>) -> Result<Frame> {
+        let rows = |plan: &Self| plan.rows_among(inputs, among);
         match self {
-            Self::Scan(position) => Ok(inputs.frames[*position].clone()),
-            Self::Filter(input, conditions) => Expr::filter(conditions, input.rows(inputs)?),
-            Self::Project(input, exprs) => Expr::project(exprs, &input.rows(inputs)?),
-            Self::Group(input, grouping) => grouping.apply(&input.rows(inputs)?),
-            Self::Window(input, window) => window.apply(&input.rows(inputs)?),
+            Self::Scan(position) => of_people(&inputs.frames[*position], among),
+            Self::Filter(input, conditions) => Expr::filter(conditions, rows(input)?),
+            Self::Project(input, exprs) => Expr::project(exprs, &rows(input)?),
+            Self::Group(input, grouping) => grouping.apply(&rows(input)?),
+            Self::Window(input, window) => window.apply(&rows(input)?),
             Self::Join(left, join, right, keys) => {
-                let right = LookupTable::new(right.rows(inputs)?, keys)?;
-                join.apply(&left.rows(inputs)?, &right)
+                let left = rows(left)?;
+                let right = right.rows_among(inputs, Some(&left))?;
+                join.apply(&left, &LookupTable::new(right, keys)?)
             }
-            Self::Lookup(left, join, table) => {
-                join.apply(&left.rows(inputs)?, &inputs.tables[*table])
-            }
-            Self::Union(plans) => {
-                let frames = plans.iter().map(|plan| plan.rows(inputs));
-                united(frames.collect::<Result<_>>()?)
-            }
+            Self::Lookup(left, join, table) => join.apply(&rows(left)?, &inputs.tables[*table]),
+            Self::Union(plans) => united(plans.iter().map(rows).collect::<Result<_>>()?),
         }
     }
+}
+
+/// The rows of `frame` whose people are also in `among`, or all of them if that saves little.
+fn of_people(frame: &Frame, among: Option<&Frame>) -> Result<Frame> {
+    let (min, max) = frame.people()?.bounds();
+    let range = max.abs_diff(min);
+    let is_sparse = |own: &&Frame| own.rows() * SPARSE_FACTOR < frame.rows() && range < RANGE_MAX;
+    let Some(among) = among.filter(is_sparse) else {
+        return Ok(frame.clone());
+    };
+    let mut is_wanted = vec![false; range as usize + 1];
+    for person in among.people()?.values().iter() {
+        if let Some(own) = is_wanted.get_mut(person.wrapping_sub(min) as usize) {
+            *own = true;
+        }
+    }
+    let people = frame.people()?.distances(min);
+    Ok(frame.filtered(&mask_where(&people, |own| is_wanted[own as usize])))
 }
 
 fn united(mut frames: Vec<Frame>) -> Result<Frame> {

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tagma_blocks::{Block, Column, Dictionary, Numbers, Values};
 use tagma_core::LogIndex;
+
+use super::newest_rows::NewestRows;
 
 /// With more changes than this, the oldest two are joined.
 const CHANGES_MAX: usize = 64;
@@ -29,6 +31,8 @@ pub(super) struct KeptBlock {
     pub(super) index: LogIndex,
     pub(super) people: Numbers,
     pub(super) columns: BTreeMap<String, Column>,
+    /// Its clones share them. They go when its rows or their codes change.
+    pub(super) newest: Arc<Mutex<NewestRows>>,
 }
 
 /// The people whose rows differ between two indexes.
@@ -62,6 +66,10 @@ pub(super) struct KeptTable {
 }
 
 impl KeptBlock {
+    pub(super) fn newest(&self) -> MutexGuard<'_, NewestRows> {
+        self.newest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Its rows with the columns `names`; `None` if one is missing.
     pub(super) fn block(&self, names: &[String]) -> Option<Block> {
         let columns = names.iter().map(|name| self.columns.get(name).cloned());
@@ -165,6 +173,8 @@ impl KeptTable {
         for (name, column) in &mut block.columns {
             self.share_dictionary(name, column);
         }
+        // A column that was read again may have other codes.
+        block.newest = Arc::default();
         for other in overlapping {
             // The dictionaries of its columns may have grown just now.
             let other = self.blocks.remove(&other.oneids.start).unwrap_or(other);
@@ -216,6 +226,7 @@ impl KeptTable {
         self.dictionaries.remove(name);
         for block in self.blocks.values_mut() {
             block.columns.remove(name);
+            block.newest().remove_column(name);
         }
         self.count_bytes();
     }
@@ -252,7 +263,7 @@ impl KeptTable {
         }
     }
 
-    fn count_bytes(&mut self) {
+    pub(super) fn count_bytes(&mut self) {
         let column_bytes = |(name, column): (&String, &Column)| {
             let shared = self.dictionaries.get(name);
             match (&column.values, shared) {
@@ -264,7 +275,7 @@ impl KeptTable {
         };
         let blocks = self.blocks.values().map(|block| {
             let columns: usize = block.columns.iter().map(column_bytes).sum();
-            BLOCK_BYTES + block.people.bytes() + columns
+            BLOCK_BYTES + block.people.bytes() + columns + block.newest().bytes()
         });
         let dictionaries = self.dictionaries.values().map(|own| own.bytes());
         let changes = self.changes.iter().map(|own| size_of_val(&own.people[..]));

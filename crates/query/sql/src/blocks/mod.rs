@@ -15,6 +15,7 @@ mod changes;
 mod cursor;
 mod frames;
 mod kept_table;
+mod newest_rows;
 mod people;
 mod scan;
 #[cfg(test)]

@@ -70,6 +70,8 @@ struct BlockScan {
     is_keeping: bool,
     /// For whole ranges, and for changed people.
     cursors: [Option<BlockCursor>; 2],
+    /// The position of the time among the columns, and the first that passes the filters.
+    first_time: Option<(usize, i64)>,
     /// The people who have changed since an index.
     changed: Option<(LogIndex, Arc<[i64]>)>,
 }
@@ -120,7 +122,11 @@ impl BlockScan {
             }
             is_keeping = is_worth_keeping(entry, &read);
         }
+        let time = at.schema.time.as_ref();
+        let time = time.and_then(|time| read.names.iter().position(|own| own == time.as_str()));
+        let times = entry.as_ref().and_then(|_| at.times_passing(&read.filters));
         Ok(Self {
+            first_time: time.zip(times.map(|times| times.min)),
             context,
             read,
             entry,
@@ -189,6 +195,7 @@ impl BlockScan {
             index: self.read.at.index,
             people: block.people,
             columns: names.into_iter().zip(block.columns).collect(),
+            newest: Arc::default(),
         })
     }
 
@@ -199,10 +206,11 @@ impl BlockScan {
         let names = self.read.names.clone();
         if let Some(block) = kept.block(&names) {
             if changed.is_empty() {
-                return Ok((block, end));
+                return Ok((self.narrowed(&kept, block)?, end));
             }
             if kept.index > index || !self.should_rewrite(&kept, &changed) {
-                return Ok((self.replaced(&kept, &names, &changed).await?, end));
+                let block = self.narrowed(&kept, block)?;
+                return Ok((self.replaced(&kept, block, &names, &changed).await?, end));
             }
         }
         let mut missing = names;
@@ -213,7 +221,14 @@ impl BlockScan {
         }
         if !changed.is_empty() {
             let names = Vec::from_iter(kept.columns.keys().cloned());
-            let block = self.replaced(&kept, &names, &changed).await?.packed()?;
+            let all = Block {
+                people: kept.people.clone(),
+                columns: kept.columns.values().cloned().collect(),
+            };
+            let block = self
+                .replaced(&kept, all, &names, &changed)
+                .await?
+                .packed()?;
             kept.index = index;
             kept.people = block.people;
             kept.columns = BTreeMap::from_iter(names.into_iter().zip(block.columns));
@@ -247,10 +262,28 @@ impl BlockScan {
                 .is_none_or(|at| at.elapsed() > QUIET_INTERVAL)
     }
 
-    /// The columns `names` of `kept`, with the rows that `changed` have at the query's index.
+    /// At least those rows of `block`, which is of `kept`, whose times may pass the filters.
+    fn narrowed(&mut self, kept: &KeptBlock, block: Block) -> Result<Block> {
+        let Some(first) = self.first_time else {
+            return Ok(block);
+        };
+        let may_grow = self.has_room(self.read.names.len());
+        let mut newest = kept.newest();
+        let before = newest.bytes();
+        let block = newest.since(&block, &self.read.names, first, may_grow)?;
+        let has_grown = newest.bytes() != before;
+        drop(newest);
+        if let Some(entry) = self.entry.as_ref().filter(|_| has_grown) {
+            entry.with(|table| table.count_bytes());
+        }
+        Ok(block)
+    }
+
+    /// `block`, the columns `names` of `kept`, with the rows that `changed` have at the query's index.
     async fn replaced(
         &mut self,
         kept: &KeptBlock,
+        block: Block,
         names: &[String],
         changed: &[i64],
     ) -> Result<Block> {
@@ -271,8 +304,6 @@ impl BlockScan {
         self.changed = Some((kept.index, Arc::clone(&among)));
         let cursor = self.cursor(whole(names, Some(among)), kept.oneids.clone());
         let fresh = cursor.await?.read(&kept.oneids).await?;
-        let block = kept.block(names);
-        let block = block.ok_or_else(|| internal_datafusion_err!("a column is not kept"))?;
         Ok(block.replaced(changed, fresh)?)
     }
 

@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use arrow::array::ArrayRef;
+use arrow::array::{ArrayRef, AsArray};
+use arrow::datatypes::TimestampMicrosecondType;
+use datafusion::common::ScalarValue;
 use datafusion::execution::memory_pool::MemoryConsumer;
+use datafusion::logical_expr::{ident, lit};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -358,6 +361,48 @@ fn kept_blocks_equal_the_stored_rows_after_any_history() {
         }
         assert!(rows > 20, "seed {seed}: {rows}");
     }
+}
+
+#[test]
+fn the_newest_rows_of_kept_blocks_are_those_that_a_time_filter_leaves() {
+    let mut skipped = 0;
+    for seed in 0..6 {
+        let mut history = History::new(seed);
+        history.rank_all();
+        for step in 0..60 {
+            if step % 3 == 0 {
+                history.step();
+            }
+            let at = history.views().swap_remove(6 * (seed as usize % 2));
+            let all = whole(&at, &["at", ["state", "id"][step % 2]]);
+            let stored = history.read(all.clone(), history.index, false);
+            let Some(first) = times(&stored.1[0]).choose(&mut history.random).copied() else {
+                continue;
+            };
+            let literal = ScalarValue::TimestampMicrosecond(first, Some("UTC".into()));
+            let filters = vec![ident("at").gt_eq(lit(literal))];
+            let kept = history.read(BlockRead { filters, ..all }, history.index, true);
+            skipped += stored.0.len() - kept.0.len();
+            let passing = |(people, columns): &(Vec<i64>, Vec<ArrayRef>)| {
+                let rows = times(&columns[0]).into_iter().zip(people.clone());
+                let texts = columns[1]
+                    .as_string::<i32>()
+                    .iter()
+                    .map(|own| own.map(String::from));
+                let rows = rows.zip(texts);
+                Vec::from_iter(rows.filter(|((time, _), _)| first.is_some() && *time >= first))
+            };
+            assert_eq!(passing(&kept), passing(&stored), "seed {seed}, step {step}");
+        }
+    }
+    assert!(skipped > 100, "{skipped}");
+}
+
+fn times(column: &ArrayRef) -> Vec<Option<i64>> {
+    column
+        .as_primitive::<TimestampMicrosecondType>()
+        .iter()
+        .collect()
 }
 
 #[test]
