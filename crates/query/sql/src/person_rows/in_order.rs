@@ -29,6 +29,8 @@ pub(super) struct InOrder {
     /// That of its result.
     pub(super) number: usize,
     search: TimelineSearch,
+    /// A person whose rows in a frame lack one of these conditions has the level 0.
+    pub(super) required: u64,
     /// `None` if its rows are searched as they are stored.
     merged: Option<MergedTimeline>,
     /// The position of its source in the reader, if that has an index.
@@ -121,9 +123,17 @@ impl InOrder {
         let is_merged = parts.len() > 1
             || query.occurrence.is_some()
             || is_read_in_order(&plan.sources[query.source]);
+        // Otherwise a person may have more rows in another part, or in the timeline index.
+        let is_whole_funnel =
+            is_merged && parts.len() == 1 && matches!(matcher, Matcher::Funnel(_));
         let sees_others = ordered_conditions(&query.figure).is_some_and(|(_, sees)| sees);
         Ok(Self {
             number,
+            required: if is_whole_funnel {
+                (1 << min_level) - 1
+            } else {
+                0
+            },
             search: TimelineSearch::new(matcher, min_level, sees_others),
             merged: is_merged.then(|| MergedTimeline::new(date_zones)),
             source: None,

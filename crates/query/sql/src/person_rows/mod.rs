@@ -16,6 +16,7 @@ mod aggregation;
 mod cells;
 #[cfg(test)]
 mod coded_tests;
+mod day_bounds;
 mod edge;
 mod error;
 mod evaluate;

@@ -9,6 +9,7 @@ use tagma_core::segment::{
 };
 use tagma_core::{OneId, Value};
 
+use super::day_bounds::day_bounds;
 use super::span::Span;
 use crate::arrow_types::{ONEID, UTC};
 
@@ -24,7 +25,12 @@ pub(super) fn needed(source: &RowSource, queries: &[&RowQuery]) -> Option<Expr> 
         return None;
     }
     let of_query = |query: &&RowQuery| {
-        let tests = query.tests.iter().filter_map(|test| expr(source, test));
+        let bounds = day_bounds(source, &query.checks);
+        let tests = query
+            .tests
+            .iter()
+            .chain(&bounds)
+            .filter_map(|test| expr(source, test));
         conjunction(tests.chain(seen(source, &query.figure)))
     };
     let each = queries.iter().map(of_query).collect::<Option<Vec<_>>>()?;

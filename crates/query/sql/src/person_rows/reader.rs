@@ -361,14 +361,14 @@ impl Selection {
         for (search, part) in &self.searches {
             let search = &mut timelines.searches[*search];
             let mut failed = failed.clone();
-            search.add(&part.occurrences(&rows, &places, &mut failed)?);
+            search.add(&part.occurrences(&rows, &places, search.required, &mut failed)?);
             answers.fail(search.number, &failed);
         }
         for (path, part) in &self.paths {
             let path = &mut timelines.paths[*path];
             let mut failed = failed.clone();
             path.rows
-                .add(&part.occurrences(&rows, &places, &mut failed)?);
+                .add(&part.occurrences(&rows, &places, 0, &mut failed)?);
             for (number, _) in &path.steps {
                 answers.fail(*number, &failed);
             }

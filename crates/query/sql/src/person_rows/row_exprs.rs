@@ -13,6 +13,7 @@ use tagma_core::time::zone as zone_named;
 use tagma_engine::chunk::ChunkSet;
 
 use super::cells::Kept;
+use super::day_bounds::day_bounds;
 use super::error::Error;
 use super::formula::{Condition, Formula, Scalar, array_of, computed_type};
 use super::pruning::needed;
@@ -182,7 +183,8 @@ impl RowExprs {
         tests: &[Node],
         checks: &[Node],
     ) -> Result<Condition, Error> {
-        let mut condition = self.condition(tests, checks)?;
+        let tests = [tests, &day_bounds(&self.source, checks)].concat();
+        let mut condition = self.condition(&tests, checks)?;
         if let Some((_, key)) = self.source.join.as_ref().and_then(|join| join.on.first()) {
             let partner = self.looked_up(None, &key.clone())?;
             let input = node(ValueType::Null, NodeKind::Column(0));

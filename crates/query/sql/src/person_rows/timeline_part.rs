@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::buffer::{BooleanBuffer, ScalarBuffer};
-use tagma_blocks::{Column, Dictionary, Expr, Frame, Groups, Numbers, Values, set_rows};
+use tagma_blocks::{
+    Column, Dictionary, Expr, Frame, Groups, Numbers, Values, mask_where, set_rows,
+};
 use tagma_core::schema::TableKind;
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{RowFigure, RowPlan, RowSource};
+use tagma_engine::chunk::ChunkSet;
 
 use super::error::Error;
 use super::formula::{Condition, Formula};
@@ -18,6 +21,9 @@ use crate::arrow_types::SEQ;
 
 /// The condition of the rows at which a path can start.
 pub(super) const PATH_START: u64 = 1;
+
+/// A required condition selects people first if fewer than one in so many rows satisfy it.
+const RARE_CONDITION_RATIO: usize = 4;
 
 /// One of the queries of a result.
 pub(super) struct TimelinePart {
@@ -100,12 +106,14 @@ impl TimelinePart {
         })
     }
 
-    /// The occurrences among `rows`, whose people have these `places`. The people of the rows that
-    /// cannot be evaluated are added to `failed`.
+    /// The occurrences among `rows`, whose people have these `places`. Those of a person who lacks
+    /// one of the `required` conditions may be omitted. The people of the rows that cannot be
+    /// evaluated are added to `failed`.
     pub(super) fn occurrences(
         &self,
         rows: &Frame,
         places: &[u32],
+        required: u64,
         failed: &mut BTreeMap<u32, EvalError>,
     ) -> Result<Occurrences, Error> {
         let mut note = |row: usize, error| {
@@ -130,6 +138,17 @@ impl TimelinePart {
         if !self.sees_others {
             let none = BooleanBuffer::new_unset(rows.rows());
             seen = &seen & &masks.iter().fold(none, |any, mask| &any | mask);
+        }
+        for ((bits, _), mask) in self.conditions.iter().zip(&masks) {
+            if bits & required != 0 && mask.count_set_bits() < rows.rows() / RARE_CONDITION_RATIO {
+                let mut people = ChunkSet::default();
+                people.insert_ascending(
+                    set_rows(mask)
+                        .iter()
+                        .map(|row| places[*row as usize] as u16),
+                );
+                seen = &seen & &mask_where(places, |place| people.contains(place as u16));
+            }
         }
         let lines = set_rows(&seen);
         let Groups { of_row, firsts } = self.groups(&rows.filtered(&seen))?;
