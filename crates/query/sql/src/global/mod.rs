@@ -44,7 +44,7 @@ pub use self::execute::{Answer, ask};
 pub use self::gather::{Gather, GatherError, GatheredRows, PartRef};
 pub use self::parameters::parameter_types;
 pub use self::part::{PartRows, answer_part};
-pub(crate) use self::plan_cache::PlanCache;
+pub(crate) use self::plan_cache::{CachedTag, PlanCache};
 pub use self::query::Question;
 pub use self::scan_fallback::{ScanFallback, ShardSource};
 pub(crate) use self::shared_groups::GroupStore;

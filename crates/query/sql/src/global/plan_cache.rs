@@ -18,7 +18,7 @@ use datafusion::prelude::SessionContext;
 use futures::FutureExt;
 use tagma_core::AsOf;
 use tagma_core::time::local_date;
-use tokio::sync::Mutex as AsyncMutex;
+use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
 use super::error::Error;
 use super::gather::PartRef;
@@ -27,6 +27,7 @@ use super::plan::{PlannedQuery, planned};
 use super::query::Question;
 use super::scalars::answered;
 use super::split::{Part, Splitter};
+use crate::analyse::TagQuery;
 use crate::session::{
     NOW_NAMES, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
     is_shareable_scalar, running_session,
@@ -61,6 +62,8 @@ enum Validity {
     /// Those of one local date, because `today()` has been replaced by its value.
     Day(i32),
     Instant(AsOf),
+    /// The same, for a tag that each shard computes by itself.
+    TagRun(AsOf),
 }
 
 #[derive(Clone)]
@@ -69,6 +72,42 @@ enum Slot {
     /// Each execution needs a plan of its own.
     Unshared,
     Planned(Arc<SharedPlan>),
+    Tag(Arc<TagPlan>),
+}
+
+/// The optimized plan of a tag that each shard computes by itself, without tables.
+pub(crate) struct TagPlan {
+    plan: LogicalPlan,
+    pub(crate) query: TagQuery,
+}
+
+/// What the cache has for a tag.
+pub(crate) enum CachedTag {
+    Planned(Arc<TagPlan>),
+    Missing(Vacancy),
+    Unshared,
+}
+
+/// The place of a plan. Other shards wait until it is filled or dropped.
+pub(crate) struct Vacancy(OwnedMutexGuard<Slot>);
+
+impl TagPlan {
+    /// The plan over the tables of `context`; `None` if they have other columns.
+    pub(crate) fn over(&self, context: &SessionContext) -> Option<LogicalPlan> {
+        bound(&self.plan, &|scan| session_source(context, scan)).ok()
+    }
+}
+
+impl Vacancy {
+    pub(crate) fn fill(mut self, plan: &LogicalPlan, query: &TagQuery) -> Result<()> {
+        *self.0 = Slot::Unshared;
+        if can_share(&[plan])? {
+            let plan = bound(plan, &schema_source)?;
+            let query = query.clone();
+            *self.0 = Slot::Tag(Arc::new(TagPlan { plan, query }));
+        }
+        Ok(())
+    }
 }
 
 /// A plan without tables.
@@ -127,6 +166,20 @@ impl PlanCache {
     /// Drops all entries. A plan that is being made is not added afterwards.
     pub(crate) fn clear(&self) {
         self.entries().clear();
+    }
+
+    /// The plan of the tag of `question`, after waiting for one that is being made.
+    pub(crate) async fn tag(&self, question: &Question) -> CachedTag {
+        if question.sql.len() > SQL_BYTES_MAX {
+            return CachedTag::Unshared;
+        }
+        let slot = self.slot(question, Validity::TagRun(question.as_of));
+        let slot = slot.lock_owned().await;
+        match Slot::clone(&slot) {
+            Slot::Tag(plan) => CachedTag::Planned(plan),
+            Slot::Empty => CachedTag::Missing(Vacancy(slot)),
+            Slot::Unshared | Slot::Planned(_) => CachedTag::Unshared,
+        }
     }
 
     fn entries(&self) -> MutexGuard<'_, VecDeque<Entry>> {
@@ -192,7 +245,7 @@ pub(super) async fn shared_plan(
         match Slot::clone(&slot) {
             Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
             Slot::Planned(shared) => return Some(shared),
-            Slot::Empty | Slot::Unshared => break,
+            Slot::Empty | Slot::Unshared | Slot::Tag(_) => break,
         }
     }
     None
@@ -231,7 +284,7 @@ pub(super) async fn plan_in_session(
                 }
                 break;
             }
-            Slot::Unshared => break,
+            Slot::Unshared | Slot::Tag(_) => break,
             Slot::Empty => {
                 empty_slot = Some(slot);
                 break;
@@ -283,9 +336,17 @@ fn for_each_part(plan: &LogicalPlan, visit: &mut dyn FnMut(&Expr)) -> Result<()>
 
 /// A copy of `query` that refers to nothing of its session; `None` if it cannot be shared.
 fn detached(query: &PlannedQuery) -> Result<Option<PlannedQuery>> {
+    if !can_share(&Vec::from_iter(query.combined.iter().chain([&query.plan])))? {
+        return Ok(None);
+    }
+    with_sources(query, &schema_source).map(Some)
+}
+
+/// Whether `plans` are small, and have nothing that belongs to one execution.
+fn can_share(plans: &[&LogicalPlan]) -> Result<bool> {
     let mut bytes = 0;
     let mut can_share = true;
-    for plan in query.combined.iter().chain([&query.plan]) {
+    for plan in plans {
         for_each_part(plan, &mut |part| {
             can_share &= is_shareable(part);
             bytes += size_of::<Expr>();
@@ -303,10 +364,7 @@ fn detached(query: &PlannedQuery) -> Result<Option<PlannedQuery>> {
             Ok(TreeNodeRecursion::Continue)
         })?;
     }
-    if !can_share || bytes > PLAN_BYTES_MAX {
-        return Ok(None);
-    }
-    with_sources(query, &schema_source).map(Some)
+    Ok(can_share && bytes <= PLAN_BYTES_MAX)
 }
 
 /// The parts of a cached `plan`, which is split over the tables of `context`.

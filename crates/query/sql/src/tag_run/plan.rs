@@ -1,5 +1,6 @@
 //! From text to a plan.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use datafusion::common::{Column, DataFusionError};
@@ -7,6 +8,7 @@ use datafusion::execution::TaskContext;
 use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
+use tagma_core::schema::TableSchema;
 
 use super::error::Error;
 use super::job::{TagPart, TagSpec};
@@ -15,11 +17,12 @@ use crate::analyse::{
     warnings,
 };
 use crate::arrow_types::ONEID;
+use crate::global::{CachedTag, Question};
 use crate::guard::read_query;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
 use crate::session::{
     SessionSpec, SqlRuntime, Stop, bounded, build_session, kind_of, on_deep_stack, reason_of,
-    stopping, written_plan,
+    running_session, stopping, written_plan,
 };
 use crate::tables::TableAt;
 
@@ -45,12 +48,61 @@ pub(super) async fn plan(
     })?
 }
 
+/// The shards of a run share the optimized plan.
 async fn plan_here(
     runtime: &SqlRuntime,
     spec: &TagSpec,
     session: &SessionSpec,
     (widest, stop): (Reach, &Stop),
 ) -> Result<Planned, Error> {
+    let failed = |error| unplanned(spec, &error);
+    let mut cached = CachedTag::Unshared;
+    if widest == Reach::Person && spec.part == TagPart::Values {
+        cached = runtime.plans().tag(&question_of(spec, session)).await;
+    }
+    let mut shared = None;
+    if let CachedTag::Planned(known) = &cached {
+        let context = running_session(runtime, session, stop).map_err(failed)?;
+        shared = known
+            .over(&context)
+            .map(|plan| (context, plan, known.query.clone()));
+    }
+    let (context, optimised, query) = match shared {
+        Some(shared) => shared,
+        None => logical_plan(runtime, spec, session, (widest, stop)).await?,
+    };
+    if let CachedTag::Missing(vacancy) = cached {
+        vacancy.fill(&optimised, &query).map_err(failed)?;
+    }
+    let plan = runnable(&context, optimised, stop, values_consumer()).await;
+    Ok(Planned {
+        query,
+        plan: plan.map_err(failed)?,
+        context: context.task_ctx(),
+    })
+}
+
+/// What the plan of a tag depends on. The columns of `people` are compared when it is used.
+fn question_of(spec: &TagSpec, session: &SessionSpec) -> Question {
+    let tables = session.tables.iter();
+    Question {
+        sql: spec.sql.clone(),
+        zone: session.zone,
+        as_of: session.as_of,
+        tables: tables.map(|at| TableSchema::clone(&at.schema)).collect(),
+        tags: Vec::new(),
+        tag: Some(spec.kind),
+        comments: BTreeMap::new(),
+    }
+}
+
+/// A new session, the optimized plan in it, and what that reads.
+async fn logical_plan(
+    runtime: &SqlRuntime,
+    spec: &TagSpec,
+    session: &SessionSpec,
+    (widest, stop): (Reach, &Stop),
+) -> Result<(SessionContext, LogicalPlan, TagQuery), Error> {
     let mut query = read_query(&spec.sql).map_err(|source| Error::Refused {
         tag: spec.name.clone(),
         source,
@@ -71,20 +123,15 @@ async fn plan_here(
     let reach = reach.map_err(unfit)?;
     let warnings = warnings(&spec.sql, &written);
     let (written, live) = part_of(written, spec, &session.tables)?;
-    let (optimised, plan) = physical(&context, written, stop)
-        .await
-        .map_err(|e| unplanned(spec, &e))?;
-    let query = describe(&optimised, spec.kind, reach).map_err(unfit)?;
-    Ok(Planned {
-        query: TagQuery {
-            reads_clock,
-            live,
-            warnings,
-            ..query
-        },
-        plan,
-        context: context.task_ctx(),
-    })
+    let optimised = optimised_in_order(&context, written, vec![ONEID.into()]);
+    let optimised = optimised.map_err(|e| unplanned(spec, &e))?;
+    let query = TagQuery {
+        reads_clock,
+        live,
+        warnings,
+        ..describe(&optimised, spec.kind, reach).map_err(unfit)?
+    };
+    Ok((context, optimised, query))
 }
 
 /// The plan of the part that is asked for, and how the tag follows its rows if that matters.
@@ -116,12 +163,22 @@ pub(super) async fn physical(
     written: LogicalPlan,
     stop: &Stop,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
-    // Whatever reads the values of a tag does so through `ValueReader`.
-    let consumer = Consumer {
+    physical_for(
+        context,
+        written,
+        vec![ONEID.into()],
+        stop,
+        values_consumer(),
+    )
+    .await
+}
+
+/// Whatever reads the values of a tag does so through `ValueReader`.
+fn values_consumer() -> Consumer {
+    Consumer {
         reads_codes: true,
         ..Consumer::default()
-    };
-    physical_for(context, written, vec![ONEID.into()], stop, consumer).await
+    }
 }
 
 /// The same, with rows in the ascending order of these columns.
@@ -141,14 +198,30 @@ async fn physical_for(
     stop: &Stop,
     consumer: Consumer,
 ) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>), DataFusionError> {
-    let state = context.state();
+    let optimised = optimised_in_order(context, written, order)?;
+    let plan = runnable(context, optimised.clone(), stop, consumer).await?;
+    Ok((optimised, plan))
+}
+
+fn optimised_in_order(
+    context: &SessionContext,
+    written: LogicalPlan,
+    order: Vec<Column>,
+) -> Result<LogicalPlan, DataFusionError> {
     let order = Vec::from_iter(order.into_iter().map(|one| col(one).sort(true, false)));
     let ordered = LogicalPlanBuilder::from(written).sort(order)?;
-    let optimised = state.optimize(&ordered.build()?)?;
-    let plan = stopping(optimised.clone(), stop)?;
-    let plan = with_blocks(plan, &state, stop, consumer)?;
-    let plan = physical_plan(&plan, &state).await?;
-    Ok((optimised, bounded(plan, stop)?))
+    context.state().optimize(&ordered.build()?)
+}
+
+async fn runnable(
+    context: &SessionContext,
+    optimised: LogicalPlan,
+    stop: &Stop,
+    consumer: Consumer,
+) -> Result<Arc<dyn ExecutionPlan>, DataFusionError> {
+    let state = context.state();
+    let plan = with_blocks(stopping(optimised, stop)?, &state, stop, consumer)?;
+    bounded(physical_plan(&plan, &state).await?, stop)
 }
 
 pub(super) fn unplanned(spec: &TagSpec, error: &DataFusionError) -> Error {
