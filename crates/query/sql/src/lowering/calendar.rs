@@ -4,11 +4,13 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::{ArrayRef, AsArray};
+use arrow::compute::cast;
+use arrow::compute::kernels::numeric::sub;
 use arrow::datatypes::{DataType, Date32Type};
 use arrow::error::ArrowError;
 use datafusion::physical_expr::ScalarFunctionExpr;
 use datafusion::physical_expr::expressions::{CastExpr, Literal};
-use tagma_blocks::{self as blocks, Column, Function, Numbers, Values};
+use tagma_blocks::{self as blocks, Column, Function, Kernel, Numbers, Values};
 use tagma_core::time::{MICROS_PER_DAY, TimeError, Zone, ZoneOffsets};
 
 use super::exprs::{Exprs, General, Physical};
@@ -56,6 +58,51 @@ pub(crate) struct LocalTime {
 struct AtMidnight {
     zone: Zone,
     function: General,
+}
+
+/// The days from its second date to its first.
+#[derive(Debug)]
+struct DayDifference;
+
+/// `node`, if it counts the calendar days between its two `operands`, which are lowered to
+/// `arguments`.
+pub(super) fn days_apart(
+    exprs: &Exprs<'_>,
+    node: &Physical,
+    operands: &[Physical],
+    arguments: &[blocks::Expr],
+) -> Option<blocks::Expr> {
+    let call = node.downcast_ref::<ScalarFunctionExpr>()?;
+    let is_day = |unit: &Physical| {
+        let unit = unit.downcast_ref::<Literal>();
+        unit.is_some_and(|own| own.value().try_as_str() == Some(Some("day")))
+    };
+    let end_and_start = match (call.name(), call.args()) {
+        _ if operands.len() != 2 || exprs.type_of(node)? != DataType::Int64 => return None,
+        ("datediff", [_, _]) => [0, 1],
+        ("datediff", [unit, _, _]) if is_day(unit) => [1, 0],
+        ("days_between", [_, _]) => [1, 0],
+        _ => return None,
+    };
+    let zone = exprs.zone()?;
+    let days = end_and_start.into_iter().map(|position| {
+        let time = arguments[position].clone();
+        match exprs.type_of(&operands[position])? {
+            DataType::Date32 => Some(time),
+            own if own == timestamp_type(zone.name()) => {
+                Some(LocalTime::call(zone, time, DataType::Date32))
+            }
+            _ => None,
+        }
+    });
+    let kernel = Some(Kernel::Add([1, -1]));
+    let days = days.collect::<Option<_>>()?;
+    Some(blocks::Expr::call(
+        Box::new(DayDifference),
+        kernel,
+        days,
+        DataType::Int64,
+    ))
 }
 
 /// What `node` reads of `operand`, its only one that is not constant.
@@ -172,6 +219,13 @@ impl Function for LocalTime {
             values,
             instants.nulls.clone(),
         ))
+    }
+}
+
+impl Function for DayDifference {
+    fn call(&self, arguments: Vec<ArrayRef>, _rows: usize) -> blocks::Result<ArrayRef> {
+        let end = cast(&arguments[0], &DataType::Int64)?;
+        sub(&end, &cast(&arguments[1], &DataType::Int64)?)
     }
 }
 

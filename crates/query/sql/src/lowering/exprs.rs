@@ -18,7 +18,7 @@ use datafusion::physical_expr::{PhysicalExpr, ScalarFunctionExpr, create_physica
 use tagma_blocks::{self as blocks, Comparison, Function, Kernel};
 use tagma_core::time::Zone;
 
-use super::calendar::by_local_time;
+use super::calendar::{by_local_time, days_apart};
 use crate::session::{is_arithmetic, with_column_casts};
 
 pub(super) type Physical = Arc<dyn PhysicalExpr>;
@@ -119,6 +119,9 @@ impl<'a> Exprs<'a> {
             && let Some(calendar) = by_local_time(self, node, operand)
         {
             return Some(calendar.call(general, instant.clone(), data_type));
+        }
+        if let Some(days) = days_apart(self, node, &operands, &arguments) {
+            return Some(days);
         }
         if kernel == Some(Kernel::Case) && arguments.len().is_multiple_of(2) {
             arguments.push(blocks::Expr::constant(&new_null_array(&data_type, 1)).ok()?);

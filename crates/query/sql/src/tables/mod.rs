@@ -10,6 +10,7 @@
 mod combine;
 #[cfg(test)]
 mod conversion_tests;
+mod day_bounds;
 mod departed;
 mod engine_people;
 mod erased;

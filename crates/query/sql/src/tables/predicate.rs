@@ -14,6 +14,7 @@ use datafusion::common::ScalarValue;
 use datafusion::logical_expr::expr::InList;
 use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
 
+use super::day_bounds::day_bounds;
 use super::exposure::{Exposure, How};
 use crate::run::Bounds;
 
@@ -139,13 +140,17 @@ fn ranges_of(filter: &Expr, exposure: &Exposure) -> ColumnRanges {
     }
 }
 
-/// The stored column and its bounds under `column op literal`.
+/// The stored column and its bounds under `column op literal`, or under such a test of its day.
 fn comparison(
     column: &Expr,
     op: Operator,
     literal: &Expr,
     exposure: &Exposure,
 ) -> Option<(String, Bounds)> {
+    if let Some((time, bounds)) = day_bounds(column, op, literal) {
+        let exposed = exposure.column(&time.try_as_col()?.name)?;
+        return (exposed.how == How::Labelled).then(|| (exposed.source.clone(), bounds));
+    }
     let (Expr::Column(column), Expr::Literal(value, _)) = (column, literal) else {
         return None;
     };

@@ -8,4 +8,5 @@ mod meaning;
 mod order_lines;
 mod recipes;
 mod shared;
+mod shared_forms;
 mod values;

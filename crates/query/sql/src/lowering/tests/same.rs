@@ -206,6 +206,57 @@ fn rows_of_different_owners_are_not_taken_for_one_owners() {
 }
 
 #[test]
+fn days_are_counted_between_any_two_times() {
+    let later = "ts + INTERVAL '30 hours'";
+    let calls = format!(
+        "sum(datediff(ts, day)), sum(datediff({later}, ts)), sum(days_between(ts, {later})), \
+         sum(datediff('day', day, ts)), sum(datediff('week', ts, {later}))"
+    );
+    let sql = format!("SELECT oneid, {calls} FROM t GROUP BY oneid");
+    assert_same(&random_world(0), &sql, Engine::Blocks);
+}
+
+#[test]
+fn a_condition_on_the_local_day_skips_no_row_that_satisfies_it() {
+    // Each row is a run of its own, which a scan can skip. They are near the start of 2026.
+    let one = |step: u32| Row {
+        row: step,
+        at: Some(MARCH - 59 * DAY + (i64::from(step) - 14) * DAY / 2),
+        ..row(1, 1, "pay")
+    };
+    let rows = Vec::from_iter((0..28).map(one));
+    let mut world = World::new();
+    world.add(
+        table("t", TableKind::Events),
+        9,
+        &[],
+        &Vec::from_iter(rows.chunks(1)),
+    );
+    for zone_name in ["Pacific/Kiritimati", "Pacific/Pago_Pago"] {
+        world.zone = zone(zone_name);
+        for test in [
+            "to_date(ts) ? DATE '2026-01-02'",
+            "year(ts) ? 2026",
+            "year(ts) ? 2025",
+            "date_trunc('month', ts) ? DATE '2025-12-01'",
+            "datediff(@as_of, ts) ? 60",
+            "-2 ? days_between(TIMESTAMP '2026-01-01 23:00:00', ts)",
+        ] {
+            for condition in ["=", "<=", ">"].map(|op| test.replace('?', op)) {
+                let count = |rest: &str| {
+                    let sql = format!("SELECT oneid, count(*) {rest} GROUP BY oneid");
+                    let rows = run(&world, &sql, Some(SMALL_BATCHES)).1.expect(&sql);
+                    rows.first().map_or("0".to_owned(), |row| row[1].clone())
+                };
+                let expected = count(&format!("FILTER (WHERE {condition}) FROM t"));
+                let found = count(&format!("FROM t WHERE {condition}"));
+                assert_eq!(found, expected, "{condition} in {zone_name}");
+            }
+        }
+    }
+}
+
+#[test]
 fn lists_keep_or_omit_nulls() {
     let calls = "array_agg(DISTINCT y.oneid), array_agg(y.kind ORDER BY x.qty DESC), \
         array_agg(y.ts) IGNORE NULLS, collect_list(DISTINCT y.amount) FILTER (WHERE x.qty > 2), \

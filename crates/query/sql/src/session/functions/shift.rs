@@ -14,7 +14,10 @@ use datafusion::logical_expr::{
     ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
 use tagma_core::segment::Interval;
-use tagma_core::time::{TimeError, Zone, shift as shift_instant, shift_date};
+use tagma_core::time::{
+    MICROS_PER_DAY, MICROS_PER_SECOND, TimeError, Zone, ZoneOffsets, shift as shift_instant,
+    shift_date,
+};
 
 use crate::arrow_types::timestamp_type;
 
@@ -64,6 +67,21 @@ impl Shift {
         }
         shift_date(day, by.months, by.days).map_err(out_of_range)
     }
+}
+
+/// `at` moved by an interval of days, if the clocks show the same offset near both ends.
+fn by_whole_days(at: i64, by: Interval, offsets: &mut ZoneOffsets) -> Option<i64> {
+    // The last moment of a day has a rule of its own.
+    if by.months != 0 || by.micros != 0 || at.rem_euclid(MICROS_PER_SECOND) == MICROS_PER_SECOND - 1
+    {
+        return None;
+    }
+    let mut offset = |at: i64| Some(offsets.utc_to_local(at).ok()? - at);
+    let moved = at.checked_add(i64::from(by.days).checked_mul(MICROS_PER_DAY)?)?;
+    let own = offset(at)?;
+    let mut near = [0, -MICROS_PER_DAY, MICROS_PER_DAY].into_iter();
+    near.all(|distance| offset(moved + distance) == Some(own))
+        .then_some(moved)
 }
 
 fn out_of_range(error: TimeError) -> DataFusionError {
@@ -122,9 +140,13 @@ impl ScalarUDFImpl for Shift {
             }
             _ => {
                 let instants = at.as_primitive::<TimestampMicrosecondType>();
+                let mut offsets = ZoneOffsets::new(self.zone);
                 let moved = (0..at.len()).map(|row| {
-                    let by = interval(row)?;
-                    let moved = by.map(|by| shift_instant(instants.value(row), by, self.zone));
+                    let moved = interval(row)?.map(|by| {
+                        let at = instants.value(row);
+                        let known = by_whole_days(at, by, &mut offsets);
+                        known.map_or_else(|| shift_instant(at, by, self.zone), Ok)
+                    });
                     moved.transpose().map_err(out_of_range)
                 });
                 let moved = moved.collect::<Result<TimestampMicrosecondArray>>()?;
@@ -132,5 +154,32 @@ impl ScalarUDFImpl for Shift {
             }
         };
         Ok(ColumnarValue::Array(moved))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_world::{MARCH, zone};
+
+    #[test]
+    fn whole_days_move_as_any_interval_does() {
+        let zone = zone("America/Havana");
+        let mut offsets = ZoneOffsets::new(zone);
+        let mut known = 0;
+        for at in (0..20_000).map(|step| MARCH + step * MICROS_PER_DAY / 72) {
+            for days in [-200, -1, 0, 3] {
+                let by = Interval {
+                    months: 0,
+                    days,
+                    micros: 0,
+                };
+                if let Some(moved) = by_whole_days(at, by, &mut offsets) {
+                    assert_eq!(Ok(moved), shift_instant(at, by, zone));
+                    known += 1;
+                }
+            }
+        }
+        assert!(known > 50_000, "{known}");
     }
 }
