@@ -90,7 +90,7 @@ fn a_renamed_or_respelled_column_holds_its_file() -> Result<()> {
 
     let rename = "--rename mktg=accepts_marketing";
     is_held(&shop, "member_no,mktg\nM0,yes\n", rename)?;
-    let consent = "refusals of marketing count only in `accepts_marketing`";
+    let consent = "`accepts_marketing` records consent to marketing";
     is_held(&shop, "member_no,mktg\nM0,yes\n", consent)?;
     // The plain no of a held file counts, and its unknown values do not.
     let rows = "M0,ja\nM1,ja\nM2,no\n";
@@ -156,5 +156,40 @@ fn a_no_counts_in_a_file_that_fails_on_its_header() -> Result<()> {
     let wider = "member_no,v,city,plan,accepts_marketing\nM3,2,Oslo,pro,no\n";
     is_held(&shop, wider, "plan")?;
     assert_eq!(reached(&shop)?, [phone(0)]);
+    Ok(())
+}
+
+#[test]
+fn a_no_counts_under_the_new_name_of_its_column() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    table(&shop, "accepts_marketing: text")?;
+    let rows = "member_no,accepts_marketing\nM0,yes\nM1,yes\nM2,yes\nM3,yes\n";
+    shop.load("preferences", rows)?;
+    for rows in [
+        "promo_ok\nM0,yes\nM1,no\n",
+        "mktg\nM0,maybe\nM2,no\n",
+        "unsubscribed\nM0,no\nM3,yes\n",
+    ] {
+        is_held(&shop, &format!("member_no,{rows}"), "probably renamed")?;
+    }
+    assert_eq!(reached(&shop)?, [phone(0)]);
+    Ok(())
+}
+
+#[test]
+fn a_yes_outlasts_a_missing_row_and_a_blank() -> Result<()> {
+    let (_server, shop) = Shop::on_server(4)?;
+    table(&shop, "accepts_marketing: text")?;
+    let replace = |rows: &str| {
+        let file = shop.file("all.csv", &format!("member_no,accepts_marketing\n{rows}"))?;
+        let load = "load --table preferences --replace --allow-deletions";
+        shop.run(load, &[&file])
+    };
+    replace("M0,yes\nM1,yes\nM2,no\nM3,\n")?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
+    replace("M0,yes\nM3,\n")?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
+    replace("M0,yes\nM1,\nM2,\nM3,\n")?;
+    assert_eq!(reached(&shop)?, [0, 1].map(phone));
     Ok(())
 }

@@ -165,5 +165,12 @@ fn an_export_obeys_the_media_of_its_contact_details() -> Result<()> {
         let command = format!("members TRUE --overwrite --with {tags} --out");
         assert_eq!(shop.run(&command, &[&file])?["omitted"], omitted, "{tags}");
     }
+    // A STOP blocks only the service messages of its medium.
+    shop.apply("{channel: texts, kind: sandbox, medium: sms, address: customers.phone}")?;
+    super::replies::forward_reply(&shop.client, "texts", &phone(3), "STOP")?;
+    for (tags, omitted) in [("email", 0), ("mobile", 1)] {
+        let command = format!("members TRUE --overwrite --purpose service --with {tags} --out");
+        assert_eq!(shop.run(&command, &[&file])?["omitted"], omitted, "{tags}");
+    }
     Ok(())
 }

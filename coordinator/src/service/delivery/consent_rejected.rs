@@ -14,6 +14,7 @@ use tagma_core::{
 use tagma_delivery::consent::{ConsentColumn, ConsentRow, unbound_columns};
 use tagma_identity::{HashKey, IdentifierHash, IdentityMap, Normalized, TypeRule};
 use tagma_journal::{IdentifierScanner, SuppressionFilter};
+use tagma_load::RENAMED_CONSENT_KEY;
 
 use super::{
     LeaderEngine,
@@ -159,8 +160,14 @@ impl RowReader {
         };
         let parsed = |name: &Name| self.parse(name, text(name)?);
         let typed = |name: &Name| cell(&parsed(name)?, 0).ok();
-        let answer = text(&self.column.column).filter(|one| !one.is_empty())?;
-        let value = typed(&self.column.column).unwrap_or_else(|| Value::Text(answer.to_owned()));
+        let value = if let Some(name) = self.new_name(values) {
+            let answer = text(&name)?.to_lowercase();
+            let refuses = self.column.refuses_when_named(&name, &answer);
+            refuses.then(|| Value::Text("refused".to_owned()))?
+        } else {
+            let answer = text(&self.column.column).filter(|one| !one.is_empty())?;
+            typed(&self.column.column).unwrap_or_else(|| Value::Text(answer.to_owned()))
+        };
         if value.is_null() || self.column.is_agreement(&value.to_text().to_lowercase()) {
             return None;
         }
@@ -177,6 +184,16 @@ impl RowReader {
             row.key = key_hash(&Vec::from_iter(&keys), 0).ok()?;
         }
         Some(row)
+    }
+
+    /// The name of the column in a file that is held for renaming it.
+    fn new_name(&self, values: &[(Name, String)]) -> Option<Name> {
+        let (_, pairs) = values
+            .iter()
+            .find(|one| one.0.as_str() == RENAMED_CONSENT_KEY)?;
+        let mut pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
+        let (_, new) = pairs.find(|pair| pair.0 == self.column.column.as_str())?;
+        Name::new(new).ok()
     }
 
     /// A line with too many or too few fields refuses if one of them does, none agrees, and its

@@ -92,12 +92,14 @@ impl ExportUse {
         tags: &[String],
         identifiers: &[String],
     ) -> Result<Self> {
-        if self.purpose.is_none_or(DeliveryPurpose::is_marketing)
+        if self.purpose != Some(DeliveryPurpose::Operations)
             && let Some(media) = contact_media(context, tags, identifiers).await?
         {
             self.media = media;
-            self.purpose = Some(DeliveryPurpose::Marketing);
-            self.third_party = !self.internal;
+            if self.purpose.is_none_or(DeliveryPurpose::is_marketing) {
+                self.purpose = Some(DeliveryPurpose::Marketing);
+                self.third_party = !self.internal;
+            }
         }
         Ok(self)
     }

@@ -188,6 +188,16 @@ impl ConsentColumn {
         }
     }
 
+    /// Whether a value in lower case clearly refuses once the column has a new name, which can
+    /// reverse its meaning.
+    pub fn refuses_when_named(&self, name: &Name, value: &str) -> bool {
+        let agrees = match Proposal::of(name.as_str(), false) {
+            Some(proposal) => proposal.agrees(value),
+            None => self.is_agreement(value),
+        };
+        !agrees && Wording::of(value).is_some()
+    }
+
     /// The listed values that agree, and their usual spellings.
     pub fn agreeing_values(&self) -> BTreeSet<&str> {
         let mut values = BTreeSet::from_iter(self.agrees.iter().map(String::as_str));

@@ -270,8 +270,13 @@ impl ConsentRules {
     async fn read_column(&self, column: &ConsentColumn, people: &mut [Subject]) -> Result<()> {
         let host = &*self.record.host;
         let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
+        // A later blank or a missing row does not take back the agreement that a column requires.
+        let looks_back = !column.blank_agrees && !self.is_separate;
         // The values are read first, so that the record is at least as new as they are.
-        let values = host.consent().current_values(column, &oneids).await;
+        let values = host
+            .consent()
+            .current_values(column, &oneids, looks_back)
+            .await;
         let values = values.map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error::invalid(column.missing()),
             _ => error,

@@ -214,7 +214,8 @@ impl ConsentRules {
         }
         let mut next = self.clone();
         next.is_separate = false;
-        people.retain(|person| !is_forbidden(&next.standing(person)));
+        let mut standings = next.standings(&mut people).await?.into_iter();
+        people.retain(|_| standings.next().is_some_and(|one| !is_forbidden(&one)));
         Ok(people.iter().map(|person| person.oneids[0]).collect())
     }
 }

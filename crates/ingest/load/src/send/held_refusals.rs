@@ -7,6 +7,7 @@ use tagma_proto::pb::delivery::v1::RecordHeldRefusalsRequest;
 
 use super::{
     load_files::{Run, Scanned},
+    omitted::renamed_consent,
     one_file::open_chunks,
     row_check::wanted_checks,
     row_sample::without_deletions,
@@ -22,6 +23,9 @@ use crate::{
 
 /// A request ends with the row that passes this size.
 const REQUEST_BYTES: usize = 1 << 20;
+
+/// The key of a held row that lists the renamed consent columns as `OLD=NEW`, separated by spaces.
+pub const RENAMED_CONSENT_KEY: &str = "tagma_renamed_consent";
 
 impl Run<'_> {
     /// Records the refusals in a file that is held, for its rows or its header. Without the table's
@@ -42,12 +46,14 @@ impl Run<'_> {
         }
         let wanted = wanted_checks(connection, &table.name).await?;
         let mut consent = wanted.consent_columns;
+        let renames = renamed_consent(self.options, table, &file.scan, &consent);
         consent.retain(|name| headings.iter().any(|own| own.as_str() == name));
+        consent.extend(renames.iter().map(|(_, new)| new.to_string()));
         if !consent.is_empty() {
             let zone = target::zone(connection, table).await?;
             let plan = plan_any_header(&file.scan, self.options, table, zone);
             let plan = plan.without_computed_key(&file.scan).unwrap_or(plan);
-            send_refusals(self.session, file, &plan, table, &consent).await?;
+            send_refusals(self.session, file, &plan, table, &consent, &renames).await?;
             self.note_refusals(&consent);
         }
         Ok(())
@@ -68,7 +74,10 @@ async fn send_refusals(
     plan: &FilePlan,
     table: &TableSchema,
     consent: &[String],
+    renames: &[(Name, Name)],
 ) -> Result<(), Failure> {
+    let pairs = Vec::from_iter(renames.iter().map(|(old, new)| format!("{old}={new}")));
+    let start = format!(r#"{{"{RENAMED_CONSENT_KEY}":"{}","#, pairs.join(" "));
     let schema = arrow_schema(plan);
     let identifiers = table.identifiers.iter().map(|(_, column)| column);
     let others = identifiers.chain(&table.version).chain(&table.time);
@@ -89,6 +98,11 @@ async fn send_refusals(
         let good = without_deletions(read.sift(&schema).good, table).project(&positions);
         let good = good.expect("its own columns");
         rows.extend((0..good.num_rows()).map(|row| original_of_row(&good, row)));
+        for row in &mut rows {
+            if !renames.is_empty() && row.starts_with("{\"") {
+                row.replace_range(..1, &start);
+            }
+        }
         while !rows.is_empty() {
             let mut bytes = 0;
             let fitting = rows.iter().take_while(|row| {

@@ -9,7 +9,7 @@ mod earlier;
 mod expired;
 mod file_order;
 mod find;
-mod held_refusals;
+pub(super) mod held_refusals;
 pub(super) mod load_files;
 pub(super) mod members;
 pub(super) mod merges;

@@ -1,7 +1,7 @@
 //! Holds a load if a stored column seems to have disappeared from its source.
 
 use tagma_client::{Connection, Failure};
-use tagma_core::schema::{TableKind, TableSchema};
+use tagma_core::schema::{Name, TableKind, TableSchema};
 
 use super::{
     load_files::{Run, Scanned},
@@ -59,16 +59,7 @@ async fn check_file(
     if plan::has_only_deletions(&names, options, table) {
         return Ok(());
     }
-    let types = plan::column_types(table);
-    let mut candidates = Vec::new();
-    for column in &scan.columns {
-        if !types.contains_key(&column.name) && !scan.partition_values.contains_key(&column.name) {
-            candidates.push(RenameCandidate {
-                name: column.name.clone(),
-                column_type: column.guess.map(|guess| guess.column_type),
-            });
-        }
-    }
+    let candidates = rename_candidates(table, scan);
     // Without `add_columns`, a new name is rejected as an unknown column.
     let may_be_renamed = options.finds_duplicates && table.add_columns && !candidates.is_empty();
     if !may_be_renamed && !holds_any {
@@ -97,6 +88,38 @@ async fn check_file(
     Err(Failure::invalid(missing.message(&table.name, &remedy)))
 }
 
+fn rename_candidates(table: &TableSchema, scan: &Scan) -> Vec<RenameCandidate> {
+    let types = plan::column_types(table);
+    let mut candidates = Vec::new();
+    for column in &scan.columns {
+        if !types.contains_key(&column.name) && !scan.partition_values.contains_key(&column.name) {
+            candidates.push(RenameCandidate {
+                name: column.name.clone(),
+                column_type: column.guess.map(|guess| guess.column_type),
+            });
+        }
+    }
+    candidates
+}
+
+/// Those of the `consent` columns that a file seems to have renamed, each with its new name.
+pub(super) fn renamed_consent(
+    options: &LoadOptions,
+    table: &TableSchema,
+    scan: &Scan,
+    consent: &[String],
+) -> Vec<(Name, Name)> {
+    let is_consent = |name: &Name| consent.iter().any(|one| one == name.as_str());
+    let absent = absent_columns(table, &scan.headings(), &options.exclude);
+    let needs_all_columns = table.kind == TableKind::Keyed && scan.format != Format::Json;
+    if !needs_all_columns && !absent.iter().all(|column| is_consent(&column.name)) {
+        return Vec::new();
+    }
+    let missing = MissingColumns::new(&absent, rename_candidates(table, scan));
+    let renames = missing.into_iter().flat_map(|missing| missing.renames);
+    renames.filter(|(old, _)| is_consent(old)).collect()
+}
+
 /// `consent` is a missing column that records consent.
 fn remedy(missing: &MissingColumns, scan: &Scan, consent: Option<&str>) -> String {
     let file = scan.file.display();
@@ -109,7 +132,7 @@ fn remedy(missing: &MissingColumns, scan: &Scan, consent: Option<&str>) -> Strin
     };
     let flags = missing.names().join(" and --exclude ");
     let otherwise = match consent {
-        Some(column) => format!("because new refusals of marketing count only in `{column}`"),
+        Some(column) => format!("because `{column}` records consent to marketing"),
         None => format!("or accept null values with --exclude {flags}"),
     };
     format!("correct the header of `{file}`,{mapping} {otherwise}")
