@@ -31,6 +31,12 @@ sql: |
   SELECT oneid, count(*) AS value FROM orders
   WHERE ts + INTERVAL '1 hour' <= '2026-01-01' GROUP BY 1
 ---
+tag: on_first_day
+kind: int
+sql: |
+  SELECT oneid, count(*) AS value FROM (SELECT oneid, ts, date(ts) AS first_day FROM orders) AS own
+  WHERE ts + INTERVAL '1 hour' <= first_day GROUP BY 1
+---
 tag: tail
 kind: text
 sql: SELECT oneid, max(substr(item, -2)) AS value FROM orders GROUP BY oneid
@@ -64,5 +70,6 @@ fn a_person_without_rows_counts_zero_and_ranks_last() -> Result<()> {
     assert_eq!(shop.client().count("soaps = 0 AND live_soaps = 0")?, 2);
     assert_eq!(shop.client().count("total < 1")?, 2);
     assert_eq!(shop.client().count("until_new_year = 1")?, 1);
+    assert_eq!(shop.client().count("on_first_day = 1")?, 3);
     Ok(())
 }

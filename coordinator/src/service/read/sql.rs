@@ -275,9 +275,14 @@ impl SqlService {
             None => self.parameter_types(sql, declared, read).await,
         };
         let bound = types.and_then(|types: Vec<ParameterType>| {
-            let values = parameters.iter().map(|(_, value)| value.as_deref());
-            let values: Vec<_> = types.into_iter().zip(values).collect();
             let statement = ParameterizedSql::new(sql).map_err(rejected)?;
+            let mut values = Vec::new();
+            for (index, (found, (declared, value))) in types.into_iter().zip(parameters).enumerate()
+            {
+                let text = value.as_deref().unwrap_or_default();
+                let own = declared.unwrap_or_else(|| statement.value_type(index, found, text));
+                values.push((own, value.as_deref()));
+            }
             statement.bind(&values).map_err(rejected)
         });
         if bound.is_err() {

@@ -6,12 +6,16 @@ use tagma_core::{
     AsOf, Diagnostic, ErrorKind, Message, ToMessage,
     business_event::{BusinessEvent, EventView, Metric},
     catalog::{ApplyDocuments, Catalog, LIVE_TAGS_LEVEL, RecordChange, SqlReads},
+    meanings::MeaningChange,
     message,
     schema::{
         Name, TableKind, TableSchema, TagDefinition, TagForm, TagSource, TemplateDefinition,
         ViewDefinition, ViewQuery,
     },
     segment::{Expr, SavedSegment, Scalar, Scope, TagSlot, Warning, bind, nearest},
+    sql_summary::SqlSummary,
+    sql_text::DEFAULT_DIALECT,
+    sql_views::split_views,
 };
 use tagma_sql::{
     SqlRuntime, SqlThreads, TagPart, TagSpec,
@@ -30,6 +34,13 @@ use crate::{
     error::{Error, Result},
     query::CatalogScope,
 };
+
+/// A summary with which SQL always gets the default dialect. Its text does not show every date.
+fn summarize_for_default_dialect(sql: &str) -> SqlSummary {
+    let mut summary = summarize(sql);
+    summary.meaning_changes.insert(MeaningChange::WholeDays);
+    summary
+}
 
 /// Fewer tags than this are planned one by one.
 const PLANNED_TOGETHER_MIN: usize = 64;
@@ -67,11 +78,26 @@ impl<'a> StagedCatalog<'a> {
         let names = self.business_event_names();
         let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
         let wrong = tags.iter_mut().filter_map(|tag| {
-            let expanded = tag.expand_events(&events, self, summarize);
+            let analyze = if self.has_undeclared_dialect(tag) {
+                summarize
+            } else {
+                summarize_for_default_dialect
+            };
+            let expanded = tag.expand_events(&events, self, analyze);
             let problem = expanded.err().or_else(|| self.derived_problem(tag))?;
             Some(problem.about("tag", &tag.name))
         });
         wrong.collect()
+    }
+
+    /// Whether the tag is stored with this SQL and without the default dialect, as before an
+    /// upgrade. Declaring the dialect without a need would make it a changed definition.
+    fn has_undeclared_dialect(&self, tag: &TagDefinition) -> bool {
+        let stored = self.catalog.tag_at(tag.name.as_str(), self.catalog.applied);
+        stored.is_some_and(|stored| {
+            let (_, query) = split_views(stored.executed_sql());
+            stored.sql == tag.sql && !query.starts_with(DEFAULT_DIALECT)
+        })
     }
 
     /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting

@@ -240,7 +240,7 @@ fn balance(expr: &mut Expr) {
     *expr = tree(operands, &op);
 }
 
-fn tree(mut operands: Vec<Expr>, op: &BinaryOperator) -> Expr {
+pub(super) fn tree(mut operands: Vec<Expr>, op: &BinaryOperator) -> Expr {
     if operands.len() > 1 {
         let right = operands.split_off(operands.len() / 2);
         return binary(tree(operands, op), op.clone(), tree(right, op));

@@ -2,14 +2,14 @@
 //!
 //! `fixtures/check_dialects.py` compares the expected results with MariaDB's and Spark's.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use tagma_core::meanings::MeaningChange;
 use tagma_core::schema::TableKind;
 use tagma_core::sql_text::{SqlDialect, declare_default_dialect};
 
 use super::dialects::Fixture;
 use crate::analyse::summarize;
-use crate::guard::{DIALECT_FUNCTIONS, check_text};
+use crate::guard::{DIALECT_FUNCTIONS, ParameterType, ParameterizedSql, ScalarType, check_text};
 use crate::sql_warnings;
 use crate::test_world::table;
 
@@ -223,6 +223,51 @@ fn a_date_is_its_whole_day_only_in_the_default_dialect() {
             let rows = fixture.ask(&sql, 2).expect(&sql);
             assert_eq!(rows[0][0], expected, "{sql}");
         }
+    }
+}
+
+#[test]
+fn a_list_can_mix_the_spellings_of_dates_and_times() {
+    let fixture = Fixture::new();
+    for list in [
+        "'2026-03-01', DATE '2026-03-05'",
+        "'2026-03-01', '2026-03-05 10:00'",
+        "d + 4, d",
+    ] {
+        let sql = declare_default_dialect(&format!(
+            "SELECT ts IN ({list}), ts NOT IN ({list}) FROM {ROW}"
+        ));
+        assert_eq!(
+            fixture.ask(&sql, 2),
+            Ok(vec![json!([true, false])]),
+            "{sql}"
+        );
+    }
+}
+
+#[test]
+fn a_date_in_a_compared_parameter_is_its_whole_day() {
+    let time = ParameterType {
+        scalar: ScalarType::Timestamp,
+        is_array: false,
+    };
+    for (sql, value, is_day) in [
+        ("SELECT ts BETWEEN d AND $1", "2026-03-01", true),
+        ("SELECT $1 >= ts", "2026-03-01", true),
+        ("SELECT ts <= $1", "2026-03-01 00:00", false),
+        ("SELECT ts <= $1 + INTERVAL '1 hour'", "2026-03-01", false),
+        ("SELECT ts <= $1::TIMESTAMP", "2026-03-01", false),
+        ("SET dialect = spark; SELECT ts <= ?", "2026-03-01", false),
+        (
+            "SET dialect = postgres; SELECT ts <= $1",
+            "2026-03-01",
+            false,
+        ),
+    ] {
+        let statement = ParameterizedSql::new(sql).expect(sql);
+        let own = statement.value_type(0, time, value);
+        let bound = statement.bind(&[(own, Some(value))]).expect(sql);
+        assert_eq!(bound.contains("DATE '2026-03-01'"), is_day, "{bound}");
     }
 }
 

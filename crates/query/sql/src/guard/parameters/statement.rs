@@ -7,6 +7,7 @@ use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 use tagma_core::limits::{SEGMENT_NODES_MAX, SEGMENT_TEXT_BYTES_MAX};
 use tagma_core::sql_text::SqlDialect;
 use tagma_core::sql_views::split_views;
+use tagma_core::time::parse_date;
 
 use super::literals::{literal, sample};
 use super::types::{ParameterType, ScalarType};
@@ -37,6 +38,8 @@ struct Placeholder {
     cast: Option<ParameterType>,
     /// Whether it is the operand of `ANY` or `ALL`.
     is_array: bool,
+    /// Whether it is by itself one side of a comparison.
+    is_compared: bool,
 }
 
 fn invalid(reason: impl Into<String>) -> Error {
@@ -74,6 +77,7 @@ impl<'a> ParameterizedSql<'a> {
                 index: number - 1,
                 cast: cast_type(before, after, is_postgres),
                 is_array: is_quantified(before, after),
+                is_compared: is_compared(before, after),
             });
             // The tokenizer reads SQL in such a comment, and a value could end the comment.
             if !sql[start..].starts_with(name.as_str()) || hint.is_some_and(|hint| hint < start) {
@@ -117,6 +121,23 @@ impl<'a> ParameterizedSql<'a> {
             literals.push(self.typed(literal, of_type));
         }
         self.replace(&|placeholder| literals[placeholder.index].clone())
+    }
+
+    /// The type of `value` for the parameter with this index, from 0, which declares none. In the
+    /// default dialect, a date that is compared with a timestamp stays a date: a whole day.
+    pub fn value_type(&self, index: usize, inferred: ParameterType, value: &str) -> ParameterType {
+        let mut uses = self.placeholders.iter().filter(|own| own.index == index);
+        let is_day = self.dialect.is_none()
+            && !self.is_postgres
+            && inferred.scalar == ScalarType::Timestamp
+            && parse_date(value.trim()).is_ok()
+            && uses.all(|own| own.is_compared);
+        let scalar = if is_day {
+            ScalarType::Date
+        } else {
+            inferred.scalar
+        };
+        ParameterType { scalar, ..inferred }
     }
 
     /// Fails unless the statement has this many parameters.
@@ -212,6 +233,20 @@ impl<'a> ParameterizedSql<'a> {
         text.push_str(&self.sql[copied..]);
         Ok(text)
     }
+}
+
+fn is_compared(before: &[TokenWithSpan], after: &[TokenWithSpan]) -> bool {
+    use Token::{DoubleColon, Eq, Gt, GtEq, Lt, LtEq, Minus, Neq, Plus, Word};
+    let mut compares = false;
+    for neighbour in before.last().into_iter().chain(after.first()) {
+        match &neighbour.token {
+            Plus | Minus | DoubleColon => return false,
+            Eq | Neq | Lt | LtEq | Gt | GtEq => compares = true,
+            Word(word) => compares |= matches!(word.keyword, Keyword::BETWEEN | Keyword::AND),
+            _ => {}
+        }
+    }
+    compares
 }
 
 fn number_of(name: &str) -> Result<usize, Error> {

@@ -13,7 +13,7 @@ use tagma_core::schema::Name;
 
 use super::calls::as_bool;
 use super::portability::is_never_null;
-use super::whole_days::{is_rewritten_for_days, mark_days, may_be_range_of_days};
+use super::whole_days::{expand_comparisons, is_rewritten_for_days, mark_days};
 use crate::guard::error::Error;
 use crate::guard::rewrite::{Rewriter, limit_depth};
 use crate::guard::syntax::{
@@ -62,9 +62,7 @@ pub(in crate::guard) fn translate_default(query: &mut Query) -> Result<DialectCh
             Step::Enter(Node::Expr(Expr::Function(function))) if is_score(function) => {
                 translator.inline_window(function)?;
             }
-            Step::Enter(Node::Expr(expr)) if may_be_range_of_days(expr) => {
-                translator.rewriter.between(expr)?;
-            }
+            Step::Enter(Node::Expr(expr)) => expand_comparisons(expr, &mut translator.rewriter)?,
             Step::Leave(Node::Expr(expr)) => {
                 mark_days(expr, &mut translator.found)?;
                 translator.score_only_values(expr)?;

@@ -9,7 +9,9 @@ use tagma_core::time::{parse_date, parse_timestamp};
 use super::default_dialect::DialectChanges;
 use super::expressions::convert;
 use crate::guard::error::Error;
-use crate::guard::syntax::{as_string, column_names, plain_name};
+use crate::guard::operators::negated_if;
+use crate::guard::rewrite::{Rewriter, tree};
+use crate::guard::syntax::{as_string, binary, column_names, column_of, nested, plain_name, take};
 use crate::session::{Conversion, TODAY_NAMES, whole_day_mark};
 
 /// Functions whose result is a date, besides [`TODAY_NAMES`].
@@ -48,14 +50,48 @@ pub(super) fn mark_days(expr: &mut Expr, found: &mut DialectChanges) -> Result<(
     Ok(())
 }
 
-/// Whether `expr` is a `BETWEEN` that must become two comparisons for [`mark_days`].
-pub(super) fn may_be_range_of_days(expr: &Expr) -> bool {
+/// Turns a range, or a list in which only some items may be dates, into comparisons for
+/// [`mark_days`].
+pub(super) fn expand_comparisons(expr: &mut Expr, rewriter: &mut Rewriter) -> Result<(), Error> {
+    if may_be_range_of_days(expr) {
+        return rewriter.between(expr);
+    }
+    if may_list_days(expr)
+        && let Expr::InList {
+            expr: value,
+            list,
+            negated,
+        } = take(expr)
+    {
+        let mut tests = Vec::new();
+        for item in list {
+            tests.push(binary(rewriter.copy(&value)?, Op::Eq, item));
+        }
+        *expr = negated_if(negated, nested(tree(tests, &Op::Or)));
+    }
+    Ok(())
+}
+
+fn may_list_days(expr: &Expr) -> bool {
+    let Expr::InList {
+        expr: value, list, ..
+    } = expr
+    else {
+        return false;
+    };
+    let may_be_day = |item: &Expr| column_of(item).is_some() || is_date(item);
+    may_be_time(value) && list.iter().any(may_be_day) && !is_list_of_days(expr)
+}
+
+fn may_be_range_of_days(expr: &Expr) -> bool {
     matches!(expr, Expr::Between { low, high, .. } if may_be_time(low) && may_be_time(high))
 }
 
 /// Whether `expr` is a range or a list of dates, whose text changes.
 pub(super) fn is_rewritten_for_days(expr: &Expr) -> bool {
-    is_list_of_days(expr) || matches!(expr, Expr::Between { high, .. } if is_date(high))
+    is_list_of_days(expr)
+        || may_list_days(expr)
+        || matches!(expr, Expr::Between { high, .. } if is_date(high))
 }
 
 fn is_list_of_days(expr: &Expr) -> bool {
