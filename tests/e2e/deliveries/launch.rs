@@ -165,6 +165,10 @@ fn an_export_obeys_the_media_of_its_contact_details() -> Result<()> {
         let command = format!("members TRUE --overwrite --with {tags} --out");
         assert_eq!(shop.run(&command, &[&file])?["omitted"], omitted, "{tags}");
     }
+    // A number that is also the address of another medium can reach anyone there.
+    shop.apply("{channel: app, kind: sandbox, medium: push, address: customers.phone}")?;
+    let written = shop.run("members TRUE --overwrite --with mobile --out", &[&file])?;
+    assert_eq!(written["omitted"], 3);
     // A STOP blocks only the service messages of its medium.
     shop.apply("{channel: texts, kind: sandbox, medium: sms, address: customers.phone}")?;
     super::replies::forward_reply(&shop.client, "texts", &phone(3), "STOP")?;

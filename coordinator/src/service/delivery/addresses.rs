@@ -89,7 +89,7 @@ impl AddressSource {
 }
 
 /// Shards combine rows by the schema in the query, and never combine events.
-pub(super) fn include_replaced_rows(table: &mut TableSchema) {
+fn include_replaced_rows(table: &mut TableSchema) {
     table.kind = TableKind::Events;
     table.key.clear();
     table.version = None;

@@ -20,7 +20,7 @@ use tagma_core::{
     catalog::{CONSENT_TABLE_KEY, Catalog, Expected, LoadInfo, RecordChange, SAFE_DEFAULTS_LEVEL},
     groups::marks_of,
     limits::PERSON_BYTES_MAX,
-    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableKind, TableSchema},
+    schema::{ColumnType, HIDDEN_COLUMNS, Name, TableSchema},
 };
 use tagma_delivery::consent::{
     ConsentColumn, ConsentHost, ConsentRow, LoadRows, StatementView, TableVersion, has_occurrences,
@@ -34,7 +34,7 @@ use tagma_sql::{columns::numbers, from_ipc};
 use tokio::sync::Mutex;
 
 use super::{
-    addresses::{include_replaced_rows, newest_values},
+    addresses::newest_values,
     outcomes::BACKPRESSURE_TIMEOUT,
     people::PeopleReader,
     table_rows::stored_column,
@@ -180,22 +180,12 @@ impl ConsentHost for ClusterConsent {
         &self,
         column: &ConsentColumn,
         people: &[OneId],
-        looks_back: bool,
     ) -> tagma_delivery::Result<Vec<Value>> {
         let reader = PeopleReader::latest(self.context.clone()).await?;
-        let mut table = reader.people_table(column.table.as_str())?;
+        let table = reader.people_table(column.table.as_str())?;
         let name = stored_column(&table, column.column.as_str())?;
         let (resolved, distinct) = reader.resolve(people).await?;
-        let mut values = newest_values(&reader, &table, &name, &distinct).await?;
-        let blank = Vec::from_iter((0..values.len()).filter(|at| values[*at].is_null()));
-        if looks_back && !blank.is_empty() && table.kind != TableKind::Events {
-            include_replaced_rows(&mut table);
-            let silent = Vec::from_iter(blank.iter().map(|at| distinct[*at]));
-            let earlier = newest_values(&reader, &table, &name, &silent).await?;
-            for (at, value) in blank.into_iter().zip(earlier) {
-                values[at] = value;
-            }
-        }
+        let values = newest_values(&reader, &table, &name, &distinct).await?;
         let value = |person: &OneId| values[distinct.partition_point(|one| one < person)].clone();
         Ok(resolved.iter().map(value).collect())
     }

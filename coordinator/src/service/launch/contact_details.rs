@@ -35,11 +35,17 @@ pub(crate) const ANY_MEDIUM: Media = &[Medium::All];
 const EMAIL: Media = &[Medium::Email];
 const PHONE: Media = &[Medium::Sms, Medium::Call];
 
+struct Sample {
+    values: BTreeSet<String>,
+    /// Whether there are values, and no others.
+    is_complete: bool,
+}
+
 struct ContactDetails<'a> {
     catalog: &'a Catalog,
     lineage: &'a Lineage,
     /// The tags and columns from which the channels of a medium take their addresses.
-    addresses: BTreeSet<DataObject>,
+    addresses: BTreeSet<(DataObject, Medium)>,
 }
 
 /// The media by which these tags and identifier types can reach a customer, or `None` if they are
@@ -61,11 +67,13 @@ pub(super) async fn contact_media(
     let mut addresses = BTreeSet::new();
     for view in channel::list(catalog.records.iter())? {
         let address = view.document.address.as_deref();
-        if let Some(address) = address.filter(|_| view.document.medium() != Medium::All) {
-            addresses.extend(address_objects(address));
+        let medium = view.document.medium();
+        if let Some(address) = address.filter(|_| medium != Medium::All) {
             let tag = catalog.tag_called(&address.to_lowercase(), catalog.applied);
             let source = tag.and_then(|tag| tag.source.clone());
-            addresses.extend(source.map(|one| DataObject::Column(one.table, one.column)));
+            let source = source.map(|one| DataObject::Column(one.table, one.column));
+            let objects = address_objects(address).into_iter().chain(source);
+            addresses.extend(objects.map(|object| (object, medium)));
         }
     }
     let details = ContactDetails {
@@ -77,22 +85,26 @@ pub(super) async fn contact_media(
     for name in identifiers {
         let kind = catalog.identifiers.get(name.to_lowercase().as_str());
         let kind = kind.filter(|kind| details.is_contact_type(kind));
-        found.extend(kind.map(|kind| match kind.normalize {
-            Normalizer::Email => EMAIL,
-            Normalizer::Phone => PHONE,
-            _ => ANY_MEDIUM,
-        }));
+        found.extend(kind.map(media_of_type));
     }
     // The values count whatever the caller's row scope is.
     let system = context.acting_for(Arc::default());
     for name in tags {
         let tag = catalog.tag_called(&name.to_lowercase(), catalog.applied);
         if let Some(tag) = tag.filter(|tag| can_hold_contact(tag)) {
-            found.extend(details.media_of_tag(&system, &tag.name).await?);
+            found.extend(details.media_of_tag(&system, tag).await?);
         }
     }
     let common = |one: Media, other: Media| if one == other { one } else { ANY_MEDIUM };
     Ok(found.into_iter().reduce(common))
+}
+
+fn media_of_type(kind: &IdentifierType) -> Media {
+    match kind.normalize {
+        Normalizer::Email => EMAIL,
+        Normalizer::Phone => PHONE,
+        _ => ANY_MEDIUM,
+    }
 }
 
 /// Whether a name such as `store_hotline` is not personal even with an e-mail address as its value.
@@ -102,7 +114,7 @@ fn is_of_business(name: &Name) -> bool {
 
 /// The distinct values in the first rows of a column, and the items of its sets.
 #[tagma_macros::boxed]
-async fn sample(context: &Context, table: &str, column: &Name) -> Result<BTreeSet<String>> {
+async fn sample(context: &Context, table: &str, column: &Name) -> Result<Sample> {
     let read = ReadRequest::default();
     let point = ReadPoint::resolve(context, &read).await?;
     let column = quoted(column);
@@ -115,6 +127,7 @@ async fn sample(context: &Context, table: &str, column: &Name) -> Result<BTreeSe
         }
         rows => rows?,
     };
+    let is_complete = (1..SAMPLED_VALUES).contains(&rows.len());
     let mut values = BTreeSet::new();
     for value in rows.into_iter().flatten() {
         let text = match value {
@@ -125,7 +138,10 @@ async fn sample(context: &Context, table: &str, column: &Name) -> Result<BTreeSe
         let items = text.split(['[', ']', ',', ';']).map(str::trim);
         values.extend(items.filter(|item| !item.is_empty()).map(str::to_owned));
     }
-    Ok(values)
+    Ok(Sample {
+        values,
+        is_complete,
+    })
 }
 
 /// Whether more than a tenth of the values are phone numbers or e-mail addresses.
@@ -146,31 +162,48 @@ fn are_contacts(rules: &IdentifierRules, name: &Name, values: &BTreeSet<String>)
 
 impl ContactDetails<'_> {
     /// A tag that has no values yet is judged by the columns that it reads.
-    async fn media_of_tag(&self, system: &Context, tag: &Name) -> Result<Option<Media>> {
-        let mut is_contact = self.is_tag(tag);
-        if !is_contact && is_of_business(tag) {
+    async fn media_of_tag(&self, system: &Context, tag: &TagDefinition) -> Result<Option<Media>> {
+        let mut is_contact = self.is_tag(&tag.name);
+        if !is_contact && is_of_business(&tag.name) {
             return Ok(None);
         }
         let rules = IdentifierRules::new(system.clone());
-        let values = sample(system, PEOPLE, tag).await?;
-        is_contact |= are_contacts(&rules, tag, &values);
-        if values.is_empty() {
-            for input in self.lineage.tag_inputs(tag) {
-                if let DataObject::Column(table, column) = input {
-                    let values = sample(system, &quoted(&table), &column).await?;
-                    is_contact |= are_contacts(&rules, &column, &values);
-                }
+        let own = sample(system, PEOPLE, &tag.name).await?;
+        is_contact |= are_contacts(&rules, &tag.name, &own.values);
+        let mut objects = self.lineage.tag_inputs(&tag.name);
+        for input in &objects {
+            if let DataObject::Column(table, column) = input
+                && own.values.is_empty()
+            {
+                let read = sample(system, &quoted(table), column).await?;
+                is_contact |= are_contacts(&rules, column, &read.values);
             }
         }
-        let are_all = |is_form: fn(&str) -> bool| {
-            !values.is_empty() && values.iter().all(|value| is_form(value))
+        let is_phone = |value: &String| {
+            is_phone_number(value) && (looks_sensitive("", value) || rules.phone(value).is_some())
         };
-        let forms = [
-            (are_all(is_email_address), EMAIL),
-            (are_all(is_phone_number), PHONE),
-        ];
-        let media = forms.into_iter().find(|form| form.0);
-        Ok(is_contact.then(|| media.map_or(ANY_MEDIUM, |form| form.1)))
+        let media = match self.copied_type(tag) {
+            Some(kind) if media_of_type(kind) != ANY_MEDIUM => media_of_type(kind),
+            _ if own.is_complete && own.values.iter().all(|one| is_email_address(one)) => EMAIL,
+            _ if own.is_complete && own.values.iter().all(is_phone) => PHONE,
+            _ => ANY_MEDIUM,
+        };
+        objects.insert(DataObject::Tag(tag.name.clone()));
+        let mut addresses = self.addresses.iter();
+        let has_others = addresses.any(|one| objects.contains(&one.0) && !media.contains(&one.1));
+        Ok(is_contact.then_some(if has_others { ANY_MEDIUM } else { media }))
+    }
+
+    /// The type of the identifier column that a tag copies.
+    fn copied_type(&self, tag: &TagDefinition) -> Option<&IdentifierType> {
+        let source = tag.source.as_ref()?;
+        let catalog = self.catalog;
+        let table = catalog.table_at(source.table.as_str(), catalog.applied)?;
+        let (kind, _) = table
+            .identifiers
+            .iter()
+            .find(|one| one.1 == source.column)?;
+        catalog.identifiers.get(kind)
     }
 
     fn is_identifier(&self, name: &str) -> bool {
@@ -197,7 +230,7 @@ impl ContactDetails<'_> {
         let object = DataObject::Column(table.clone(), column.clone());
         looks_like_contact(column.as_str())
             || header.is_some_and(|header| looks_like_contact(header))
-            || self.addresses.contains(&object)
+            || self.addresses.iter().any(|one| one.0 == object)
     }
 
     fn is_column(&self, table: &Name, column: &Name) -> bool {
@@ -217,9 +250,10 @@ impl ContactDetails<'_> {
             else {
                 continue;
             };
+            let object = DataObject::Tag(tag.name.clone());
             if looks_like_contact(tag.name.as_str())
                 || tag.display.values().any(|one| looks_like_contact(one))
-                || self.addresses.contains(&DataObject::Tag(tag.name.clone()))
+                || self.addresses.iter().any(|one| one.0 == object)
             {
                 return true;
             }

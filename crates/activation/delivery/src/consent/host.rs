@@ -74,14 +74,8 @@ pub trait ConsentHost: Send + Sync {
     fn undone_loads(&self, table: &Name) -> Vec<LoadRows>;
 
     /// The newest value that each of `people` has in a column, in their order. Fails with
-    /// `NotFound` if the column does not exist. With `looks_back`, a person without a value gets
-    /// one from their replaced or deleted rows.
-    async fn current_values(
-        &self,
-        column: &ConsentColumn,
-        people: &[OneId],
-        looks_back: bool,
-    ) -> Result<Vec<Value>>;
+    /// `NotFound` if the column does not exist.
+    async fn current_values(&self, column: &ConsentColumn, people: &[OneId]) -> Result<Vec<Value>>;
 
     /// The rows that are stored under the ascending `holders`. Those that were there at the index
     /// `known` may be omitted.

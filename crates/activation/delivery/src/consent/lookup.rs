@@ -1,7 +1,7 @@
 //! `ConsentRules`: collects what the record and the bound columns say about people, for the rule.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     sync::Arc,
 };
@@ -270,13 +270,8 @@ impl ConsentRules {
     async fn read_column(&self, column: &ConsentColumn, people: &mut [Subject]) -> Result<()> {
         let host = &*self.record.host;
         let oneids = Vec::from_iter(people.iter().map(|one| one.oneids[0]));
-        // A later blank or a missing row does not take back the agreement that a column requires.
-        let looks_back = !column.blank_agrees && !self.is_separate;
         // The values are read first, so that the record is at least as new as they are.
-        let values = host
-            .consent()
-            .current_values(column, &oneids, looks_back)
-            .await;
+        let values = host.consent().current_values(column, &oneids).await;
         let values = values.map_err(|error| match error.kind() {
             ErrorKind::NotFound => Error::invalid(column.missing()),
             _ => error,
@@ -286,17 +281,28 @@ impl ConsentRules {
             recorded: host.now(),
             ..Statement::default()
         };
-        for (person, value) in people.iter_mut().zip(&values) {
-            let value = ConsentColumn::normalize(value);
+        let all = BTreeSet::from_iter(people.iter().flat_map(|one| &one.oneids).copied());
+        let recorder = Recorder::new(&self.record, column);
+        recorder.update(&all).await?;
+        let values = Vec::from_iter(values.iter().map(ConsentColumn::normalize));
+        // A blank or a missing row does not take back the agreement that a column requires.
+        let mut past = BTreeMap::new();
+        if !column.blank_agrees && !self.is_separate {
+            let without_value = people.iter().zip(&values).filter(|one| one.1.is_none());
+            let without_value = Vec::from_iter(without_value.map(|one| one.0));
+            past = recorder.past_agreements(&without_value).await?;
+        }
+        for (person, value) in people.iter_mut().zip(values) {
+            let earlier = || person.oneids.iter().find_map(|one| past.get(one)).cloned();
+            let value = value.map(Arc::<str>::from).or_else(earlier);
             person.values.extend(value.map(|value| Statement {
                 choice: column.choice(&value),
                 person: Some(person.oneids[0]),
-                value: value.into(),
+                value,
                 ..blank.clone()
             }));
         }
-        let all = BTreeSet::from_iter(people.iter().flat_map(|one| &one.oneids).copied());
-        Recorder::new(&self.record, column).update(&all).await
+        Ok(())
     }
 
     /// Gives people the statements of their accounts and addresses that have no living person, and

@@ -55,6 +55,8 @@ pub(super) struct Changes {
     pub(super) unordered: BTreeSet<AddressHash>,
     /// Hashes of the merged people whose rows have all been recorded since their last merge.
     pub(super) completed: BTreeSet<u64>,
+    /// For each column, the OneIDs that are known never to have agreed in it.
+    pub(super) silent: BTreeMap<String, BTreeSet<OneId>>,
 }
 
 /// A channel on which statements were made. It may have been deleted since.

@@ -4,16 +4,20 @@
 //! A sweep reads the rows that all people got since the last one. Readers do not wait for it: while
 //! it lags, they record the rows of their own people first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use serde::{Deserialize, Serialize};
 use tagma_core::{
     LogIndex, OneId, RowSeq, ShardId,
     catalog::{CONSENT_LEVEL, Catalog, Expected, RecordChange, SAFE_DEFAULTS_LEVEL},
     schema::Name,
+    time::Zone,
 };
 
-use super::{Choice, ConsentColumn, ConsentRow, Record, Statement, TableVersion};
+use super::{Choice, ConsentColumn, ConsentRow, Record, Statement, Subject, TableVersion};
 use crate::{Engine, Host, Result, codec, storage::AddressHash};
 
 /// A restore rolls these records back, together with the rows that they describe.
@@ -126,6 +130,38 @@ impl<'a> Recorder<'a> {
         Ok(())
     }
 
+    /// An agreement of each of `people` who has one in any row, even a replaced or deleted one.
+    pub(super) async fn past_agreements(
+        &self,
+        people: &[&Subject],
+    ) -> Result<BTreeMap<OneId, Arc<str>>> {
+        let mut holders = BTreeSet::new();
+        self.silent(|silent| {
+            let is_known = |one: &Subject| matches!(one.oneids[..], [own] if silent.contains(&own));
+            let unknown = people.iter().filter(|one| !is_known(one));
+            holders.extend(unknown.flat_map(|one| one.oneids.iter().copied()));
+        });
+        let source = self.host.consent();
+        let undone = source.undone_loads(&self.column.table);
+        let mut found = BTreeMap::new();
+        for chunk in Vec::from_iter(holders.iter().copied()).chunks(PEOPLE_PER_READ) {
+            for row in source.stored_rows(self.column, chunk, None).await? {
+                let agreement = Statement::of_row(&row, self.column, Zone::UTC).filter(|one| {
+                    one.choice == Choice::Agreed && !undone.iter().any(|load| load.contains(one))
+                });
+                found.extend(row.holder.zip(agreement.map(|one| one.value)));
+            }
+        }
+        holders.retain(|one| !found.contains_key(one));
+        self.silent(|silent| silent.extend(holders));
+        Ok(found)
+    }
+
+    fn silent(&self, access: impl FnOnce(&mut BTreeSet<OneId>)) {
+        let mut changes = self.record.changes.lock();
+        access(changes.silent.entry(self.scope.clone()).or_default());
+    }
+
     async fn sweep(&self) -> Result<()> {
         let Some(current) = self.due_progress() else {
             return Ok(());
@@ -181,16 +217,6 @@ impl<'a> Recorder<'a> {
         value.is_some_and(|value| self.column.choice(&value) == Choice::Refused)
     }
 
-    /// Whether a row that lacks its version repeats the refusal in its account's newest row.
-    fn repeats_refusal(&self, row: &ConsentRow) -> bool {
-        let mut rows = self.record.get(row.accounts[0].into());
-        rows.retain(|one| one.is_row() && *one.place == self.scope);
-        let newest = rows.iter().max_by_key(|one| &one.rank);
-        let refuses = |one: &Statement| self.column.choice(&one.value) == Choice::Refused;
-        let lacks_version = row.is_versioned && row.rank.is_null() && row.occurred.is_null();
-        lacks_version && row.key == 0 && newest.is_some_and(|one| refuses(one) && !one.is_lifted)
-    }
-
     /// Whether a row refuses, or can end a refusal of its account or of its holder's `aliases`.
     fn matters(&self, row: &ConsentRow, aliases: &[OneId]) -> bool {
         let can_end = |one: &Statement| {
@@ -213,6 +239,11 @@ impl<'a> Recorder<'a> {
         if holders.is_empty() {
             return Ok(());
         }
+        self.silent(|silent| {
+            for holder in &holders {
+                silent.remove(holder);
+            }
+        });
         let aliases = self.host.aliases(&holders).await?;
         let aliases = BTreeMap::from_iter(holders.into_iter().map(Some).zip(aliases));
         let wanted = rows
@@ -311,7 +342,6 @@ impl Engine {
         let recorder = Recorder::new(&record, column);
         let mut rows = rows.to_vec();
         rows.retain(|row| recorder.refuses(row) && !row.accounts.is_empty());
-        rows.retain(|row| !recorder.repeats_refusal(row));
         let seq = RowSeq::end_of(self.host.node().catalog().applied).0 - 1;
         for row in rows.iter_mut().filter(|row| row.seq == 0) {
             row.seq = seq;

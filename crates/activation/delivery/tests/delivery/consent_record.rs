@@ -250,23 +250,22 @@ async fn the_table_is_judged_again_after_a_merge_and_a_split() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_held_row_without_its_version_does_not_renew_a_refusal() {
-    let cluster = bound_cluster(2).await;
+async fn a_rejected_no_without_its_version_outlasts_a_yes_that_is_recorded_after_it() {
+    let cluster = bound_cluster(1).await;
     load_dated(&cluster, 0, "no", false).await;
-    let engine = cluster.engine();
-    let people = [0, 1].map(oneid);
-    let opt_in = engine.set_consent("", "main", Consent::OptedIn, &[], &people);
-    opt_in.await.unwrap();
-    tokio::time::sleep(Duration::from_secs(5)).await;
-    let catalog = cluster.state().node.catalog.clone();
-    let column = ConsentColumn::bound(&catalog).unwrap().remove(0);
-    let rows = [0, 1].map(|person| ConsentRow {
+    let yes = dated_row(&cluster, 0, "yes", false);
+    let now = yes.arrived;
+    let rows = [ConsentRow {
         holder: None,
         rank: Value::Null,
-        ..dated_row(&cluster, person, "no", false)
-    });
+        ..dated_row(&cluster, 0, "no", false)
+    }];
+    let catalog = cluster.state().node.catalog.clone();
+    let column = ConsentColumn::bound(&catalog).unwrap().remove(0);
+    let engine = cluster.engine();
     engine.record_rejected_rows(&column, &rows).await.unwrap();
-    assert_eq!(reached(&cluster).await, [address(0)]);
+    cluster.people().consent.append("members", now, vec![yes]);
+    assert!(reached(&cluster).await.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -151,12 +151,7 @@ impl ConsentHost for Term {
         self.consent_tables(|tables| tables.undone.clone())
     }
 
-    async fn current_values(
-        &self,
-        column: &ConsentColumn,
-        people: &[OneId],
-        _: bool,
-    ) -> Result<Vec<Value>> {
+    async fn current_values(&self, column: &ConsentColumn, people: &[OneId]) -> Result<Vec<Value>> {
         let rows = self.consent_tables(|tables| tables.rows_of(column));
         let newest = |person: &OneId| {
             let rows = self.held_by(*person, &rows).into_iter();
