@@ -32,8 +32,8 @@ use crate::tables::TableAt;
 /// Every person and guest.
 pub(crate) const ALL_ONEIDS: Range<i64> = 0..i64::MAX;
 
-/// An event table is kept once scans have read one part in so many of its rows. Most are large,
-/// and are read in small parts or once a night.
+/// An event table is kept once several scans have read one part in so many of its rows. Most are
+/// large, and are read in small parts or once a night. So is any table of which scans skip a part.
 const STREAMED_PARTS: u64 = 8;
 
 /// A block has about this many rows, and this many bytes for each value.
@@ -369,10 +369,11 @@ fn whole(names: &[String], among: Option<Arc<[i64]>>) -> CursorRead {
 fn is_worth_keeping(entry: &CacheEntry, read: &BlockRead) -> bool {
     let at = &read.at;
     let mut tables = at.stored_tables().iter();
-    if tables.all(|table| table.schema.kind != TableKind::Events) {
+    let rows = at.rows_passing(&read.filters);
+    let reads_all = || read.filters.is_empty() || rows >= at.rows_passing(&[]);
+    if tables.all(|table| table.schema.kind != TableKind::Events) && reads_all() {
         return true;
     }
-    let rows = at.rows_passing(&read.filters);
     let before = entry.add_streamed(rows);
     before > 0 && before + rows >= at.row_count() / STREAMED_PARTS
 }
