@@ -62,11 +62,10 @@ pub use self::sample::{SampledFile, sample_files, trim_samples};
 pub use self::send::attempt::is_deletion;
 pub(crate) use self::send::dry_run::plan_named;
 pub use self::send::dry_run::{PlannedRows, plan_files};
-pub use self::send::held_refusals::RENAMED_CONSENT_KEY;
 pub use self::send::load_files::{Session, draft_table, load_files};
 pub use self::send::quarantined::{Quarantined, QuarantinedValue};
-pub use self::send::row_sample::CHECKED_ROWS_MAX;
 pub use self::send::staged::{NamedFile, load_named};
+pub use self::send::{held_refusals::RENAMED_CONSENT_KEY, row_sample::CHECKED_ROWS_MAX};
 pub use self::send::{members::JoinedPeople, merges::merges_landed, waiting::WaitingChildren};
 pub use self::table::convert::{
     Conversion, Converted, MaxAgeChange, allow_widening, convert_table, rename_table, set_max_age,

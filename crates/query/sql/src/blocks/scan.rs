@@ -279,7 +279,7 @@ impl BlockScan {
         Ok(block)
     }
 
-    /// `block`, the columns `names` of `kept`, with the rows that `changed` have at the query's index.
+    /// `block`, the columns `names` of `kept`, with the current rows of the `changed` people.
     async fn replaced(
         &mut self,
         kept: &KeptBlock,
