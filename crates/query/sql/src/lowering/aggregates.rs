@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::ArrayRef;
+use arrow::array::{ArrayRef, BooleanArray};
 use arrow::compute::SortOptions;
 use arrow::datatypes::DataType;
 use datafusion::common::config::ConfigOptions;
@@ -188,14 +188,16 @@ impl GroupFunction for Accumulated {
         count: usize,
     ) -> blocks::Result<ArrayRef> {
         let function = Arc::clone(&self.0);
-        let mut accumulator: Box<dyn GroupsAccumulator> = if function.groups_accumulator_supported()
-        {
+        let is_by_columns = function.groups_accumulator_supported();
+        // Without a filter, such an accumulator assumes that every group has a row.
+        let filter = is_by_columns.then(|| BooleanArray::from(vec![true; groups.len()]));
+        let mut accumulator: Box<dyn GroupsAccumulator> = if is_by_columns {
             function.create_groups_accumulator()?
         } else {
             let create = move || function.create_accumulator();
             Box::new(GroupsAccumulatorAdapter::new(create))
         };
-        accumulator.update_batch(arguments, groups, None, count)?;
+        accumulator.update_batch(arguments, groups, filter.as_ref(), count)?;
         Ok(accumulator.evaluate(EmitTo::All)?)
     }
 }
