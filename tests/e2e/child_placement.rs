@@ -189,6 +189,10 @@ fn a_purge_keeps_the_children_that_were_moving_to_another_person() -> Result<()>
     })?;
     assert_eq!(ended, None);
     assert_eq!(owners(&client)?, "1:ann 2:ann 3:ann");
+    let by_key = "SELECT i.item_id FROM items i JOIN orders o ON i.order_id = o.order_id \
+                  WHERE o.buyer = 'bob' ORDER BY 1";
+    let joined = client.ask(&["sql", by_key])?;
+    assert_eq!(joined["rows"], json!([{"item_id": 1}, {"item_id": 2}]));
     client.ask(&["privacy", "erase", "member:ann", "--yes"])?;
     client.ask(&["privacy", "purge"])?;
     server.restart()?;

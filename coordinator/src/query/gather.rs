@@ -12,7 +12,10 @@ use tagma_core::{ErrorKind, LogIndex, ShardId, catalog::codec, job::SqlQuestion}
 use tagma_proto::channel::CallContext;
 use tagma_sql::{
     from_ipc,
-    global::{Gather, GatherError, GatheredRows, PartRef, ScanFallback, ShardLocation, Topology},
+    global::{
+        ChildRows, Gather, GatherError, GatheredRows, PartRef, ScanFallback, ShardLocation,
+        Topology,
+    },
     metrics,
 };
 use tokio::runtime::Handle;
@@ -46,6 +49,7 @@ pub(crate) struct ShardRows {
     shard: Option<ShardId>,
     /// Whether the batches of a tag's shards may alternate.
     interleaves: bool,
+    children: ChildRows,
 }
 
 impl ShardRows {
@@ -68,6 +72,7 @@ impl ShardRows {
             fallback: None,
             shard: None,
             interleaves: false,
+            children: ChildRows::Anywhere,
         }
     }
 
@@ -79,6 +84,11 @@ impl ShardRows {
     /// Returns the batches of a tag as they arrive, so that no shard waits for those before it.
     pub(crate) fn interleave_shards(&mut self) {
         self.interleaves = true;
+    }
+
+    /// Lets each shard join child rows with their parents, because all are stored with them.
+    pub(crate) fn join_children_locally(&mut self) {
+        self.children = ChildRows::WithParents;
     }
 
     /// Computes from table scans the parts of `question` that a worker rejects.
@@ -200,6 +210,10 @@ impl Gather for ShardRows {
         };
         let shards = stream::iter(self.router.shards(self.index)).map(rows_of);
         Some(shards.flatten_unordered(SHARDS_AHEAD).boxed())
+    }
+
+    fn child_rows(&self) -> ChildRows {
+        self.children
     }
 
     fn topology(&self) -> Option<Topology> {

@@ -50,8 +50,6 @@ pub(crate) use self::cluster::{auto_join::relay_targets, backup::BackupService, 
 pub(crate) use self::cluster::{erasure_log, integrity, jobs, log_purge, mixed_people, repair};
 pub(crate) use self::context::{Components, Context};
 pub(crate) use self::host::NodeHost;
-pub(crate) use self::identity::child_placement::{COPY_PRODUCER, ChildPlacement, PlacedChildren};
-pub(crate) use self::identity::child_placement::{RelatedTables, WaitingRows, related_tables};
 pub(crate) use self::identity::erase::{MapPurge, UndoDamage};
 pub(crate) use self::identity::evidence::{Evidence, KnownIdentifier, KnownMerge};
 pub(crate) use self::identity::history_change::{change_people, wait_for_more};
@@ -68,7 +66,7 @@ pub(crate) use self::ingest::table_check::{check_written_tables, list_problems, 
 pub(crate) use self::ingest::{erased_children::erase_children, loads::*, undo::UndoProgress};
 pub(crate) use self::read::sql::{CATALOG, POSTGRES, SCHEMA, SqlQuery, SqlRows, SqlService};
 pub(crate) use self::read::sql::{ParameterType, ScalarType, declare_postgres, from_ipc, to_ipc};
-pub(crate) use self::read::{active_queries::*, event_checks::check_events};
+pub(crate) use self::read::{active_queries::*, child_placement::*, event_checks::check_events};
 pub(crate) use self::read::{freshness::prepare_tag_graph, point::ReadRequest, refresh_wait};
 pub(crate) use self::segment::changes::{Moment, Moved, SegmentAt};
 pub(crate) use self::segment::lists::{ListChange, ListService, NamedList};

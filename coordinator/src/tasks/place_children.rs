@@ -15,12 +15,13 @@ use tagma_core::{
 };
 use tokio::time::{Instant, sleep};
 
-use self::round::{Reranking, Round};
+use self::round::Round;
 use super::runner::{Job, until};
 use crate::{
     error::Result,
     service::{
-        ChildPlacement, Context, PlacedChildren, RelatedTables, WaitingRows, related_tables,
+        ChildPlacement, Context, ParentVersion, PlacedChildren, RelatedTables, Reranking,
+        WaitingRows, related_tables,
     },
 };
 
@@ -28,15 +29,6 @@ use crate::{
 const REST_FACTOR: u32 = 3;
 const REST_MIN: Duration = Duration::from_millis(100);
 const REST_MAX: Duration = Duration::from_secs(30);
-
-/// What the catalog shows of the changes that can move the children of one parent. A write to a
-/// child is not among them, because the sequencer places its rows.
-#[derive(PartialEq, Eq)]
-struct ParentVersion {
-    rows: RowCount,
-    last_write_us: Option<i64>,
-    reranking: Reranking,
-}
 
 /// The waiting rows of a parent's children.
 struct WaitingCounts {
@@ -103,14 +95,6 @@ fn families(catalog: &Catalog) -> BTreeMap<&Name, Vec<RelatedTables<'_>>> {
     families
 }
 
-fn parent_version(catalog: &Catalog, parent: &Name) -> ParentVersion {
-    ParentVersion {
-        rows: catalog.rows_of(parent),
-        last_write_us: catalog.last_writes.get(parent).copied(),
-        reranking: Reranking::of(catalog, parent),
-    }
-}
-
 fn child_writes(catalog: &Catalog, family: &[RelatedTables<'_>]) -> ChildWrites {
     let rows = family.iter().map(|one| catalog.rows_of(&one.child.name));
     ChildWrites {
@@ -122,7 +106,7 @@ fn child_writes(catalog: &Catalog, family: &[RelatedTables<'_>]) -> ChildWrites 
 fn has_changed(catalog: &Catalog, finished: &FinishedRounds) -> bool {
     families(catalog).into_keys().any(|parent| {
         let last = finished.get(parent);
-        last.is_none_or(|last| last.version != parent_version(catalog, parent))
+        last.is_none_or(|last| last.version != ParentVersion::of(catalog, parent))
     })
 }
 
@@ -133,13 +117,14 @@ async fn place_all(
     finished: &mut FinishedRounds,
 ) -> Result<()> {
     context.leads().await;
+    let term = context.raft.leadership().borrow().term;
     let counts_waiting = placement.is_awaited();
     let catalog = context.catalog();
     let families = families(&catalog);
     finished.retain(|parent, _| families.contains_key(parent));
     let mut outcome = Ok(());
     for (&parent, family) in &families {
-        let version = parent_version(&catalog, parent);
+        let version = ParentVersion::of(&catalog, parent);
         let writes = child_writes(&catalog, family);
         let last = finished.get(parent).filter(|last| last.version == version);
         let counts = last.and_then(|last| last.counts.as_ref());
@@ -156,6 +141,8 @@ async fn place_all(
         };
         match round.run().await {
             Ok((reranking, waiting)) => {
+                let served = *context.served.watch().borrow();
+                placement.record_round(parent, term, &version, served);
                 let round = FinishedRound {
                     version,
                     reranking,

@@ -1,6 +1,5 @@
 //! People: lookup by identifier, evidence, operator changes, re-resolution and erasure.
 
-pub(super) mod child_placement;
 mod dropped_scan;
 pub(super) mod erase;
 pub(super) mod evidence;

@@ -20,7 +20,6 @@ use tagma_core::{
 use tagma_identity::reresolve::Outcome;
 
 use super::{
-    child_placement::children_placed_within,
     history_scan::{Groups, HistoryScan, halve},
     lookup::IdentityService,
     merge_waiters::MergeWaiters,
@@ -30,7 +29,7 @@ use crate::{
     error::{Error, Result},
     proposal::propose_accepted,
     query::Question,
-    service::Context,
+    service::{Context, read::child_placement::children_placed_within},
 };
 
 /// Longest time for which one call waits.

@@ -15,7 +15,7 @@ use crate::{
     keys::blocking,
     service::{
         Context,
-        identity::{child_placement::related_tables, erase::erase},
+        identity::erase::erase, read::child_placement::related_tables,
     },
 };
 

@@ -30,12 +30,10 @@ use crate::{
         Context,
         authn::Caller,
         identity::{
-            child_placement::{
-                COPY_PRODUCER, WaitingRows, children_placed, children_placed_within, is_related,
-            },
             merge_waiters::MergeWaiters,
             shared_values::{pending_splits, splits_applied},
         },
+        read::child_placement::{COPY_PRODUCER, WaitingRows, children_placed, children_placed_within, is_related},
     },
 };
 

@@ -21,7 +21,7 @@ use crate::{
     clock::now_micros,
     error::{Error, Result},
     sequencer::PeopleChange,
-    service::identity::child_placement::{children_placed, is_related},
+    service::read::child_placement::{children_placed, is_related},
 };
 
 /// For this long after its arrival, a change survives older dumps. The limit lets dumps correct a

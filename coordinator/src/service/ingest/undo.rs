@@ -18,8 +18,9 @@ use crate::{
     service::{
         Context,
         identity::{
-            child_placement::children_placed_within, erase::UndoDamage, merge_waiters::MergeWaiters,
+            erase::UndoDamage, merge_waiters::MergeWaiters,
         },
+        read::child_placement::children_placed_within,
     },
 };
 

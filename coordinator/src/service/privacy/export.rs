@@ -20,10 +20,10 @@ use crate::{
     service::{
         Context, delivery,
         identity::{
-            child_placement::children_placed,
             lookup::{IdentityService, PersonName},
         },
         read::{
+            child_placement::children_placed,
             point::{ReadPoint, ReadRequest},
             refusals::refusing,
             selections,

@@ -20,11 +20,10 @@ use crate::{
     service::{
         Context,
         identity::{
-            child_placement::related_tables,
             lookup::{IdentityService, PersonName, type_rule},
         },
         ingest::{dead_letters::DeadLetter, erasure::find_dead_letters},
-        read::point::{ReadPoint, ReadRequest},
+        read::{child_placement::related_tables, point::{ReadPoint, ReadRequest}},
     },
 };
 

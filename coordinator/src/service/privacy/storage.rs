@@ -25,10 +25,10 @@ use crate::{
     service::{
         Context, archive,
         identity::{
-            child_placement::{children_placed, related_tables},
             erase::erase,
         },
         ingest::erased_children::{erase_children, erase_trashed_children},
+        read::child_placement::{children_placed, related_tables},
     },
 };
 

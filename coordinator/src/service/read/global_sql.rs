@@ -27,7 +27,7 @@ use tagma_sql::{
     session::Stop,
 };
 
-use super::{refusals::scope_for_training, sql_metrics::declare_metrics};
+use super::{child_placement::is_with_parent, refusals::scope_for_training, sql_metrics::declare_metrics};
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},
@@ -227,6 +227,9 @@ impl SqlSnapshot {
         if self.interleaves_shards {
             shards.interleave_shards();
         }
+        if are_children_placed(context, &planned, self.index) {
+            shards.join_children_locally();
+        }
         if may_mix_versions(context) {
             let fallback = ScanFallback {
                 runtime: runtime.clone(),
@@ -391,6 +394,14 @@ fn replace_derived(derived: &mut Vec<TableSchema>, tables: impl IntoIterator<Ite
             }
         }
     }
+}
+
+/// Whether the rows of all child tables that `question` may read are with their parents at `index`.
+fn are_children_placed(context: &Context, question: &Question, index: LogIndex) -> bool {
+    let tables = question.tables.iter();
+    let named = tables.filter(|table| is_named_in(table, &question.sql));
+    let mut stored = named.flat_map(TableSchema::stored_tables);
+    stored.all(|table| is_with_parent(context, table, index))
 }
 
 /// Whether a worker runs another version than this coordinator.

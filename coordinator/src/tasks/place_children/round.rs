@@ -19,31 +19,11 @@ use crate::{
     error::Result,
     keys::blocking,
     sequencer::{ParentMaps, RoundStep},
-    service::{Context, WaitingRows, erase_children},
+    service::{Context, Reranking, WaitingRows, erase_children},
 };
 
 /// How long a round waits for the shards to apply an entry.
 const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The last entries that changed the rows of a parent or its children without leaving hints.
-#[derive(PartialEq, Eq)]
-pub(super) struct Reranking {
-    origins_changed: LogIndex,
-    /// The last undo, replacement or replay of dead letters in one of the tables.
-    reranked: Option<LogIndex>,
-}
-
-impl Reranking {
-    pub(super) fn of(catalog: &Catalog, parent: &Name) -> Self {
-        let children = catalog.children_of(parent, catalog.applied);
-        let tables = children.iter().map(|child| &child.name).chain([parent]);
-        let reranked = tables.filter_map(|table| catalog.reranked.get(table).copied());
-        Self {
-            origins_changed: catalog.origins_changed,
-            reranked: reranked.max(),
-        }
-    }
-}
 
 pub(super) struct Round<'a> {
     pub(super) context: &'a Context,

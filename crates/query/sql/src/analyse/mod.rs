@@ -31,7 +31,7 @@ pub(crate) use self::lists::{check_lists, check_times};
 pub(crate) use self::live::live_query;
 pub use self::live::{LiveForm, NO_MOMENT};
 pub(crate) use self::local::rows_of;
-pub(crate) use self::owners::{Owned, OwnerKey, owner_pair, owners_of};
+pub(crate) use self::owners::{Owned, OwnerKey, owner_pair, owners_of, reads_parent_key};
 pub use self::query::{Reach, TagQuery};
 pub(crate) use self::query::{VALUE, check_type, check_written, describe, reach};
 pub(crate) use self::summary::summarize_query;

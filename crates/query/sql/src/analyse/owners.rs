@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use arrow::datatypes::DataType;
-use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, JoinType, NullEquality};
 use datafusion::datasource::source_as_provider;
 use datafusion::logical_expr::expr::AggregateFunction;
@@ -26,7 +26,7 @@ use crate::tables::ShardTable;
 pub(crate) enum OwnerKey {
     /// The `oneid` of the row.
     Person,
-    /// The table-wide key of this table. A child row is stored with its parent (ADR 135).
+    /// The table-wide key of this table, also in its children: see [`reads_parent_key`].
     Key(Name),
     /// Always NULL.
     Null,
@@ -172,6 +172,25 @@ pub(crate) fn owners_of(plan: &LogicalPlan) -> Option<Owned> {
     }
 }
 
+/// Whether `plan` reads a child table's column with the key of its parent. While the child follows
+/// its parent to another owner (ADR 135), equal values there can have two owners.
+pub(crate) fn reads_parent_key(plan: &LogicalPlan) -> bool {
+    let found = plan.exists(|node| {
+        let LogicalPlan::TableScan(scan) = node else {
+            return Ok(false);
+        };
+        let provider = source_as_provider(&scan.source)?;
+        let table = provider.downcast_ref::<ShardTable>();
+        let key = table.and_then(|table| keyed_table(table.definition())?.parent_key());
+        let is_read = |name: &Name| {
+            let columns = &scan.projected_schema;
+            columns.has_column_with_unqualified_name(name.as_str())
+        };
+        Ok(key.is_some_and(|key| key.iter().any(is_read)))
+    });
+    found.unwrap_or(true)
+}
+
 fn of_scan(scan: &TableScan) -> Owned {
     let mut owned = Owned {
         people: scan.source.schema().index_of(ONEID).is_ok(),
@@ -181,7 +200,8 @@ fn of_scan(scan: &TableScan) -> Owned {
     let table = provider
         .as_ref()
         .and_then(|own| own.downcast_ref::<ShardTable>());
-    let keys = table.map_or_else(Vec::new, |table| table_keys(table.definition()));
+    let keys = table.and_then(|table| keyed_table(table.definition()));
+    let keys = keys.map_or_else(Vec::new, table_keys);
     for (position, field) in scan.projected_schema.fields().iter().enumerate() {
         let key = keys.iter().find(|(name, _)| name.as_str() == field.name());
         let person = (field.name() == ONEID).then_some(OwnerColumn {
@@ -195,35 +215,35 @@ fn of_scan(scan: &TableScan) -> Owned {
     owned
 }
 
-/// The columns of `table` that have a table-wide key.
+/// The stored table whose keys determine the owners of the rows of `table`.
+fn keyed_table(table: &TableSchema) -> Option<&TableSchema> {
+    match table.derivation.as_deref() {
+        // The children of a missing parent wait on any shard.
+        Some(Derivation::Unowned { owners, .. }) if *owners != Owners::Guests => None,
+        Some(Derivation::Unowned { table, .. } | Derivation::Facts { rows: table, .. }) => {
+            keyed_table(table)
+        }
+        Some(Derivation::Lines(join)) => keyed_table(&join.orders.rows.sources.first()?.table),
+        Some(Derivation::Elements { .. }) => None,
+        None => Some(table),
+    }
+}
+
+/// The columns of a stored `table` that have a table-wide key.
 fn table_keys(table: &TableSchema) -> Vec<(&Name, OwnerColumn)> {
     let key_of = |table: &Name, is_nullable| OwnerColumn {
         key: OwnerKey::Key(table.clone()),
         is_nullable,
     };
-    match table.derivation.as_deref() {
-        // The children of a missing parent wait on any shard.
-        Some(Derivation::Unowned { owners, .. }) if *owners != Owners::Guests => Vec::new(),
-        Some(Derivation::Unowned { table, .. } | Derivation::Facts { rows: table, .. }) => {
-            table_keys(table)
-        }
-        Some(Derivation::Lines(join)) => {
-            let orders = join.orders.rows.sources.first();
-            orders.map_or_else(Vec::new, |orders| table_keys(&orders.table))
-        }
-        Some(Derivation::Elements { .. }) => Vec::new(),
-        None => {
-            let mut keys = Vec::new();
-            if let (Some([column]), Some(parent)) = (table.parent_key(), &table.parent) {
-                keys.push((column, key_of(&parent.table, false)));
-            }
-            // A converted table keeps its rows without a key. A child is never converted.
-            if let ([column], true) = (table.key.as_slice(), table.has_table_keys()) {
-                keys.push((column, key_of(&table.name, table.parent.is_none())));
-            }
-            keys
-        }
+    let mut keys = Vec::new();
+    if let (Some([column]), Some(parent)) = (table.parent_key(), &table.parent) {
+        keys.push((column, key_of(&parent.table, false)));
     }
+    // A converted table keeps its rows without a key. A child is never converted.
+    if let ([column], true) = (table.key.as_slice(), table.has_table_keys()) {
+        keys.push((column, key_of(&table.name, table.parent.is_none())));
+    }
+    keys
 }
 
 /// The position of a pair of keys of `join` that only rows of one owner can share. A table's key

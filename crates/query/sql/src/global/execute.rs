@@ -137,7 +137,8 @@ impl Asking {
         plan: LogicalPlan,
         scalars: Option<RecordBatch>,
     ) -> Result<Option<SendableRecordBatchStream>, Error> {
-        let planning = on_deep_stack(async move { whole_tag(plan, scalars) });
+        let children = self.gather.child_rows();
+        let planning = on_deep_stack(async move { whole_tag(plan, scalars, children) });
         let part = planning.await.map_err(|_| BrokenOff)?;
         let Some(Part { plan, name }) = part.map_err(Error::planning)? else {
             return Ok(None);
@@ -195,6 +196,7 @@ impl Asking {
         let mut splitter = Splitter {
             query,
             scalars,
+            children: self.gather.child_rows(),
             gather: Some(Arc::clone(&input) as Arc<dyn Gather>),
             parts: Vec::new(),
         };

@@ -48,6 +48,15 @@ impl PartRef {
     }
 }
 
+/// Where the rows of child tables are stored at the index of a query (ADR 135).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChildRows {
+    /// Each is with its parent, so a shard can join them by their key.
+    WithParents,
+    /// Some may not have followed their parent to another owner yet.
+    Anywhere,
+}
+
 /// Rows of a part, those of one shard together.
 pub type GatheredRows = BoxStream<'static, Result<RecordBatch, GatherError>>;
 
@@ -61,6 +70,11 @@ pub trait Gather: fmt::Debug + Send + Sync {
     /// a worker may not know such parts.
     fn tag_rows(&self, _part: PartRef) -> Option<GatheredRows> {
         None
+    }
+
+    /// Where the rows of the child tables that the query reads are stored.
+    fn child_rows(&self) -> ChildRows {
+        ChildRows::Anywhere
     }
 
     /// The workers that can run the query together; `None` if it must run on this node.

@@ -41,7 +41,7 @@ pub use self::columns::{answer_columns, table_columns};
 pub use self::error::Error;
 pub use self::exchange::{ExchangeServer, PartReader, PeerChannel, Peers, ShardLocation, Topology};
 pub use self::execute::{Answer, ask};
-pub use self::gather::{Gather, GatherError, GatheredRows, PartRef};
+pub use self::gather::{ChildRows, Gather, GatherError, GatheredRows, PartRef};
 pub use self::parameters::parameter_types;
 pub use self::part::{PartRows, answer_part};
 pub(crate) use self::plan_cache::{CachedTag, PlanCache};

@@ -13,7 +13,7 @@ use futures::stream::BoxStream;
 
 use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
-use super::gather::PartRef;
+use super::gather::{ChildRows, PartRef};
 use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, physical_for, uncorrected};
 use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
@@ -184,14 +184,9 @@ fn find_in_query(query: PlannedQuery, wanted: &PartRef) -> Result<Option<Part>, 
 
 /// The part that `wanted` names, if it says the same here.
 pub(super) fn find(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
-    if wanted.query == WHOLE_TAG_QUERY {
-        let plan = answered(plan, wanted.scalars.as_ref())?;
-        let found = whole_tag(plan, wanted.scalars.clone())?;
-        return Ok(found.filter(|part| part.name.checksum == wanted.checksum));
-    }
-    let plan = match wanted.query.checked_sub(1) {
-        None => answered(plan, wanted.scalars.as_ref())?,
-        Some(number) => match subqueries(&plan)?.into_iter().nth(number as usize) {
+    let plan = match wanted.query {
+        0 | WHOLE_TAG_QUERY => answered(plan, wanted.scalars.as_ref())?,
+        query => match subqueries(&plan)?.into_iter().nth(query as usize - 1) {
             Some(subquery) => Arc::unwrap_or_clone(subquery.subquery),
             None => return Ok(None),
         },
@@ -199,15 +194,26 @@ pub(super) fn find(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, 
     part_of(plan, wanted)
 }
 
-/// The part `wanted` of `plan`, which is the plan of its query.
+/// The part `wanted` of `plan`, which is the plan of its query. Only the coordinator knows where
+/// child rows are stored, and the checksum shows how it has split the plan.
 fn part_of(plan: LogicalPlan, wanted: &PartRef) -> Result<Option<Part>, DataFusionError> {
-    let mut splitter = Splitter {
-        query: wanted.query,
-        scalars: wanted.scalars.clone(),
-        gather: None,
-        parts: Vec::new(),
-    };
-    splitter.rest(plan)?;
-    let found = splitter.parts.into_iter().nth(wanted.number as usize);
-    Ok(found.filter(|part| part.name.checksum == wanted.checksum))
+    for children in [ChildRows::WithParents, ChildRows::Anywhere] {
+        let found = if wanted.query == WHOLE_TAG_QUERY {
+            whole_tag(plan.clone(), wanted.scalars.clone(), children)?
+        } else {
+            let mut splitter = Splitter {
+                query: wanted.query,
+                scalars: wanted.scalars.clone(),
+                children,
+                gather: None,
+                parts: Vec::new(),
+            };
+            splitter.rest(plan.clone())?;
+            splitter.parts.into_iter().nth(wanted.number as usize)
+        };
+        if let Some(part) = found.filter(|part| part.name.checksum == wanted.checksum) {
+            return Ok(Some(part));
+        }
+    }
+    Ok(None)
 }

@@ -21,7 +21,7 @@ use tagma_core::time::local_date;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
 use super::error::Error;
-use super::gather::PartRef;
+use super::gather::{ChildRows, PartRef};
 use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, planned};
 use super::query::Question;
@@ -373,6 +373,7 @@ fn detached_parts(plan: &LogicalPlan, context: &SessionContext) -> Result<Vec<Pa
     let mut splitter = Splitter {
         query: 0,
         scalars: None,
+        children: ChildRows::WithParents,
         gather: None,
         parts: Vec::new(),
     };

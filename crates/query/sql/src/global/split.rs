@@ -16,12 +16,12 @@ use datafusion::logical_expr::{
 use datafusion::physical_plan::streaming::PartitionStream;
 
 use super::combined::FIRST_COMBINED_QUERY;
-use super::gather::{Gather, PartRef, PartTable};
+use super::gather::{ChildRows, Gather, PartRef, PartTable};
 use super::ordered::is_sorted;
 use super::pushdown::TagAggregate;
 use super::ranked::ranked;
 use super::two_phase::{TwoSteps, renamed};
-use crate::analyse::{Rows, owners_of, rows_of};
+use crate::analyse::{Owned, Rows, owners_of, reads_parent_key, rows_of};
 use crate::arrow_types::ONEID;
 use crate::tables::PEOPLE;
 
@@ -41,6 +41,7 @@ pub(super) struct Splitter {
     pub(super) query: u32,
     /// As [`PartRef::scalars`].
     pub(super) scalars: Option<RecordBatch>,
+    pub(super) children: ChildRows,
     /// Where rows come from; `None` where only the parts are wanted.
     pub(super) gather: Option<Arc<dyn Gather>>,
     /// What has been found, by number.
@@ -55,22 +56,23 @@ impl Splitter {
         }
         // Rows of several shards are in nobody's order: sorting is for the rest.
         if !is_sorted(&plan)
-            && let Some(rows) = local(&plan)?
+            && let Some(rows) = local(&plan, self.children)?
         {
             return self.part(plan, rows.people);
         }
         match &plan {
             // The first of all are among the first of each.
             LogicalPlan::Sort(sort) if sort.fetch.is_some() => {
-                if let Some(rows) = local(&sort.input)? {
+                if let Some(rows) = local(&sort.input, self.children)? {
                     let (expr, fetch) = (sort.expr.clone(), sort.fetch);
                     let input = Arc::new(self.part(plan, rows.people)?);
                     return Ok(LogicalPlan::Sort(Sort { expr, input, fetch }));
                 }
             }
             LogicalPlan::Aggregate(aggregate) => {
-                if let Some(rows) = local(&aggregate.input)?
-                    && let Some(steps) = TwoSteps::of(aggregate, &rows)?
+                if let Some(rows) = local(&aggregate.input, self.children)?
+                    && let owners = owners(&aggregate.input, self.children).unwrap_or_default()
+                    && let Some(steps) = TwoSteps::of(aggregate, &rows, &owners)?
                 {
                     let firsts = steps.firsts.iter();
                     let tables = firsts.map(|first| self.table(first.clone(), rows.people));
@@ -142,7 +144,11 @@ impl Splitter {
 /// All of a tag's `plan` as one part, if it only orders shard-local rows by their person. Its
 /// subqueries must have been replaced by `scalars`. Most such rows are computed in that order, so
 /// no node has to sort them.
-pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Result<Option<Part>> {
+pub(super) fn whole_tag(
+    plan: LogicalPlan,
+    scalars: Option<RecordBatch>,
+    children: ChildRows,
+) -> Result<Option<Part>> {
     let LogicalPlan::Sort(mut sort) = plan else {
         return Ok(None);
     };
@@ -156,7 +162,7 @@ pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Resu
     let [key] = sort.expr.as_slice() else {
         return Ok(None);
     };
-    let Some(rows) = local(&sort.input)? else {
+    let Some(rows) = local(&sort.input, children)? else {
         return Ok(None);
     };
     let is_by_person = rows.people && key.asc && rows.is_oneid(&key.expr, sort.input.schema());
@@ -166,6 +172,7 @@ pub(super) fn whole_tag(plan: LogicalPlan, scalars: Option<RecordBatch>) -> Resu
     let mut splitter = Splitter {
         query: WHOLE_TAG_QUERY,
         scalars,
+        children,
         gather: None,
         parts: Vec::new(),
     };
@@ -179,11 +186,16 @@ fn source(table: Arc<dyn TableProvider>) -> Arc<dyn TableSource> {
 
 /// What is known of the rows of `plan`, if those over everybody are those over each shard taken
 /// together. Where they are not people's, every shard has all of them.
-fn local(plan: &LogicalPlan) -> Result<Option<Rows>> {
+fn local(plan: &LogicalPlan, children: ChildRows) -> Result<Option<Rows>> {
     match rows_of(plan, None) {
         Ok(rows) if !mixes(plan)? => Ok(Some(rows)),
-        _ => Ok(owners_of(plan).map(Rows::from)),
+        _ => Ok(owners(plan, children).map(Rows::from)),
     }
+}
+
+/// [`owners_of`], unless it could mistake a child's owner for that of its parent.
+fn owners(plan: &LogicalPlan, children: ChildRows) -> Option<Owned> {
+    owners_of(plan).filter(|_| children == ChildRows::WithParents || !reads_parent_key(plan))
 }
 
 /// Whether a UNION adds rows of nobody to people's: each shard would add them once more.

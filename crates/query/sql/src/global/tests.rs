@@ -1,5 +1,6 @@
 //! Questions over several shards: the same answers however people are spread.
 
+mod children;
 mod cluster;
 mod coded;
 mod combined;

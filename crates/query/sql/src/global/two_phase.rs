@@ -15,7 +15,7 @@ use datafusion::logical_expr::{
     when,
 };
 
-use crate::analyse::{Rows, owners_of};
+use crate::analyse::{Owned, Rows};
 use crate::session::{exact_sum, mean};
 
 /// The steps of each shard, and how the second one is made of their columns.
@@ -41,15 +41,15 @@ enum Second {
 }
 
 impl TwoSteps {
-    /// `None` where `aggregate` cannot be taken in two steps; `rows` is what is known of its input.
-    pub(super) fn of(aggregate: &Aggregate, rows: &Rows) -> Result<Option<Self>> {
+    /// `None` where `aggregate` cannot be taken in two steps. `rows` and `owners` are what is known
+    /// of its input.
+    pub(super) fn of(aggregate: &Aggregate, rows: &Rows, owners: &Owned) -> Result<Option<Self>> {
         let has_sets = matches!(aggregate.group_expr.as_slice(), [Expr::GroupingSet(_)]);
         let functions = aggregate.aggr_expr.iter().map(unordered);
         let Some(functions) = functions.collect::<Option<Vec<_>>>().filter(|_| !has_sets) else {
             return Ok(None);
         };
         let schema = aggregate.input.schema();
-        let owners = owners_of(&aggregate.input).unwrap_or_default();
         let counts_owners = |function: &AggregateFunction| {
             let is_oneid = matches!(&*function.params.args, [only] if rows.is_oneid(only, schema));
             owners.counts_owners(function, schema) || (function.func.name() == "count" && is_oneid)

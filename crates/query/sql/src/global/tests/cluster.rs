@@ -13,7 +13,8 @@ use tagma_core::time::Zone;
 use tagma_core::{AsOf, LogIndex, OneId, ShardId, Value};
 
 use crate::global::{
-    Error, Gather, GatherError, GatheredRows, PartRef, Question, answer_columns, answer_part, ask,
+    ChildRows, Error, Gather, GatherError, GatheredRows, PartRef, Question, answer_columns,
+    answer_part, ask,
 };
 use crate::session::SqlRuntime;
 use crate::tables::TableAt;
@@ -78,8 +79,9 @@ pub(super) struct Cluster {
     runtime: SqlRuntime,
     pub(super) question: Question,
     shards: Vec<ShardAt>,
+    pub(super) children: ChildRows,
     /// Rows that they have sent.
-    sent: Arc<AtomicUsize>,
+    pub(super) sent: Arc<AtomicUsize>,
 }
 
 impl Cluster {
@@ -122,6 +124,10 @@ impl Gather for Cluster {
             Ok(from_ipc(bytes).expect("read"))
         });
         sent.boxed()
+    }
+
+    fn child_rows(&self) -> ChildRows {
+        self.children
     }
 }
 
@@ -180,6 +186,7 @@ pub(super) fn asked_of(
         runtime: runtime.clone(),
         question: question.clone(),
         shards,
+        children: ChildRows::WithParents,
         sent: Arc::default(),
     };
     // Several threads, so that a shard's aggregation is split into tasks.
@@ -234,6 +241,7 @@ pub(super) fn cluster(
         runtime: runtime.clone(),
         shards: all.collect(),
         question,
+        children: ChildRows::WithParents,
         sent: Arc::default(),
     }
 }

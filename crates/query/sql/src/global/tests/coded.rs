@@ -77,6 +77,7 @@ fn assert_on_blocks(world: &World, sql: &str, scans: usize) {
         let mut splitter = Splitter {
             query: 0,
             scalars: None,
+            children: crate::global::ChildRows::WithParents,
             gather: None,
             parts: Vec::new(),
         };

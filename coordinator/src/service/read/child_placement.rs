@@ -1,12 +1,13 @@
-//! Waiting until child rows are stored with their parents (ADR 135).
+//! Whether child rows are stored with their parents, and waiting until they are (ADR 135).
 //!
 //! `tasks::place_children` does the work, whether or not a request waits for it.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use tagma_core::{
-    ErrorKind, LogIndex,
-    catalog::Catalog,
+    ErrorKind, LogIndex, Term,
+    catalog::{Catalog, RowCount},
     message,
     schema::{Name, TableSchema},
 };
@@ -43,12 +44,62 @@ pub(crate) struct PlacedChildren {
     pub(crate) waiting: Vec<WaitingRows>,
 }
 
+/// The last entries that changed the rows of a parent or its children without leaving hints.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Reranking {
+    origins_changed: LogIndex,
+    /// The last undo, replacement or replay of dead letters in one of the tables.
+    reranked: Option<LogIndex>,
+}
+
+impl Reranking {
+    pub(crate) fn of(catalog: &Catalog, parent: &Name) -> Self {
+        let children = catalog.children_of(parent, catalog.applied);
+        let tables = children.iter().map(|child| &child.name).chain([parent]);
+        let reranked = tables.filter_map(|table| catalog.reranked.get(table).copied());
+        Self {
+            origins_changed: catalog.origins_changed,
+            reranked: reranked.max(),
+        }
+    }
+}
+
+/// What the catalog shows of the changes that can move the children of one parent. A write to a
+/// child is not among them, because the sequencer places its rows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ParentVersion {
+    rows: RowCount,
+    last_write_us: Option<i64>,
+    reranking: Reranking,
+}
+
+impl ParentVersion {
+    pub(crate) fn of(catalog: &Catalog, parent: &Name) -> Self {
+        Self {
+            rows: catalog.rows_of(parent),
+            last_write_us: catalog.last_writes.get(parent).copied(),
+            reranking: Reranking::of(catalog, parent),
+        }
+    }
+}
+
+/// The first round of a term after which all children had followed one version of their parent.
+#[derive(Debug)]
+struct PlacedVersion {
+    term: Term,
+    version: ParentVersion,
+    /// The served index at its end.
+    since: LogIndex,
+}
+
 /// Connects requests to the job.
 #[derive(Debug, Default)]
 pub(crate) struct ChildPlacement {
     /// The highest index that a request has waited for.
     requested: watch::Sender<LogIndex>,
     placed: watch::Sender<PlacedChildren>,
+    /// By parent table.
+    versions: Mutex<BTreeMap<Name, PlacedVersion>>,
 }
 
 impl ChildPlacement {
@@ -73,6 +124,41 @@ impl ChildPlacement {
 
     pub(crate) fn publish(&self, placed: PlacedChildren) {
         self.placed.send_replace(placed);
+    }
+
+    /// Records that the children of `parent` have followed its `version` by the index `since`.
+    pub(crate) fn record_round(
+        &self,
+        parent: &Name,
+        term: Term,
+        version: &ParentVersion,
+        since: LogIndex,
+    ) {
+        let mut versions = self.versions.lock();
+        let known = versions.get(parent);
+        if known.is_none_or(|known| known.term != term || known.version != *version) {
+            let placed = PlacedVersion {
+                term,
+                version: version.clone(),
+                since,
+            };
+            versions.insert(parent.clone(), placed);
+        }
+    }
+
+    /// Whether all children of `parent` are known to be with it at `index`. `catalog` and `term`
+    /// are the current ones.
+    fn is_placed(&self, catalog: &Catalog, term: Term, parent: &Name, index: LogIndex) -> bool {
+        // Until a merge or an unmerge is applied, a new child can be where its parent will be.
+        let has_settled_people = catalog.pending_merges.is_empty()
+            && catalog.pending_unmerges.is_empty()
+            && catalog.rows_moved.max(catalog.erasures.last) <= index;
+        let version = ParentVersion::of(catalog, parent);
+        let versions = self.versions.lock();
+        has_settled_people
+            && versions.get(parent).is_some_and(|known| {
+                known.term == term && known.version == version && known.since <= index
+            })
     }
 
     async fn until_placed(&self, through: LogIndex) -> Vec<WaitingRows> {
@@ -107,6 +193,21 @@ pub(in crate::service) fn is_related(context: &Context, table: &str) -> bool {
     let related = related_tables(&catalog);
     let mut tables = related.iter().flat_map(|one| [one.parent, one.child]);
     tables.any(|one| one.name.as_str() == table)
+}
+
+/// Whether each row of `table` is known to be stored with its parent at `index`, if it has one.
+/// Only the leader can know it.
+pub(in crate::service) fn is_with_parent(
+    context: &Context,
+    table: &TableSchema,
+    index: LogIndex,
+) -> bool {
+    let Some(parent) = table.parent_key().and(table.parent.as_ref()) else {
+        return true;
+    };
+    let catalog = context.catalog();
+    let term = context.raft.leadership().borrow().term;
+    ChildPlacement::shared(context).is_placed(&catalog, term, &parent.table, index)
 }
 
 /// Waits until child rows have followed the changes up to `through`. `None` if that takes longer
@@ -180,5 +281,27 @@ mod tests {
         assert_eq!(request.now_or_never(), Some(Vec::new()));
         assert!(!placement.is_awaited());
         assert!(placement.until_awaited().now_or_never().is_none());
+    }
+
+    #[test]
+    fn children_are_placed_from_a_round_until_their_parent_or_its_owner_changes() {
+        let placement = ChildPlacement::default();
+        let orders = Name::new("orders").expect("a name");
+        let mut catalog = Catalog::default();
+        let is_placed = |catalog: &Catalog, term, index| {
+            placement.is_placed(catalog, Term(term), &orders, LogIndex(index))
+        };
+        assert!(!is_placed(&catalog, 1, 7));
+        let version = ParentVersion::of(&catalog, &orders);
+        placement.record_round(&orders, Term(1), &version, LogIndex(7));
+        placement.record_round(&orders, Term(1), &version, LogIndex(9));
+        assert!(is_placed(&catalog, 1, 7));
+        assert!(!is_placed(&catalog, 1, 6));
+        assert!(!is_placed(&catalog, 2, 7));
+        catalog.rows_moved = LogIndex(8);
+        assert!(!is_placed(&catalog, 1, 7));
+        assert!(is_placed(&catalog, 1, 8));
+        catalog.last_writes.insert(orders.clone(), 1);
+        assert!(!is_placed(&catalog, 1, 8));
     }
 }
