@@ -29,6 +29,7 @@ const SOURCE_RULES: &[SourceRule] = &[
     (rules::pure_core::RULE, rules::pure_core::check),
     (rules::server_layers::RULE, rules::server_layers::check),
     (rules::service_areas::RULE, rules::service_areas::check),
+    (rules::sql_modules::RULE, rules::sql_modules::check),
     (rules::store_imports::RULE, rules::store_imports::check),
     (rules::unsafe_code::RULE, rules::unsafe_code::check),
 ];

@@ -1,18 +1,14 @@
 //! SQL over the rows and tags of a shard, on DataFusion.
 //!
-//! Owns
-//! - [`run`]: the format of flushed rows, its compaction and its verified reading;
-//! - [`tables`]: what a query can read, at one index;
-//! - [`columns`]: columns of stored rows by name and type;
-//! - [`values`]: columns of results as OneIDs and values;
-//! - [`session`]: what SQL may use and what it means;
-//! - `blocks`: tables as blocks of whole people, and their cache;
-//! - `lowering`: the parts of a plan that run on such blocks;
-//! - [`guard`]: which texts become queries at all;
-//! - [`analyse`]: what a query reads, and whether a shard can answer it alone;
-//! - [`global`]: queries that need data from all shards;
-//! - [`tag_run`]: one run of a tag over one shard;
-//! - [`person_rows`]: what segments ask about the rows of each person.
+//! Each module imports only from earlier ones, which `cargo xtask tidy` checks:
+//!
+//! | Layer | Modules |
+//! | --- | --- |
+//! | Stored rows | `run`: the files. `tables`: the rows at an index, and joined orders |
+//! | Operators | `blocks`: tables as blocks of whole people. `person_rows`: segments and charts |
+//! | SQL | `session`, `guard`, `planning`, `analyse`, `lowering`, `global`, `tag_run` |
+//!
+//! `limits`, `errors` and `runtime` come before `tables`. `setup` is last, and builds the runtime.
 //!
 //! Each names the traps of DataFusion that it handles in its own docs. Must not write objects,
 //! know the log, or decide when something runs. The only crate that names `datafusion`.
@@ -24,14 +20,19 @@
 pub mod analyse;
 mod arrow_types;
 mod blocks;
+mod errors;
 pub mod global;
 pub mod guard;
+mod limits;
 mod lowering;
 pub mod metrics;
-mod orders;
+mod owners;
 pub mod person_rows;
+mod planning;
 pub mod run;
+mod runtime;
 pub mod session;
+mod setup;
 pub mod tables;
 pub mod tag_run;
 #[cfg(test)]
@@ -40,8 +41,9 @@ pub mod values;
 
 pub use analyse::sql_warnings;
 pub use arrow_types::{column_data_type, hidden_data_type, stored_schema};
+pub use limits::{Late, Stop};
 pub use run::{EncodedRun, RunMeta, RunOptions, encode_run, merge_runs};
-pub use session::{BrokenOff, Late, SqlRuntime, SqlRuntimeOptions, SqlThreads, Stop};
+pub use runtime::{BrokenOff, SqlRuntime, SqlRuntimeOptions, SqlThreads};
 pub use tables::{PeopleSource, TableAt, TableHistory, TagReader, tag_array};
 pub use tag_run::{RunReport, ShardAt, TagPart, TagSpec, check_tag, run_tag};
 pub use tagma_cells::{column_type, columns, from_ipc, ipc_batches, to_ipc, unpack_columns};

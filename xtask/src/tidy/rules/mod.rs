@@ -23,6 +23,7 @@ pub(crate) mod path_fences;
 pub(crate) mod pure_core;
 pub(crate) mod server_layers;
 pub(crate) mod service_areas;
+pub(crate) mod sql_modules;
 pub(crate) mod store_imports;
 pub(crate) mod test_names;
 pub(crate) mod unfinished;

@@ -6,7 +6,7 @@ use datafusion::common::DFSchema;
 use datafusion::logical_expr::utils::split_conjunction;
 use datafusion::logical_expr::{Aggregate, BinaryExpr, Expr, GroupingSet, Operator};
 
-use super::owners::Owned;
+use crate::owners::{Owned, unaliased};
 
 /// Numbers of columns.
 pub(crate) type Columns = BTreeSet<usize>;
@@ -60,14 +60,6 @@ impl Outer<'_> {
             }
             _ => false,
         }
-    }
-}
-
-/// `expr` without aliases.
-pub(crate) fn unaliased(expr: &Expr) -> &Expr {
-    match expr {
-        Expr::Alias(alias) => unaliased(&alias.expr),
-        other => other,
     }
 }
 

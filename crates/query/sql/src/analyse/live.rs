@@ -16,8 +16,8 @@ use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::TIMESTAMP_MAX;
 
 use super::error::Error;
-use super::keys::unaliased;
 use super::query::VALUE;
+use crate::owners::unaliased;
 use crate::tables::{PEOPLE, TableAt};
 
 /// The moment of rows without one, which are the last in their order.

@@ -7,11 +7,10 @@ use datafusion::logical_expr::expr::WindowFunction;
 use datafusion::logical_expr::{Aggregate, Distinct, Expr, Join, LogicalPlan, Union, Window};
 
 use super::error::{Error, not_local};
-use super::keys::{
-    Columns, Outer, Rows, common_keys, is_oneid, joins, oneids_among, pins, unaliased,
-};
+use super::keys::{Columns, Outer, Rows, common_keys, is_oneid, joins, oneids_among, pins};
 use super::subqueries::check_subqueries;
 use crate::arrow_types::ONEID;
+use crate::owners::unaliased;
 
 const GROUP: &str = "GROUP BY must contain oneid, otherwise groups span several shards";
 const DISTINCT: &str = "DISTINCT must include oneid, otherwise it compares rows across shards";

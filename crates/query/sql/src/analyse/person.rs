@@ -4,8 +4,9 @@
 use datafusion::common::JoinType;
 use datafusion::logical_expr::{Distinct, Expr, Join, LogicalPlan};
 
-use super::keys::{common_keys, unaliased};
+use super::keys::common_keys;
 use crate::arrow_types::ONEID;
+use crate::owners::unaliased;
 
 /// Whether column `number` of `plan` is the column `oneid` of a table, unchanged.
 pub(super) fn is_person(plan: &LogicalPlan, number: usize) -> bool {

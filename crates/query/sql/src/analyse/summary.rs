@@ -17,14 +17,13 @@ use tagma_core::sql_summary::SqlSummary;
 
 use super::amount_keys::AmountKeys;
 use super::clock::time_use;
-use crate::global::{Question, table_columns};
 use crate::guard::syntax::{as_string, column_of, normalized, plain_name};
 use crate::guard::walk::{Node, Step, walk_query};
 use crate::guard::{
     Error, WithScopes, called_metric, default_dialect_changes, read_allowed_forms,
     translate_ad_hoc_query,
 };
-use crate::session::TRAIN_MODEL;
+use crate::session::{Question, TRAIN_MODEL, table_columns};
 
 /// The summary of the SQL of a tag or a saved view; [`SqlSummary::unknown`] if it is not one query
 /// of the allowed forms.

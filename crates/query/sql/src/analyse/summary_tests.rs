@@ -7,7 +7,7 @@ use tagma_core::sql_summary::SqlSummary;
 use tagma_core::{AsOf, time::Zone};
 
 use super::{summarize, summarize_request};
-use crate::global::Question;
+use crate::session::Question;
 
 const DIALECTS: [&str; 3] = ["", "SET dialect = mysql;", "SET dialect = spark;"];
 

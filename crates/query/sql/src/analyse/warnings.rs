@@ -15,9 +15,9 @@ use tagma_core::time::Zone;
 use super::collation::case_warning;
 use super::lists::input_schema;
 use super::summary::summarize;
-use crate::global::Question;
 use crate::guard::{read_query, text_warnings};
-use crate::session::{Family, family, in_sql_terms, planning_session, written_plan};
+use crate::planning::written_plan;
+use crate::session::{Family, Question, family, in_sql_terms, planning_session};
 
 /// The warnings about `sql` over these tables and tags; only those about its text if it cannot be
 /// planned.

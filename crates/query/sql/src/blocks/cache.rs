@@ -11,6 +11,7 @@ use tagma_core::schema::TableSchema;
 use tagma_core::{LogIndex, ShardId};
 
 use super::kept_table::KeptTable;
+use crate::runtime::Extension;
 use crate::tables::TableAt;
 
 /// A column that was read this recently is not evicted for another. A table that exceeds the cache
@@ -133,8 +134,13 @@ impl BlockCache {
         Some(CacheEntry { cache, id })
     }
 
-    /// Drops what is idle, and gives up the memory that queries have taken.
-    pub(crate) fn trim(&self, now: Instant) {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Extension for BlockCache {
+    fn trim(&self, now: Instant) {
         let limit = (self.limit)();
         let mut state = self.state();
         for entry in state.entries.values_mut() {
@@ -148,16 +154,12 @@ impl BlockCache {
     }
 
     /// Drops everything. A scan that has begun keeps nothing.
-    pub(crate) fn clear(&self) {
+    fn clear(&self) {
         self.state().entries.clear();
     }
 
-    pub(crate) fn bytes(&self) -> usize {
+    fn bytes(&self) -> usize {
         self.state().bytes()
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

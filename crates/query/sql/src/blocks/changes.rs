@@ -7,7 +7,7 @@ use tagma_core::id::RowSeq;
 
 use crate::arrow_types::{FROM, SEQ};
 use crate::columns::numbers;
-use crate::session::SqlRuntime;
+use crate::runtime::SqlRuntime;
 use crate::tables::{ChangedRows, RowCache, TableAt};
 
 /// With more changed people than one for so many rows, new blocks cost less than repairs.

@@ -12,8 +12,8 @@ use tagma_blocks::{Block, Column, Numbers, person_order};
 use tagma_core::schema::{TableKind, TableSchema};
 
 use crate::arrow_types::{ONEID, SEQ, stored_schema};
-use crate::orders::{WindowRead, WindowScan};
 use crate::run::{Bounds, Keys, sort_columns};
+use crate::tables::orders::{WindowRead, WindowScan};
 use crate::tables::{TableAt, sort_order};
 
 /// Windows with few rows are joined until a block has as many as so many batches.

@@ -15,6 +15,7 @@ mod changes;
 mod cursor;
 mod frames;
 mod kept_table;
+mod local_time;
 mod newest_rows;
 mod people;
 mod scan;
@@ -23,5 +24,6 @@ mod tests;
 
 pub(crate) use self::cache::BlockCache;
 pub(crate) use self::frames::{BlockSource, FRAME_ROWS, Frames};
+pub(crate) use self::local_time::LocalTime;
 pub(crate) use self::people::people_blocks;
 pub(crate) use self::scan::{ALL_ONEIDS, BlockRead, table_blocks};

@@ -20,13 +20,13 @@ use tagma_core::schema::TableKind;
 use tagma_core::{LogIndex, OneId};
 use tagma_engine::OrdinalSet;
 
-use super::cache::{CacheEntry, TableKey};
+use super::cache::{BlockCache, CacheEntry, TableKey};
 use super::changes::changed_people;
 use super::cursor::{BlockCursor, CursorRead, empty_block};
 use super::frames::BlockSource;
 use super::kept_table::{Found, KeptBlock};
 use crate::arrow_types::ONEID;
-use crate::session::SqlRuntime;
+use crate::runtime::SqlRuntime;
 use crate::tables::TableAt;
 
 /// Every person and guest.
@@ -108,7 +108,10 @@ impl BlockScan {
         let at = &read.at;
         let runtime = context.session_config().get_extension::<SqlRuntime>();
         let known = runtime.as_ref().zip(TableKey::of(at));
-        let entry = known.and_then(|(own, key)| own.blocks().open(key, at.index, &read.names));
+        let entry = known.and_then(|(own, key)| {
+            own.extension::<BlockCache>()
+                .open(key, at.index, &read.names)
+        });
         let mut is_keeping = false;
         if let Some((entry, runtime)) = entry.as_ref().zip(runtime) {
             if let Some((newest, is_empty)) = entry.with(|table| (table.newest, table.is_empty()))

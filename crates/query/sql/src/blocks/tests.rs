@@ -21,12 +21,13 @@ use tagma_core::row_changes::{RowChange, RowCutoff, RowSet};
 use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::{LogIndex, OneId};
 
+use super::BlockCache;
 use super::{ALL_ONEIDS, BlockRead, table_blocks};
 use crate::arrow_types::{FROM, ONEID, SEQ};
-use crate::orders::tests::{Shop, StoredRow, batch};
 use crate::run::encode_run;
-use crate::session::scan_context;
-use crate::tables::{Left, TableAt, TableHistory};
+use crate::runtime::Extension;
+use crate::tables::orders::tests::{Shop, StoredRow, batch};
+use crate::tables::{Left, TableAt, TableHistory, scan_context};
 use crate::test_world::{DAY, MARCH, block_on, name, options, person, shard, table};
 
 /// The stored tables, each with its table-wide key.
@@ -246,7 +247,11 @@ impl History {
             }
             21..23 => {
                 let later = Instant::now() + Duration::from_secs(600);
-                self.shop.world.runtime.blocks().trim(later);
+                self.shop
+                    .world
+                    .runtime
+                    .extension::<BlockCache>()
+                    .trim(later);
             }
             _ => self.load(table, 3),
         }
@@ -315,9 +320,9 @@ impl History {
         let runtime = &self.shop.world.runtime;
         let others = MemoryConsumer::new("other queries").register(runtime.memory_pool());
         if random.random_ratio(1, 6) {
-            let room = random.random_range(0..runtime.blocks().bytes() + 20_000);
+            let room = random.random_range(0..runtime.extension::<BlockCache>().bytes() + 20_000);
             others.grow(runtime.memory_bytes() / 4 * 3 - room);
-            runtime.blocks().trim(Instant::now());
+            runtime.extension::<BlockCache>().trim(Instant::now());
         }
         let mut expected = self.read(read.clone(), index, false);
         let found = self.read(read.clone(), index, true);
@@ -428,6 +433,9 @@ fn kept_rows_are_not_read_again_until_a_purge_an_erasure_or_a_deletion() {
         let stored = read(&history, false);
         assert!(stored != kept && read(&history, true) == stored);
         history.shop.world.runtime.clear_caches();
-        assert_eq!(history.shop.world.runtime.blocks().bytes(), 0);
+        assert_eq!(
+            history.shop.world.runtime.extension::<BlockCache>().bytes(),
+            0
+        );
     }
 }

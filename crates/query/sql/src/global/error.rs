@@ -4,10 +4,9 @@ use datafusion::common::DataFusionError;
 use tagma_core::segment::nearest;
 use tagma_core::{Diagnostic, ErrorKind};
 
-use super::query::Question;
+use crate::errors::{exhaustion_cause, kind_of};
 use crate::session::{
-    BrokenOff, Late, exhaustion_cause, kind_of, missing_table, planning_diagnostic, reason_of,
-    reworded,
+    BrokenOff, Late, Question, missing_table, planning_diagnostic, reason_of, reworded,
 };
 use crate::tables::PEOPLE;
 use crate::{analyse, guard};

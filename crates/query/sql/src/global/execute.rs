@@ -19,15 +19,16 @@ use tagma_core::ErrorKind;
 use super::combined::{FIRST_COMBINED_QUERY, position_in};
 use super::error::Error;
 use super::exchange::{Prefetch, Topology, distribute, needs_exchange};
-use super::gather::{Gather, GatherError, with_schema};
+use super::gather::{Gather, with_schema};
 use super::plan::{limit_batch_size, physical};
 use super::plan_cache::{SessionPlan, plan_in_session};
-use super::query::Question;
 use super::scalars::{answered, row_of, subqueries};
 use super::split::{Part, Splitter, whole_tag};
 use crate::analyse::{Reach, describe};
+use crate::errors::{GatherError, kind_of};
 use crate::metrics;
-use crate::session::{BrokenOff, SqlRuntime, Stop, build_session, kind_of, on_deep_stack};
+use crate::runtime::on_deep_stack;
+use crate::session::{BrokenOff, Question, SqlRuntime, Stop, build_session};
 
 /// The answer to a question.
 pub struct Answer {

@@ -7,15 +7,14 @@ use std::sync::Arc;
 use arrow::array::{RecordBatch, RecordBatchOptions};
 use arrow::datatypes::SchemaRef;
 use bytes::Bytes;
-use datafusion::common::DataFusionError;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::streaming::PartitionStream;
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use tagma_core::ErrorKind;
 
 use super::exchange::Topology;
+use crate::errors::GatherError;
 
 /// Which rows are wanted.
 #[derive(Debug, Clone, PartialEq)]
@@ -80,22 +79,6 @@ pub trait Gather: fmt::Debug + Send + Sync {
     /// The workers that can run the query together; `None` if it must run on this node.
     fn topology(&self) -> Option<Topology> {
         None
-    }
-}
-
-/// Why rows did not come.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
-pub struct GatherError {
-    /// What the caller should do.
-    pub kind: ErrorKind,
-    /// What happened.
-    pub message: String,
-}
-
-impl From<GatherError> for DataFusionError {
-    fn from(error: GatherError) -> Self {
-        Self::External(Box::new(error))
     }
 }
 

@@ -16,7 +16,6 @@
 
 mod columns;
 mod combined;
-mod empty_population;
 mod error;
 mod exchange;
 mod execute;
@@ -27,7 +26,6 @@ mod part;
 mod plan;
 mod plan_cache;
 mod pushdown;
-mod query;
 mod ranked;
 mod scalars;
 mod scan_fallback;
@@ -37,14 +35,15 @@ mod split;
 mod tests;
 mod two_phase;
 
-pub use self::columns::{answer_columns, table_columns};
+pub use self::columns::answer_columns;
 pub use self::error::Error;
 pub use self::exchange::{ExchangeServer, PartReader, PeerChannel, Peers, ShardLocation, Topology};
 pub use self::execute::{Answer, ask};
-pub use self::gather::{ChildRows, Gather, GatherError, GatheredRows, PartRef};
+pub use self::gather::{ChildRows, Gather, GatheredRows, PartRef};
 pub use self::parameters::parameter_types;
 pub use self::part::{PartRows, answer_part};
 pub(crate) use self::plan_cache::{CachedTag, PlanCache};
-pub use self::query::Question;
 pub use self::scan_fallback::{ScanFallback, ShardSource};
 pub(crate) use self::shared_groups::GroupStore;
+pub use crate::errors::GatherError;
+pub use crate::session::{Question, table_columns};

@@ -9,11 +9,11 @@ use datafusion::logical_expr::expr::{Cast, Placeholder};
 use datafusion::logical_expr::{Expr, LogicalPlan};
 use datafusion::prelude::SessionContext;
 
-use super::columns::table_columns;
 use super::error::Error;
-use super::query::Question;
 use crate::guard::{ParameterType, ParameterizedSql, ScalarType, read_with_placeholders};
-use crate::session::{BrokenOff, SqlRuntime, build_session, on_deep_stack, written_plan};
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
+use crate::session::{BrokenOff, Question, SqlRuntime, build_session, table_columns};
 
 /// The types that were found, by the name of the placeholder.
 type Found = BTreeMap<String, ParameterType>;

@@ -18,15 +18,14 @@ use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, physical_for, uncorrected};
 use super::plan_cache::{SessionPlan, SharedPlan, plan_in_session, shared_plan};
 use super::pushdown::{TagAggregate, with_filtered_scans};
-use super::query::Question;
 use super::scalars::{answered, subqueries};
-use super::shared_groups::{GroupsKey, SharedAggregate};
+use super::shared_groups::{GroupStore, GroupsKey, SharedAggregate};
 use super::split::{Part, Splitter, WHOLE_TAG_QUERY, whole_tag};
 use crate::lowering::Consumer;
+use crate::runtime::{BrokenOff, on_deep_stack};
 use crate::session::{
-    SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, running_session,
+    Question, SessionSpec, ShardAt, SqlRuntime, Stop, build_session, running_session,
 };
-use crate::tag_run::ShardAt;
 
 /// Rows of a part over one shard.
 pub type PartRows = BoxStream<'static, Result<RecordBatch, Error>>;
@@ -78,11 +77,12 @@ pub async fn answer_part(
             && let Some(key) = GroupsKey::of(&runtime, &question, &shard)
             && shared.are_in(&plan).map_err(Error::planning)?
         {
+            let store = runtime.extension::<GroupStore>();
             if part.query == shared.query {
-                let recording = shared.recording(plan, key, runtime.groups(), &context, &stop);
+                let recording = shared.recording(plan, key, &store, &context, &stop);
                 plan = recording.await.map_err(Error::planning)?;
             } else if [0, WHOLE_TAG_QUERY].contains(&part.query)
-                && let Some(groups) = runtime.groups().take(&key)
+                && let Some(groups) = store.take(&key)
             {
                 plan = shared.reading(plan, &groups).map_err(Error::planning)?;
                 kept = Some(groups);
@@ -99,7 +99,7 @@ pub async fn answer_part(
         let rows = execute_stream(plan, context.task_ctx()).map_err(Error::running)?;
         Ok::<_, Error>((rows, kept))
     });
-    let (rows, kept) = planning.await.map_err(|_| crate::BrokenOff)??;
+    let (rows, kept) = planning.await.map_err(|_| BrokenOff)??;
     let holding = part_rows(rows).inspect(move |_| {
         // The memory of the groups stays reserved while they are read.
         let _reserved = &kept;

@@ -12,18 +12,19 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser::Statement;
 
-use super::columns::{columns_of, table_columns};
+use super::columns::columns_of;
 use super::combined::combined_subqueries;
 use super::error::Error;
 use super::ordered::ordered;
 use super::plan_cache::reads_instant;
-use super::query::Question;
 use crate::analyse::{check_lists, check_times, reach, warnings};
 use crate::arrow_types::ONEID;
 use crate::guard::{read_ad_hoc_query, read_query};
+use crate::limits::stopping;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
+use crate::planning::written_plan;
 use crate::session::postgres::{compare_by_length, subtypes};
-use crate::session::{Stop, bounded, stopping, written_plan};
+use crate::session::{Question, Stop, bounded, table_columns};
 
 /// The plan of the question, not yet taken apart.
 pub(super) async fn optimised(

@@ -24,12 +24,12 @@ use super::error::Error;
 use super::gather::{ChildRows, PartRef};
 use super::ordered::is_sorted;
 use super::plan::{PlannedQuery, planned};
-use super::query::Question;
 use super::scalars::answered;
 use super::split::{Part, Splitter};
 use crate::analyse::TagQuery;
+use crate::runtime::Extension;
 use crate::session::{
-    NOW_NAMES, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
+    NOW_NAMES, Question, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
     is_shareable_scalar, running_session,
 };
 use crate::tables::{PeopleTable, ShardTable};
@@ -150,6 +150,18 @@ impl SharedPlan {
     }
 }
 
+impl Extension for PlanCache {
+    fn trim(&self, now: Instant) {
+        let is_recent = |entry: &Entry| now.saturating_duration_since(entry.used) < IDLE_MAX;
+        self.entries().retain(is_recent);
+    }
+
+    /// A plan that is being made is not added afterwards.
+    fn clear(&self) {
+        self.entries().clear();
+    }
+}
+
 impl fmt::Debug for PlanCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("PlanCache")
@@ -157,17 +169,6 @@ impl fmt::Debug for PlanCache {
 }
 
 impl PlanCache {
-    /// Drops the entries that have been idle for too long at `now`.
-    pub(crate) fn trim(&self, now: Instant) {
-        let is_recent = |entry: &Entry| now.saturating_duration_since(entry.used) < IDLE_MAX;
-        self.entries().retain(is_recent);
-    }
-
-    /// Drops all entries. A plan that is being made is not added afterwards.
-    pub(crate) fn clear(&self) {
-        self.entries().clear();
-    }
-
     /// The plan of the tag of `question`, after waiting for one that is being made.
     pub(crate) async fn tag(&self, question: &Question) -> CachedTag {
         if question.sql.len() > SQL_BYTES_MAX {
@@ -241,7 +242,11 @@ pub(super) async fn shared_plan(
     question: &Question,
 ) -> Option<Arc<SharedPlan>> {
     for validity in validities(question) {
-        let slot = runtime.plans().slot(question, validity).lock_owned().await;
+        let slot = runtime
+            .extension::<PlanCache>()
+            .slot(question, validity)
+            .lock_owned()
+            .await;
         match Slot::clone(&slot) {
             Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
             Slot::Planned(shared) => return Some(shared),
@@ -268,7 +273,11 @@ pub(super) async fn plan_in_session(
 ) -> Result<SessionPlan, Error> {
     let mut empty_slot = None;
     for validity in validities(question) {
-        let slot = runtime.plans().slot(question, validity).lock_owned().await;
+        let slot = runtime
+            .extension::<PlanCache>()
+            .slot(question, validity)
+            .lock_owned()
+            .await;
         match Slot::clone(&slot) {
             Slot::Planned(shared) if shared.is_for_another_instant(question) => {}
             Slot::Planned(shared) => {

@@ -18,11 +18,12 @@ use tagma_core::error::chain;
 
 use super::error::Error;
 use super::execute::ask;
-use super::gather::{Gather, GatherError, GatheredRows, PartRef, PartTable};
+use super::gather::{Gather, GatheredRows, PartRef, PartTable};
 use super::part::{PartRows, find};
 use super::plan::{optimised, physical};
-use super::query::Question;
-use crate::session::{BrokenOff, SqlRuntime, Stop, build_session, on_deep_stack};
+use crate::errors::GatherError;
+use crate::runtime::on_deep_stack;
+use crate::session::{BrokenOff, Question, SqlRuntime, Stop, build_session};
 
 /// Returns the source of one shard's rows for the given SQL.
 pub type ShardSource = Arc<dyn Fn(&str) -> Arc<dyn Gather> + Send + Sync>;

@@ -32,12 +32,11 @@ use tagma_core::{LogIndex, ShardId};
 use super::combined::FIRST_COMBINED_QUERY;
 use super::plan::{PlannedQuery, physical};
 use super::plan_cache::is_same;
-use super::query::Question;
 use super::two_phase::renamed;
 use crate::arrow_types::ONEID;
-use crate::session::{SqlRuntime, Stop};
+use crate::runtime::Extension;
+use crate::session::{Question, ShardAt, SqlRuntime, Stop};
 use crate::tables::ShardTable;
-use crate::tag_run::ShardAt;
 
 /// All groups together use at most one part in so many of the memory for SQL.
 const MEMORY_PARTS: usize = 8;
@@ -83,6 +82,9 @@ pub(super) struct ShardGroups {
 
 impl SharedAggregate {
     pub(super) fn of(planned: &PlannedQuery) -> Result<Option<Self>> {
+        if std::env::var_os("TAGMA_NO_GROUPS").is_some() {
+            return Ok(None);
+        }
         for (query, combined) in (FIRST_COMBINED_QUERY..).zip(&planned.combined) {
             if let Some(aggregate) = groups_by_person(combined)
                 && !aggregate.exists(|node| Ok(reads_other_source(node)))?
@@ -195,16 +197,6 @@ impl GroupStore {
         }
     }
 
-    /// Drops the groups that have waited too long at `now`.
-    pub(crate) fn trim(&self, now: Instant) {
-        let is_recent = |entry: &Entry| now.saturating_duration_since(entry.since) < KEPT_MAX;
-        self.entries().retain(is_recent);
-    }
-
-    pub(crate) fn clear(&self) {
-        self.entries().clear();
-    }
-
     fn keep(&self, key: Arc<GroupsKey>, groups: ShardGroups) {
         let since = Instant::now();
         let mut entries = self.entries();
@@ -220,6 +212,17 @@ impl GroupStore {
 
     fn entries(&self) -> MutexGuard<'_, Vec<Entry>> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Extension for GroupStore {
+    fn trim(&self, now: Instant) {
+        let is_recent = |entry: &Entry| now.saturating_duration_since(entry.since) < KEPT_MAX;
+        self.entries().retain(is_recent);
+    }
+
+    fn clear(&self) {
+        self.entries().clear();
     }
 }
 

@@ -21,8 +21,9 @@ use super::ordered::is_sorted;
 use super::pushdown::TagAggregate;
 use super::ranked::ranked;
 use super::two_phase::{TwoSteps, renamed};
-use crate::analyse::{Owned, Rows, owners_of, reads_parent_key, rows_of};
+use crate::analyse::{Rows, rows_of};
 use crate::arrow_types::ONEID;
+use crate::owners::{Owned, owners_of, reads_parent_key};
 use crate::tables::PEOPLE;
 
 /// The [`PartRef::query`] of a [`whole_tag`].

@@ -15,7 +15,8 @@ use datafusion::logical_expr::{
     when,
 };
 
-use crate::analyse::{Owned, Rows};
+use crate::analyse::Rows;
+use crate::owners::Owned;
 use crate::session::{exact_sum, mean};
 
 /// The steps of each shard, and how the second one is made of their columns.

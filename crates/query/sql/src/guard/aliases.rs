@@ -7,8 +7,7 @@ use sqlparser::ast::Expr;
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::Parser;
 
-/// The format is described at the top of the file.
-pub(crate) const ALIASES: &str = include_str!("aliases.txt");
+use crate::session::ALIASES;
 
 #[derive(Debug)]
 pub(super) enum Alias {

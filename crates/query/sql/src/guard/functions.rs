@@ -12,10 +12,7 @@ use tagma_core::segment::nearest;
 use super::aliases;
 use super::error::{Error, Place, place_of, refused};
 use super::metrics::METRIC;
-use crate::session::{aggregate_names, scalar_names, window_names};
-
-/// Functions that are deliberately missing. Each line is `names: what to do instead`.
-pub(crate) const UNSUPPORTED: &str = include_str!("unsupported.txt");
+use crate::session::{UNSUPPORTED, aggregate_names, scalar_names, window_names};
 
 struct Names {
     all: BTreeSet<String>,

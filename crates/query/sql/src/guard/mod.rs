@@ -42,11 +42,8 @@ mod using;
 mod views;
 pub(crate) mod walk;
 
-pub(crate) use self::aliases::ALIASES;
 pub use self::error::{Error, Place};
-pub(crate) use self::functions::UNSUPPORTED;
 pub(crate) use self::metrics::called_metric;
-pub(crate) use self::parameters::interval_text;
 pub use self::parameters::{ParameterType, ParameterizedSql, ScalarType};
 pub use self::postgres::{POSTGRES, declare_postgres};
 pub use self::read::check_text;
@@ -54,7 +51,6 @@ pub(crate) use self::read::{
     default_dialect_changes, read_ad_hoc_query, read_allowed_forms, read_query,
     read_with_placeholders, text_warnings, translate_ad_hoc_query,
 };
-pub(crate) use self::translate::DIALECT_FUNCTIONS;
 pub(crate) use self::unique_names::{
     make_casts_visible, make_names_unique, quoted_names, sorts_by_position,
 };

@@ -1,6 +1,7 @@
 //! What is refused, with which words; what is allowed.
 
 use super::*;
+use crate::session::ALIASES;
 
 /// What `sql` is refused with, read on a thread with the stack that planning has.
 pub(super) fn refusal(sql: &str) -> Option<String> {

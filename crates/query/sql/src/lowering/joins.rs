@@ -9,7 +9,7 @@ use tagma_core::schema::TableKind;
 
 use super::exprs::Exprs;
 use super::program::{Lookup, Lowered, Lowering};
-use crate::analyse::{OwnerKey, owner_pair, owners_of};
+use crate::owners::{OwnerKey, owner_pair, owners_of};
 use crate::tables::ShardTable;
 
 /// One input of a join.

@@ -17,6 +17,5 @@ mod program;
 mod tests;
 mod windows;
 
-pub(crate) use self::calendar::LocalTime;
 pub(crate) use self::exprs::is_key_type;
 pub(crate) use self::planner::{Consumer, physical_plan, with_blocks};

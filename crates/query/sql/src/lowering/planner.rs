@@ -23,7 +23,7 @@ use tagma_blocks::Totals;
 
 use super::exec::{BlockExec, BlockQuery};
 use super::program::Lowering;
-use crate::analyse::{owners_of, unaliased};
+use crate::owners::{owners_of, unaliased};
 use crate::session::Stop;
 
 /// What the reader of a plan does with its rows.

@@ -17,9 +17,9 @@ use super::aggregates::{LoweredCall, lower_call, mean_of, order_keys};
 use super::exprs::Exprs;
 use super::joins::without_unread_lookup;
 use super::windows::lower_window_call;
-use crate::analyse::{Owned, OwnerKey, owners_of, unaliased};
 use crate::arrow_types::ONEID;
 use crate::blocks::{ALL_ONEIDS, BlockRead};
+use crate::owners::{Owned, OwnerKey, owners_of, unaliased};
 use crate::tables::{How, PeopleTable, ShardTable, labelled, midnights};
 
 /// What computes the rows of a plan.

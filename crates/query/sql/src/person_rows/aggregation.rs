@@ -5,13 +5,13 @@ use tagma_blocks::{Block, Expr, Frame, Numbers, set_rows};
 use tagma_core::segment::{Aggregate, RowFigure, RowPlan};
 use tagma_engine::chunk::CHUNK_ORDINALS;
 
-use super::error::Error;
 use super::formula::{Formula, encoded};
 use super::occurrences::is_row_key;
 use super::results::Answer;
 use super::rewrite::with_type;
 use super::row_exprs::RowExprs;
 use crate::arrow_types::SEQ;
+use crate::tables::Error;
 
 /// One query. Several add to one result if a business event has several branches.
 pub(super) struct Aggregation {

@@ -11,8 +11,8 @@ use tagma_core::schema::{Name, TableSchema};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::{Value, ValueType};
 
-use super::error::Error;
 use crate::arrow_types::column_data_type;
+use crate::tables::Error;
 
 /// One value: numbers without their scale, bools as 0 and 1, days, microseconds; or a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

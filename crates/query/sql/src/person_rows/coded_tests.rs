@@ -30,8 +30,7 @@ use super::tests::members_of_plan;
 use super::{ShardRows, subqueries_of_people, tally_events};
 use crate::arrow_types::{ONEID, SEQ, stored_schema};
 use crate::run::encode_run;
-use crate::session::scan_context;
-use crate::tables::{ShardTable, TableAt};
+use crate::tables::{ShardTable, TableAt, scan_context};
 use crate::test_world::{DAY, MARCH, World, block_on, name, options, person, shard, table};
 
 /// Two chunks.

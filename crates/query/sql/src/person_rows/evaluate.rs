@@ -18,11 +18,10 @@ use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, chunk_count, chunk_len};
 use tagma_engine::eval::{RowLeaves, Sections};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::error::Error;
 use super::reader::{ChunkPass, People, Range, Reader, YIELD_INTERVAL};
 use super::results::ChunkAnswers;
-use crate::session::{SqlRuntime, scan_context};
-use crate::tables::TableAt;
+use crate::runtime::SqlRuntime;
+use crate::tables::{Error, TableAt, scan_context};
 
 /// Each part of a query loads its reference tables, so a query with more rows there is not divided.
 const PART_REFERENCE_ROWS_MAX: u64 = 16_384;

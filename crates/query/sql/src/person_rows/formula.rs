@@ -19,8 +19,8 @@ use tagma_core::segment::{CompareOp, LikePattern, Node, NodeKind};
 use tagma_core::{Value, ValueType};
 
 use super::cells::{Cell, Kept, cell_of};
-use super::error::Error;
 use crate::arrow_types::{UTC, timestamp_type};
+use crate::tables::Error;
 
 /// Receives each row that has no value.
 pub(super) type Fail<'a> = &'a mut dyn FnMut(usize, EvalError);

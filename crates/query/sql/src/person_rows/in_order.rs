@@ -15,7 +15,6 @@ use tagma_core::time::zone as zone_named;
 use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::{IndexedRows, Matcher, TiedRow, TimelineSearch, Workspace};
 
-use super::error::Error;
 use super::indexed::SourceIndex;
 use super::merged_timeline::MergedTimeline;
 use super::results::ChunkAnswers;
@@ -23,6 +22,7 @@ use super::timeline_part::{Occurrences, is_read_in_order};
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;
 use crate::run::{ColumnCursor, StoredBlock};
+use crate::tables::Error;
 
 /// A sequence or a funnel, with the rows that are noted for it.
 pub(super) struct InOrder {

@@ -8,10 +8,10 @@ use tagma_core::segment::{Aggregate, CompareOp, Node, NodeKind, RowFigure, RowQu
 use tagma_core::{Value, ValueType};
 use tagma_engine::timeline::{RowFilter, TimeRange};
 
-use super::error::Error;
 use super::in_order::ordered_conditions;
 use super::span::Span;
 use crate::run::{Bounds, EventCode, has_timeline};
+use crate::tables::Error;
 
 /// More queries are scanned: each has a filter for each section.
 const QUERIES_MAX: usize = 64;

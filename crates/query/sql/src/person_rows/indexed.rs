@@ -16,7 +16,6 @@ use tagma_engine::chunk::CHUNK_ORDINALS;
 use tagma_engine::timeline::RowFilter;
 
 use super::aggregation::Aggregation;
-use super::error::Error;
 use super::formula::Condition;
 use super::index_plan::IndexPlan;
 use super::reader::Range;
@@ -27,7 +26,7 @@ use crate::arrow_types::SEQ;
 use crate::run::{
     BlockReader, ColumnCursor, EventCode, RunMeta, SectionMeta, StoredBlock, TimelineReader,
 };
-use crate::tables::TableAt;
+use crate::tables::{Error, TableAt};
 
 /// Rows after which other tasks get a turn, and the query can be cancelled.
 const YIELD_ROWS: usize = 32_768;

@@ -17,7 +17,6 @@ use tagma_core::time::Zone;
 use tagma_core::{OneId, Value, ValueType};
 
 use super::cells::{cell_of, declared};
-use super::error::Error;
 use super::evaluate::without_blocks;
 use super::pruning::{needed, of_person};
 use super::reader::table;
@@ -26,8 +25,8 @@ use super::references::References;
 use super::row_exprs::RowExprs;
 use crate::arrow_types::SEQ;
 use crate::run::BlockReader;
-use crate::session::{SqlRuntime, scan_context};
-use crate::tables::{ShardTable, TableAt};
+use crate::runtime::SqlRuntime;
+use crate::tables::{Error, ShardTable, TableAt, scan_context};
 
 /// SQL is faster for a person with more stored rows, and streams them within its memory limit.
 const ROWS_MAX: usize = 8_192;

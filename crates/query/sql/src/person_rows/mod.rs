@@ -18,7 +18,6 @@ mod cells;
 mod coded_tests;
 mod day_bounds;
 mod edge;
-mod error;
 mod evaluate;
 mod events;
 mod extremes;
@@ -53,11 +52,11 @@ mod tally;
 mod tests;
 mod timeline_part;
 
-pub use self::error::Error;
 pub use self::evaluate::{
     ShardRows, ask_person, count_paths, find_people, find_people_in_parts, subqueries_of_people,
 };
 pub use self::events::{tally_events, tally_guests};
 pub use self::lines::person_lines;
-pub(crate) use self::plan_reader::{Numbers, PlanReader, not_computable};
+pub(crate) use self::plan_reader::PLAN_READERS;
 pub use self::recent::{RecentRow, RowPosition, recent_rows, text_of};
+pub use crate::tables::Error;

@@ -5,7 +5,7 @@ use tagma_blocks::{Column, Groups, Numbers};
 use tagma_core::schema::TableKind;
 use tagma_core::segment::{OccurrenceKey, RowSource};
 
-use super::error::Error;
+use crate::tables::Error;
 
 /// Whether `key` includes that of the source's table, so that each row is an occurrence.
 pub(super) fn is_row_key(source: &RowSource, key: &OccurrenceKey) -> bool {

@@ -3,11 +3,11 @@
 use tagma_core::segment::{PathRule, RowFigure, RowPlan, RowQuery};
 
 use super::cells::Cell;
-use super::error::Error;
 use super::merged_timeline::{MergedTimeline, TimelineRow};
 use super::results::ChunkAnswers;
 use super::tally::Tally;
 use super::timeline_part::PATH_START;
+use crate::tables::Error;
 
 /// One path of a plan, with the rows collected for it.
 pub(super) struct Path<'p> {

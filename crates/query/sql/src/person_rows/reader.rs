@@ -19,7 +19,6 @@ use tagma_engine::eval::RowLeaves;
 use tagma_engine::timeline::Workspace;
 
 use super::aggregation::Aggregation;
-use super::error::Error;
 use super::formula::Condition;
 use super::in_order::{InOrder, SearchMemory};
 use super::index_plan::IndexPlan;
@@ -32,7 +31,7 @@ use super::row_exprs::{RowExprs, rows_among};
 use super::timeline_part::{TimelinePart, is_read_in_order};
 use crate::blocks::{BlockSource, FRAME_ROWS, Frames, table_blocks};
 use crate::run::BlockReader;
-use crate::tables::TableAt;
+use crate::tables::{Error, TableAt};
 
 /// After this time, other tasks get a turn and the query can be cancelled.
 pub(super) const YIELD_INTERVAL: Duration = Duration::from_millis(1);

@@ -11,12 +11,11 @@ use tagma_core::time::{Zone, local_midnight};
 use tagma_core::{OneId, Value};
 
 use super::cells::declared;
-use super::error::Error;
 use super::pruning::of_person;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
-use crate::session::{SqlRuntime, scan_context};
-use crate::tables::{ShardTable, TableAt};
+use crate::runtime::SqlRuntime;
+use crate::tables::{Error, ShardTable, TableAt, scan_context};
 
 /// A row of somebody.
 #[derive(Debug, Clone, PartialEq, Eq)]

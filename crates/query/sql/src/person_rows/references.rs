@@ -14,11 +14,10 @@ use tagma_blocks::{self as blocks, Block, Column, Expr, Function, LookupTable};
 use tagma_core::schema::Name;
 use tagma_core::segment::{JoinedTable, RowSource};
 
-use super::error::Error;
 use super::reader::table;
 use crate::arrow_types::column_data_type;
 use crate::blocks::{ALL_ONEIDS, BlockRead, table_blocks};
-use crate::tables::TableAt;
+use crate::tables::{Error, TableAt};
 
 /// The memory of the index for one row, about.
 const ENTRY_BYTES: usize = 32;

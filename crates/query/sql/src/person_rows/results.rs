@@ -12,9 +12,9 @@ use tagma_engine::chunk::ChunkSet;
 use tagma_engine::eval::RowAnswers;
 
 use super::aggregation::Aggregation;
-use super::error::Error;
 use super::occurrences::occurrences;
 use super::tally::Tally;
+use crate::tables::Error;
 
 /// Repeated keys are not dropped while all have fewer bytes.
 const UNCOUNTED_BYTES: usize = 4 << 20;

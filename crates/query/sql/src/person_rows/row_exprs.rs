@@ -14,7 +14,6 @@ use tagma_engine::chunk::ChunkSet;
 
 use super::cells::Kept;
 use super::day_bounds::day_bounds;
-use super::error::Error;
 use super::formula::{Condition, Formula, Scalar, array_of, computed_type};
 use super::pruning::needed;
 use super::references::References;
@@ -23,10 +22,9 @@ use super::rewrite::{
     with_uniform_operands,
 };
 use crate::arrow_types::column_data_type;
-use crate::blocks::BlockRead;
-use crate::lowering::LocalTime;
-use crate::orders::WindowScan;
-use crate::tables::TableAt;
+use crate::blocks::{BlockRead, LocalTime};
+use crate::tables::orders::WindowScan;
+use crate::tables::{Error, TableAt};
 
 /// The expressions over a source. Equal nodes are computed once for each frame.
 pub(super) struct RowExprs {

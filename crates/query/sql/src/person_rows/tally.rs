@@ -14,10 +14,10 @@ use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet};
 
 use super::cells::{Cell, cell_of};
 use super::edge::Edges;
-use super::error::Error;
 use super::extremes::Extremes;
 use super::sums::Sums;
 use super::timeline_part::numbers_of;
+use crate::tables::Error;
 
 /// A state a person, by place in the range.
 #[derive(Debug)]

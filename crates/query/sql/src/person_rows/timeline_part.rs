@@ -12,12 +12,12 @@ use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{RowFigure, RowPlan, RowSource};
 use tagma_engine::chunk::ChunkSet;
 
-use super::error::Error;
 use super::formula::{Condition, Formula};
 use super::in_order::{distinct_conditions, ordered_conditions};
 use super::occurrences::{is_row_key, occurrences};
 use super::row_exprs::RowExprs;
 use crate::arrow_types::SEQ;
+use crate::tables::Error;
 
 /// The condition of the rows at which a path can start.
 pub(super) const PATH_START: u64 = 1;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use datafusion::execution::memory_pool::MemoryPool;
 
-use super::stop::Stop;
+use crate::limits::Stop;
 
 /// For functions that could take more than anybody has; those of one query have the same.
 #[derive(Debug, Clone)]

@@ -18,8 +18,8 @@ use datafusion_distributed::NetworkBoundaryExt;
 
 use super::functions::projecting_column_casts;
 use super::reservation::{Held, Rows};
-use super::stop::Stop;
 use super::stoppable::Stoppable;
+use crate::limits::Stop;
 
 /// The same plan, which ends at `stop` and tells what it holds. No optimizer runs after
 /// this, so projections also get their cast kernels here.

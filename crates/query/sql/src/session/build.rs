@@ -1,6 +1,5 @@
 //! Builds sessions.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use datafusion::common::config::Dialect;
 use datafusion::common::{Result, TableReference};
 use datafusion::execution::context::{SessionConfig, SessionContext};
 use datafusion::execution::runtime_env::RuntimeEnv;
-use datafusion::execution::{SessionStateBuilder, SessionStateDefaults, TaskContext};
+use datafusion::execution::{SessionStateBuilder, SessionStateDefaults};
 use datafusion::functions::core::planner::CoreFunctionPlanner;
 use datafusion::functions::datetime::planner::DatetimeFunctionPlanner;
 use datafusion::functions::unicode::planner::UnicodeFunctionPlanner;
@@ -25,19 +24,18 @@ use super::access::AccessPlanner;
 use super::allowance::Allowance;
 use super::conversions::ConversionPlanner;
 use super::functions::{aggregates, scalars, windows};
-use super::memory::ScanMeter;
 use super::operators::Operators;
+use super::optimizer::optimiser_rules;
 use super::parameters::PlaceholderPlanner;
-use super::planning::optimiser_rules;
 use super::postgres::{PostgresPlanner, UnionPlanner};
-use super::runtime::SqlRuntime;
-use super::stop::Stop;
 use super::time_literals::TimeLiterals;
 use super::types::LocalTypes;
 use super::variables::Variables;
 use super::whole_days::WholeDayPlanner;
+use crate::limits::{ScanMeter, Stop};
+use crate::runtime::SqlRuntime;
 use crate::tables::{
-    BATCH_ROWS, PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt, TimeBoundsRule,
+    PEOPLE, PeopleSource, PeopleTable, ShardTable, TableAt, TimeBoundsRule, scan_config,
 };
 
 /// The one catalog; tools write it before the name of a table.
@@ -60,6 +58,31 @@ impl SessionSpec {
     /// One of its tables as its queries read it.
     pub(crate) fn shard_table(&self, table: &TableAt) -> ShardTable {
         ShardTable::new(table.clone(), self.zone).within(self.people.row_scope())
+    }
+}
+
+/// What a query runs over: a shard at one index.
+#[derive(Debug, Clone)]
+pub struct ShardAt {
+    /// The shard.
+    pub shard: ShardId,
+    /// What `now()` means.
+    pub as_of: AsOf,
+    /// Its tables, all at the same index.
+    pub tables: Vec<TableAt>,
+    /// Its people at that index.
+    pub people: Arc<dyn PeopleSource>,
+}
+
+impl ShardAt {
+    pub(crate) fn session(&self, zone: Zone) -> SessionSpec {
+        SessionSpec {
+            shard: self.shard,
+            as_of: self.as_of,
+            zone,
+            tables: self.tables.clone(),
+            people: Arc::clone(&self.people),
+        }
     }
 }
 
@@ -151,40 +174,13 @@ fn with_tables(state: SessionStateBuilder, spec: &SessionSpec) -> Result<Session
     Ok(context)
 }
 
-/// A context that scans runs and has no functions, for queries that are not SQL.
-pub(crate) fn scan_context(runtime: &SqlRuntime) -> TaskContext {
-    task_context(reading_config(runtime), Arc::clone(runtime.env()))
-}
-
-fn task_context(config: SessionConfig, env: Arc<RuntimeEnv>) -> TaskContext {
-    TaskContext::new(
-        None,
-        String::new(),
-        config,
-        HashMap::new(),
-        HashMap::new(),
-        HashMap::new(),
-        HashMap::new(),
-        env,
-    )
-}
-
-/// The configuration of a session that reads runs: scans take the verified reader from it.
-fn reading_config(runtime: &SqlRuntime) -> SessionConfig {
-    config()
-        .with_extension(Arc::new(runtime.reader().clone()))
-        .with_extension(Arc::new(runtime.clone()))
-}
-
 /// A reference that is not taken apart at dots nor folded.
 fn quoted(name: &str) -> TableReference {
     TableReference::bare(name)
 }
 
 fn config() -> SessionConfig {
-    let mut config = SessionConfig::new()
-        .with_target_partitions(1)
-        .with_batch_size(BATCH_ROWS)
+    let mut config = scan_config()
         .with_information_schema(false)
         .with_default_catalog_and_schema(CATALOG, SCHEMA);
     let options = config.options_mut();

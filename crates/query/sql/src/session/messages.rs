@@ -8,7 +8,7 @@ use regex::Regex;
 use tagma_core::{Diagnostic, ErrorKind};
 
 use super::build::{CATALOG, SCHEMA};
-use super::classify::kind_of;
+use crate::errors::kind_of;
 
 /// Applied in order.
 const REPLACEMENTS: [(&str, &str); 23] = [

@@ -32,7 +32,7 @@ mod tests {
     use tagma_core::time::Zone;
 
     use super::*;
-    use crate::session::Stop;
+    use crate::limits::Stop;
     use crate::session::allowance::Allowance;
     use crate::session::functions::{aggregates, scalars};
 

@@ -13,7 +13,7 @@ use datafusion::physical_plan::{
 };
 use futures::StreamExt;
 
-use super::stop::Stop;
+use crate::limits::Stop;
 
 /// The operator `input`, until `stop`.
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use datafusion::logical_expr::{Expr, Join, LogicalPlan, LogicalPlanBuilder, Proj
 pub(crate) const UNNEST_ELEMENT: &str = "unnest_element";
 
 /// `plan` with every join with a generator replaced.
-pub(super) fn unnest_joins(plan: LogicalPlan) -> Result<LogicalPlan> {
+pub(crate) fn unnest_joins(plan: LogicalPlan) -> Result<LogicalPlan> {
     let replaced = plan.transform_up_with_subqueries(|node| {
         if let LogicalPlan::Join(join) = &node
             && let Some(arrays) = arrays_of(&join.right)

@@ -15,10 +15,10 @@ use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, join, split};
 use tagma_engine::eval::{Program, Sections, ShardView};
 use tagma_engine::section::{DecodedChunk, TagSection};
 
-use super::error::PeopleError;
 use super::people::{PeopleSource, TagReader};
 use super::tag_array::{coded_categories, raw_array, tag_array};
 use crate::arrow_types::UTC;
+use crate::errors::PeopleError;
 
 /// A declared tag and its newest version at the index, if one is published.
 #[derive(Debug, Clone)]

@@ -15,13 +15,14 @@ use tagma_core::row_changes::{HiddenRows, KeyScan, RowChange, RowCutoff};
 use tagma_core::schema::{Name, TableKind, TableSchema};
 
 use super::combine::Counting;
+use super::context::scan_context;
+use super::error::Error;
 use super::shard_table::ShardTable;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
-use crate::person_rows::Error;
 use crate::run::{RunMeta, SectionMeta};
-use crate::session::{SqlRuntime, scan_context};
+use crate::runtime::SqlRuntime;
 
 /// Whether a section may have an expired row.
 pub fn may_have_expired_rows(cutoff: &RowCutoff, section: &SectionMeta) -> bool {

@@ -14,10 +14,10 @@ use tagma_core::row_changes::{RowChange, RowSet};
 use tagma_core::schema::{KeyScope, TableKind};
 use tagma_core::time::Zone;
 
+use super::context::scan_context;
 use super::shard_table::ShardTable;
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;
-use crate::session::scan_context;
 use crate::test_world::{Row, World, block_on, name, person, row, table};
 
 /// Rows are numbered in the order of their arrival, and `qty` is that number.

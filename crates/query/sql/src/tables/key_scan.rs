@@ -13,14 +13,15 @@ use tagma_core::id::Owners;
 use tagma_core::row_changes::{HiddenAt, HiddenRows, IS_DELETION, KeyScan, RowSet, ScannedRows};
 use tagma_core::schema::{ARRIVAL, TableKind, TableSchema};
 
+use super::context::scan_context;
 use super::erased::Erased;
+use super::error::Error;
 use super::shard_table::ShardTable;
 use super::superseded::origins;
 use super::table_at::TableAt;
 use crate::arrow_types::{IDS, ONEID, ORIGIN, SEQ};
 use crate::columns::numbers;
-use crate::person_rows::Error;
-use crate::session::{SqlRuntime, scan_context};
+use crate::runtime::SqlRuntime;
 
 /// Selects the rows and columns of a scan's result.
 struct KeyFilter {

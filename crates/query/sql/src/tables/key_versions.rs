@@ -114,7 +114,7 @@ mod tests {
     use tagma_core::schema::TableKind;
 
     use super::*;
-    use crate::session::scan_context;
+    use crate::tables::scan_context;
     use crate::test_world::{Row, World, block_on, name, row, table};
 
     #[test]

@@ -8,6 +8,7 @@
 //! co-partitioned.
 
 mod combine;
+mod context;
 #[cfg(test)]
 mod conversion_tests;
 mod day_bounds;
@@ -33,6 +34,7 @@ mod merge;
 mod newest;
 #[cfg(test)]
 mod newest_tests;
+pub(crate) mod orders;
 mod outcome_filter;
 mod pages;
 mod people;
@@ -64,10 +66,11 @@ mod time_bounds;
 mod time_bounds_tests;
 
 pub(crate) use self::combine::Counting;
+pub(crate) use self::context::{scan_config, scan_context};
 pub use self::departed::{Departed, Left};
 pub use self::engine_people::{EnginePeople, EngineTag};
 pub use self::erased::{Erased, drops_any_row};
-pub use self::error::PeopleError;
+pub use self::error::Error;
 pub use self::expired::may_have_expired_rows;
 pub use self::expired_removal::{DistinctLinks, ExpiredRemoval, stored_arrivals};
 pub(crate) use self::exposure::{How, labelled, midnights};
@@ -88,3 +91,4 @@ pub use self::table_at::{TableAt, TableHistory};
 pub(crate) use self::tag_array::raw_array;
 pub use self::tag_array::tag_array;
 pub(crate) use self::time_bounds::TimeBoundsRule;
+pub use crate::errors::PeopleError;

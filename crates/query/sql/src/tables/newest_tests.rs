@@ -18,11 +18,11 @@ use tagma_core::schema::{KeyScope, TableKind, TableSchema};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, Ordinal};
 
+use super::context::scan_context;
 use super::departed::{Departed, Left};
 use super::newest::{VersionedKey, newest_of_key};
 use super::shard_table::ShardTable;
 use crate::run::sorted;
-use crate::session::scan_context;
 use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, person, row, table};
 
 const EVENTS: [&str; 3] = ["pay", "view", "cart"];

@@ -18,9 +18,9 @@ use tagma_core::{Ordinal, ShardId};
 use tagma_engine::OrdinalSet;
 
 use super::engine_people::EnginePeople;
-use super::error::PeopleError;
 use super::people_exec::PeopleExec;
 use crate::arrow_types::{ONEID, tag_data_type};
+use crate::errors::PeopleError;
 
 /// Name of the table.
 pub const PEOPLE: &str = tagma_core::sql_text::PEOPLE;

@@ -20,10 +20,10 @@ use futures::stream;
 use tagma_core::time::Zone;
 use tagma_core::{OneId, Ordinal, ShardId};
 
-use super::error::PeopleError;
 use super::exposure::labelled;
 use super::people::{PeopleSource, TagReader};
 use crate::arrow_types::ONEID;
+use crate::errors::PeopleError;
 
 #[derive(Debug)]
 struct People {

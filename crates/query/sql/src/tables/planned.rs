@@ -16,12 +16,13 @@ use futures::{StreamExt, TryStreamExt};
 use tagma_core::row_changes::{HiddenRows, KeyScan, RowSet};
 use tagma_core::schema::{Column, ColumnType, TableKind, TableSchema};
 
+use super::context::scan_context;
+use super::error::Error;
 use super::shard_table::ShardTable;
 use super::table_at::TableAt;
 use crate::arrow_types::{ONEID, SEQ};
 use crate::columns::numbers;
-use crate::person_rows::Error;
-use crate::session::{SqlRuntime, scan_context};
+use crate::runtime::SqlRuntime;
 
 /// Selects the rows and columns of the result.
 struct PlannedFilter {

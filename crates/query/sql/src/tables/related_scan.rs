@@ -16,17 +16,18 @@ use tagma_core::row_changes::{HiddenRows, RelatedRows, RowSet};
 use tagma_core::schema::{Name, TableKind, TableSchema};
 
 use super::combine::Counting;
+use super::context::scan_context;
+use super::error::Error;
 use super::feed::slice_bytes;
+use super::orders::stray_children;
 use super::section_rows::converted;
 use super::shard_table::ShardTable;
 use super::superseded::origins;
 use super::table_at::TableAt;
 use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::columns::numbers;
-use crate::orders::stray_children;
-use crate::person_rows::Error;
 use crate::run::{SectionMeta, widened};
-use crate::session::{SqlRuntime, scan_context};
+use crate::runtime::SqlRuntime;
 
 /// Each batch becomes one message, so a larger one with several rows is divided.
 const BATCH_BYTES_MAX: usize = 1 << 20;

@@ -16,13 +16,13 @@ use tagma_core::schema::{
 };
 use tagma_core::time::Zone;
 
+use super::context::scan_context;
 use super::exposure::Exposure;
 use super::scan::StoredRows;
 use super::{ShardTable, TableAt, scan_keys, scan_related};
 use crate::arrow_types::{FROM, ONEID, ORIGIN, SEQ, stored_schema};
 use crate::columns::numbers;
 use crate::run::encode_run;
-use crate::session::scan_context;
 use crate::test_world::{World, block_on, name, options, person, shard, table};
 
 const GUEST: i64 = GUEST_SLOTS.start + 5;

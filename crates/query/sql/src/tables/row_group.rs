@@ -16,10 +16,10 @@ use parquet::errors::Result;
 use tagma_core::schema::Name;
 
 use super::pages::GroupPages;
+use crate::limits::Metered;
 use crate::run::{
     BlockReader, CacheAccess, GroupKey, Need, RunMeta, SectionFile, with_compact_types,
 };
-use crate::session::Metered;
 
 /// Columns that would take more together are decoded in batches, and not cached.
 const CACHED_GROUP_BYTES_MAX: usize = 32 << 20;

@@ -12,10 +12,10 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tagma_core::schema::{KeyScope, TableKind};
 use tagma_core::time::Zone;
 
+use super::context::scan_context;
 use super::shard_table::ShardTable;
 use crate::columns::numbers;
 use crate::run::SectionFile;
-use crate::session::scan_context;
 use crate::test_world::{Row, World, block_on, name, person, row, table};
 
 /// Each person has three rows, and `qty` is the number of a row.

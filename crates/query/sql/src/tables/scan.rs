@@ -18,6 +18,7 @@ use super::feed::Feeds;
 use super::hidden::HiddenSeqs;
 use super::hot::HotRows;
 use super::merge::merge;
+use super::orders::{DerivedOrder, DerivedRead, derived_rows};
 use super::outcome_filter::{FILTER_COLUMNS, shown_rows};
 use super::predicate::{
     ColumnRanges, column_ranges, events_wanted, intersection, null_columns, rows_within,
@@ -27,7 +28,6 @@ use super::sections::{Section, needed_sections};
 use super::table_at::TableAt;
 use super::time_bounds::{SeenTimes, outer_and_inner_periods};
 use crate::arrow_types::{ONEID, stored_schema};
-use crate::orders::{DerivedOrder, DerivedRead, derived_rows};
 use crate::run::{BlockReader, Bounds, CachePriority, sort_columns};
 
 /// The maximum number of rows in a batch.

@@ -16,10 +16,10 @@ use tagma_core::ErrorKind;
 use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::Zone;
 
+use super::context::scan_context;
 use super::exposure::Exposure;
 use super::scan::{BATCH_ROWS, StoredRows};
 use crate::columns::numbers;
-use crate::session::scan_context;
 use crate::test_world::{MARCH, Row, World, block_on, person, row, table};
 
 /// `qty` of the merged rows that a scan with `filter` returns.

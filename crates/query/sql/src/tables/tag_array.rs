@@ -13,8 +13,8 @@ use tagma_core::schema::TagKind;
 use tagma_core::{ErrorKind, Value};
 use tagma_engine::section::TagSection;
 
-use super::error::PeopleError;
 use crate::arrow_types::{UTC, tag_data_type};
+use crate::errors::PeopleError;
 
 /// `values` of a tag of `kind` as the array that [`super::TagReader::read`] returns: Boolean,
 /// Utf8, List(Utf8) of a set, Int64, Decimal128 of the kind's precision and scale, Date32,

@@ -10,9 +10,12 @@ use datafusion::physical_plan::{collect, displayable};
 use tagma_core::AsOf;
 use tagma_core::schema::{KeyScope, TableKind};
 
+use super::orders::tests::monthly_orders;
 use crate::guard::read_query;
-use crate::orders::tests::monthly_orders;
-use crate::session::{SessionSpec, Stop, bounded, build_session, on_deep_stack, written_plan};
+use crate::limits::Stop;
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
+use crate::session::{SessionSpec, bounded, build_session};
 use crate::test_world::{DAY, MARCH, Row, World, block_on, name, row, shard, table};
 
 /// Six months of `size` rows each, from March on. `qty` is the month.

@@ -6,7 +6,9 @@ use datafusion::common::DataFusionError;
 use tagma_core::schema::Name;
 use tagma_core::{Diagnostic, ErrorKind, OneId};
 
-use crate::session::{exhaustion_cause, kind_of, planning_diagnostic, reworded, spelled};
+use crate::errors::{exhaustion_cause, kind_of};
+use crate::limits::spelled;
+use crate::session::{planning_diagnostic, reworded};
 use crate::tables::PeopleError;
 use crate::{analyse, guard};
 

@@ -1,6 +1,5 @@
 //! One run over one shard.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use arrow::array::RecordBatch;
@@ -8,15 +7,14 @@ use datafusion::physical_plan::execute_stream;
 use futures::TryStreamExt;
 use tagma_core::schema::{Name, TagDefinition, TagKind};
 use tagma_core::time::{self, TimeError, Zone};
-use tagma_core::{AsOf, OneId, ShardId, Value};
+use tagma_core::{OneId, Value};
 
 use super::deadline::Deadline;
 use super::error::Error;
 use super::plan::plan;
 use super::rows::Rows;
 use crate::analyse::{Reach, TagQuery};
-use crate::session::{SessionSpec, SqlRuntime};
-use crate::tables::{PeopleSource, TableAt};
+use crate::session::{ShardAt, SqlRuntime};
 
 /// Which part of a tag is computed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -69,31 +67,6 @@ impl TagSpec {
                 TagPart::Values
             },
         })
-    }
-}
-
-/// What it is computed over: a shard at one index.
-#[derive(Debug, Clone)]
-pub struct ShardAt {
-    /// The shard.
-    pub shard: ShardId,
-    /// What `now()` means.
-    pub as_of: AsOf,
-    /// Its tables, all at the same index.
-    pub tables: Vec<TableAt>,
-    /// Its people at that index.
-    pub people: Arc<dyn PeopleSource>,
-}
-
-impl ShardAt {
-    pub(super) fn session(&self, zone: Zone) -> SessionSpec {
-        SessionSpec {
-            shard: self.shard,
-            as_of: self.as_of,
-            zone,
-            tables: self.tables.clone(),
-            people: Arc::clone(&self.people),
-        }
     }
 }
 

@@ -27,10 +27,11 @@ mod values;
 
 pub use self::check::check_tag;
 pub use self::error::Error;
-pub use self::job::{RunReport, ShardAt, Sink, TagPart, TagSpec, run_tag};
+pub use self::job::{RunReport, Sink, TagPart, TagSpec, run_tag};
 pub use self::outline::{ScanKey, TagOutline, check_tags_together, outline_tags, simple_reads};
 pub use self::prepared::{PreparedTag, TableColumns, TableRows};
 pub use self::preview::{PersonValues, inferred_tag_kind};
 pub use self::row_scan::{ScannedTables, scan_rows};
 pub use self::section::{SectionTarget, section_of_rows, tag_section};
 pub use self::shared_scan::{SharedScanError, run_shared_scan};
+pub use crate::session::ShardAt;

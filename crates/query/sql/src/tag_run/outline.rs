@@ -26,7 +26,9 @@ use super::source::RowSource;
 use crate::analyse::{Reach, check_written, summarize_query, warnings};
 use crate::global::Question;
 use crate::guard::read_query;
-use crate::session::{SqlRuntime, Stop, build_session, on_deep_stack, written_plan_in};
+use crate::planning::written_plan_in;
+use crate::runtime::on_deep_stack;
+use crate::session::{SqlRuntime, Stop, build_session};
 use crate::tables::PEOPLE;
 
 /// Tags that are planned in one session, on one thread.

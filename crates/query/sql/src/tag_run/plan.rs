@@ -17,12 +17,15 @@ use crate::analyse::{
     warnings,
 };
 use crate::arrow_types::ONEID;
-use crate::global::{CachedTag, Question};
+use crate::errors::kind_of;
+use crate::global::{CachedTag, PlanCache, Question};
 use crate::guard::read_query;
+use crate::limits::stopping;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
 use crate::session::{
-    SessionSpec, SqlRuntime, Stop, bounded, build_session, kind_of, on_deep_stack, reason_of,
-    running_session, stopping, written_plan,
+    SessionSpec, SqlRuntime, Stop, bounded, build_session, reason_of, running_session,
 };
 use crate::tables::TableAt;
 
@@ -58,7 +61,10 @@ async fn plan_here(
     let failed = |error| unplanned(spec, &error);
     let mut cached = CachedTag::Unshared;
     if widest == Reach::Person && spec.part == TagPart::Values {
-        cached = runtime.plans().tag(&question_of(spec, session)).await;
+        cached = runtime
+            .extension::<PlanCache>()
+            .tag(&question_of(spec, session))
+            .await;
     }
     let mut shared = None;
     if let CachedTag::Planned(known) = &cached {

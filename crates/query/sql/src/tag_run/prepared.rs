@@ -27,15 +27,15 @@ use tagma_core::{OneId, Ordinal, Value};
 
 use super::deadline::Deadline;
 use super::error::Error;
-use super::job::{ShardAt, TagSpec};
+use super::job::TagSpec;
 use super::plan::{physical, unplanned};
 use super::rows::Rows;
 use crate::analyse::{Reach, check_written, describe};
 use crate::guard::read_query;
-use crate::session::{
-    SessionSpec, SqlRuntime, Stop, build_session, on_deep_stack, scan_context, written_plan,
-};
-use crate::tables::{PEOPLE, people_batch};
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
+use crate::session::{SessionSpec, ShardAt, SqlRuntime, Stop, build_session};
+use crate::tables::{PEOPLE, people_batch, scan_context};
 
 /// The names of some columns, by the name of their table.
 pub type TableColumns = BTreeMap<String, BTreeSet<String>>;

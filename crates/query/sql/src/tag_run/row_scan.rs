@@ -10,10 +10,12 @@ use futures::stream::BoxStream;
 use tagma_core::OneId;
 
 use super::error::Error;
-use super::job::{ShardAt, TagSpec};
+use super::job::TagSpec;
 use super::plan::{physical_in_order, unplanned};
 use crate::guard::read_query;
-use crate::session::{SqlRuntime, Stop, build_session, on_deep_stack, written_plan};
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
+use crate::session::{ShardAt, SqlRuntime, Stop, build_session};
 use crate::tables::{ShardTable, TableAt};
 
 /// The tables of a row scan, and which of their rows exist.

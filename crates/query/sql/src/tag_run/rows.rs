@@ -9,8 +9,9 @@ use tagma_core::schema::TagKind;
 use tagma_core::{OneId, Value};
 
 use super::error::Error;
-use super::job::{ShardAt, Sink, TagSpec};
+use super::job::{Sink, TagSpec};
 use super::values::ValueReader;
+use crate::session::ShardAt;
 
 /// People whom an error of two values names.
 const EXAMPLES: usize = 3;

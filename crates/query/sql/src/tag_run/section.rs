@@ -14,14 +14,14 @@ use tagma_engine::chunk::{ChunkSet, chunk_count, split};
 use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat};
 
 use super::error::Error;
-use super::job::{ShardAt, TagSpec, execute};
+use super::job::{TagSpec, execute};
 use super::rows::Rows;
 use super::sets::SetRows;
 use super::values::{ValueReader, rows_with_values};
 use crate::analyse::{TagQuery, VALUE};
 use crate::arrow_types::ONEID;
 use crate::run::plain_type;
-use crate::session::SqlRuntime;
+use crate::session::{ShardAt, SqlRuntime};
 use crate::tables::EnginePeople;
 
 /// The section to write.

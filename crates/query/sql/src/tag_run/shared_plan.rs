@@ -25,7 +25,8 @@ use crate::analyse::{VALUE, check_type, check_written};
 use crate::arrow_types::ONEID;
 use crate::guard::read_query;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
-use crate::session::{Stop, written_plan_in};
+use crate::planning::written_plan_in;
+use crate::session::Stop;
 
 /// With up to this many different conditions, the scan skips the rows that match none of them.
 const PUSHED_ALTERNATIVES_MAX: usize = 8;

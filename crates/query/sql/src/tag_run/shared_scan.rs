@@ -11,14 +11,14 @@ use tagma_core::ErrorKind;
 use tagma_engine::section::EncodedSection;
 
 use super::error::Error;
-use super::job::{ShardAt, TagSpec};
+use super::job::TagSpec;
 use super::row_steps::RowSteps;
 use super::scan_budget::ScanBudget;
 use super::section::{AlivePeople, SectionTarget, SectionWriter};
 use super::shared_plan::shared_plan;
-use crate::session::{
-    Late, SessionSpec, SqlRuntime, Stop, bounded, build_session, kind_of, on_deep_stack,
-};
+use crate::errors::kind_of;
+use crate::runtime::on_deep_stack;
+use crate::session::{Late, SessionSpec, ShardAt, SqlRuntime, Stop, bounded, build_session};
 
 /// Why a shared scan has no result.
 #[derive(Debug, thiserror::Error)]

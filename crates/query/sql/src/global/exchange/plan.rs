@@ -25,7 +25,8 @@ use super::topology::Topology;
 use crate::global::Question;
 use crate::global::ordered::{is_sorted, sorted};
 use crate::global::split::Part;
-use crate::session::{Stop, bounded, register_operators, stopping};
+use crate::limits::stopping;
+use crate::session::{Stop, bounded, register_operators};
 
 /// Bytes that a task receives ahead of its consumer, per partition and sending worker.
 const BUFFER_BYTES: usize = 1024 * 1024;

@@ -18,9 +18,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::aggregate::{Function, Output, TagAggregate};
 use crate::global::{Error, PartRows};
-use crate::session::{BrokenOff, SqlRuntime, Stop};
+use crate::session::{BrokenOff, ShardAt, SqlRuntime, Stop};
 use crate::tables::{PeopleError, raw_array};
-use crate::tag_run::ShardAt;
 
 /// Chunks between two checks for cancellation.
 pub(super) const CHUNKS_PER_STEP: u32 = 8;

@@ -13,9 +13,8 @@ use tagma_engine::eval::Evaluator;
 use super::condition::{compare_op, is_too_large, plain_pattern, predicate};
 use super::execute::CHUNKS_PER_STEP;
 use super::rows::PeopleRows;
-use crate::session::Stop;
+use crate::session::{ShardAt, Stop};
 use crate::tables::PeopleError;
-use crate::tag_run::ShardAt;
 
 /// Evaluates the filters on scans of `people` that the engine supports, and returns a plan that
 /// reads only the matching people.

@@ -17,8 +17,9 @@ use crate::global::plan::{optimised, physical_for};
 use crate::global::plan_cache::shared_plan;
 use crate::global::split::Splitter;
 use crate::lowering::Consumer;
-use crate::session::{SessionSpec, Stop, build_session, on_deep_stack, scan_context};
-use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader};
+use crate::runtime::on_deep_stack;
+use crate::session::{SessionSpec, Stop, build_session};
+use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader, scan_context};
 use crate::tag_run::ShardAt;
 use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
 

@@ -7,9 +7,11 @@ use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::Zone;
 
 use super::cluster::{asked_of, texts};
+use crate::global::PlanCache;
 use crate::global::Question;
 use crate::global::plan_cache::{plan_in_session, shared_plan};
-use crate::session::{Stop, on_deep_stack};
+use crate::runtime::{Extension, on_deep_stack};
+use crate::session::Stop;
 use crate::test_world::{DAY, MARCH, World, block_on, name, row, table, zone};
 
 const HOUR: i64 = DAY / 24;
@@ -64,7 +66,7 @@ fn a_plan_is_reused_while_everything_that_it_depends_on_is_equal() {
         assert!(is_cached(&world, &other), "{other:?}");
     }
     let later = Instant::now() + Duration::from_secs(3_600);
-    world.runtime.plans().trim(later);
+    world.runtime.extension::<PlanCache>().trim(later);
     assert!(!is_cached(&world, &first));
 }
 

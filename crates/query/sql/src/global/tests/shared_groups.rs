@@ -13,7 +13,9 @@ use tagma_core::schema::TagKind;
 
 use super::cluster::{Cluster, Person, cluster, people, texts};
 use super::coded::RowScope;
+use crate::global::GroupStore;
 use crate::global::{Gather, GatheredRows, PartRef, ask};
+use crate::runtime::Extension;
 use crate::session::{SqlRuntime, SqlRuntimeOptions};
 use crate::tag_run::ShardAt;
 use crate::test_world::{MARCH, Row, World, block_on, row};
@@ -142,7 +144,7 @@ fn groups_are_dropped_after_a_minute_and_not_kept_for_a_preview() {
     let wait = |runtime: &SqlRuntime| {
         assert_reserved(runtime);
         let later = Instant::now() + Duration::from_secs(61);
-        runtime.groups().trim(later);
+        runtime.extension::<GroupStore>().trim(later);
         assert_free(runtime);
     };
     let cases: [(Workload, Check); 2] = [(Workload::Batch, wait), (Workload::AdHoc, assert_free)];

@@ -9,7 +9,8 @@ use tagma_core::sql_text::{SqlDialect, declare_default_dialect};
 
 use super::dialects::Fixture;
 use crate::analyse::summarize;
-use crate::guard::{DIALECT_FUNCTIONS, ParameterType, ParameterizedSql, ScalarType, check_text};
+use crate::guard::{ParameterType, ParameterizedSql, ScalarType, check_text};
+use crate::session::DIALECT_FUNCTIONS;
 use crate::sql_warnings;
 use crate::test_world::table;
 

@@ -5,6 +5,7 @@ use tagma_core::sql_text::{SqlDialect, string_literal};
 use tagma_core::time::{TimestampText, parse_date, parse_timestamp, print_timestamp};
 
 use super::types::{ParameterType, ScalarType};
+use crate::session::postgres::interval_text;
 
 /// The SQL of a value; `None` if the text is not a value of the type.
 pub(super) fn literal(
@@ -134,26 +135,6 @@ fn clock_text(text: &str) -> Option<String> {
     let date = leading_date(text)?;
     let time = text[date.len()..].split(['Z', 'z', '+', '-']).next()?;
     timestamp_text(&format!("{date}{}", time.trim_end()))
-}
-
-/// An interval with each `HH:MM[:SS]` spelled out in units, which is all that Arrow parses.
-pub(crate) fn interval_text(text: &str) -> String {
-    if is_decimal(text) {
-        return format!("{text} seconds");
-    }
-    let mut words = Vec::new();
-    for word in text.replace("- ", "-").split_whitespace() {
-        if !word.contains(':') {
-            words.push(word.trim_matches([',', '+']).to_owned());
-            continue;
-        }
-        let sign = if word.starts_with('-') { "-" } else { "" };
-        let parts = word.trim_start_matches(['-', '+']).splitn(3, ':');
-        for (number, unit) in parts.zip(["hours", "minutes", "seconds"]) {
-            words.push(format!("{sign}{number} {unit}"));
-        }
-    }
-    words.join(" ")
 }
 
 /// The elements of `["a", null]` or of PostgreSQL's `{a,NULL}`; `None` for any other text.

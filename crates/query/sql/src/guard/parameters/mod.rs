@@ -8,6 +8,5 @@ mod statement;
 mod types;
 
 pub(super) use self::literals::array_elements;
-pub(crate) use self::literals::interval_text;
 pub use self::statement::ParameterizedSql;
 pub use self::types::{ParameterType, ScalarType};

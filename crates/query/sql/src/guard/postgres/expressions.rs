@@ -11,10 +11,10 @@ use super::patterns::{check_matches, respell_regex};
 use super::query::Translator;
 use crate::guard::error::Error;
 use crate::guard::operators::negated_if;
-use crate::guard::parameters::{array_elements, interval_text};
+use crate::guard::parameters::array_elements;
 use crate::guard::syntax::{as_string, binary, boolean, call, null, number, string, take};
 use crate::session::SCHEMA;
-use crate::session::postgres::{Kind, Mark};
+use crate::session::postgres::{Kind, Mark, interval_text};
 
 /// `expr::kind`.
 pub(super) fn cast_to(expr: Expr, kind: Kind) -> Expr {

@@ -15,11 +15,7 @@ use crate::guard::error::{Error, place_of, refused};
 use crate::guard::syntax::{
     argument, arguments, as_string, binary, call, case_when, plain_name, rename, string, take,
 };
-use crate::session::Conversion;
-
-/// The functions that Spark and MySQL define differently, in the format of the aliases.
-pub(crate) const DIALECT_FUNCTIONS: [&str; 2] =
-    [include_str!("spark.txt"), include_str!("mysql.txt")];
+use crate::session::{Conversion, DIALECT_FUNCTIONS};
 
 static TABLES: LazyLock<[AliasTable; 2]> = LazyLock::new(|| DIALECT_FUNCTIONS.map(AliasTable::new));
 

@@ -14,7 +14,6 @@ mod portability;
 mod query;
 mod whole_days;
 
-pub(crate) use self::calls::DIALECT_FUNCTIONS;
 pub(crate) use self::default_dialect::DialectChanges;
 pub(super) use self::default_dialect::translate_default;
 pub(super) use self::lexer::dialect_tokens;

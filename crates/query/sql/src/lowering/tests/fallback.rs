@@ -7,7 +7,8 @@ use object_store::ObjectStore;
 use tagma_core::ErrorKind;
 
 use super::harness::{Engine, SMALL_BATCHES, assert_same, run};
-use crate::session::{SqlRuntime, SqlRuntimeOptions, kind_of};
+use crate::errors::kind_of;
+use crate::session::{SqlRuntime, SqlRuntimeOptions};
 use crate::tables::BATCH_ROWS;
 use crate::test_world::{Row, World, row};
 

@@ -17,12 +17,12 @@ use datafusion::physical_plan::{ExecutionPlan, collect};
 use datafusion::physical_planner::{DefaultPhysicalPlanner, PhysicalPlanner};
 use tagma_core::AsOf;
 
-use crate::analyse::{owners_of, unaliased};
 use crate::guard::read_query;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
-use crate::session::{
-    SessionSpec, Stop, bounded, build_session, exact_sum, on_deep_stack, written_plan,
-};
+use crate::owners::{owners_of, unaliased};
+use crate::planning::written_plan;
+use crate::runtime::on_deep_stack;
+use crate::session::{SessionSpec, Stop, bounded, build_session, exact_sum};
 use crate::test_world::{World, block_on, shard};
 
 /// Blocks and frames then end after about 32 rows.

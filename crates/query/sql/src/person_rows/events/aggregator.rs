@@ -14,7 +14,7 @@ use super::buyers::FirstOccurrences;
 use super::periods::OUTSIDE;
 use super::series::{ADJUSTMENT, NO_MATCH, NO_VALUE, SeriesNumbers, TagChunk};
 use super::totals::Totals;
-use crate::person_rows::error::Error;
+use crate::tables::Error;
 
 pub(super) struct Aggregator<'p> {
     spec: &'p EventSpec,

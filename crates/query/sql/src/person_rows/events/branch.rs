@@ -9,10 +9,10 @@ use tagma_core::{Value, ValueType};
 
 use super::periods::PeriodTable;
 use super::series::CodeSeries;
-use crate::person_rows::error::Error;
 use crate::person_rows::formula::{Condition, Formula};
 use crate::person_rows::occurrences::is_row_key;
 use crate::person_rows::row_exprs::RowExprs;
+use crate::tables::Error;
 
 /// What the rows of a branch are read for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

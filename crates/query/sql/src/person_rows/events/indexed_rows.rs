@@ -12,9 +12,9 @@ use tagma_core::schema::Name;
 use tagma_core::segment::{RowColumn, RowSource};
 
 use crate::arrow_types::column_data_type;
-use crate::person_rows::error::Error;
 use crate::person_rows::indexed::IndexedSection;
 use crate::run::{CURSOR_BATCH_ROWS, StoredBlock};
+use crate::tables::Error;
 
 /// The frames of one section. They have some stored columns, and then the time.
 pub(super) struct SectionFrames {

@@ -2,7 +2,7 @@
 
 use std::hint::select_unpredictable;
 
-use crate::person_rows::error::Error;
+use crate::tables::Error;
 
 /// The period of a time that is in no range.
 pub(super) const OUTSIDE: u32 = u32::MAX;

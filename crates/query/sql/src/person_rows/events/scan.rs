@@ -18,15 +18,14 @@ use super::aggregator::Aggregator;
 use super::branch::{Branch, BranchCodes, Purpose, parts_of};
 use super::indexed_rows::{SectionFrames, StoredColumn, indexed_source};
 use crate::blocks::{Frames, table_blocks};
-use crate::person_rows::error::Error;
 use crate::person_rows::evaluate::ShardRows;
 use crate::person_rows::index_plan::IndexPlan;
 use crate::person_rows::indexed::SourceIndex;
 use crate::person_rows::reader::{has_split_people, table};
 use crate::person_rows::references::References;
 use crate::person_rows::row_exprs::RowExprs;
-use crate::session::{SqlRuntime, scan_context};
-use crate::tables::TableAt;
+use crate::runtime::SqlRuntime;
+use crate::tables::{Error, TableAt, scan_context};
 
 /// After this time, other tasks get a turn and the query can be cancelled.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);

@@ -12,7 +12,7 @@ use tagma_engine::eval;
 use tagma_engine::section::{DecodedChunk, TagSection};
 
 use crate::person_rows::cells::cell_of;
-use crate::person_rows::error::Error;
+use crate::tables::Error;
 
 /// The series of rows without a value, which are all rows if there is no split.
 pub(super) const NO_VALUE: u32 = 0;

@@ -11,7 +11,7 @@ use tagma_core::{Value, ValueType};
 
 use super::series::{ADJUSTMENT, ALL, CodeSeries, NO_MATCH, NO_VALUE, OTHER, SeriesNumbers};
 use super::visits::Visits;
-use crate::person_rows::error::Error;
+use crate::tables::Error;
 
 /// Approximate bytes of a distinct value in a cell, including its part of the result.
 const DISTINCT_BYTES: usize = 48;

@@ -8,8 +8,8 @@ use tagma_core::insight::{EventFigure, EventSpec};
 
 use super::series::ALL;
 use super::totals::CellLayout;
-use crate::person_rows::error::Error;
 use crate::person_rows::occurrences::occurrences;
+use crate::tables::Error;
 
 /// The number of pending visits from which duplicates are removed, to bound their memory.
 const PENDING_MIN: usize = 1 << 19;

@@ -19,12 +19,12 @@ use tagma_core::row_changes::RowSet;
 use tagma_store::DiskCache;
 
 use super::extents::{CacheKey, ENTRY_BYTES, ExtentCache};
+use crate::limits::ScanMeter;
 use crate::run::checks::{BLOCK_BYTES, check_of};
 use crate::run::column_cache::{ColumnCache, GroupKey};
 use crate::run::error::Error;
 use crate::run::meta::RunMeta;
 use crate::run::pages::PersonIndex;
-use crate::session::ScanMeter;
 
 /// Bytes of decoded Parquet footers that are cached.
 const FOOTER_CACHE_BYTES: usize = 48 << 20;

@@ -10,4 +10,4 @@ mod subqueries;
 
 pub(super) use self::optimizer_guards::with_guards;
 pub(crate) use self::simplifier_guards::safe_to_simplify;
-pub(super) use self::subqueries::{corrected, shadowed_outer_names};
+pub(crate) use self::subqueries::{corrected, shadowed_outer_names};

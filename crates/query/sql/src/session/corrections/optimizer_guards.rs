@@ -12,7 +12,7 @@ use datafusion::optimizer::{OptimizerConfig, OptimizerRule};
 
 use super::joins::columns;
 use super::simplifier_guards::safe_to_simplify;
-use crate::session::planning::Rule;
+use crate::session::optimizer::Rule;
 use crate::session::postgres::short_circuit;
 
 type Rewrite = fn(LogicalPlan) -> Result<Transformed<LogicalPlan>>;

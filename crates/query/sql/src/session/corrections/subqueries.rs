@@ -36,7 +36,7 @@ enum Exact {
 }
 
 /// The plan as it was written, with the meaning that SQL gives its subqueries and set operations.
-pub(in crate::session) fn corrected(
+pub(crate) fn corrected(
     plan: LogicalPlan,
     functions: &dyn FunctionRegistry,
 ) -> Result<LogicalPlan> {
@@ -51,7 +51,7 @@ pub(in crate::session) fn corrected(
 
 /// The names of outer columns that a subquery reads, although two of its own tables have them too.
 /// If such a name is not qualified, DataFusion takes the outer column instead of rejecting it.
-pub(in crate::session) fn shadowed_outer_names(plan: &LogicalPlan) -> Result<Vec<String>> {
+pub(crate) fn shadowed_outer_names(plan: &LogicalPlan) -> Result<Vec<String>> {
     let mut names = Vec::new();
     plan.apply_with_subqueries(|node| {
         let mut note = |part: &Expr| {

@@ -22,7 +22,7 @@ use super::rounding::{Rounding, RoundingFunction};
 use super::sorted::SortedAggregate;
 use super::summary::Summary;
 use super::to_array::ToArray;
-use crate::session::Stop;
+use crate::limits::Stop;
 use crate::session::allowance::Allowance;
 
 /// DataFusion's aggregates that are used unchanged.

@@ -186,7 +186,7 @@ mod tests {
     use datafusion::execution::memory_pool::GreedyMemoryPool;
 
     use super::*;
-    use crate::session::Stop;
+    use crate::limits::Stop;
 
     fn call(
         name: &str,

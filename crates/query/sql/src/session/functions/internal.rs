@@ -11,8 +11,8 @@ use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
 use super::{Op, arithmetic, as_postgres, joined, mean, midnight, shift};
+use crate::limits::{Stop, stop_check};
 use crate::session::allowance::Allowance;
-use crate::session::stop::{Stop, stop_check};
 
 /// Registers them in a state that plans no more SQL text.
 pub(crate) fn register_operators(state: &mut SessionState, zone: Zone, stop: &Stop) -> Result<()> {

@@ -15,7 +15,7 @@ use super::in_steps::InSteps;
 use super::native::native_names;
 use super::reference::usage;
 use super::sizes::is_growing;
-use crate::guard::UNSUPPORTED;
+use super::spellings::UNSUPPORTED;
 use crate::session::allowance::Allowance;
 use crate::session::unnest::UNNEST_ELEMENT;
 

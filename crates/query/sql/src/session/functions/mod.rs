@@ -32,6 +32,7 @@ mod shift;
 mod sizes;
 mod small_operands;
 mod sorted;
+mod spellings;
 mod summary;
 mod to_array;
 
@@ -51,3 +52,4 @@ pub(crate) use self::recommend::TRAIN_MODEL;
 pub use self::reference::function_reference;
 pub(super) use self::shift::shift;
 pub(super) use self::sorted::order_window_input;
+pub(crate) use self::spellings::{ALIASES, DIALECT_FUNCTIONS, UNSUPPORTED};

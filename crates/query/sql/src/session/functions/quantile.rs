@@ -15,7 +15,8 @@ use datafusion::logical_expr::{
 use std::sync::Arc;
 use tagma_core::number::power_of_ten;
 
-use crate::session::{Family, Stop, family};
+use crate::limits::Stop;
+use crate::session::{Family, family};
 
 const SHARE: &str =
     "the second argument of quantile must be a number from 0 to 1, as in quantile(x, 0.5)";

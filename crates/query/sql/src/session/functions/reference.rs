@@ -8,7 +8,7 @@ use datafusion::logical_expr::{Documentation, ScalarUDF};
 use super::allowed::windows;
 use super::library::LIBRARY;
 use super::native::SECTIONS;
-use crate::guard::{ALIASES, DIALECT_FUNCTIONS, UNSUPPORTED};
+use super::spellings::{ALIASES, DIALECT_FUNCTIONS, UNSUPPORTED};
 use crate::session::unnest::UNNEST_ELEMENT;
 
 /// Functions that have no description in their code. A line is `## section` or `usage: text`.

@@ -21,7 +21,7 @@ use datafusion::logical_expr::{
 };
 
 use super::summary::Summary;
-use crate::session::Stop;
+use crate::limits::Stop;
 
 const ASCENDING: SortOptions = SortOptions {
     descending: false,

@@ -115,3 +115,23 @@ pub(crate) fn compare_by_length(
 fn unsupported<T>() -> Result<T> {
     plan_err!("these intervals cannot be compared here: use extract(epoch FROM x)")
 }
+
+/// An interval with each `HH:MM[:SS]` spelled out in units, which is all that Arrow parses.
+pub(crate) fn interval_text(text: &str) -> String {
+    if text.parse::<f64>().is_ok_and(f64::is_finite) {
+        return format!("{text} seconds");
+    }
+    let mut words = Vec::new();
+    for word in text.replace("- ", "-").split_whitespace() {
+        if !word.contains(':') {
+            words.push(word.trim_matches([',', '+']).to_owned());
+            continue;
+        }
+        let sign = if word.starts_with('-') { "-" } else { "" };
+        let parts = word.trim_start_matches(['-', '+']).splitn(3, ':');
+        for (number, unit) in parts.zip(["hours", "minutes", "seconds"]) {
+            words.push(format!("{sign}{number} {unit}"));
+        }
+    }
+    words.join(" ")
+}

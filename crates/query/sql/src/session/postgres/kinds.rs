@@ -8,8 +8,8 @@ use datafusion::logical_expr::{Expr, ExprSchemable, cast, lit};
 use tagma_core::time::{Zone, parse_date};
 
 use super::calls::call_of;
+use super::intervals::interval_text;
 use crate::arrow_types::timestamp_type;
-use crate::guard::interval_text;
 use crate::session::allowance::Allowance;
 use crate::session::functions::{call, midnight};
 use crate::session::{Family, family};

@@ -13,7 +13,7 @@ mod subtypes;
 
 pub(crate) use self::calls::is_typed_function;
 pub(super) use self::conditions::short_circuit;
-pub(crate) use self::intervals::compare_by_length;
+pub(crate) use self::intervals::{compare_by_length, interval_text};
 pub(crate) use self::kinds::Kind;
 pub(super) use self::kinds::{NUMERIC, NUMERIC_SCALE, SIGNIFICANT_DIGITS_MIN};
 pub(crate) use self::planner::{Mark, UNION_ALIAS};

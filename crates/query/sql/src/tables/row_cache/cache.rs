@@ -23,9 +23,9 @@ use tagma_core::job::Workload;
 
 use super::packed::PackedColumn;
 use crate::arrow_types::ONEID;
-use crate::person_rows::Error;
 use crate::run::{self, BlockReader, Bounds, RunMeta, SectionFile};
-use crate::session::SqlRuntime;
+use crate::runtime::SqlRuntime;
+use crate::tables::Error;
 
 /// The rows of a block, which is usually one page of each column.
 const BLOCK_ROWS: usize = 8_192;
@@ -43,6 +43,9 @@ pub struct RowCacheBudget {
 impl RowCacheBudget {
     /// An unused budget in the pool of `runtime`.
     pub fn new(runtime: &SqlRuntime) -> Self {
+        if std::env::var_os("TAGMA_NO_ROWS").is_some() {
+            return Self::with_limit(runtime, 0);
+        }
         Self::with_limit(runtime, runtime.memory_bytes() / 2)
     }
 

@@ -11,8 +11,7 @@ use super::cache::{RowCache, SectionReader};
 use super::packed::PackedColumn;
 use crate::arrow_types::{FROM, ONEID, SEQ};
 use crate::columns::numbers;
-use crate::person_rows::Error;
-use crate::tables::{Retracted, TableAt};
+use crate::tables::{Error, Retracted, TableAt};
 
 /// The maximum number of outranked rows whose people are searched. It counts those of all shards.
 const RERANKED_MAX: usize = 1 << 24;

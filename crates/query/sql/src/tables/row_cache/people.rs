@@ -15,12 +15,11 @@ use super::cache::{BlockColumns, RowCache, SectionReader};
 use super::packed::{PackedColumn, gather};
 use crate::arrow_types::{FROM, IDS, ONEID, ORIGIN, SEQ, tag_data_type};
 use crate::columns::numbers;
-use crate::person_rows::Error;
 use crate::run::Bounds;
-use crate::session::{SqlRuntime, scan_context};
+use crate::runtime::SqlRuntime;
 use crate::tables::exposure::{EVENT, Exposure, labelled};
 use crate::tables::outcome_filter::FILTER_COLUMNS;
-use crate::tables::{PeopleError, PeopleSource, ShardTable, TableAt};
+use crate::tables::{Error, PeopleError, PeopleSource, ShardTable, TableAt, scan_context};
 
 /// The maximum number of rows that are copied from runs. A scan needs less memory.
 const ROWS_MAX: usize = 1 << 20;

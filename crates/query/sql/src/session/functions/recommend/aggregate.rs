@@ -11,7 +11,7 @@ use datafusion::logical_expr::{Accumulator, AggregateUDFImpl, Signature, Volatil
 
 use super::inputs::{argument_types, values_at};
 use super::training::Sample;
-use crate::session::Stop;
+use crate::limits::Stop;
 
 /// 2⁶⁴ divided by the golden ratio. Multiplying by it is a bijection that spreads OneIDs evenly.
 const HASH_FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use datafusion::common::Result;
 
 use super::model::{FeatureWeights, InputWeights, Model};
-use crate::session::Stop;
+use crate::limits::Stop;
 
 const PEOPLE_MAX: usize = 100_000;
 const ITEMS_MAX: usize = 1_000;

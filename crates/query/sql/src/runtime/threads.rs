@@ -11,12 +11,13 @@ use futures::stream::{self, BoxStream};
 use tagma_core::job::Workload;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::sync::mpsc;
+use tokio::task::JoinError;
 use tokio::time::{error::Elapsed, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::priority::lower_priority;
-use super::runtime::SqlRuntime;
-use super::stop::{Late, Stop};
+use super::sql_runtime::SqlRuntime;
+use crate::limits::{Late, Stop};
 
 const STACK_BYTES: usize = 16 * 1024 * 1024;
 
@@ -222,6 +223,19 @@ impl Drop for ThreadPool {
             _ => tokio::task::block_in_place(|| runtime.shutdown_timeout(JOIN_TIMEOUT)),
         }
     }
+}
+
+/// Runs `planning` on a blocking thread, whose stack the caller's tokio runtime makes large.
+///
+/// # Errors
+/// Where it panicked.
+pub(crate) async fn on_deep_stack<F>(planning: F) -> Result<F::Output, JoinError>
+where
+    F: Future + Send + 'static,
+    F::Output: Send + 'static,
+{
+    let handle = Handle::current();
+    tokio::task::spawn_blocking(move || handle.block_on(planning)).await
 }
 
 #[cfg(test)]

@@ -19,10 +19,10 @@ use tagma_core::segment::{Node, NodeKind};
 use super::index::{KeyIndex, Matches, NO_MATCH};
 use super::keys::KeyColumns;
 use super::operator::{Operator, OperatorBuilder, TableRequest, misfit};
+use super::plan_reader::{Numbers, PlanReader};
 use super::window::Window;
 use crate::arrow_types::{ONEID, column_data_type};
 use crate::columns::numbers;
-use crate::person_rows::{Numbers, PlanReader};
 use crate::run::Bounds;
 use crate::tables::rows_within;
 
@@ -40,7 +40,7 @@ struct Fact {
     own_key: KeyColumns,
     other_key: KeyColumns,
     other: Operator,
-    reader: PlanReader,
+    reader: Box<dyn PlanReader>,
     counts: Node,
     /// The type of the amount column, if it is requested.
     amount_type: Option<DataType>,

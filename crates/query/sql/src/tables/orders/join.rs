@@ -18,16 +18,16 @@ use super::index::{KeyIndex, matched};
 use super::keys::KeyColumns;
 use super::operator::{Operator, OperatorBuilder, TableRequest, misfit, time_filter};
 use super::order_rows::OrderRows;
+use super::plan_reader::{Numbers, PlanReader, not_computable};
 use super::window::Window;
 use crate::arrow_types::{SEQ, stored_schema};
-use crate::person_rows::{Numbers, PlanReader, not_computable};
 use crate::run::Bounds;
 
 /// The rows of a table that is derived by a [`LineJoin`].
 pub(super) struct OrderJoin {
     join: LineJoin,
     orders: Operator,
-    reader: PlanReader,
+    reader: Box<dyn PlanReader>,
     key: KeyColumns,
     lines: Option<LineInput>,
     columns: Vec<OutputColumn>,
@@ -35,7 +35,7 @@ pub(super) struct OrderJoin {
 }
 
 struct LineInput {
-    reader: PlanReader,
+    reader: Box<dyn PlanReader>,
     source: LineSource,
 }
 
@@ -110,7 +110,7 @@ impl OrderJoin {
                     key = own;
                     share_key(&mut columns, &key, &link);
                     let request = TableRequest {
-                        names: [line_columns(&columns, &reader), link.names()].concat(),
+                        names: [line_columns(&columns, &*reader), link.names()].concat(),
                         times: times.filter(|_| key.time.as_deref() == Some(join.time.as_str())),
                         filters: Vec::from_iter(reader.pruning()),
                     };
@@ -120,11 +120,11 @@ impl OrderJoin {
                 }
                 (LineLink::SameTable, _) => {
                     share_key(&mut columns, &key, &key);
-                    names = line_columns(&columns, &reader);
+                    names = line_columns(&columns, &*reader);
                     LineSource::SameTable
                 }
                 (LineLink::Array, Some(Derivation::Elements { parent, array })) => {
-                    let own = line_columns(&columns, &reader);
+                    let own = line_columns(&columns, &*reader);
                     let elements = Elements::new(reader.table(), parent, array, &own, builder.zone);
                     names = elements.parent_columns();
                     LineSource::Array(elements)
@@ -169,7 +169,7 @@ impl OrderJoin {
         }
         let is_flat = self.join.link != LineLink::Child;
         let times = self.times.filter(|_| !is_flat);
-        let mut orders = OrderRows::select(batches, &self.join, &self.reader, times)?;
+        let mut orders = OrderRows::select(batches, &self.join, &*self.reader, times)?;
         if is_flat {
             orders.group(window, &self.key, self.join.time.as_str(), self.times)?;
             if self.lines.is_some() {
@@ -215,7 +215,7 @@ impl OrderJoin {
             let index = KeyIndex::new(window, &keys);
             for batch in rows.rows(window)? {
                 let found = index.find(&key.read(&batch, None)?);
-                lines.extend(self.selected_lines(&input.reader, batch, found)?);
+                lines.extend(self.selected_lines(&*input.reader, batch, found)?);
             }
             return Ok(lines);
         }
@@ -226,11 +226,11 @@ impl OrderJoin {
                 if let Some(own) = elements.of(batch, &|row| orders.is_order(offset + row))? {
                     let parents = own.parents.values().iter();
                     let found = parents.map(|row| offset as u32 + row).collect();
-                    lines.extend(self.selected_lines(&input.reader, own.batch, found)?);
+                    lines.extend(self.selected_lines(&*input.reader, own.batch, found)?);
                 }
             } else {
                 let found = orders.order_of[offset..end].to_vec();
-                lines.extend(self.selected_lines(&input.reader, batch.clone(), found)?);
+                lines.extend(self.selected_lines(&*input.reader, batch.clone(), found)?);
             }
             offset = end;
         }
@@ -240,7 +240,7 @@ impl OrderJoin {
     /// `found` has the position of each line's order row.
     fn selected_lines(
         &self,
-        reader: &PlanReader,
+        reader: &dyn PlanReader,
         batch: RecordBatch,
         mut found: Vec<u32>,
     ) -> Result<Option<MatchedLines>> {
@@ -440,7 +440,7 @@ fn share_key(columns: &mut [OutputColumn], of_orders: &KeyColumns, of_lines: &Ke
 }
 
 /// The distinct columns of the lines' table that the result and the lines' plan need.
-fn line_columns(columns: &[OutputColumn], reader: &PlanReader) -> Vec<String> {
+fn line_columns(columns: &[OutputColumn], reader: &dyn PlanReader) -> Vec<String> {
     let mut names = reader.columns();
     for column in columns {
         if let ColumnSource::Shared(name) | ColumnSource::Line(name) = &column.source {

@@ -28,7 +28,7 @@ const UNREAD_PARTS_MIN: usize = 8;
 
 /// The pools of one process.
 #[derive(Debug)]
-pub(super) struct SqlMemory {
+pub(crate) struct SqlMemory {
     limit: usize,
     production: Arc<dyn MemoryPool>,
     ad_hoc: Arc<dyn MemoryPool>,
@@ -67,7 +67,7 @@ struct MeteredBytes {
 
 impl ScanMeter {
     /// `None` unless `pool` is that of an ad hoc query.
-    pub(super) fn of(pool: Arc<dyn MemoryPool>) -> Option<Self> {
+    pub(crate) fn of(pool: Arc<dyn MemoryPool>) -> Option<Self> {
         let pool: Arc<dyn Any + Send + Sync> = pool;
         let account = pool.downcast::<Account>().ok()?;
         account.is_ad_hoc.then_some(Self(account))
@@ -105,7 +105,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl SqlMemory {
-    pub(super) fn new(limit: usize) -> Arc<Self> {
+    pub(crate) fn new(limit: usize) -> Arc<Self> {
         let pool = || -> Arc<dyn MemoryPool> {
             Arc::new(TrackConsumersPool::new(
                 FairSpillPool::new(limit),
@@ -124,7 +124,7 @@ impl SqlMemory {
     }
 
     /// A pool for `workload`. An ad hoc query is evicted through its `stop`.
-    pub(super) fn pool(
+    pub(crate) fn pool(
         self: &Arc<Self>,
         workload: Workload,
         stop: Option<Stop>,
@@ -148,18 +148,18 @@ impl SqlMemory {
     }
 
     /// The bytes that all workloads hold.
-    pub(super) fn used(&self) -> usize {
+    pub(crate) fn used(&self) -> usize {
         self.production.reserved() + self.ad_hoc_used()
     }
 
     /// The bytes that a cache may borrow. A quarter of the limit stays free, so that queries can
     /// grow until the cache notices.
-    pub(super) fn idle(&self) -> usize {
+    pub(crate) fn idle(&self) -> usize {
         (self.limit - self.limit / 4).saturating_sub(self.used())
     }
 
     /// The bytes that ad hoc queries hold and production needs.
-    pub(super) fn excess(&self) -> usize {
+    pub(crate) fn excess(&self) -> usize {
         let limit = self.ad_hoc_limit();
         if limit == self.ad_hoc_max() {
             return 0;
@@ -168,7 +168,7 @@ impl SqlMemory {
     }
 
     /// Evicts the largest ad hoc queries, as many as hold the excess.
-    pub(super) fn reclaim(&self) {
+    pub(crate) fn reclaim(&self) {
         let mut excess = self.excess();
         let mut queries = Vec::from_iter(lock(&self.queries).iter().filter_map(Weak::upgrade));
         queries.sort_by_cached_key(|query| Reverse(query.reserved()));
@@ -186,7 +186,7 @@ impl SqlMemory {
 
     /// Evicts the queries that have been unread the longest, until the row groups of the other
     /// unread ones fit into the largest ad hoc share.
-    pub(super) fn evict_unread(&self) {
+    pub(crate) fn evict_unread(&self) {
         let mut unread = Vec::new();
         for query in lock(&self.queries).iter().filter_map(Weak::upgrade) {
             let bytes = query.scan_bytes.load(Relaxed);

@@ -9,10 +9,10 @@ use tagma_core::schema::LineJoin;
 use super::columns::{is_within, times};
 use super::index::{KeyIndex, NO_MATCH};
 use super::keys::{KeyColumns, KeyedRows};
+use super::plan_reader::PlanReader;
 use super::window::Window;
 use crate::arrow_types::SEQ;
 use crate::columns::numbers;
-use crate::person_rows::PlanReader;
 use crate::run::Bounds;
 
 /// The rows of the orders' table. A row's *position* is its number among those of all batches.
@@ -34,7 +34,7 @@ impl OrderRows {
     pub(super) fn select(
         batches: Vec<RecordBatch>,
         join: &LineJoin,
-        reader: &PlanReader,
+        reader: &dyn PlanReader,
         bounds: Option<Bounds>,
     ) -> Result<Self> {
         let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();

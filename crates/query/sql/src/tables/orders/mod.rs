@@ -7,7 +7,7 @@
 //! All inputs are read together, a window of consecutive `oneid`s at a time (`window`). Each
 //! derivation is a function of one window (`operator`), so memory does not grow with the tables. An
 //! order and its lines have one `oneid`, so keys are compared only within a person and never hashed
-//! (`index`). Must not decide which stored rows are visible: [`crate::tables`] does.
+//! (`index`). Must not decide which stored rows are visible: the scans of its inputs do.
 
 mod columns;
 mod elements;
@@ -17,6 +17,7 @@ mod join;
 mod keys;
 mod operator;
 mod order_rows;
+mod plan_reader;
 mod scan;
 mod strays;
 #[cfg(test)]
@@ -24,6 +25,9 @@ pub(crate) mod tests;
 mod window;
 mod window_scan;
 
+pub(crate) use self::plan_reader::{
+    OpeningReader, PlanReader, PlanReaders, PlanRows, not_computable,
+};
 pub(crate) use self::scan::{DerivedOrder, DerivedRead, derived_rows};
 pub(crate) use self::strays::stray_children;
 pub(crate) use self::window_scan::{WindowRead, WindowScan};

@@ -1,31 +1,22 @@
 //! From a query's syntax tree to a plan.
 
 use std::collections::BTreeSet;
-use std::future::Future;
-use std::sync::Arc;
 
-use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
+use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::SessionState;
 use datafusion::execution::context::SQLOptions;
-use datafusion::logical_expr::{Expr, LogicalPlan};
-use datafusion::optimizer::optimizer::{ApplyOrder, Optimizer};
-use datafusion::optimizer::{OptimizerConfig, OptimizerRule};
+use datafusion::logical_expr::LogicalPlan;
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser::Statement as DfStatement;
 use futures::FutureExt;
 use sqlparser::ast::{Query, Statement};
-use tokio::runtime::Handle;
-use tokio::task::JoinError;
 
-use super::corrections::{corrected, shadowed_outer_names, with_guards};
-use super::stop::Stop;
-use super::unnest::unnest_joins;
-use crate::analyse::{owners_of, unaliased};
 use crate::guard::{
     self, check_bare_names, make_casts_visible, make_names_unique, quoted_names, resolve_using,
     sorts_by_position,
 };
+use crate::session::{corrected, shadowed_outer_names, unnest_joins};
 
 /// How DataFusion reports expressions that have equal names, or a sort key that it does not find
 /// among the columns because of its name. It gives these errors only as text.
@@ -35,107 +26,6 @@ const NAME_CLASHES: [&str; 4] = [
     "which would be ambiguous",
     "For SELECT DISTINCT, ORDER BY",
 ];
-
-/// Parts of a condition. On its way down a plan it doubles at each column that is computed from
-/// another one twice.
-const CONDITION_PARTS_MAX: usize = 20_000;
-
-/// The rule that turns a lone `DISTINCT` aggregate into two groupings.
-const DISTINCT_AS_GROUPS: &str = "single_distinct_aggregation_to_group_by";
-
-pub(super) type Rule = Arc<dyn OptimizerRule + Send + Sync>;
-
-/// A rule of the optimiser that is applied until the query is to end.
-#[derive(Debug)]
-struct Until {
-    rule: Rule,
-    stop: Stop,
-}
-
-impl OptimizerRule for Until {
-    fn name(&self) -> &str {
-        self.rule.name()
-    }
-
-    fn apply_order(&self) -> Option<ApplyOrder> {
-        self.rule.apply_order()
-    }
-
-    fn rewrite(
-        &self,
-        plan: LogicalPlan,
-        config: &dyn OptimizerConfig,
-    ) -> Result<Transformed<LogicalPlan>> {
-        self.stop.check()?;
-        if let LogicalPlan::Filter(filter) = &plan
-            && parts(&filter.predicate)? > CONDITION_PARTS_MAX
-        {
-            let reason = "a condition is too large after its computed columns are expanded";
-            return Err(DataFusionError::ResourcesExhausted(reason.into()));
-        }
-        if self.rule.name() == DISTINCT_AS_GROUPS && counts_within_people(&plan) {
-            return Ok(Transformed::no(plan));
-        }
-        self.rule.rewrite(plan, config)
-    }
-}
-
-/// Whether `plan` is an aggregation whose distinct values each have one owner. Blocks count those
-/// where they are, and groups of them could have to leave their shard.
-fn counts_within_people(plan: &LogicalPlan) -> bool {
-    let LogicalPlan::Aggregate(aggregate) = plan else {
-        return false;
-    };
-    let schema = aggregate.input.schema();
-    let calls = aggregate
-        .aggr_expr
-        .iter()
-        .filter_map(|expr| match unaliased(expr) {
-            Expr::AggregateFunction(call) if call.params.distinct => Some(call),
-            _ => None,
-        });
-    let calls = Vec::from_iter(calls);
-    !calls.is_empty()
-        && owners_of(&aggregate.input).is_some_and(|rows| {
-            (rows.people && rows.are_separate(&aggregate.group_expr, schema))
-                || calls.iter().all(|call| rows.counts_owners(call, schema))
-        })
-}
-
-fn parts(condition: &Expr) -> Result<usize> {
-    let mut parts = 0;
-    condition.apply(|_| {
-        parts += 1;
-        Ok(match parts > CONDITION_PARTS_MAX {
-            true => TreeNodeRecursion::Stop,
-            false => TreeNodeRecursion::Continue,
-        })
-    })?;
-    Ok(parts)
-}
-
-/// DataFusion's rules, until `stop`.
-pub(super) fn optimiser_rules(stop: &Stop) -> Vec<Rule> {
-    let rules = with_guards(Optimizer::new().rules).into_iter();
-    let until = |rule| -> Rule {
-        let stop = stop.clone();
-        Arc::new(Until { rule, stop })
-    };
-    rules.map(until).collect()
-}
-
-/// Runs `planning` on a blocking thread, whose stack the caller's tokio runtime makes large.
-///
-/// # Errors
-/// Where it panicked.
-pub(crate) async fn on_deep_stack<F>(planning: F) -> Result<F::Output, JoinError>
-where
-    F: Future + Send + 'static,
-    F::Output: Send + 'static,
-{
-    let handle = Handle::current();
-    tokio::task::spawn_blocking(move || handle.block_on(planning)).await
-}
 
 /// The plan of a query as it was written.
 pub(crate) async fn written_plan(

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use datafusion::common::{Column, DataFusionError, Result, ScalarValue};
+use datafusion::common::{Column, DataFusionError, Result, ScalarValue, internal_datafusion_err};
 use datafusion::execution::TaskContext;
 use datafusion::logical_expr::Expr;
 use futures::FutureExt;
@@ -16,10 +16,11 @@ use tagma_core::time::Zone;
 use super::elements::Elements;
 use super::facts::FactJoin;
 use super::join::OrderJoin;
+use super::plan_reader::{PlanReader, PlanReaders};
 use super::window::{Window, Windows};
 use crate::arrow_types::{ONEID, UTC};
-use crate::person_rows::PlanReader;
 use crate::run::Bounds;
+use crate::runtime::SqlRuntime;
 use crate::tables::TableAt;
 
 pub(super) enum Operator {
@@ -73,8 +74,11 @@ impl OperatorBuilder {
     }
 
     /// It takes `&mut self` because the streams of `windows` are not `Sync`.
-    pub(super) async fn reader(&mut self, plan: &LinePlan) -> Result<PlanReader> {
-        PlanReader::open(&self.context, plan, &self.tables).await
+    pub(super) async fn reader(&mut self, plan: &LinePlan) -> Result<Box<dyn PlanReader>> {
+        let runtime = self.context.session_config().get_extension::<SqlRuntime>();
+        let runtime = runtime.ok_or_else(|| internal_datafusion_err!("a scan has no runtime"))?;
+        let open = runtime.extension::<PlanReaders>().open;
+        open(&self.context, plan, &self.tables).await
     }
 
     pub(super) fn open<'a>(

@@ -3,10 +3,10 @@
 use datafusion::common::DataFusionError;
 use tagma_core::ErrorKind;
 
-use super::stop::Stopped;
-use crate::global::GatherError;
+use super::gather::GatherError;
+use super::people::PeopleError;
+use crate::limits::Stopped;
 use crate::run;
-use crate::tables::PeopleError;
 
 /// What the caller of a query should do about `error`.
 ///

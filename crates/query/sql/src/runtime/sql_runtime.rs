@@ -1,5 +1,6 @@
 //! `SqlRuntime`: what all queries of a worker share.
 
+use std::any::Any;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -7,16 +8,13 @@ use std::time::{Duration, Instant};
 use datafusion::common::DataFusionError;
 use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
-use object_store::ObjectStore;
 use tagma_core::job::Workload;
 
-use super::memory::SqlMemory;
-use super::stop::Stop;
+use super::extension::Extension;
 use super::stores::no_stores;
-use crate::blocks::BlockCache;
-use crate::global::{GroupStore, PlanCache};
+use crate::limits::{SqlMemory, Stop};
 use crate::metrics;
-use crate::run::{BlockReader, ColumnCache};
+use crate::run::BlockReader;
 
 /// How often the workloads are rebalanced, and so how long an ad hoc query has to release memory.
 const BALANCE_INTERVAL: Duration = Duration::from_millis(500);
@@ -42,9 +40,7 @@ pub struct SqlRuntime {
     resources: Arc<Resources>,
     workload: Workload,
     reader: BlockReader,
-    blocks: Arc<BlockCache>,
-    plans: Arc<PlanCache>,
-    groups: Arc<GroupStore>,
+    extensions: Arc<[Arc<dyn Extension>]>,
     time_limit: Duration,
 }
 
@@ -83,22 +79,6 @@ impl Resources {
         };
         resources.divide_spill_space();
         Ok(resources)
-    }
-
-    /// A cache of blocks in the memory that queries do not use, and a reader that keeps decoded
-    /// columns in the rest of it.
-    fn caches(
-        &self,
-        store: Arc<dyn ObjectStore>,
-        cached_blocks: usize,
-    ) -> (Arc<BlockCache>, BlockReader) {
-        let memory = Arc::clone(&self.memory);
-        let blocks = Arc::new(BlockCache::new(move || memory.idle()));
-        let memory = Arc::clone(&self.memory);
-        let first = Arc::clone(&blocks);
-        let columns = ColumnCache::new(move || memory.idle().saturating_sub(first.bytes()));
-        let reader = BlockReader::new(store, cached_blocks).with_column_cache(columns);
-        (blocks, reader)
     }
 
     /// Each side may use what the other leaves, but ad hoc SQL at most half.
@@ -142,40 +122,33 @@ fn remove_spill_files(directory: &Path) -> std::io::Result<()> {
 }
 
 impl SqlRuntime {
-    /// A runtime for batch work that reads runs from `store`.
-    ///
-    /// Queries plan on the calling tokio runtime's blocking threads: build that runtime with
-    /// `thread_stack_size` of at least 16 MiB, since DataFusion's planner is recursive.
-    ///
-    /// # Errors
-    /// Where the spill folder cannot be used.
-    pub fn new(
+    /// A runtime for batch work, which has no extensions yet.
+    pub(crate) fn bare(
         options: &SqlRuntimeOptions,
-        store: Arc<dyn ObjectStore>,
+        reader: BlockReader,
     ) -> Result<Self, DataFusionError> {
         remove_spill_files(&options.spill_dir)?;
-        let resources = Arc::new(Resources::new(options)?);
-        let (blocks, reader) = resources.caches(store, options.cached_blocks);
         Ok(Self {
-            reader,
-            blocks,
-            resources,
+            resources: Arc::new(Resources::new(options)?),
             workload: Workload::Batch,
-            plans: Arc::default(),
-            groups: Arc::new(GroupStore::new(options.memory_bytes)),
+            reader,
+            extensions: Arc::default(),
             time_limit: options.time_limit,
         })
     }
 
-    /// One with the same memory, disk and time, that reads runs from `store` through a cache of its
-    /// own: what the queries of both hold counts together.
-    pub fn beside(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
-        let (blocks, reader) = self.resources.caches(store, cached_blocks);
-        Self {
-            reader,
-            blocks,
-            ..self.clone()
-        }
+    /// The same runtime, which reads runs through `reader`.
+    pub(crate) fn with_reader(self, reader: BlockReader) -> Self {
+        Self { reader, ..self }
+    }
+
+    /// The same runtime, with `extension` in the place of any other of its type.
+    pub(crate) fn with_extension<E: Extension>(self, extension: E) -> Self {
+        let others = self.extensions.iter().cloned();
+        let others = others.filter(|own| !(own.as_ref() as &dyn Any).is::<E>());
+        let added: Arc<dyn Extension> = Arc::new(extension);
+        let extensions = others.chain([added]).collect();
+        Self { extensions, ..self }
     }
 
     /// The same runtime, with the memory and spill space of `workload`.
@@ -186,24 +159,22 @@ impl SqlRuntime {
         }
     }
 
-    pub(crate) fn blocks(&self) -> &Arc<BlockCache> {
-        &self.blocks
+    pub(crate) fn extension<E: Extension>(&self) -> Arc<E> {
+        let mut all = self.extensions.iter().cloned();
+        let found = all.find_map(|own| (own as Arc<dyn Any + Send + Sync>).downcast().ok());
+        found.expect("`setup` adds every extension")
     }
 
-    pub(crate) fn plans(&self) -> &PlanCache {
-        &self.plans
-    }
-
-    pub(crate) fn groups(&self) -> &Arc<GroupStore> {
-        &self.groups
+    /// Returns the bytes that a cache may borrow at the moment of its call.
+    pub(crate) fn idle_memory(&self) -> impl Fn() -> usize + Send + Sync + use<> {
+        let memory = Arc::clone(&self.resources.memory);
+        move || memory.idle()
     }
 
     /// Drops all cached plans and their SQL, whose literals may identify an erased person, all
     /// blocks, and the groups that wait for the second part of a tag.
     pub fn clear_caches(&self) {
-        self.blocks.clear();
-        self.plans.clear();
-        self.groups.clear();
+        self.extensions.iter().for_each(|own| own.clear());
     }
 
     pub(crate) fn workload(&self) -> Workload {
@@ -221,12 +192,14 @@ impl SqlRuntime {
                 memory.reclaim();
             }
             memory.evict_unread();
-            self.plans.trim(Instant::now());
-            self.groups.trim(Instant::now());
-            self.blocks.trim(Instant::now());
+            let mut bytes = 0;
+            for extension in self.extensions.iter() {
+                extension.trim(Instant::now());
+                bytes += extension.bytes();
+            }
             if let Some(columns) = self.reader.column_cache() {
                 columns.trim(Instant::now());
-                let bytes = columns.bytes() + self.blocks.bytes();
+                bytes += columns.bytes();
                 metrics::column_cache_changed(std::mem::replace(&mut reported, bytes), bytes);
             }
             self.resources.divide_spill_space();
@@ -281,7 +254,7 @@ impl SqlRuntime {
     }
 
     /// The memory pool and the spill directory.
-    pub(super) fn env(&self) -> &Arc<RuntimeEnv> {
+    pub(crate) fn env(&self) -> &Arc<RuntimeEnv> {
         match self.workload {
             Workload::Serving => &self.resources.serving,
             Workload::Batch => &self.resources.batch,
@@ -290,7 +263,7 @@ impl SqlRuntime {
     }
 
     /// The same for one query, which is evicted through `stop` if it is ad hoc.
-    pub(super) fn query_env(&self, stop: &Stop) -> Arc<RuntimeEnv> {
+    pub(crate) fn query_env(&self, stop: &Stop) -> Arc<RuntimeEnv> {
         if self.workload != Workload::AdHoc {
             return Arc::clone(self.env());
         }

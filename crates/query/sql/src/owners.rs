@@ -1,9 +1,9 @@
 //! Which columns of an optimized plan determine the owner of their row: a person or a guest.
 //!
 //! Rows with equal values there are in one block of one shard. So a join on such a column, groups
-//! by it and a count of its values need no other shard. Unlike `local`, which judges the SQL of
-//! tags as it was written, this knows that an order's number has one owner, and that the `oneid` of
-//! a guest is NULL.
+//! by it and a count of its values need no other shard. Unlike `analyse`, which judges the SQL
+//! of tags as it was written, this knows that an order's number has one owner, and that the `oneid`
+//! of a guest is NULL.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,6 @@ use datafusion::logical_expr::{Expr, Join, LogicalPlan, TableScan};
 use tagma_core::id::Owners;
 use tagma_core::schema::{Derivation, Name, TableSchema};
 
-use super::keys::unaliased;
 use crate::arrow_types::ONEID;
 use crate::tables::ShardTable;
 
@@ -317,4 +316,12 @@ fn united(mut all: Owned, other: &Owned) -> Option<Owned> {
         own.key == other.key || other.key == OwnerKey::Null
     });
     (all.people == other.people).then_some(all)
+}
+
+/// `expr` without aliases.
+pub(crate) fn unaliased(expr: &Expr) -> &Expr {
+    match expr {
+        Expr::Alias(alias) => unaliased(&alias.expr),
+        other => other,
+    }
 }

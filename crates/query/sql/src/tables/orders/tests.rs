@@ -21,8 +21,7 @@ use super::{DerivedOrder, DerivedRead, derived_rows};
 use crate::arrow_types::{ONEID, SEQ, stored_schema};
 use crate::columns::numbers;
 use crate::run::{Bounds, encode_run};
-use crate::session::scan_context;
-use crate::tables::TableAt;
+use crate::tables::{TableAt, scan_context};
 use crate::test_world::{DAY, MARCH, World, block_on, name, options, person, table};
 
 const TABLES: &str = "table: orders

@@ -163,7 +163,7 @@ impl Stop {
         }
     }
 
-    pub(super) fn unread_since(&self) -> MutexGuard<'_, Option<Instant>> {
+    pub(crate) fn unread_since(&self) -> MutexGuard<'_, Option<Instant>> {
         let since = self.0.unread_since.lock();
         since.unwrap_or_else(PoisonError::into_inner)
     }
@@ -258,7 +258,7 @@ impl ScalarUDFImpl for GoesOn {
 }
 
 /// The function that [`stopping`] adds to join conditions.
-pub(super) fn stop_check(stop: &Stop) -> ScalarUDF {
+pub(crate) fn stop_check(stop: &Stop) -> ScalarUDF {
     ScalarUDF::new_from_impl(GoesOn {
         stop: stop.clone(),
         signature: Signature::nullary(Volatility::Volatile),

@@ -1,0 +1,54 @@
+//! Builds the runtime, with what each module keeps in it.
+
+use std::sync::Arc;
+
+use datafusion::common::DataFusionError;
+use object_store::ObjectStore;
+
+use crate::blocks::BlockCache;
+use crate::global::{GroupStore, PlanCache};
+use crate::person_rows::PLAN_READERS;
+use crate::run::{BlockReader, ColumnCache};
+use crate::runtime::{Extension, SqlRuntime, SqlRuntimeOptions};
+
+impl SqlRuntime {
+    /// A runtime for batch work that reads runs from `store`.
+    ///
+    /// Queries plan on the calling tokio runtime's blocking threads: build that runtime with
+    /// `thread_stack_size` of at least 16 MiB, since DataFusion's planner is recursive.
+    ///
+    /// # Errors
+    /// Where the spill folder cannot be used.
+    pub fn new(
+        options: &SqlRuntimeOptions,
+        store: Arc<dyn ObjectStore>,
+    ) -> Result<Self, DataFusionError> {
+        let reader = BlockReader::new(store, options.cached_blocks);
+        let runtime = Self::bare(options, reader)?
+            .with_extension(PLAN_READERS)
+            .with_extension(PlanCache::default())
+            .with_extension(GroupStore::new(options.memory_bytes));
+        Ok(runtime.with_caches())
+    }
+
+    /// One with the same memory, disk and time, that reads runs from `store` through a cache of its
+    /// own: what the queries of both hold counts together.
+    pub fn beside(&self, store: Arc<dyn ObjectStore>, cached_blocks: usize) -> Self {
+        let reader = BlockReader::new(store, cached_blocks);
+        self.clone().with_reader(reader).with_caches()
+    }
+
+    /// Keeps blocks in the memory that queries do not use, and decoded columns in the rest of it.
+    fn with_caches(self) -> Self {
+        let blocks = BlockCache::new(self.idle_memory());
+        let runtime = self.with_extension(blocks);
+        if std::env::var_os("TAGMA_NO_COLUMNS").is_some() {
+            return runtime;
+        }
+        let idle = runtime.idle_memory();
+        let blocks = runtime.extension::<BlockCache>();
+        let columns = ColumnCache::new(move || idle().saturating_sub(blocks.bytes()));
+        let reader = runtime.reader().clone().with_column_cache(columns);
+        runtime.with_reader(reader)
+    }
+}
