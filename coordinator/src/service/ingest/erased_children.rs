@@ -13,10 +13,7 @@ use tagma_journal::{ErasedChildren, Erasure, KeyReader};
 use crate::{
     error::Result,
     keys::blocking,
-    service::{
-        Context,
-        identity::erase::erase, read::child_placement::related_tables,
-    },
+    service::{Context, identity::erase::erase, read::child_placement::related_tables},
 };
 
 /// Passes the result of one scan of the parent to `children`.

@@ -33,7 +33,9 @@ use crate::{
             merge_waiters::MergeWaiters,
             shared_values::{pending_splits, splits_applied},
         },
-        read::child_placement::{COPY_PRODUCER, WaitingRows, children_placed, children_placed_within, is_related},
+        read::child_placement::{
+            COPY_PRODUCER, WaitingRows, children_placed, children_placed_within, is_related,
+        },
     },
 };
 

@@ -17,9 +17,7 @@ use crate::{
     sequencer::PeopleChange,
     service::{
         Context,
-        identity::{
-            erase::UndoDamage, merge_waiters::MergeWaiters,
-        },
+        identity::{erase::UndoDamage, merge_waiters::MergeWaiters},
         read::child_placement::children_placed_within,
     },
 };

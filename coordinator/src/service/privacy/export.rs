@@ -19,9 +19,7 @@ use crate::{
     query::Recent,
     service::{
         Context, delivery,
-        identity::{
-            lookup::{IdentityService, PersonName},
-        },
+        identity::lookup::{IdentityService, PersonName},
         read::{
             child_placement::children_placed,
             point::{ReadPoint, ReadRequest},

@@ -19,11 +19,12 @@ use crate::{
     proposal::propose_accepted,
     service::{
         Context,
-        identity::{
-            lookup::{IdentityService, PersonName, type_rule},
-        },
+        identity::lookup::{IdentityService, PersonName, type_rule},
         ingest::{dead_letters::DeadLetter, erasure::find_dead_letters},
-        read::{child_placement::related_tables, point::{ReadPoint, ReadRequest}},
+        read::{
+            child_placement::related_tables,
+            point::{ReadPoint, ReadRequest},
+        },
     },
 };
 

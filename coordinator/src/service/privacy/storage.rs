@@ -24,9 +24,7 @@ use crate::{
     sequencer::Erasure,
     service::{
         Context, archive,
-        identity::{
-            erase::erase,
-        },
+        identity::erase::erase,
         ingest::erased_children::{erase_children, erase_trashed_children},
         read::child_placement::{children_placed, related_tables},
     },

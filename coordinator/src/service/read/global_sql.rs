@@ -27,7 +27,9 @@ use tagma_sql::{
     session::Stop,
 };
 
-use super::{child_placement::is_with_parent, refusals::scope_for_training, sql_metrics::declare_metrics};
+use super::{
+    child_placement::is_with_parent, refusals::scope_for_training, sql_metrics::declare_metrics,
+};
 use crate::{
     error::{Error, Result},
     query::{CatalogScope, ShardRows},

@@ -13,6 +13,7 @@ use tagma_core::time::Zone;
 use super::allowance::Allowance;
 use super::functions::{Op, arithmetic, call};
 use super::operators::{Family, family};
+use super::whole_days::sought_day;
 
 /// What a dialect does with a value where it expects a certain type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,10 +33,12 @@ pub(crate) enum Conversion {
     MySqlMinus,
     /// A timestamp to its local date, in the default dialect.
     Day,
+    /// The same, or the reverse, for the left side of `IN (SELECT …)` and its rows.
+    SoughtDay,
 }
 
 impl Conversion {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 12] = [
         Self::SparkText,
         Self::SparkNumber,
         Self::SparkDate,
@@ -47,6 +50,7 @@ impl Conversion {
         Self::MySqlPlus,
         Self::MySqlMinus,
         Self::Day,
+        Self::SoughtDay,
     ];
 
     /// The operator that marks it.
@@ -80,6 +84,9 @@ impl ExprPlanner for ConversionPlanner {
             None => return Ok(PlannerResult::Original(expr)),
             Some(Conversion::MySqlPlus) => BinaryOperator::Plus,
             Some(Conversion::MySqlMinus) => BinaryOperator::Minus,
+            Some(Conversion::SoughtDay) => {
+                return Ok(PlannerResult::Planned(sought_day(expr.left, schema)));
+            }
             Some(other) => {
                 return self
                     .convert(expr.left, other, schema)

@@ -1,19 +1,22 @@
-//! Gives string literals that are cast to a time the spellings that comparisons accept.
+//! Makes casts of string literals and of dates to a time accept what comparisons accept.
 //!
 //! Arrow's cast rejects a time without seconds, and a local time that a change of the clocks skips
-//! or repeats. This rule runs after type coercion, so it also sees the casts that `IN`, `CASE` and
-//! function calls imply.
+//! or repeats, which can be a midnight. This rule runs after type coercion, so it also sees the
+//! casts that `IN`, `CASE` and function calls imply.
 
-use arrow::datatypes::DataType;
-use datafusion::common::Result;
+use arrow::datatypes::{DataType, TimeUnit};
 use datafusion::common::config::ConfigOptions;
-use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
+use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
-use datafusion::logical_expr::{Cast, Expr, LogicalPlan, TryCast, lit};
+use datafusion::logical_expr::utils::merge_schema;
+use datafusion::logical_expr::{Cast, Expr, ExprSchemable, LogicalPlan, TryCast, lit};
 use datafusion::optimizer::AnalyzerRule;
 use tagma_core::time::{
     TimestampText, local_to_utc, parse_timestamp, print_local_timestamp, print_timestamp, zone,
 };
+
+use super::functions::{midnight, try_midnight};
 
 #[derive(Debug)]
 pub(super) struct TimeLiterals;
@@ -25,18 +28,56 @@ impl AnalyzerRule for TimeLiterals {
 
     fn analyze(&self, plan: LogicalPlan, _config: &ConfigOptions) -> Result<LogicalPlan> {
         let rewritten = plan.transform_up_with_subqueries(|node| {
+            let mut has_casts = false;
+            node.apply_expressions(|expr| {
+                has_casts = has_casts || expr.exists(is_time_cast)?;
+                Ok(TreeNodeRecursion::Continue)
+            })?;
+            if !has_casts {
+                return Ok(Transformed::no(node));
+            }
+            let schema = merge_schema(&node.inputs());
             let names = NamePreserver::new(&node);
             node.map_expressions(|expr| {
-                if !expr.exists(|part| Ok(castable_text(part).is_some()))? {
+                if !expr.exists(is_time_cast)? {
                     return Ok(Transformed::no(expr));
                 }
                 let name = names.save(&expr);
-                let rewritten = expr.transform_up(|part| Ok(with_castable_text(part)))?;
+                let rewritten = expr.transform_up(|part| match as_midnight(&part, &schema) {
+                    Some(instant) => Ok(Transformed::yes(instant)),
+                    None => Ok(with_castable_text(part)),
+                })?;
                 Ok(rewritten.update_data(|expr| name.restore(expr)))
             })
         });
         Ok(rewritten?.data)
     }
+}
+
+fn is_time_cast(expr: &Expr) -> Result<bool> {
+    Ok(
+        matches!(expr, Expr::Cast(Cast { field, .. }) | Expr::TryCast(TryCast { field, .. })
+        if matches!(field.data_type(), DataType::Date32 | DataType::Timestamp(..))),
+    )
+}
+
+/// If `whole` casts a date to a timestamp: the first instant of that day.
+fn as_midnight(whole: &Expr, schema: &DFSchema) -> Option<Expr> {
+    let (Expr::Cast(Cast { expr, field }) | Expr::TryCast(TryCast { expr, field })) = whole else {
+        return None;
+    };
+    let DataType::Timestamp(TimeUnit::Microsecond, Some(label)) = field.data_type() else {
+        return None;
+    };
+    let is_date = expr.get_type(schema).ok()? == DataType::Date32;
+    let zone = zone(label)
+        .ok()
+        .filter(|own| is_date && own.name() == &**label)?;
+    let date = Expr::clone(expr);
+    Some(match whole {
+        Expr::Cast(_) => midnight(zone, date),
+        _ => try_midnight(zone, date),
+    })
 }
 
 fn with_castable_text(mut whole: Expr) -> Transformed<Expr> {

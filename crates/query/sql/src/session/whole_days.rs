@@ -3,16 +3,21 @@
 //! The guard does not know types, so it marks the comparisons of the default dialect. A mark is a
 //! custom operator that is spelled like the standard one, so names and messages do not show it.
 
-use arrow::datatypes::DataType;
-use datafusion::common::tree_node::TreeNode;
+use std::sync::Arc;
+
+use arrow::datatypes::{DataType, Field};
+use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchema, Result, ScalarValue};
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
-use datafusion::logical_expr::{Expr, ExprSchemable, cast, lit};
+use datafusion::logical_expr::{Cast, Expr, ExprSchemable, LogicalPlanBuilder, cast, lit};
 use sqlparser::ast::BinaryOperator::{self, Custom, Eq, Gt, GtEq, Lt, LtEq, NotEq};
 use tagma_core::time::{DATE_MAX, Zone, parse_date};
 
 use super::functions::{TODAY_NAMES, midnight, shift};
 use super::operators::{Family, family};
+
+/// The name of the field of a cast that changes no type, and marks the left side of an `IN`.
+const SOUGHT_DAY: &str = "sought_day";
 
 /// The mark of a comparison in which a date is its whole day.
 pub(crate) fn whole_day_mark(comparison: &BinaryOperator) -> BinaryOperator {
@@ -93,6 +98,56 @@ impl WholeDayPlanner {
             _ => time.clone().lt(start).or(time.gt_eq(end)),
         }))
     }
+}
+
+/// Marks the left side of `IN (SELECT …)` if it is a time. The type of the rows is known only
+/// later, to [`with_sought_day`].
+pub(super) fn sought_day(value: Expr, schema: &DFSchema) -> Expr {
+    match value.get_type(schema) {
+        Ok(own) if is_day(&value, &own) || family(&own) == Family::Instant => {
+            let mark = Arc::new(Field::new(SOUGHT_DAY, own, true));
+            Expr::Cast(Cast::new_from_field(Box::new(value), mark))
+        }
+        _ => value,
+    }
+}
+
+/// If `expr` is a marked `IN (SELECT …)` in which a date meets a timestamp, compares their days.
+pub(super) fn with_sought_day(mut expr: Expr) -> Result<Transformed<Expr>> {
+    let Expr::InSubquery(test) = &mut expr else {
+        return Ok(Transformed::no(expr));
+    };
+    let (value, own) = match test.expr.as_ref() {
+        Expr::Cast(mark) if mark.field.name() == SOUGHT_DAY => {
+            (Expr::clone(&mark.expr), mark.field.data_type().clone())
+        }
+        _ => return Ok(Transformed::no(expr)),
+    };
+    let rows = &mut test.subquery.subquery;
+    let listed = rows
+        .schema()
+        .fields()
+        .iter()
+        .map(|one| family(one.data_type()));
+    *test.expr = match Vec::from_iter(listed)[..] {
+        [Family::Date] if family(&own) == Family::Instant => cast(value, DataType::Date32),
+        [Family::Instant] if is_day(&value, &own) => {
+            let times = rows.schema().columns().into_iter().map(Expr::Column);
+            let days = times.map(|time| cast(time, DataType::Date32).alias("__day"));
+            *rows = Arc::new(
+                LogicalPlanBuilder::from(Arc::clone(rows))
+                    .project(days)?
+                    .build()?,
+            );
+            cast(value, DataType::Date32)
+        }
+        _ => value,
+    };
+    Ok(Transformed::yes(expr))
+}
+
+fn is_day(value: &Expr, data_type: &DataType) -> bool {
+    family(data_type) == Family::Date || literal_day(value).is_some()
 }
 
 /// The days since 1970 of `'2026-03-31'` or `DATE '2026-03-31'`.

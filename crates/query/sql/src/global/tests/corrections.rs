@@ -149,3 +149,30 @@ fn the_mysql_dialect_warns_where_case_matters() {
         assert_eq!(warnings.len(), expected, "{sql}: {warnings:?}");
     }
 }
+
+#[test]
+fn a_repeated_sort_key_of_an_aggregate_changes_nothing() {
+    for keys in ["k, k", "k, CAST(k AS BIGINT)"] {
+        let first = format!("SELECT first_value(x ORDER BY {keys}, x DESC NULLS LAST)");
+        let rows = "FROM (VALUES (1, 1), (1, 3), (2, 5), (1, 2)) v(k, x)";
+        assert_eq!(first_column(&format!("{first} {rows}")), "3");
+        assert_eq!(first_column(&format!("{first} {rows} GROUP BY k")), "3 5");
+    }
+    let sql = "SELECT DISTINCT ON (k) k FROM t ORDER BY k, x, x";
+    assert_eq!(first_column(sql), "1 2 3");
+}
+
+#[test]
+fn a_window_can_be_keyed_by_a_comparison() {
+    for (call, expected) in [
+        ("rank() OVER (ORDER BY k * 2 <= 5)", "1 2 2 2 2"),
+        ("count(*) OVER (PARTITION BY 4 <= k + 2)", "2 2 3 3 3"),
+        (
+            "rank() OVER (PARTITION BY k * 2 > 2 ORDER BY abs(k) < 3) \
+             + 10 * rank() OVER (ORDER BY k * 2 > 2)",
+            "11 11 11 41 42",
+        ),
+    ] {
+        assert_eq!(first_column(&format!("SELECT {call} FROM t")), expected);
+    }
+}

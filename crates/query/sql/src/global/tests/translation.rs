@@ -247,6 +247,36 @@ fn a_list_can_mix_the_spellings_of_dates_and_times() {
 }
 
 #[test]
+fn a_date_is_its_whole_day_in_subqueries_arrays_and_coalesce() {
+    let fixture = Fixture::new();
+    for (condition, holds) in [
+        ("ts IN (SELECT d FROM r)", true),
+        ("ts IN (SELECT d + 1 FROM r)", false),
+        ("ts NOT IN (SELECT d FROM r)", false),
+        ("ts IN (SELECT max(x.d) FROM r x WHERE x.d = r.d)", true),
+        ("d IN (SELECT ts FROM r)", true),
+        ("d IN (SELECT x.ts FROM r x WHERE x.d = r.d)", true),
+        ("'2026-03-01' IN (SELECT ts FROM r)", true),
+        ("ts IN (SELECT ts + INTERVAL '1 hour' FROM r)", false),
+        (
+            "ts = ANY(ARRAY[DATE '2026-03-01', DATE '2026-03-05'])",
+            true,
+        ),
+        ("ts <= coalesce(DATE '2026-03-01', ts)", true),
+        ("coalesce(DATE '2026-03-01', ts) < ts", false),
+        ("ts BETWEEN d AND coalesce(DATE '2026-03-01', ts)", true),
+    ] {
+        for query in [
+            format!("SELECT {condition} FROM r"),
+            format!("SELECT count(*) = 1 FROM r WHERE {condition}"),
+        ] {
+            let sql = declare_default_dialect(&format!("WITH r AS (SELECT * FROM {ROW}) {query}"));
+            assert_eq!(fixture.ask(&sql, 2), Ok(vec![json!([holds])]), "{sql}");
+        }
+    }
+}
+
+#[test]
 fn a_date_in_a_compared_parameter_is_its_whole_day() {
     let time = ParameterType {
         scalar: ScalarType::Timestamp,
@@ -255,6 +285,13 @@ fn a_date_in_a_compared_parameter_is_its_whole_day() {
     for (sql, value, is_day) in [
         ("SELECT ts BETWEEN d AND $1", "2026-03-01", true),
         ("SELECT $1 >= ts", "2026-03-01", true),
+        ("SELECT ts <= ($1)", "2026-03-01", true),
+        ("SELECT ts IN (now(), $1)", "2026-03-01", true),
+        ("SELECT ts IN ($1 + INTERVAL '1 hour')", "2026-03-01", false),
+        ("SELECT ts = ANY($1)", "[\"2026-03-01\"]", true),
+        ("SELECT ts <= coalesce($1, now())", "2026-03-01", true),
+        ("SELECT ts <= coalesce(ts, $1)", "2026-03-01", false),
+        ("SELECT coalesce($1, ts)", "2026-03-01", false),
         ("SELECT ts <= $1", "2026-03-01 00:00", false),
         ("SELECT ts <= $1 + INTERVAL '1 hour'", "2026-03-01", false),
         ("SELECT ts <= $1::TIMESTAMP", "2026-03-01", false),
@@ -266,7 +303,8 @@ fn a_date_in_a_compared_parameter_is_its_whole_day() {
         ),
     ] {
         let statement = ParameterizedSql::new(sql).expect(sql);
-        let own = statement.value_type(0, time, value);
+        let is_array = statement.is_array(0);
+        let own = statement.value_type(0, ParameterType { is_array, ..time }, value);
         let bound = statement.bind(&[(own, Some(value))]).expect(sql);
         assert_eq!(bound.contains("DATE '2026-03-01'"), is_day, "{bound}");
     }

@@ -9,7 +9,7 @@ use tagma_core::sql_text::SqlDialect;
 use tagma_core::sql_views::split_views;
 use tagma_core::time::parse_date;
 
-use super::literals::{literal, sample};
+use super::literals::{array_elements, literal, sample};
 use super::types::{ParameterType, ScalarType};
 use crate::guard::error::Error;
 use crate::guard::postgres::declared_query;
@@ -38,7 +38,7 @@ struct Placeholder {
     cast: Option<ParameterType>,
     /// Whether it is the operand of `ANY` or `ALL`.
     is_array: bool,
-    /// Whether it is by itself one side of a comparison.
+    /// Whether its value is one side of a comparison, or in the list of one.
     is_compared: bool,
 }
 
@@ -59,7 +59,13 @@ impl<'a> ParameterizedSql<'a> {
         tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));
         let (mut offsets, hint) = (offsets(query), sql.find("/*!"));
         let (mut placeholders, mut unnumbered) = (Vec::new(), 0);
+        let mut open = Vec::new();
         for (position, token) in tokens.iter().enumerate() {
+            match token.token {
+                Token::LParen => open.push(position),
+                Token::RParen => drop(open.pop()),
+                _ => {}
+            }
             let Token::Placeholder(name) = &token.token else {
                 continue;
             };
@@ -77,7 +83,10 @@ impl<'a> ParameterizedSql<'a> {
                 index: number - 1,
                 cast: cast_type(before, after, is_postgres),
                 is_array: is_quantified(before, after),
-                is_compared: is_compared(before, after),
+                is_compared: is_compared(before, after)
+                    || open
+                        .last()
+                        .is_some_and(|open| is_compared_item(before, *open, after)),
             });
             // The tokenizer reads SQL in such a comment, and a value could end the comment.
             if !sql[start..].starts_with(name.as_str()) || hint.is_some_and(|hint| hint < start) {
@@ -127,10 +136,13 @@ impl<'a> ParameterizedSql<'a> {
     /// default dialect, a date that is compared with a timestamp stays a date: a whole day.
     pub fn value_type(&self, index: usize, inferred: ParameterType, value: &str) -> ParameterType {
         let mut uses = self.placeholders.iter().filter(|own| own.index == index);
+        let is_date = |text: &str| parse_date(text.trim()).is_ok();
+        let has_dates = |all: Vec<Option<String>>| all.iter().flatten().all(|one| is_date(one));
         let is_day = self.dialect.is_none()
             && !self.is_postgres
             && inferred.scalar == ScalarType::Timestamp
-            && parse_date(value.trim()).is_ok()
+            && (is_date(value)
+                || array_elements(value).is_some_and(|all| !all.is_empty() && has_dates(all)))
             && uses.all(|own| own.is_compared);
         let scalar = if is_day {
             ScalarType::Date
@@ -247,6 +259,34 @@ fn is_compared(before: &[TokenWithSpan], after: &[TokenWithSpan]) -> bool {
         }
     }
     compares
+}
+
+/// Whether a value in the parentheses that start at `before[open]` is compared: as an item of `IN`
+/// or `ANY`, or as the result of the parentheses or of a `coalesce`.
+fn is_compared_item(before: &[TokenWithSpan], open: usize, after: &[TokenWithSpan]) -> bool {
+    let is_separator =
+        |own: &TokenWithSpan| matches!(own.token, Token::LParen | Token::Comma | Token::RParen);
+    if !before.last().is_some_and(is_separator) || !after.first().is_some_and(is_separator) {
+        return false;
+    }
+    let start = match before[..open].last().map(|own| &own.token) {
+        Some(Token::Word(word)) => match word.keyword {
+            Keyword::IN | Keyword::ANY | Keyword::SOME => return true,
+            Keyword::COALESCE => open - 1,
+            Keyword::BETWEEN | Keyword::AND => open,
+            _ => return false,
+        },
+        _ => open,
+    };
+    let mut depth = 1;
+    let is_close = |own: &TokenWithSpan| {
+        depth += i32::from(own.token == Token::LParen) - i32::from(own.token == Token::RParen);
+        depth == 0
+    };
+    let is_first = open + 1 == before.len();
+    is_first
+        && (after.iter().position(is_close))
+            .is_some_and(|close| is_compared(&before[..start], &after[close + 1..]))
 }
 
 fn number_of(name: &str) -> Result<usize, Error> {

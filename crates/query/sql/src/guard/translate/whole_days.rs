@@ -1,7 +1,7 @@
 //! Marks the comparisons of the default dialect in which a date may meet a timestamp. Planning
 //! knows the types, and gives such a date its whole day.
 
-use sqlparser::ast::{BinaryOperator as Op, DataType, Expr};
+use sqlparser::ast::{Array, BinaryOperator as Op, DataType, Expr};
 use tagma_core::meanings::MeaningChange;
 use tagma_core::schema::Name;
 use tagma_core::time::{parse_date, parse_timestamp};
@@ -11,7 +11,9 @@ use super::expressions::convert;
 use crate::guard::error::Error;
 use crate::guard::operators::negated_if;
 use crate::guard::rewrite::{Rewriter, tree};
-use crate::guard::syntax::{as_string, binary, column_names, column_of, nested, plain_name, take};
+use crate::guard::syntax::{
+    arguments, as_string, binary, call, column_names, column_of, nested, null, plain_name, take,
+};
 use crate::session::{Conversion, TODAY_NAMES, whole_day_mark};
 
 /// Functions whose result is a date, besides [`TODAY_NAMES`].
@@ -33,6 +35,12 @@ pub(super) fn mark_days(expr: &mut Expr, found: &mut DialectChanges) -> Result<(
         convert(expr, Conversion::Day);
         found.changes.insert(MeaningChange::WholeDays);
     }
+    if let Expr::InSubquery { expr: value, .. } = expr
+        && may_be_time(value)
+        && !matches!(**value, Expr::Tuple(_))
+    {
+        **value = binary(take(value), Conversion::SoughtDay.operator(), null());
+    }
     let Expr::BinaryOp { left, op, right } = expr else {
         return Ok(());
     };
@@ -50,9 +58,21 @@ pub(super) fn mark_days(expr: &mut Expr, found: &mut DialectChanges) -> Result<(
     Ok(())
 }
 
-/// Turns a range, or a list in which only some items may be dates, into comparisons for
-/// [`mark_days`].
+/// Turns a range, an array, a `coalesce`, or a list in which only some items may be dates, into
+/// comparisons for [`mark_days`].
 pub(super) fn expand_comparisons(expr: &mut Expr, rewriter: &mut Rewriter) -> Result<(), Error> {
+    if let Some(list) = array_of_days(expr)
+        && let Expr::AnyOp { left, .. } = take(expr)
+    {
+        *expr = Expr::InList {
+            expr: left,
+            list,
+            negated: false,
+        };
+    }
+    if let Some(compared) = without_coalesce(expr, rewriter)? {
+        *expr = compared;
+    }
     if may_be_range_of_days(expr) {
         return rewriter.between(expr);
     }
@@ -70,6 +90,66 @@ pub(super) fn expand_comparisons(expr: &mut Expr, rewriter: &mut Rewriter) -> Re
         *expr = negated_if(negated, nested(tree(tests, &Op::Or)));
     }
     Ok(())
+}
+
+/// The dates of `x = ANY(ARRAY[…])`.
+fn array_of_days(expr: &Expr) -> Option<Vec<Expr>> {
+    let Expr::AnyOp {
+        compare_op: Op::Eq,
+        right,
+        ..
+    } = expr
+    else {
+        return None;
+    };
+    let Expr::Array(Array { elem, .. }) = right.as_ref() else {
+        return None;
+    };
+    (!elem.is_empty() && elem.iter().all(is_date)).then(|| elem.clone())
+}
+
+/// `x <= coalesce(DATE '…', y)` as `coalesce(x <= DATE '…', x <= y)`, in which `y` can be a
+/// timestamp. The first test is NULL only if `x` is, and then both are.
+fn without_coalesce(expr: &mut Expr, rewriter: &mut Rewriter) -> Result<Option<Expr>, Error> {
+    let Expr::BinaryOp {
+        left,
+        op: op @ (Op::Eq | Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq),
+        right,
+    } = expr
+    else {
+        return Ok(None);
+    };
+    let is_left = values_after_day(left).is_some();
+    let (values, other) = if is_left {
+        (left, right)
+    } else {
+        (right, left)
+    };
+    let Some(values) = values_after_day(values) else {
+        return Ok(None);
+    };
+    let mut tests = Vec::new();
+    for value in values {
+        let [value, other] = [take(value), rewriter.copy(other)?];
+        let (left, right) = if is_left {
+            (value, other)
+        } else {
+            (other, value)
+        };
+        tests.push(binary(left, op.clone(), right));
+    }
+    Ok(Some(call("coalesce", tests)))
+}
+
+/// The arguments of a `coalesce` whose first one is a `DATE` literal.
+fn values_after_day(expr: &mut Expr) -> Option<Vec<&mut Expr>> {
+    let Expr::Function(function) = expr else {
+        return None;
+    };
+    let is_coalesce = plain_name(&function.name) == "coalesce";
+    let values = arguments(function).filter(|_| is_coalesce)?;
+    let first = values.first()?;
+    (matches!(first, Expr::TypedString(_)) && is_date(first)).then_some(values)
 }
 
 fn may_list_days(expr: &Expr) -> bool {
@@ -90,6 +170,7 @@ fn may_be_range_of_days(expr: &Expr) -> bool {
 /// Whether `expr` is a range or a list of dates, whose text changes.
 pub(super) fn is_rewritten_for_days(expr: &Expr) -> bool {
     is_list_of_days(expr)
+        || array_of_days(expr).is_some()
         || may_list_days(expr)
         || matches!(expr, Expr::Between { high, .. } if is_date(high))
 }

@@ -32,7 +32,7 @@ text: kind => upper(<text>); coalesce(<text>, ''); <text> || CAST(qty AS TEXT);
   CASE WHEN <condition> THEN <text> WHEN <condition> THEN 'view' END; substr(<text>, 2, 1);
   nullif(<text>, 'pay'); date_format(<time>, 'yyyy-MM-dd'); date_format(<time>, '%d %H')
 time: ts => date_trunc('<unit>', <time>); <time> + INTERVAL '5 hours';
-  CASE WHEN <condition> THEN <time> END
+  CASE WHEN <condition> THEN <time> END; CAST(<date> AS TIMESTAMP)
 date: day; CAST(ts AS DATE) => to_date(<time>); last_day(<time>); add_months(<time>, 1);
   next_day(<time>, 'Sunday'); trunc_date(<time>, 'week'); date_add(<date>, 3)
 condition: qty <op> 1; amount <op> 2.50; kind <op> 'pay'; ts <op> '2026-03-08 03:00:00';
@@ -45,7 +45,7 @@ condition: qty <op> 1; amount <op> 2.50; kind <op> 'pay'; ts <op> '2026-03-08 03
 value: <int>; <number>; <wide>; <text>; <time>; <date>; (<condition>)
 key: <value> <direction>
 direction: ASC; DESC; NULLS FIRST; DESC NULLS LAST
-first_key: ; qty > 1 <direction>,; qty * 2305843009213693952 <direction>,
+first_key: ; <key>,; (<condition>) <direction>,
 total_order: <first_key> kind <direction>, ts <direction>, amount, qty DESC, day
 filter: ; ; FILTER (WHERE <condition>)
 total: count(*); count(<value>); sum(<wide>); sum(<number>); sum(price); min(<value>); max(<value>);

@@ -206,6 +206,17 @@ fn rows_of_different_owners_are_not_taken_for_one_owners() {
 }
 
 #[test]
+fn a_date_is_cast_to_its_first_instant_where_midnight_is_skipped() {
+    let times = "max(CAST(day AS TIMESTAMP)), max(TRY_CAST(day AS TIMESTAMP)), \
+        max(CAST(DATE '2026-03-08' AS TIMESTAMP))";
+    let sql = format!("SELECT oneid, {times} FROM t WHERE day = '2026-03-08' GROUP BY oneid");
+    for batch_rows in [None, Some(SMALL_BATCHES)] {
+        let rows = run(&random_world(0), &sql, batch_rows).1.expect(&sql);
+        assert_eq!(rows[0][1..], ["2026-03-08T01:00:00-04:00"; 3]);
+    }
+}
+
+#[test]
 fn days_are_counted_between_any_two_times() {
     let later = "ts + INTERVAL '30 hours'";
     let calls = format!(

@@ -5,6 +5,7 @@
 mod joins;
 mod optimizer_guards;
 mod simplifier_guards;
+mod sort_keys;
 mod sorts;
 mod subqueries;
 

@@ -1,4 +1,4 @@
-//! Rules that run directly before DataFusion's, and hide the patterns that those get wrong.
+//! Rules that run between DataFusion's, and hide the patterns that those get wrong.
 
 use std::sync::Arc;
 
@@ -12,6 +12,7 @@ use datafusion::optimizer::{OptimizerConfig, OptimizerRule};
 
 use super::joins::columns;
 use super::simplifier_guards::safe_to_simplify;
+use super::sort_keys::usable_sort_keys;
 use crate::session::optimizer::Rule;
 use crate::session::postgres::short_circuit;
 
@@ -59,6 +60,7 @@ pub(in crate::session) fn with_guards(rules: Vec<Rule>) -> Vec<Rule> {
         }
         all.push(rule);
     }
+    all.push(Arc::new(GuardRule("usable_sort_keys", usable_sort_keys)));
     all
 }
 

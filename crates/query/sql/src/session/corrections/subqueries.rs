@@ -20,6 +20,7 @@ use datafusion::logical_expr::{
 
 use super::joins::{columns, correct_join};
 use super::sorts::{correct_sort, sort_intervals};
+use crate::session::whole_days::with_sought_day;
 
 /// Nodes of a plan in which subqueries were copied. Nested copies grow exponentially.
 const COPIED_NODES_MAX: usize = 2_000;
@@ -183,6 +184,7 @@ fn correct(expr: Expr, exact: Exact, schema: &DFSchema) -> Result<Transformed<Ex
         _ => Exact::All,
     };
     let expr = expr.map_children(|operand| correct(operand, of_operands, schema))?;
+    let expr = expr.transform_data(with_sought_day)?;
     let (new, negated) = match &expr.data {
         Expr::Exists(Exists { subquery, negated }) => {
             let rows = subquery.subquery.as_ref();

@@ -46,7 +46,7 @@ pub(super) use self::column_cast::projecting_column_casts;
 pub(crate) use self::column_cast::with_column_casts;
 pub(crate) use self::internal::register_operators;
 pub(super) use self::joined::joined;
-pub(super) use self::midnight::midnight;
+pub(super) use self::midnight::{midnight, try_midnight};
 pub(crate) use self::numbers::exact_decimals;
 pub(crate) use self::recommend::TRAIN_MODEL;
 pub use self::reference::function_reference;
