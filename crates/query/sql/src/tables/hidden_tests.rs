@@ -96,7 +96,7 @@ fn world() -> World {
 
 /// The sorted numbers of the rows that a scan returns. It must not return `_seq`.
 fn scanned(world: &World, filters: &[Expr]) -> Vec<i64> {
-    let table = ShardTable::new(world.tables[0].clone(), Zone::UTC).without_sort_columns();
+    let table = ShardTable::new(world.tables[0].clone(), Zone::UTC).with_dictionaries();
     let streams = table.streams(&scan_context(&world.runtime), &["qty"], filters);
     let rows = stream::iter(streams.expect("opens")).flatten();
     let batches: Vec<RecordBatch> = block_on(rows.try_collect()).expect("reads");

@@ -163,7 +163,6 @@ impl StoredRows {
             times: time.and_then(|time| self.ranges.get(time.as_str()).copied()),
             filters: self.input_filters.clone(),
             order,
-            keeps_dictionaries: self.keeps_dictionaries,
         };
         derived_rows(read, context)
     }

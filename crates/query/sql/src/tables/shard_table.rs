@@ -38,7 +38,6 @@ pub struct ShardTable {
     row_scope: Option<Arc<OrdinalSet>>,
     rewind: Option<Rewind>,
     keeps_dictionaries: bool,
-    reads_sort_columns: bool,
 }
 
 impl ShardTable {
@@ -55,20 +54,14 @@ impl ShardTable {
             row_scope: None,
             rewind,
             keeps_dictionaries: false,
-            reads_sort_columns: true,
         }
     }
 
     /// The same table, but any batch of [`Self::streams`] may have a text column as a dictionary
     /// with `Int32` codes. Rows in memory and rows that must be merged keep plain strings.
+    /// `_seq` and the time may be missing unless they are named.
     pub(crate) fn with_dictionaries(mut self) -> Self {
         self.keeps_dictionaries = true;
-        self
-    }
-
-    /// The same table, but [`Self::streams`] may lack `_seq` and the time unless they are named.
-    pub(crate) fn without_sort_columns(mut self) -> Self {
-        self.reads_sort_columns = false;
         self
     }
 
@@ -191,8 +184,7 @@ impl ShardTable {
 
     /// The rows of people that count, as streams that are each in the order of OneIDs: stored
     /// columns `names`, with `oneid`, `_seq` and the declared time. Several streams hold different
-    /// rows, which nobody merges. `filters` may skip rows. With dictionaries or without sort
-    /// columns, a derived table is in order only by chunk and within each batch.
+    /// rows, which nobody merges. `filters` may skip rows.
     pub(crate) fn streams(
         &self,
         context: &TaskContext,
@@ -217,8 +209,8 @@ impl ShardTable {
             stored = stored.cached();
         }
         let parts = match combine {
-            Combine::Each if !self.reads_sort_columns => stored.parts(&columns, context)?,
-            Combine::Each if stored.is_derived() && !self.keeps_dictionaries => {
+            Combine::Each if self.keeps_dictionaries => stored.parts(&columns, context)?,
+            Combine::Each if stored.is_derived() => {
                 vec![stored.merged(&columns, context)?]
             }
             Combine::Each => stored.parts(&stored.with_sort_columns(&columns)?, context)?,

@@ -1,10 +1,10 @@
-//! The scan of a derived table: its rows as one stream, in the requested order and types.
+//! The scan of a derived table: its rows as one stream, in the requested order.
 
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
-use arrow::datatypes::{Field, Schema, SchemaRef};
+use arrow::datatypes::SchemaRef;
 use datafusion::common::{DataFusionError, Result};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::logical_expr::Expr;
@@ -30,8 +30,6 @@ pub(crate) struct DerivedRead<'a> {
     /// Rows for which one of these is not true may be skipped.
     pub(crate) filters: Vec<Expr>,
     pub(crate) order: DerivedOrder,
-    /// Whether strings may be dictionaries, and decimals have 64 bits.
-    pub(crate) keeps_dictionaries: bool,
 }
 
 /// In both orders, each batch ascends by `oneid` and is within one chunk.
@@ -48,7 +46,6 @@ struct Output {
     table: Arc<TableSchema>,
     schema: SchemaRef,
     is_sorted: bool,
-    is_compact: bool,
 }
 
 struct DerivedScan {
@@ -66,12 +63,10 @@ pub(crate) fn derived_rows(
 ) -> Result<SendableRecordBatchStream> {
     let windows = Windows::new(context, read.oneids.unwrap_or(ALL_ONEIDS));
     let builder = OperatorBuilder::new(context, read.at, windows);
-    let is_sorted = read.order == DerivedOrder::Table;
     let output = Output {
         table: Arc::clone(&read.at.schema),
         schema: Arc::clone(&read.schema),
-        is_sorted,
-        is_compact: read.keeps_dictionaries && !is_sorted,
+        is_sorted: read.order == DerivedOrder::Table,
     };
     let request = TableRequest {
         names: output.names(),
@@ -146,27 +141,16 @@ impl Output {
     }
 
     fn converted(&self, batch: &RecordBatch) -> Result<RecordBatch> {
-        let mut fields = Vec::with_capacity(self.schema.fields().len());
         let mut columns = Vec::with_capacity(self.schema.fields().len());
         for field in self.schema.fields() {
-            let mut column = converted(named(batch, field.name())?, field.data_type())?;
-            if !self.is_compact {
-                column = plain(&column)?;
-            }
-            fields.push(Field::clone(field).with_data_type(column.data_type().clone()));
-            columns.push(column);
+            let column = converted(named(batch, field.name())?, field.data_type())?;
+            columns.push(plain(&column)?);
         }
-        Ok(RecordBatch::try_new(
-            Arc::new(Schema::new(fields)),
-            columns,
-        )?)
+        Ok(RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
     }
 
     /// DataFusion's operators would account for a whole column with each slice of it.
     fn detached(&self, batch: RecordBatch) -> Result<RecordBatch> {
-        if self.is_compact {
-            return Ok(batch);
-        }
         let mut columns = Vec::with_capacity(batch.num_columns());
         for column in batch.columns() {
             columns.push(copied(column)?);

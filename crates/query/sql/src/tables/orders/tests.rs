@@ -333,7 +333,6 @@ fn read<'a>(at: &'a TableAt, columns: &[&str], order: DerivedOrder) -> DerivedRe
         times: None,
         filters: Vec::new(),
         order,
-        keeps_dictionaries: order != DerivedOrder::Table,
     }
 }
 

@@ -107,9 +107,7 @@ pub(super) fn input_streams(
     }
     let names = Vec::from_iter(names.iter().map(String::as_str));
     let table = ShardTable::new(at, Zone::UTC).with_dictionaries();
-    let streams = table
-        .without_sort_columns()
-        .streams(context, &names, &filters)?;
+    let streams = table.streams(context, &names, &filters)?;
     let declared = |rows: Counting| -> Counting {
         let schema = Arc::clone(&schema);
         rows.map(move |batch| declared_rows(&batch?, &schema, oneids))
