@@ -195,7 +195,7 @@ def report_space(cluster: Cluster) -> None:
     disks = (disk_bytes(each.log.with_suffix("")) for each in cluster.coordinators)
     sizes = {
         "store without tags and journal": cluster.stored_bytes("") - short_lived,
-        "one version of the tags": cluster.stored_bytes(f"tag/{cluster.last_run}"),
+        "one version of the tags": cluster.stored_bytes(f"tag/{cluster.last_run:020}"),
         "a coordinator's disk": max(disks),
     }
     for what, size in sizes.items():

@@ -4,8 +4,8 @@
 use tagma_core::Value;
 use tagma_core::schema::{Name, OnMissing, TagDefinition, TagKind};
 use tagma_engine::alive::AliveView;
-use tagma_engine::chunk::{ChunkSet, chunk_count, chunk_len, join};
-use tagma_engine::section::{self, DecodedChunk, EncodedSection, SectionBuilder, TagSection};
+use tagma_engine::chunk::{chunk_count, chunk_len, join};
+use tagma_engine::section::{self, EncodedSection, SectionBuilder, TagSection};
 use tagma_sql::SqlThreads;
 
 use super::error::Result;
@@ -13,7 +13,8 @@ use super::run_tags::{Computed, Error, JobOf};
 use super::snapshot::Snapshot;
 use crate::tags::Tags;
 
-/// The new values, and [`TagDefinition::filled_value`] for all other living people.
+/// The new values, and [`TagDefinition::filled_value`] for all other living people, if the tag is
+/// of kind text. The sections of other kinds are built with it.
 ///
 /// # Errors
 /// The value does not fit the tag.
@@ -23,7 +24,7 @@ pub(super) async fn fill_zeros(
     tag: &TagDefinition,
     new: Computed,
 ) -> Result<Computed> {
-    let Some(zero) = tag.filled_value() else {
+    let Some(zero) = tag.filled_value().filter(|_| tag.kind == TagKind::Text) else {
         return Ok(new);
     };
     let people = living_people(snapshot)?;
@@ -94,86 +95,17 @@ pub(super) fn fill(
     })
 }
 
-/// `new`, with `zero` for the living people who have no value. Numbers and categories stay raw.
+/// `new`, with `zero` for the living people who have no value.
 fn with_zeros(
     name: &str,
     new: &EncodedSection,
     people: &(AliveView, u32),
     zero: &Value,
 ) -> Result<EncodedSection, section::Error> {
-    let section = TagSection::parse(new.bytes.clone(), name)?;
-    let kind = section.kind();
-    let label = match (kind, zero) {
-        (TagKind::Category, Value::Text(label)) => Some(label),
-        (TagKind::Int, Value::Int(0))
-        | (TagKind::Decimal { .. }, Value::Decimal { unscaled: 0, .. }) => None,
-        _ => {
-            return fill_with(name, new, people, &mut |_, people, zeros| {
-                zeros.resize(people.len(), zero.clone());
-                Ok(())
-            });
-        }
-    };
-    let (alive, ordinals) = people;
-    let mut builder = SectionBuilder::new(kind, *ordinals).with_format(section.format());
-    let mut codes = Codes::default();
-    let mut decoded = DecodedChunk::default();
-    let mut all = ChunkSet::default();
-    let mut living = ChunkSet::default();
-    for chunk in 0..chunk_count(*ordinals) {
-        let length = chunk_len(*ordinals, chunk);
-        all.fill(length);
-        section.decode(chunk, &all, &mut decoded)?;
-        alive.chunk(chunk, &mut living);
-        let mut filled = Vec::with_capacity(length as usize);
-        let mut raws = Vec::with_capacity(length as usize);
-        for (position, raw) in decoded.raws.iter().enumerate() {
-            let has_value = (decoded.validity[position / 64] >> (position % 64)) & 1 == 1;
-            if !(living.contains(position as u16) || has_value) {
-                continue;
-            }
-            let ordinal = join(chunk, position as u16);
-            filled.push(ordinal);
-            let Some(label) = label else {
-                raws.push(raw * i64::from(has_value));
-                continue;
-            };
-            let slot = (*raw as usize).wrapping_add(1) * usize::from(has_value);
-            raws.push(match codes.get(slot) {
-                Some(Some(code)) => *code,
-                _ => add_code(
-                    &mut codes,
-                    slot,
-                    &mut builder,
-                    &section.value(ordinal)?,
-                    label,
-                )?,
-            });
-        }
-        builder.push_raws(&filled, &raws)?;
-    }
-    Ok(builder.finish())
-}
-
-/// The new raw value of NULL, and then that of each old raw value of a category.
-type Codes = Vec<Option<i64>>;
-
-/// Gives `slot` the code of `value`, or that of `label` if it is NULL.
-fn add_code(
-    codes: &mut Codes,
-    slot: usize,
-    builder: &mut SectionBuilder,
-    value: &Value,
-    label: &str,
-) -> Result<i64, section::Error> {
-    let text = match value {
-        Value::Text(text) => text.as_str(),
-        _ => label,
-    };
-    let code = i64::from(builder.string_code(text)?);
-    codes.resize(codes.len().max(slot + 1), None);
-    codes[slot] = Some(code);
-    Ok(code)
+    fill_with(name, new, people, &mut |_, people, zeros| {
+        zeros.resize(people.len(), zero.clone());
+        Ok(())
+    })
 }
 
 /// Adds the substitutes of some people of a chunk to an empty list.

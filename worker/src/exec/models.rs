@@ -114,6 +114,7 @@ async fn run(
             zone,
             timeout: None,
             omits_unfit: false,
+            default: None,
             part: TagPart::Values,
         };
         let tables = ScannedTables {

@@ -135,7 +135,7 @@ impl<'a> PackWriter<'a> {
         let nonce = Nonce::random();
         let (shard, epoch, number) = (self.snapshot.shard.get(), self.job.epoch, self.job.job.0);
         OpenPack {
-            key: format!("tag/{number}/{shard:05}-{epoch}-{nonce}"),
+            key: format!("tag/{number:020}/{shard:05}-{epoch}-{nonce}"),
             nonce,
             object: ObjectBuilder::new(ObjectKind::Pack, nonce),
             section_bytes: 0,
@@ -237,7 +237,7 @@ mod tests {
         for tag in (0..TAGS).rev() {
             writer.add(tag, computed(tag)).await.expect("it fits");
         }
-        let early = store.list("tag/7").await.expect("a listing");
+        let early = store.list("tag/00000000000000000007").await.expect("a listing");
         assert_eq!(early.len(), TAGS / 2);
         let stored = writer.finish().await.expect("it is stored");
         let packs = stored.result.tags.iter().map(|tag| tag.pack.as_str());

@@ -7,8 +7,9 @@ use tagma_core::Value;
 use tagma_core::insight::lookalike::Model;
 use tagma_core::job::{RulePlan, RuleStats, ShardPlan};
 use tagma_core::schema::{Name, TagDefinition, TagKind};
+use tagma_engine::chunk::{ChunkSet, chunk_count, join};
 use tagma_engine::eval::{Evaluator, RowLeaves, Sections, ShardView};
-use tagma_engine::section::{EncodedSection, SectionBuilder, SectionFormat};
+use tagma_engine::section::{self, EncodedSection, SectionBuilder, SectionFormat};
 use tagma_sql::SqlThreads;
 
 use super::error::{Error, Result};
@@ -71,8 +72,19 @@ fn score(view: &ShardView, model: &Model, format: SectionFormat) -> Result<Compu
     Ok(Computed::from(builder.finish()))
 }
 
-/// The first rule of a person for whom none has held yet.
-const NONE: u16 = u16::MAX;
+/// The first rule that holds for each person.
+struct Matches {
+    /// By chunk: the people of all rules but the last, which usually takes everyone else.
+    earlier: Vec<ChunkSet>,
+    /// By ordinal: the number of the rule, for those people.
+    numbers: Vec<u16>,
+    /// By chunk: the people of the last rule.
+    last: Vec<ChunkSet>,
+    /// By rule: whether it is the first for anyone.
+    is_used: Vec<bool>,
+    /// The number of people for whom several rules hold.
+    overlapping: u64,
+}
 
 fn decide(
     (name, kind): (Name, TagKind),
@@ -81,27 +93,15 @@ fn decide(
     format: SectionFormat,
 ) -> Result<Computed> {
     let ordinals = rules.first().map_or(0, |(view, _)| view.population);
-    let mut first = vec![NONE; ordinals as usize];
-    let mut again = vec![false; ordinals as usize];
-    for (number, (view, _)) in (0..NONE).zip(rules) {
-        let members = Evaluator::new(view).members(0..view.chunks());
-        let members = members.map_err(|source| run_tags::Error::Rule {
-            tag: name.clone(),
-            rule: number + 1,
-            source: Box::new(source),
-        })?;
-        for person in members.iter().map(|ordinal| ordinal as usize) {
-            match first[person] {
-                NONE => first[person] = number,
-                _ => again[person] = true,
-            }
-        }
-    }
-    let section = encode(kind, ordinals, &first, rules, format);
+    let matches = Matches::of(&name, rules, ordinals)?;
+    let overlapping = matches.overlapping;
+    let values = Vec::from_iter(rules.iter().map(|(_, value)| value));
+    let builder = SectionBuilder::new(kind, ordinals).with_format(format);
+    let section = matches.encode(&values, builder);
     let section = section.map_err(|source| run_tags::Error::Values { tag: name, source })?;
     let stats = RuleStats {
         unmatched: population - section.stats.rows,
-        overlapping: again.into_iter().filter(|again| *again).count() as u64,
+        overlapping,
     };
     Ok(Computed {
         rules: Some(stats),
@@ -109,22 +109,90 @@ fn decide(
     })
 }
 
-fn encode(
-    kind: TagKind,
-    ordinals: u32,
-    first: &[u16],
-    rules: &[(ShardView, Value)],
-    format: SectionFormat,
-) -> Result<EncodedSection, tagma_engine::section::Error> {
-    let mut builder = SectionBuilder::new(kind, ordinals).with_format(format);
-    for (ordinal, number) in (0..).zip(first) {
-        match rules.get(usize::from(*number)) {
-            Some((_, Value::Text(text))) if kind != TagKind::Set => {
-                builder.push_str(ordinal, text)?;
-            }
-            Some((_, value)) => builder.push(ordinal, value.clone())?,
-            None => {}
+impl Matches {
+    fn of(tag: &Name, rules: &[(ShardView, Value)], ordinals: u32) -> Result<Self> {
+        let nobody = vec![ChunkSet::default(); chunk_count(ordinals) as usize];
+        let mut again = nobody.clone();
+        let mut matches = Self {
+            earlier: nobody.clone(),
+            numbers: vec![0; ordinals as usize],
+            last: nobody,
+            is_used: vec![false; rules.len()],
+            overlapping: 0,
+        };
+        let mut own = ChunkSet::default();
+        for (number, (view, _)) in (0..u16::MAX).zip(rules) {
+            let rule = usize::from(number);
+            let visit = |chunk: u32, members: &ChunkSet| {
+                let earlier = &mut matches.earlier[chunk as usize];
+                own.assign(members);
+                own.and(earlier);
+                again[chunk as usize].or(&own);
+                own.assign(members);
+                own.and_not(earlier);
+                matches.is_used[rule] |= !own.is_empty();
+                if rule + 1 == rules.len() {
+                    matches.last[chunk as usize].assign(&own);
+                    return;
+                }
+                earlier.or(&own);
+                for position in own.list() {
+                    matches.numbers[join(chunk, position) as usize] = number;
+                }
+            };
+            let visited = Evaluator::new(view).each_member_set(0..view.chunks(), visit);
+            visited.map_err(|source| run_tags::Error::Rule {
+                tag: tag.clone(),
+                rule: number + 1,
+                source: Box::new(source),
+            })?;
         }
+        matches.overlapping = again.iter().map(|set| u64::from(set.count())).sum();
+        Ok(matches)
     }
-    Ok(builder.finish())
+
+    /// The section with `values`, one for each rule.
+    fn encode(
+        self,
+        values: &[&Value],
+        mut builder: SectionBuilder,
+    ) -> Result<EncodedSection, section::Error> {
+        // The last rule gets the first code, which costs nothing to write.
+        let mut raws = vec![0; values.len()];
+        for rule in (0..values.len()).rev().filter(|rule| self.is_used[*rule]) {
+            match builder.raw_of(values[rule]) {
+                Some(raw) => raws[rule] = raw,
+                None => return self.encode_by_person(values, builder),
+            }
+        }
+        if self.is_used.last() == Some(&true) {
+            builder.set_default(raws[values.len() - 1], self.last.into());
+        }
+        for (chunk, people) in (0..).zip(&self.earlier) {
+            let ordinals = Vec::from_iter(people.list().into_iter().map(|at| join(chunk, at)));
+            let raw = |ordinal: &u32| raws[usize::from(self.numbers[*ordinal as usize])];
+            builder.push_raws(&ordinals, &Vec::from_iter(ordinals.iter().map(raw)))?;
+        }
+        Ok(builder.finish())
+    }
+
+    fn encode_by_person(
+        &self,
+        values: &[&Value],
+        mut builder: SectionBuilder,
+    ) -> Result<EncodedSection, section::Error> {
+        for (chunk, (earlier, last)) in (0..).zip(self.earlier.iter().zip(&self.last)) {
+            let mut people = earlier.clone();
+            people.or(last);
+            for position in people.list() {
+                let ordinal = join(chunk, position);
+                let mut rule = usize::from(self.numbers[ordinal as usize]);
+                if last.contains(position) {
+                    rule = values.len() - 1;
+                }
+                builder.push(ordinal, values[rule].clone())?;
+            }
+        }
+        Ok(builder.finish())
+    }
 }

@@ -511,6 +511,7 @@ fn reads_in_run(manifest: &TagManifest) -> BTreeMap<Name, BTreeSet<Name>> {
 /// Deletes what a cancelled run has stored: its job is closed, so that nothing will ever name it.
 /// What a shard stores at this very moment goes with the next clean-up.
 async fn discard(store: &Store, job: JobId) {
+    // Workers of release 0.5.0 do not pad the number.
     for folder in [format!("tag/{}", job.0), format!("tag/{:020}", job.0)] {
         let listed = store.list(&folder).await.unwrap_or_default();
         for (key, _) in listed {

@@ -7,7 +7,7 @@ use tagma_core::{
 
 use crate::{
     chunk::{ChunkSet, chunk_len},
-    section::{DecodedChunk, Error, TagSection},
+    section::{ColumnData, DecodedChunk, Error, TagSection},
 };
 
 /// The histogram has at most 2 to this power buckets, so that it stays in the CPU cache.
@@ -26,17 +26,21 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
     let shift = (u64::BITS - range.leading_zeros()).saturating_sub(BUCKET_BITS);
     let bucket = |raw: i64| (raw.wrapping_sub(min) as u64 >> shift) as usize;
     let mut counts = vec![0_u32; bucket(max) + 1];
-    each_chunk(section, |raws| {
+    let skipped = each_chunk(section, min, |raws| {
         for raw in raws {
             let count = &mut counts[bucket(*raw)];
             *count = count.wrapping_add(1);
         }
     })?;
-    let wanted = locate(&counts);
+    let rows = skipped + counts.iter().copied().map(u64::from).sum::<u64>();
+    let ranks = Vec::from_iter(decile_ranks(rows).filter(|_| rows > 0));
+    let (lowest, ranks) = ranks.split_at(ranks.partition_point(|rank| *rank <= skipped));
+    let lowest = lowest.iter().map(|_| min);
+    let wanted = locate(&counts, skipped, ranks);
     let value = |raw: i64| decile_value(section.kind(), raw);
-    if shift == 0 {
+    if shift == 0 || wanted.is_empty() {
         let raws = wanted.iter().map(|(bucket, _)| min + *bucket as i64);
-        return Ok(raws.map(value).collect());
+        return Ok(lowest.chain(raws).map(value).collect());
     }
     // Per bucket: the list that collects its values, if it has a decile.
     let mut lists = vec![u8::MAX; counts.len()];
@@ -44,7 +48,7 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
         lists[*bucket] = list;
     }
     let (mut collected, mut kept) = (vec![Vec::new(); wanted.len()], Vec::new());
-    each_chunk(section, |raws| {
+    each_chunk(section, min, |raws| {
         // With skewed values, these buckets are large, and a branch would often be mispredicted.
         let mut count = 0;
         kept.resize(raws.len(), 0);
@@ -60,7 +64,7 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
         let list = &mut collected[usize::from(lists[*bucket])];
         *list.select_nth_unstable(*position).1
     });
-    Ok(raws.map(value).collect())
+    Ok(lowest.chain(raws).map(value).collect())
 }
 
 fn raw(value: &Value) -> Option<i64> {
@@ -72,12 +76,11 @@ fn raw(value: &Value) -> Option<i64> {
     }
 }
 
-/// The bucket of each decile, and its position among the sorted values of that bucket.
-fn locate(counts: &[u32]) -> Vec<(usize, usize)> {
-    let rows = counts.iter().copied().map(u64::from).sum();
-    let (mut bucket, mut before) = (0, 0);
-    let ranks = decile_ranks(rows).filter(|_| rows > 0);
-    let located = ranks.map(|rank| {
+/// The bucket of each of `ranks`, and its position among the sorted values of that bucket. So many
+/// values come `before` the first bucket.
+fn locate(counts: &[u32], mut before: u64, ranks: &[u64]) -> Vec<(usize, usize)> {
+    let mut bucket = 0;
+    let located = ranks.iter().map(|&rank| {
         while before + u64::from(counts[bucket]) < rank {
             before += u64::from(counts[bucket]);
             bucket += 1;
@@ -87,14 +90,25 @@ fn locate(counts: &[u32]) -> Vec<(usize, usize)> {
     located.collect()
 }
 
-fn each_chunk(section: &TagSection, mut visit: impl FnMut(&[i64])) -> Result<(), Error> {
+/// Visits the values of each chunk. The minimum is often the zero of most people, so values that
+/// equal `min` may be skipped. Returns their number.
+fn each_chunk(section: &TagSection, min: i64, mut visit: impl FnMut(&[i64])) -> Result<u64, Error> {
     let (mut people, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
+    let mut skipped = 0;
     for chunk in 0..section.chunks() {
         people.fill(chunk_len(section.population(), chunk));
+        let stored = section.stored(chunk);
+        if let (ColumnData::Dense(codes), Some(bounds)) = (stored.column()?.data, stored.bounds())
+            && codes.base() == min
+            && section.patches(chunk).is_empty()
+        {
+            codes.above_base(&mut people);
+            skipped += u64::from(bounds.rows.saturating_sub(people.count()));
+        }
         section.decode_present(chunk, &people, &mut decoded)?;
         visit(&decoded.raws);
     }
-    Ok(())
+    Ok(skipped)
 }
 
 #[cfg(test)]
@@ -106,18 +120,23 @@ mod tests {
 
     #[test]
     fn deciles_are_the_sorted_values_at_their_ranks() {
-        let cases: [Vec<i64>; 6] = [
+        let cases: [Vec<i64>; 9] = [
             vec![7],
             vec![i64::MAX, i64::MIN, 0, -1],
             (0..30_000).map(|n| n % 5 - 2).collect(),
             (0..30_000).map(|n| n * n % 1_000_003).collect(),
             (0..8_193).collect(),
+            (0..30_000).map(|n| (n % 20 / 19) * n).collect(),
+            (0..30_000).map(|n| (n % 2) * n).collect(),
+            (0..30_000).map(|n| (n % 7 - 3).max(0)).collect(),
             (0..999).map(|n| n % 3).chain([1 << 50]).collect(),
         ];
-        for mut values in cases {
-            let builder = SectionBuilder::new(TagKind::Int, 150_000);
+        // Codes are sparse with a stride of 5, and dense with one of 1.
+        for (mut values, stride) in cases.iter().flat_map(|own| [(own.clone(), 1), (own.clone(), 5)]) {
+            let population = values.len() as u32 * stride + 3;
+            let builder = SectionBuilder::new(TagKind::Int, population);
             let mut builder = builder.with_format(SectionFormat::Compact);
-            let ordinals: Vec<u32> = (0..values.len() as u32).map(|n| n * 5).collect();
+            let ordinals: Vec<u32> = (0..values.len() as u32).map(|n| n * stride).collect();
             builder.push_raws(&ordinals, &values).expect("they fit");
             let section = TagSection::parse(builder.finish().bytes, "t").expect("valid");
             values.sort_unstable();

@@ -289,6 +289,7 @@ impl World {
             zone: self.zone,
             timeout: None,
             omits_unfit: false,
+            default: None,
             part: TagPart::default(),
         }
     }

@@ -204,6 +204,7 @@ impl Computation<'_> {
         Ok(TagSpec {
             part: TagPart::Values,
             omits_unfit: true,
+            default: None,
             ..TagSpec::of(&recipe.tag, &recipe.zone)?
         })
     }

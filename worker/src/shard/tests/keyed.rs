@@ -98,6 +98,7 @@ impl Sql {
             zone: Zone::UTC,
             timeout: None,
             omits_unfit: false,
+            default: None,
             part: TagPart::default(),
         };
         let runtime = self.threads.sql().clone();

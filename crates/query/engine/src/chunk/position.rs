@@ -19,11 +19,13 @@ pub fn chunk_len(population: u32, chunk: u32) -> u32 {
 }
 
 /// The chunk of an ordinal and its position there.
+#[inline]
 pub fn split(ordinal: u32) -> (u32, u16) {
     (ordinal >> 16, (ordinal & 0xffff) as u16)
 }
 
 /// The ordinal at a position of a chunk.
+#[inline]
 pub fn join(chunk: u32, position: u16) -> u32 {
     chunk << 16 | u32::from(position)
 }

@@ -234,7 +234,7 @@ impl ChunkSet {
     }
 
     /// Its positions as a list, ascending.
-    pub(crate) fn list(&self) -> Vec<u16> {
+    pub fn list(&self) -> Vec<u16> {
         let mut list = Vec::with_capacity(self.count() as usize);
         if self.is_scattered(CHUNK_ORDINALS) {
             self.for_each_batch(CHUNK_ORDINALS, |batch| list.extend_from_slice(batch));

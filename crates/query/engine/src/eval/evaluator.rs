@@ -134,7 +134,7 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    pub(crate) fn each_member_set(
+    pub fn each_member_set(
         &mut self,
         chunks: Range<u32>,
         mut visit: impl FnMut(u32, &ChunkSet),

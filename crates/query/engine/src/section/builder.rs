@@ -3,6 +3,8 @@
 //! Holds, beside the bytes written, one chunk and the dictionary; of a text tag all texts, which
 //! are numbered in their order, so that chunks are written at the end.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use tagma_core::{
     Value, ValueType,
@@ -18,7 +20,7 @@ use super::{
     kind, stats,
     text_dictionary::{COLLECTED_BYTES_MAX, TextCollector},
 };
-use crate::chunk::{chunk_count, chunk_len, split};
+use crate::chunk::{ChunkSet, chunk_count, chunk_len, split};
 
 /// A section ready to be stored.
 #[derive(Debug, Clone)]
@@ -42,6 +44,15 @@ pub struct SectionBuilder {
     dictionary: DictionaryBuilder,
     texts: TextCollector,
     rows: u64,
+    default: Option<DefaultValue>,
+}
+
+/// The value of some people, unless they get another.
+#[derive(Debug)]
+struct DefaultValue {
+    raw: i64,
+    /// By chunk.
+    people: Arc<[ChunkSet]>,
 }
 
 impl SectionBuilder {
@@ -58,6 +69,7 @@ impl SectionBuilder {
             dictionary: DictionaryBuilder::default(),
             texts: TextCollector::default(),
             rows: 0,
+            default: None,
         }
     }
 
@@ -67,6 +79,22 @@ impl SectionBuilder {
         debug_assert!(self.rows == 0, "the format is selected first");
         self.chunk.format = format;
         self
+    }
+
+    /// Gives `raw`, from [`Self::raw_of`], to those of `people` who get no other value. These are
+    /// listed by chunk. Call it before adding values.
+    pub fn set_default(&mut self, raw: i64, people: Arc<[ChunkSet]>) {
+        debug_assert!(self.rows == 0, "the default is set first");
+        self.default = Some(DefaultValue { raw, people });
+    }
+
+    /// The raw form of `value`; `None` if it does not fit, or for a set or a text tag. A string is
+    /// stored even if no person gets it.
+    pub fn raw_of(&mut self, value: &Value) -> Option<i64> {
+        match (self.kind, value) {
+            (TagKind::Category, Value::Text(text)) => self.string_code(text).ok().map(i64::from),
+            _ => kind::to_raw(self.kind, value).ok(),
+        }
     }
 
     /// Gives a person a value. Ordinals ascend; NULL is no value and is passed over.
@@ -83,9 +111,10 @@ impl SectionBuilder {
         match (self.kind, value) {
             (TagKind::Set, Value::Set(texts)) => {
                 let codes = texts.iter().map(|text| self.string_code(text));
-                let mut codes = codes.collect::<Result<Vec<u32>, Error>>()?;
+                let codes = codes.map(|code| code.map(i64::from));
+                let mut codes = codes.collect::<Result<Vec<i64>, Error>>()?;
                 codes.sort_unstable();
-                return self.push_codes(ordinal, &codes);
+                return self.push_sets(&vec![ordinal; codes.len()], &codes);
             }
             (_, Value::Text(text)) => return self.push_str(ordinal, &text),
             (_, value) => {
@@ -141,14 +170,19 @@ impl SectionBuilder {
     ///
     /// # Panics
     /// If the slices differ in length.
-    pub fn push_raws(&mut self, mut ordinals: &[u32], mut raws: &[i64]) -> Result<(), Error> {
+    pub fn push_raws(&mut self, ordinals: &[u32], raws: &[i64]) -> Result<(), Error> {
         assert_eq!(ordinals.len(), raws.len(), "one value per ordinal");
         self.check_batch(ordinals, raws)?;
-        self.last = ordinals.last().copied().or(self.last);
         self.rows += raws.len() as u64;
-        if self.kind == TagKind::Category {
+        self.append(ordinals, raws);
+        Ok(())
+    }
+
+    fn append(&mut self, mut ordinals: &[u32], mut raws: &[i64]) {
+        self.last = ordinals.last().copied().or(self.last);
+        if matches!(self.kind, TagKind::Category | TagKind::Set) {
             for raw in raws {
-                self.dictionary.count(*raw as u32);
+                self.dictionary.count(*raw as u32, 1);
             }
         }
         while let Some(first) = ordinals.first() {
@@ -158,7 +192,6 @@ impl SectionBuilder {
             self.chunk.extend(&ordinals[..count], &raws[..count]);
             (ordinals, raws) = (&ordinals[count..], &raws[count..]);
         }
-        Ok(())
     }
 
     fn check_batch(&mut self, ordinals: &[u32], raws: &[i64]) -> Result<(), Error> {
@@ -203,23 +236,32 @@ impl SectionBuilder {
         self.chunk.push(position, raw);
     }
 
-    /// Gives a person the set of the strings with these `codes` of [`Self::string_code`], which
-    /// ascend. An empty set is no value.
+    /// Adds the sets of some people, with one entry for each string: its person, and its code from
+    /// [`Self::string_code`]. A person's codes ascend.
     ///
     /// # Errors
     /// As [`Self::push`].
-    pub fn push_codes(&mut self, ordinal: u32, codes: &[u32]) -> Result<(), Error> {
-        debug_assert!(self.kind == TagKind::Set && codes.is_sorted());
-        if codes.is_empty() {
+    ///
+    /// # Panics
+    /// If the slices differ in length.
+    pub fn push_sets(&mut self, ordinals: &[u32], codes: &[i64]) -> Result<(), Error> {
+        assert_eq!(ordinals.len(), codes.len(), "one code per ordinal");
+        debug_assert!(self.kind == TagKind::Set);
+        let (Some(first), Some(last)) = (ordinals.first(), ordinals.last()) else {
             return Ok(());
+        };
+        self.check_ordinal(*first)?;
+        let pairs = || ordinals.iter().zip(&ordinals[1..]);
+        if let Some((&after, &ordinal)) = pairs().find(|(a, b)| a > b) {
+            return Err(Error::OutOfOrder { ordinal, after });
         }
-        self.check_ordinal(ordinal)?;
-        let (found, limit) = (codes.len(), SET_TEXTS_MAX);
-        if found > limit {
+        self.check_ordinal(*last)?;
+        let mut spans = ordinals.windows(SET_TEXTS_MAX + 1);
+        if let Some(&[ordinal, ..]) = spans.find(|span| span.first() == span.last()) {
             return Err(Error::TooManyTexts {
                 ordinal,
-                found,
-                limit,
+                found: ordinals.iter().filter(|own| **own == ordinal).count(),
+                limit: SET_TEXTS_MAX,
             });
         }
         // So many texts of a chunk take four bytes each at least. What no pack can hold is refused
@@ -228,19 +270,15 @@ impl SectionBuilder {
             let limit_bytes = PACK_BYTES_MAX as u64;
             return Err(Error::DictionaryFull { limit_bytes });
         }
-        for code in codes {
-            self.dictionary.count(*code);
-            self.push_raw(ordinal, i64::from(*code));
-        }
-        self.rows += 1;
-        self.last = Some(ordinal);
+        self.rows += 1 + pairs().filter(|(a, b)| a != b).count() as u64;
+        self.append(ordinals, codes);
         Ok(())
     }
 
     /// The raw value of a string of a category or a set, counted for one more person.
     fn code(&mut self, text: &str) -> Result<i64, Error> {
         let code = self.string_code(text)?;
-        self.dictionary.count(code);
+        self.dictionary.count(code, 1);
         Ok(i64::from(code))
     }
 
@@ -260,6 +298,15 @@ impl SectionBuilder {
     fn write_chunks_below(&mut self, chunk: u32) {
         while (self.entries.len() as u32) < chunk {
             let len = chunk_len(self.population, self.entries.len() as u32);
+            if let Some(default) = &self.default
+                && let Some(people) = default.people.get(self.entries.len())
+            {
+                let filled = self.chunk.fill(self.kind, len, people, default.raw);
+                self.rows += u64::from(filled);
+                if self.kind == TagKind::Category {
+                    self.dictionary.count(default.raw as u32, filled);
+                }
+            }
             let entry = self
                 .chunk
                 .write(self.kind, len, &mut self.out, &mut self.pages);

@@ -9,7 +9,7 @@ use super::{
     step::Step,
     value_index,
 };
-use crate::chunk::{ARRAY_POSITIONS_MAX, ContainerForm, encode_positions};
+use crate::chunk::{ARRAY_POSITIONS_MAX, ChunkSet, ContainerForm, encode_positions, encode_words};
 
 /// Codes of fewer bits are scanned as fast as an index is read.
 const INDEXED_WIDTH_MIN: u8 = 16;
@@ -24,6 +24,16 @@ pub(super) struct ChunkWriter {
     /// Ascending; of a set the same one for every text of a person.
     positions: Vec<u16>,
     raws: Vec<i64>,
+    /// People who all have the last of `raws`, which then has no position.
+    defaulted: Option<Defaulted>,
+}
+
+/// The people of a chunk who get the default value.
+#[derive(Debug)]
+struct Defaulted {
+    people: ChunkSet,
+    /// With those who have a value of their own.
+    all: ChunkSet,
 }
 
 impl ChunkWriter {
@@ -32,6 +42,7 @@ impl ChunkWriter {
             format,
             positions: Vec::with_capacity(values),
             raws: Vec::with_capacity(values),
+            defaulted: None,
         }
     }
 
@@ -60,6 +71,38 @@ impl ChunkWriter {
     pub(super) fn extend_positions(&mut self, positions: &[u16], raws: &[i64]) {
         self.positions.extend_from_slice(positions);
         self.raws.extend_from_slice(raws);
+    }
+
+    /// Gives `raw` to those of `people` who have no value, and returns their number. No value may
+    /// be added afterwards. `len` is the number of ordinals in the chunk.
+    pub(super) fn fill(&mut self, kind: TagKind, len: u32, people: &ChunkSet, raw: i64) -> u32 {
+        let mut all = ChunkSet::default();
+        all.insert_ascending(self.positions.iter().copied());
+        let mut people = people.clone();
+        people.truncate(len);
+        people.and_not(&all);
+        all.or(&people);
+        let count = people.count();
+        if count == 0 {
+            return 0;
+        }
+        // Only dense codes without an index can be written without a list of all values.
+        let is_byte = |code: &i64| *code <= i64::from(u8::MAX);
+        let has_no_index = kind::is_quantity(kind)
+            || (kind == TagKind::Category && self.raws.iter().chain([&raw]).all(is_byte));
+        if has_no_index && (len - all.count()) * 4 < len {
+            self.raws.push(raw);
+            self.defaulted = Some(Defaulted { people, all });
+            return count;
+        }
+        let mut by_position = vec![raw; len as usize];
+        for (position, own) in self.positions.iter().zip(&self.raws) {
+            by_position[usize::from(*position)] = *own;
+        }
+        self.positions = all.list();
+        let positions = self.positions.iter();
+        self.raws = Vec::from_iter(positions.map(|at| by_position[usize::from(*at)]));
+        count
     }
 
     /// Appends the chunk's parts, each aligned, and the checksums of their pages; starts anew.
@@ -92,6 +135,7 @@ impl ChunkWriter {
         entry.extra_len = end_part(entry.parts()[2], out, pages);
         self.positions.clear();
         self.raws.clear();
+        self.defaulted = None;
         entry
     }
 
@@ -101,10 +145,18 @@ impl ChunkWriter {
             (min, max) = (min.min(*raw), max.max(*raw));
             sum = sum.wrapping_add(i128::from(*raw));
         }
+        if let (Some(defaulted), Some(raw)) = (&self.defaulted, self.raws.last()) {
+            sum += i128::from(*raw) * i128::from(defaulted.people.count() - 1);
+        }
         (entry.min, entry.max, entry.sum) = (min, max, sum);
     }
 
     fn write_presence(&self, kind: TagKind, entry: &mut Entry, len: u32, out: &mut Vec<u8>) {
+        if let Some(defaulted) = &self.defaulted {
+            entry.rows = defaulted.all.count();
+            entry.presence = encode_words(&defaulted.all, len, out);
+            return;
+        }
         let mut distinct;
         let mut people = &self.positions;
         if kind == TagKind::Set {
@@ -159,8 +211,17 @@ impl ChunkWriter {
             pack(codes.enumerate(), self.raws.len(), entry.width, out);
         } else {
             entry.layout = CodeLayout::Dense;
-            let indexes = self.positions.iter().map(|position| usize::from(*position));
-            pack(indexes.zip(codes), len as usize, entry.width, out);
+            let own = self.positions.iter().map(|position| usize::from(*position));
+            let own = own.zip(codes);
+            // Codes that are not given are 0.
+            match (&self.defaulted, self.raws.last().map(code)) {
+                (Some(defaulted), Some(default @ 1..)) => {
+                    let others = defaulted.people.list().into_iter();
+                    let others = others.map(|position| (usize::from(position), default));
+                    pack(own.chain(others), len as usize, entry.width, out);
+                }
+                _ => pack(own, len as usize, entry.width, out),
+            }
         }
     }
 

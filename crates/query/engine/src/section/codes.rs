@@ -6,7 +6,10 @@
 //! every code is 0 and nothing is stored.
 
 use super::format::Entry;
-use crate::{chunk::ChunkSet, kernel::pack_flags};
+use crate::{
+    chunk::ChunkSet,
+    kernel::{self, pack_flags},
+};
 
 /// Widths that the format has, in bits.
 pub(super) const WIDTHS: [u8; 10] = [0, 1, 2, 4, 8, 16, 24, 32, 48, 64];
@@ -68,10 +71,10 @@ fn pack_bytes<const N: usize>(
     let start = out.len();
     out.resize(start + count * N, 0);
     let (slots, _) = out[start..].as_chunks_mut::<N>();
-    for (index, code) in codes {
+    codes.for_each(|(index, code)| {
         let bytes = code.to_le_bytes();
         slots[index] = std::array::from_fn(|byte| bytes[byte]);
-    }
+    });
 }
 
 /// A code of `N` bytes. With debug assertions, `copy_from_slice` would go through the stack, where
@@ -181,6 +184,21 @@ impl<'a> Codes<'a> {
     /// Words of one bit plane.
     pub(crate) fn plane_words(&self) -> usize {
         (self.count as usize).div_ceil(64)
+    }
+
+    /// Sets `out` to the indexes of the codes that are not 0.
+    pub(crate) fn above_base(&self, out: &mut ChunkSet) {
+        out.clear();
+        if self.width >= 8 {
+            let largest = u64::MAX >> (64 - self.width);
+            return kernel::range(self.bytes, self.width, 1, largest, out.words_mut());
+        }
+        let (words, _) = self.bytes.as_chunks::<8>();
+        for plane in words.chunks(self.plane_words().max(1)) {
+            for (found, word) in out.words_mut().iter_mut().zip(plane) {
+                *found |= u64::from_le_bytes(*word);
+            }
+        }
     }
 
     /// The code at `index`, which is below [`Self::count`].

@@ -50,9 +50,9 @@ impl DictionaryBuilder {
         self.counts.len()
     }
 
-    /// Counts one more person for the string of `code`, which is below [`Self::len`].
-    pub(super) fn count(&mut self, code: u32) {
-        self.counts[code as usize] += 1;
+    /// Counts more `people` for the string of `code`, which is below [`Self::len`].
+    pub(super) fn count(&mut self, code: u32, people: u32) {
+        self.counts[code as usize] += u64::from(people);
     }
 
     /// The code of a string, which is added if it is new; `None` if the dictionary is full.

@@ -30,7 +30,7 @@ pub enum TagPart {
 }
 
 /// What is computed.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct TagSpec {
     /// The tag.
     pub name: Name,
@@ -46,6 +46,8 @@ pub struct TagSpec {
     pub part: TagPart,
     /// Whether a person whose value does not fit `kind` gets none. Otherwise the tag fails.
     pub omits_unfit: bool,
+    /// What a section has for the living people without a value. A text tag ignores it.
+    pub default: Option<Value>,
 }
 
 impl TagSpec {
@@ -61,6 +63,7 @@ impl TagSpec {
             zone: time::zone(tag.timezone.as_deref().unwrap_or(default_zone))?,
             timeout: None,
             omits_unfit: tag.live,
+            default: tag.filled_value(),
             part: if tag.live {
                 TagPart::Live
             } else {

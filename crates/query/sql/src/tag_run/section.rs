@@ -3,6 +3,8 @@
 //! The columnar path accepts only batches without any problem. From the first other batch on,
 //! [`Rows`] takes over, so errors are the same as when every value is checked by itself.
 
+use std::sync::Arc;
+
 use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArray};
 use arrow::compute::{cast, concat};
 use arrow::datatypes::{DataType, Int32Type, Int64Type};
@@ -78,8 +80,8 @@ fn joined_rows(first: &RecordBatch, second: &RecordBatch) -> Result<RecordBatch,
 
 /// The living people of a shard as a bitmap.
 pub(super) struct AlivePeople {
-    chunks: Vec<ChunkSet>,
-    population: u32,
+    chunks: Arc<[ChunkSet]>,
+    pub(super) population: u32,
     /// Whether every ordinal below `population` is alive.
     is_full: bool,
 }
@@ -103,14 +105,15 @@ impl AlivePeople {
         let count: u32 = chunks.iter().map(ChunkSet::count).sum();
         Ok(Self {
             is_full: count == population,
-            chunks,
+            chunks: chunks.into(),
             population,
         })
     }
 
-    fn contains(&self, ordinal: u32) -> bool {
+    /// `ordinal` is below the population.
+    pub(super) fn contains(&self, ordinal: u32) -> bool {
         let (chunk, position) = split(ordinal);
-        self.chunks[chunk as usize].contains(position)
+        self.is_full || self.chunks[chunk as usize].contains(position)
     }
 }
 
@@ -141,11 +144,16 @@ impl<'a> SectionWriter<'a> {
         alive: &'a AlivePeople,
         target: SectionTarget,
     ) -> Self {
+        let builder = SectionBuilder::new(spec.kind, target.population);
+        let mut builder = builder.with_format(target.format);
+        if let Some(raw) = spec.default.as_ref().and_then(|own| builder.raw_of(own)) {
+            builder.set_default(raw, Arc::clone(&alive.chunks));
+        }
         Self {
             spec,
             shard,
             alive,
-            builder: SectionBuilder::new(spec.kind, target.population).with_format(target.format),
+            builder,
             last: None,
             by_row: None,
             open: None,
@@ -210,12 +218,7 @@ impl<'a> SectionWriter<'a> {
     /// `None`: the batch has a problem, and nothing was written.
     fn write_columns(&mut self, batch: &RecordBatch) -> Option<Result<(), section::Error>> {
         if self.spec.kind == TagKind::Set {
-            let first = OneId::new(self.shard.shard, 0).get();
-            let rows = SetRows::of(batch, |oneid| {
-                let ordinal = u32::try_from(oneid.checked_sub(first)?).ok();
-                let ordinal = ordinal.filter(|own| *own < self.alive.population)?;
-                Some((ordinal, self.alive.contains(ordinal)))
-            });
+            let rows = SetRows::of(batch, self.shard.shard, self.alive);
             return Some(rows?.write(&mut self.builder));
         }
         let column = &batch[VALUE];
