@@ -13,11 +13,15 @@ use arrow::datatypes::{
     DataType, Date32Type, Decimal64Type, Decimal128Type, Int32Type, Int64Type, TimeUnit,
     TimestampMicrosecondType, UInt64Type,
 };
+use arrow::error::ArrowError;
 
 use crate::bits::{gather, gather_bits, mask_where, replace_where};
 use crate::dictionary::{Dictionary, Encoder};
 use crate::numbers::Numbers;
 use crate::{NONE, Result};
+
+/// The limit on the copies of lists in one column, which no memory pool counts.
+const COPIED_LIST_BYTES_MAX: usize = 32 << 20;
 
 /// Values of one type. A clone shares them.
 #[derive(Debug, Clone)]
@@ -177,13 +181,14 @@ impl Column {
     /// The values at `rows`.
     ///
     /// # Errors
-    /// Nested values exceed 2 GiB.
+    /// The copies of lists are too large.
     pub fn take(&self, rows: &[u32]) -> Result<Self> {
         let values = match &self.values {
             Values::Bools(bools) => Values::Bools(gather_bits(bools, rows)),
             Values::Numbers(numbers) => Values::Numbers(numbers.take(rows)),
             Values::Texts(codes, own) => Values::Texts(codes.take(rows), Arc::clone(own)),
             Values::Other(array) => {
+                check_list_copies(array, rows)?;
                 Values::Other(take(array, &UInt32Array::from(rows.to_vec()), None)?)
             }
         };
@@ -311,6 +316,23 @@ impl Column {
             _ => self.row_bytes(),
         }
     }
+}
+
+/// Fails if the lists at `rows` are much larger than `array`, as when each row of a person gets
+/// a list of all of them.
+fn check_list_copies(array: &ArrayRef, rows: &[u32]) -> Result<()> {
+    let Some(lists) = array.as_list_opt::<i32>() else {
+        return Ok(());
+    };
+    let items = lists.values();
+    let item_bytes = items.get_buffer_memory_size().div_ceil(items.len().max(1));
+    let lengths = rows.iter().map(|row| lists.value_length(*row as usize) as usize);
+    let added = lengths.sum::<usize>().saturating_sub(items.len());
+    if added.saturating_mul(item_bytes) > COPIED_LIST_BYTES_MAX {
+        let reason = "the copies of lists are too large for a block";
+        return Err(ArrowError::MemoryError(reason.into()));
+    }
+    Ok(())
 }
 
 /// The codes of text columns in one dictionary; `None` if any is not text.

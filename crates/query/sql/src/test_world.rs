@@ -17,6 +17,7 @@ use tagma_core::id::RowSeq;
 use tagma_core::schema::{Column, ColumnType, Name, TableKind, TableSchema, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{AsOf, LogIndex, OneId, Ordinal, ShardId, Value};
+use tagma_engine::OrdinalSet;
 
 use crate::run::{EncodedRun, RunMeta, RunOptions, encode_run};
 use crate::session::{SqlRuntime, SqlRuntimeOptions};
@@ -162,6 +163,8 @@ pub(crate) struct FakePeople {
     pub(crate) alive: std::collections::BTreeSet<Ordinal>,
     /// Kind, and the values of the published version if there is one.
     pub(crate) tags: BTreeMap<Name, (TagKind, Option<BTreeMap<Ordinal, Value>>)>,
+    /// The only people whose rows of tables are seen; `None`: all.
+    pub(crate) scope: Option<Arc<OrdinalSet>>,
 }
 
 #[derive(Debug)]
@@ -187,6 +190,10 @@ impl PeopleSource for FakePeople {
 
     fn is_alive(&self, ordinal: Ordinal) -> Result<bool, PeopleError> {
         Ok(self.alive.contains(&ordinal))
+    }
+
+    fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
+        self.scope.clone()
     }
 
     fn tags(&self) -> Vec<(Name, TagKind)> {
@@ -235,7 +242,7 @@ impl World {
             tables: Vec::new(),
             people: FakePeople {
                 alive: (0..10).collect(),
-                tags: BTreeMap::new(),
+                ..FakePeople::default()
             },
             as_of: MARCH + DAY / 2,
             zone: Zone::UTC,

@@ -6,8 +6,8 @@ use datafusion::logical_expr::{AggregateUDF, ScalarUDF};
 use super::functions::is_arithmetic;
 
 const SCALARS: &str = "abs after before btrim ceil character_length coalesce date_part date_trunc \
-    days_between ends_with floor greatest has_all has_any least left lower ltrim midnight nullif \
-    right round rtrim split_part starts_with strpos substr trunc upper";
+    days_between ends_with floor greatest has_all has_any instant least left lower ltrim midnight \
+    nullif right round rtrim split_part starts_with strpos substr trunc try_instant upper";
 
 const AGGREGATES: &str =
     "avg bit_and bit_or bit_xor bool_and bool_or count first_value last_value max min sum";

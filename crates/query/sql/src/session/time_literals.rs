@@ -1,4 +1,4 @@
-//! Makes casts of string literals and of dates to a time accept what comparisons accept.
+//! Makes casts of strings and of dates to a time accept what comparisons accept.
 //!
 //! Arrow's cast rejects a time without seconds, and a local time that a change of the clocks skips
 //! or repeats, which can be a midnight. This rule runs after type coercion, so it also sees the
@@ -16,7 +16,7 @@ use tagma_core::time::{
     TimestampText, local_to_utc, parse_timestamp, print_local_timestamp, print_timestamp, zone,
 };
 
-use super::functions::{midnight, try_midnight};
+use super::functions::instant_cast;
 
 #[derive(Debug)]
 pub(super) struct TimeLiterals;
@@ -43,7 +43,7 @@ impl AnalyzerRule for TimeLiterals {
                     return Ok(Transformed::no(expr));
                 }
                 let name = names.save(&expr);
-                let rewritten = expr.transform_up(|part| match as_midnight(&part, &schema) {
+                let rewritten = expr.transform_up(|part| match as_instant_cast(&part, &schema) {
                     Some(instant) => Ok(Transformed::yes(instant)),
                     None => Ok(with_castable_text(part)),
                 })?;
@@ -61,23 +61,22 @@ fn is_time_cast(expr: &Expr) -> Result<bool> {
     )
 }
 
-/// If `whole` casts a date to a timestamp: the first instant of that day.
-fn as_midnight(whole: &Expr, schema: &DFSchema) -> Option<Expr> {
+/// What replaces `whole`, if it casts a date or a computed string to a timestamp.
+fn as_instant_cast(whole: &Expr, schema: &DFSchema) -> Option<Expr> {
     let (Expr::Cast(Cast { expr, field }) | Expr::TryCast(TryCast { expr, field })) = whole else {
         return None;
     };
     let DataType::Timestamp(TimeUnit::Microsecond, Some(label)) = field.data_type() else {
         return None;
     };
-    let is_date = expr.get_type(schema).ok()? == DataType::Date32;
-    let zone = zone(label)
-        .ok()
-        .filter(|own| is_date && own.name() == &**label)?;
-    let date = Expr::clone(expr);
-    Some(match whole {
-        Expr::Cast(_) => midnight(zone, date),
-        _ => try_midnight(zone, date),
-    })
+    let is_local = match expr.get_type(schema).ok()? {
+        DataType::Date32 => true,
+        DataType::Utf8 | DataType::Utf8View => expr.as_literal().is_none(),
+        _ => false,
+    };
+    let zone = zone(label).ok().filter(|own| own.name() == &**label)?;
+    let is_try = matches!(whole, Expr::TryCast(_));
+    is_local.then(|| instant_cast(zone, Expr::clone(expr), is_try))
 }
 
 fn with_castable_text(mut whole: Expr) -> Transformed<Expr> {

@@ -298,6 +298,7 @@ fn shard_at(shard: ShardId, people: &[Person], shards: u16, question: &Question)
         people: Arc::new(FakePeople {
             alive: own.iter().map(|(oneid, _)| oneid.ordinal()).collect(),
             tags: tags.into(),
+            scope: None,
         }),
     }
 }

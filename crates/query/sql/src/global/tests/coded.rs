@@ -7,9 +7,8 @@ use std::time::Duration;
 use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use datafusion::physical_plan::displayable;
 use futures::{StreamExt, TryStreamExt, stream};
-use tagma_core::schema::{KeyScope, Name, TableKind, TagKind};
+use tagma_core::schema::{KeyScope, TableKind};
 use tagma_core::{AsOf, LogIndex};
-use tagma_engine::OrdinalSet;
 
 use super::cluster::{asked_of, chance, texts};
 use crate::global::Question;
@@ -19,9 +18,9 @@ use crate::global::split::Splitter;
 use crate::lowering::Consumer;
 use crate::runtime::on_deep_stack;
 use crate::session::{SessionSpec, Stop, build_session};
-use crate::tables::{PeopleError, PeopleSource, ShardTable, TagReader, scan_context};
+use crate::tables::{ShardTable, scan_context};
 use crate::tag_run::ShardAt;
-use crate::test_world::{DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
+use crate::test_world::{FakePeople, DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
 
 const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
 
@@ -225,30 +224,12 @@ fn a_union_is_grouped_by_codes() {
     assert_totals(&world, &sql, &totals(rows.iter().chain(again)));
 }
 
-/// A row scope, for queries that do not read `people`.
-#[derive(Debug)]
-pub(super) struct RowScope(pub(super) Arc<OrdinalSet>);
-
-impl PeopleSource for RowScope {
-    fn alive(&self, _: u32, _: usize, _: &mut Vec<u32>) -> Result<(), PeopleError> {
-        Ok(())
-    }
-
-    fn is_alive(&self, _: u32) -> Result<bool, PeopleError> {
-        Ok(false)
-    }
-
-    fn row_scope(&self) -> Option<Arc<OrdinalSet>> {
-        Some(Arc::clone(&self.0))
-    }
-
-    fn tags(&self) -> Vec<(Name, TagKind)> {
-        Vec::new()
-    }
-
-    fn tag(&self, _: &str) -> Result<Option<Arc<dyn TagReader>>, PeopleError> {
-        Ok(None)
-    }
+/// A row scope of the first hundred people, for queries that do not read `people`.
+pub(super) fn first_hundred() -> Arc<FakePeople> {
+    Arc::new(FakePeople {
+        scope: Some(Arc::new((0..100).collect())),
+        ..FakePeople::default()
+    })
 }
 
 #[test]
@@ -260,7 +241,7 @@ fn a_cached_plan_reads_only_the_rows_of_its_execution() {
         let sql = by_kind(&vec![branch.as_str(); branches].join(" UNION ALL "));
         let asked = question(&world, &sql);
         let mut scoped = world.shard_at();
-        scoped.people = Arc::new(RowScope(Arc::new((0..100).collect())));
+        scoped.people = first_hundred();
         let mut earlier = world.shard_at();
         earlier.tables[0].index = LogIndex(120);
         let cases: [(ShardAt, Matches); 4] = [

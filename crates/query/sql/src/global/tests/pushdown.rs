@@ -104,7 +104,7 @@ fn people(shard: u32, middle: Range<u32>) -> (FakePeople, EnginePeople) {
     let is_seen = |ordinal: &u32| !is_dead(ordinal) && (shard == 1 || chance(*ordinal, 3) > 0);
     let mut fake = FakePeople {
         alive: all().filter(is_seen).collect(),
-        tags: BTreeMap::new(),
+        ..FakePeople::default()
     };
     let format = [SectionFormat::Original, SectionFormat::Compact][shard as usize - 1];
     let mut tags = Vec::new();

@@ -12,7 +12,7 @@ use tagma_core::job::Workload;
 use tagma_core::schema::TagKind;
 
 use super::cluster::{Cluster, Person, cluster, people, texts};
-use super::coded::RowScope;
+use super::coded::first_hundred;
 use crate::global::GroupStore;
 use crate::global::{Gather, GatheredRows, PartRef, ask};
 use crate::runtime::Extension;
@@ -129,7 +129,7 @@ fn groups_are_not_used_at_another_index_after_an_erasure_or_in_a_row_scope() {
             let erased = Arc::make_mut(&mut shard.tables[0].erased);
             erased.add(shard.shard, LogIndex(7), Default::default());
         },
-        |shard| shard.people = Arc::new(RowScope(Arc::new((0..100).collect()))),
+        |shard| shard.people = first_hundred(),
     ];
     for change in changes {
         let all = rfm_shards(runtime, &people(), "");

@@ -141,3 +141,21 @@ fn the_values_of_one_person_count_against_the_memory_pool() {
         }
     }
 }
+
+#[test]
+fn a_list_of_a_person_is_not_copied_for_all_their_rows_at_once() {
+    let one = |number: u32| Row {
+        row: number,
+        qty: Some(number.into()),
+        ..row(2, 1, "pay")
+    };
+    let world = World::events(&Vec::from_iter((0..2_500).map(one)));
+    let lists = "SELECT oneid, array_agg(qty) AS list FROM events GROUP BY oneid";
+    let sql = format!(
+        "SELECT e.oneid, sum(list[qty + 1]) FROM events e JOIN ({lists}) l ON e.oneid = l.oneid \
+         GROUP BY e.oneid"
+    );
+    let (engine, rows) = run(&world, &sql, Some(256));
+    assert_eq!(rows.expect(&sql)[0][1], (0..2_500).sum::<u32>().to_string());
+    assert_eq!(engine, Engine::Fallback);
+}

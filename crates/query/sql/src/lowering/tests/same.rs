@@ -6,13 +6,17 @@ use arrow::array::{Int64Array, RecordBatch};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tagma_core::id::{DETACHED, Owners, WAITING, guest_slot};
+use tagma_core::journal::ErasedData;
+use tagma_core::row_changes::RowSet;
 use tagma_core::schema::{KeyScope, Parent, ParentLink, TableKind, TableSchema, TagKind};
 use tagma_core::{LogIndex, Value};
 
 use super::grammar::random_query;
 use super::harness::{Engine, SMALL_BATCHES, assert_same, run};
+use crate::blocks::BlockCache;
+use crate::runtime::Extension;
 use crate::tables::{TableAt, TableHistory};
-use crate::test_world::{DAY, MARCH, Row, World, batch, name, row, shard, table, zone};
+use crate::test_world::{DAY, MARCH, Row, World, batch, name, person, row, shard, table, zone};
 
 const KINDS: [&str; 5] = ["pay", "view", "cart", "", "refund"];
 
@@ -168,6 +172,64 @@ fn random_queries_give_the_results_of_datafusion() {
 }
 
 #[test]
+fn kept_blocks_give_them_after_a_load_at_an_earlier_index_in_a_scope_and_after_an_erasure() {
+    let changes: [fn(&mut World); 6] = [
+        |world| read_at(world, 99),
+        |world| {
+            let mut rows = random_rows(&mut StdRng::seed_from_u64(0), 6);
+            rows.iter_mut().for_each(|one| one.index = 100);
+            for table in &mut world.tables[..2] {
+                table.hot.push(batch(&table.schema, &rows));
+            }
+            read_at(world, 100);
+        },
+        |world| read_at(world, 99),
+        |world| {
+            let people = (0..55).step_by(2).map(|number| number * PEOPLE_STEP);
+            world.people.scope = Some(Arc::new(people.collect()));
+        },
+        |world| world.people.scope = None,
+        |world| {
+            let erased = ErasedData {
+                people: RowSet::of(&[person(0).get()]),
+                rows: RowSet::default(),
+            };
+            for table in &mut world.tables {
+                Arc::make_mut(&mut table.erased).add(shard(), LogIndex(101), erased.clone());
+            }
+            read_at(world, 101);
+        },
+    ];
+    let mut world = random_world(1);
+    let random = &mut StdRng::seed_from_u64(4);
+    let everything = "SELECT oneid, count(DISTINCT kind), count(ts), sum(amount), sum(qty), \
+        max(price), max(day) FROM t GROUP BY oneid";
+    let mut results = Vec::new();
+    for change in changes {
+        change(&mut world);
+        for _ in 0..5 {
+            assert_same(&world, &random_query(random), Engine::Blocks);
+        }
+        // An event table is kept from its second scan on.
+        assert_same(&world, everything, Engine::Blocks);
+        let rows = run(&world, everything, Some(SMALL_BATCHES)).1;
+        results.push(rows.expect(everything));
+        assert!(world.runtime.extension::<BlockCache>().bytes() > 0);
+    }
+    assert!(results.windows(2).all(|pair| pair[0] != pair[1]));
+    assert!(results[0] == results[2] && results[0] == results[4]);
+}
+
+fn read_at(world: &mut World, index: u64) {
+    for table in &mut world.tables {
+        table.index = LogIndex(index);
+        for input in &mut table.inputs {
+            input.index = LogIndex(index);
+        }
+    }
+}
+
+#[test]
 fn rows_with_equal_keys_count_in_the_order_of_their_arrival() {
     let calls = "first_value(qty ORDER BY ts) AS b, last_value(qty ORDER BY ts) AS c, \
         last_value(qty ORDER BY day) AS d, last_value(qty ORDER BY day) IGNORE NULLS AS e, \
@@ -208,11 +270,12 @@ fn rows_of_different_owners_are_not_taken_for_one_owners() {
 #[test]
 fn a_date_is_cast_to_its_first_instant_where_midnight_is_skipped() {
     let times = "max(CAST(day AS TIMESTAMP)), max(TRY_CAST(day AS TIMESTAMP)), \
-        max(CAST(DATE '2026-03-08' AS TIMESTAMP))";
+        max(CAST(DATE '2026-03-08' AS TIMESTAMP)), max(CAST(CAST(day AS TEXT) AS TIMESTAMP)), \
+        max(TRY_CAST(CAST(day AS TEXT) AS TIMESTAMP))";
     let sql = format!("SELECT oneid, {times} FROM t WHERE day = '2026-03-08' GROUP BY oneid");
     for batch_rows in [None, Some(SMALL_BATCHES)] {
         let rows = run(&random_world(0), &sql, batch_rows).1.expect(&sql);
-        assert_eq!(rows[0][1..], ["2026-03-08T01:00:00-04:00"; 3]);
+        assert_eq!(rows[0][1..], ["2026-03-08T01:00:00-04:00"; 5]);
     }
 }
 

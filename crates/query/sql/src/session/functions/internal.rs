@@ -10,7 +10,7 @@ use datafusion::logical_expr::{Expr, col};
 use sqlparser::ast::BinaryOperator;
 use tagma_core::time::Zone;
 
-use super::{Op, arithmetic, as_postgres, joined, mean, midnight, shift};
+use super::{Op, arithmetic, as_postgres, instant_cast, joined, mean, midnight, shift};
 use crate::limits::{Stop, stop_check};
 use crate::session::allowance::Allowance;
 
@@ -23,6 +23,8 @@ pub(crate) fn register_operators(state: &mut SessionState, zone: Zone, stop: &St
     let mut calls = vec![
         joined(&allowance, col("x"), col("y")),
         midnight(zone, col("x")),
+        instant_cast(zone, col("x"), false),
+        instant_cast(zone, col("x"), true),
         shift(zone, false, col("x"), col("y"))?,
         shift(zone, true, col("x"), col("y"))?,
         mean().call(Vec::new()),

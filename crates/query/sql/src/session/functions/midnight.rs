@@ -2,32 +2,22 @@
 
 use std::sync::Arc;
 
-use arrow::array::{AsArray, TimestampMicrosecondArray};
+use arrow::array::AsArray;
 use arrow::datatypes::{DataType, Date32Type};
 use datafusion::common::{DataFusionError, Result};
 use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::{
     ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
-use tagma_core::time::{Zone, local_midnight, zone};
+use tagma_core::time::{Zone, zone};
 
 use crate::arrow_types::timestamp_type;
 use crate::tables::midnights;
 
 /// The midnight with which the day `date` begins in `zone`.
 pub(in crate::session) fn midnight(zone: Zone, date: Expr) -> Expr {
-    call(zone, date, false)
-}
-
-/// As [`midnight`], but NULL for a day that is out of range.
-pub(in crate::session) fn try_midnight(zone: Zone, date: Expr) -> Expr {
-    call(zone, date, true)
-}
-
-fn call(zone: Zone, date: Expr, is_lenient: bool) -> Expr {
     let function = Midnight {
         zone: zone.name(),
-        is_lenient,
         signature: Signature::exact(vec![DataType::Date32], Volatility::Immutable),
     };
     Expr::ScalarFunction(ScalarFunction::new_udf(
@@ -39,7 +29,6 @@ fn call(zone: Zone, date: Expr, is_lenient: bool) -> Expr {
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Midnight {
     zone: &'static str,
-    is_lenient: bool,
     signature: Signature,
 }
 
@@ -62,13 +51,7 @@ impl ScalarUDFImpl for Midnight {
             return Err(DataFusionError::Internal("midnight requires a date".into()));
         };
         let dates = date.to_array(args.number_rows)?;
-        let dates = dates.as_primitive::<Date32Type>();
-        let instants = if self.is_lenient {
-            let instants = dates.unary_opt(|day| local_midnight(day, zone).ok());
-            TimestampMicrosecondArray::with_timezone(instants, self.zone)
-        } else {
-            midnights(dates, zone, zone)?
-        };
+        let instants = midnights(dates.as_primitive::<Date32Type>(), zone, zone)?;
         Ok(ColumnarValue::Array(Arc::new(instants)))
     }
 }
