@@ -771,7 +771,11 @@ async fn a_damaged_pack_is_named_and_never_counted() {
     let worker = world.started().await;
     let manifest = published(&world, &worker, 20).await;
     worker.shutdown().await;
-    let packs = world.store.list("tag/00000000000000000020").await.expect("listed");
+    let packs = world
+        .store
+        .list("tag/00000000000000000020")
+        .await
+        .expect("listed");
     let path = world.directory.path().join("objects").join(&packs[0].0);
     let mut bytes = std::fs::read(&path).expect("the pack");
     let magic = tagma_engine::section::MAGIC;

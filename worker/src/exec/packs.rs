@@ -237,7 +237,10 @@ mod tests {
         for tag in (0..TAGS).rev() {
             writer.add(tag, computed(tag)).await.expect("it fits");
         }
-        let early = store.list("tag/00000000000000000007").await.expect("a listing");
+        let early = store
+            .list("tag/00000000000000000007")
+            .await
+            .expect("a listing");
         assert_eq!(early.len(), TAGS / 2);
         let stored = writer.finish().await.expect("it is stored");
         let packs = stored.result.tags.iter().map(|tag| tag.pack.as_str());

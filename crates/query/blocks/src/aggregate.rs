@@ -10,14 +10,14 @@ use arrow::datatypes::{DataType, Decimal128Type};
 use arrow::error::ArrowError;
 use hashbrown::HashMap;
 
-use crate::bits::mask_where;
 use crate::column::{Column, Values};
 use crate::expr::Expr;
 use crate::frame::{Frame, LazyColumn};
 use crate::groups::Groups;
 use crate::kernel::magnitude;
-use crate::numbers::{Numbers, bounds_of};
+use crate::numbers::Numbers;
 use crate::order::{Buckets, order_keys};
+use crate::simd::{ascends, bounds_of, mask_where};
 use crate::{NONE, Result};
 
 /// The digits of an exact sum.
@@ -205,7 +205,7 @@ impl Aggregate {
             Fold::Last(options) => return picked(options, 1, true),
             Fold::List(options, has_empty_lists) => {
                 let mut buckets = Buckets::new(&groups, count);
-                buckets.sort_by(&ordered(options, 1)?);
+                buckets.sort_by(&groups, &ordered(options, 1)?);
                 let nulls = (!has_empty_lists).then(|| with_rows(&groups, count));
                 return listed(argument()?, &buckets, &self.data_type, nulls);
             }
@@ -254,14 +254,36 @@ fn with_rows(groups: &[u32], count: usize) -> NullBuffer {
     NullBuffer::new(mask_where(&has_row, |has_row| has_row))
 }
 
+/// Folds the values of each group into its entry of `results`, which are all equal at first.
+#[inline]
+fn folded<T: Copy>(
+    groups: &[u32],
+    values: &[T],
+    mut results: Vec<T>,
+    fold: impl Fn(T, T) -> T,
+) -> Vec<T> {
+    let Some(first) = results.first().copied().filter(|_| ascends(groups)) else {
+        for (group, value) in groups.iter().zip(values) {
+            let result = &mut results[*group as usize];
+            *result = fold(*result, *value);
+        }
+        return results;
+    };
+    // The rows of a group are adjacent, so its result need not be read back.
+    let mut last = (0, first);
+    for (group, value) in groups.iter().zip(values) {
+        let earlier = std::hint::select_unpredictable(*group == last.0, last.1, first);
+        last = (*group, fold(earlier, *value));
+        results[*group as usize] = last.1;
+    }
+    results
+}
+
 fn counts(groups: &[u32], count: usize) -> Numbers {
     if count == 1 {
         return Numbers::constant(groups.len() as i64, 1);
     }
-    let mut counts = vec![0_u32; count];
-    for group in groups {
-        counts[*group as usize] += 1;
-    }
+    let counts = folded(groups, groups, vec![0; count], |count, _| count + 1);
     Numbers::of_codes(counts, groups.len() + 1)
 }
 
@@ -274,11 +296,7 @@ fn summed(column: &Column, groups: &[u32], count: usize, data_type: &DataType) -
     if let Some(numbers) = column.numbers()
         && let Some(bound) = sum_bound(numbers)
     {
-        let mut sums = vec![0_i64; count];
-        for (group, value) in groups.iter().zip(numbers.values().iter()) {
-            let sum = &mut sums[*group as usize];
-            *sum = sum.wrapping_add(*value);
-        }
+        let sums = folded(groups, &numbers.values(), vec![0; count], i64::wrapping_add);
         let min = if numbers.bounds().0 < 0 { -bound } else { 0 };
         return Ok(Values::Numbers(Numbers::bounded(sums, min, bound)));
     }
@@ -311,15 +329,11 @@ fn extremes(numbers: &Numbers, groups: &[u32], count: usize, is_max: bool) -> Nu
         let (least, greatest) = bounds_of(&numbers.values());
         return Numbers::constant(if is_max { greatest } else { least }, 1);
     }
-    let mut extremes = vec![if is_max { min } else { max }; count];
-    for (group, value) in groups.iter().zip(numbers.values().iter()) {
-        let known = &mut extremes[*group as usize];
-        *known = if is_max {
-            (*known).max(*value)
-        } else {
-            (*known).min(*value)
-        };
-    }
+    let extremes = if is_max {
+        folded(groups, &numbers.values(), vec![min; count], i64::max)
+    } else {
+        folded(groups, &numbers.values(), vec![max; count], i64::min)
+    };
     Numbers::bounded(extremes, min, max)
 }
 

@@ -3,11 +3,12 @@
 use std::ops::Range;
 
 use crate::Result;
-use crate::bits::{gather, mask_where, set_rows};
+use crate::bits::gather;
 use crate::column::Column;
 use crate::frame::Frame;
 use crate::numbers::Numbers;
 use crate::order::person_order;
+use crate::simd::{mask_where, set_rows};
 
 /// Rows that are ordered by person. A person who has any row here has all of them.
 #[derive(Debug, Clone)]

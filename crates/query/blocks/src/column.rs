@@ -15,9 +15,11 @@ use arrow::datatypes::{
 };
 use arrow::error::ArrowError;
 
-use crate::bits::{gather, gather_bits, mask_where, replace_where};
+use crate::bits::{gather_bits, replace_where};
 use crate::dictionary::{Dictionary, Encoder};
 use crate::numbers::Numbers;
+use crate::selection::Selection;
+use crate::simd::{mapped, mask_where};
 use crate::{NONE, Result};
 
 /// The limit on the copies of lists in one column, which no memory pool counts.
@@ -197,6 +199,18 @@ impl Column {
         Ok(Self::new(self.data_type.clone(), values, nulls))
     }
 
+    pub(crate) fn selected(&self, rows: &Selection) -> Result<Self> {
+        let values = match &self.values {
+            Values::Bools(bools) => Values::Bools(rows.bits(bools)),
+            Values::Numbers(numbers) => Values::Numbers(numbers.selected(rows)),
+            Values::Texts(codes, own) => Values::Texts(codes.selected(rows), Arc::clone(own)),
+            Values::Other(_) => return self.take(rows.rows()),
+        };
+        let nulls = self.nulls.as_ref();
+        let nulls = nulls.map(|nulls| NullBuffer::new(rows.bits(nulls.inner())));
+        Ok(Self::new(self.data_type.clone(), values, nulls))
+    }
+
     /// As [`Self::take`], with a NULL for [`NONE`].
     pub(crate) fn take_or_null(&self, rows: &[u32]) -> Result<Self> {
         let found = NullBuffer::new(mask_where(rows, |row| row != NONE));
@@ -206,8 +220,7 @@ impl Column {
         if found.null_count() == rows.len() {
             return Self::of_nulls(&self.data_type, rows.len());
         }
-        let valid = rows.iter().map(|row| if *row == NONE { 0 } else { *row });
-        let taken = self.take(&Vec::from_iter(valid))?;
+        let taken = self.take(&mapped(rows, |row| if row == NONE { 0 } else { row }))?;
         let nulls = NullBuffer::union(taken.nulls.as_ref(), Some(&found));
         Ok(Self { nulls, ..taken })
     }
@@ -293,7 +306,7 @@ impl Column {
         let Values::Texts(codes, own) = &self.values else {
             return self.clone();
         };
-        let codes = gather(&own.codes_in(other), &codes.distances(0));
+        let codes = codes.looked_up(&own.codes_in(other), 0);
         let codes = Numbers::of_codes(codes, other.size()).packed();
         let values = Values::Texts(codes, Arc::clone(other));
         Self::new(self.data_type.clone(), values, self.nulls.clone())
@@ -326,7 +339,9 @@ fn check_list_copies(array: &ArrayRef, rows: &[u32]) -> Result<()> {
     };
     let items = lists.values();
     let item_bytes = items.get_buffer_memory_size().div_ceil(items.len().max(1));
-    let lengths = rows.iter().map(|row| lists.value_length(*row as usize) as usize);
+    let lengths = rows
+        .iter()
+        .map(|row| lists.value_length(*row as usize) as usize);
     let added = lengths.sum::<usize>().saturating_sub(items.len());
     if added.saturating_mul(item_bytes) > COPIED_LIST_BYTES_MAX {
         let reason = "the copies of lists are too large for a block";

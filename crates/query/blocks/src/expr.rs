@@ -17,12 +17,16 @@ use crate::column::Column;
 use crate::frame::{Frame, LazyColumn};
 use crate::kernel::Kernel;
 use crate::memo::Memo;
+use crate::simd::count_rows;
 
 /// A function gets at most so many rows at a time, because its arguments have plain strings.
 const CALL_ROWS: usize = 8_192;
 
 /// The limit on the results of a function for one frame, which no memory pool counts.
 const RESULT_BYTES_MAX: usize = 32 << 20;
+
+/// A filter tests only the rows that have passed so far if they are fewer than one in so many.
+const SPARSE_RATIO: usize = 32;
 
 /// A deterministic function of each row.
 pub trait Function: fmt::Debug + Send + Sync {
@@ -115,16 +119,21 @@ impl Expr {
     /// Those of their functions.
     pub fn filter(conditions: &[Self], frame: Frame) -> Result<Frame> {
         let (cheap, others): (Vec<_>, Vec<_>) = conditions.iter().partition(|own| own.is_cheap());
-        // Testing all rows costs less than copying those that have passed so far.
+        let mut frame = frame;
         let mut passed: Option<BooleanBuffer> = None;
         for condition in cheap {
             let own = condition.evaluate(&frame)?.true_rows();
             let all = passed.take().map_or_else(|| own.clone(), |all| &all & &own);
-            if !passed.insert(all).has_true() {
-                break;
+            // Testing all rows costs less than copying those that have passed, unless they are few.
+            if count_rows(&all) * SPARSE_RATIO < frame.rows() {
+                frame = frame.filtered(&all);
+            } else {
+                passed = Some(all);
             }
         }
-        let mut frame = passed.map_or_else(|| frame.clone(), |rows| frame.filtered(&rows));
+        if let Some(passed) = passed {
+            frame = frame.filtered(&passed);
+        }
         for condition in others {
             frame = frame.filtered(&condition.evaluate(&frame)?.true_rows());
         }
@@ -180,9 +189,6 @@ impl Call {
         {
             return Ok(column);
         }
-        if let Some(column) = self.function.of_columns(&arguments) {
-            return Ok(column);
-        }
         if let [only] = arguments.as_slice() {
             let function = |all: Column| self.of_rows(std::slice::from_ref(&all), all.rows());
             let mut memo = self.memo.lock().unwrap_or_else(PoisonError::into_inner);
@@ -194,6 +200,9 @@ impl Call {
     }
 
     fn of_rows(&self, arguments: &[Column], rows: usize) -> Result<Column> {
+        if let Some(column) = self.function.of_columns(arguments) {
+            return Ok(column);
+        }
         let mut parts = Vec::with_capacity(rows.div_ceil(CALL_ROWS));
         let mut bytes = 0;
         for start in (0..rows).step_by(CALL_ROWS) {

@@ -3,6 +3,7 @@
 //! A filter or a join only lists the rows that it selects. A column is copied when it is first
 //! read, so a column that only a condition needs, or that none does, is never copied.
 
+use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use arrow::buffer::BooleanBuffer;
@@ -10,12 +11,18 @@ use arrow::error::ArrowError;
 use hashbrown::HashMap;
 
 use crate::Result;
-use crate::bits::{gather, set_rows};
 use crate::block::Block;
 use crate::column::Column;
 use crate::numbers::Numbers;
+use crate::selection::Selection;
+use crate::simd::count_rows;
 
-type Rows = Arc<Vec<u32>>;
+type Rows = Arc<Selection>;
+
+/// A function of each row of one column.
+pub(crate) trait Mapping: fmt::Debug + Send + Sync {
+    fn apply(&self, column: &Column) -> Result<Column>;
+}
 
 /// Rows that are ordered by person. A clone shares its columns.
 #[derive(Debug, Clone)]
@@ -32,48 +39,65 @@ pub(crate) struct LazyColumn {
     source: Column,
     /// The rows of `source`; `None`: all.
     rows: Option<Rows>,
+    /// If set, its values are this function of those rows.
+    mapping: Option<Arc<dyn Mapping>>,
     taken: OnceLock<Column>,
 }
 
 impl LazyColumn {
     pub(crate) fn new(source: Column) -> Arc<Self> {
-        Self::at(source, None)
+        Self::at(source, None, None)
     }
 
-    fn at(source: Column, rows: Option<Rows>) -> Arc<Self> {
-        let taken = OnceLock::new();
+    fn at(source: Column, rows: Option<Rows>, mapping: Option<Arc<dyn Mapping>>) -> Arc<Self> {
         Arc::new(Self {
             source,
             rows,
-            taken,
+            mapping,
+            taken: OnceLock::new(),
         })
     }
 
+    /// `mapping` of its values.
+    pub(crate) fn mapped(&self, mapping: Arc<dyn Mapping>) -> Result<Arc<Self>> {
+        if self.mapping.is_some() || self.taken.get().is_some() {
+            return Ok(Self::at(self.get()?.clone(), None, Some(mapping)));
+        }
+        Ok(Self::at(
+            self.source.clone(),
+            self.rows.clone(),
+            Some(mapping),
+        ))
+    }
+
     fn get(&self) -> Result<&Column> {
-        let Some(rows) = &self.rows else {
-            return Ok(&self.source);
-        };
         if let Some(taken) = self.taken.get() {
             return Ok(taken);
         }
-        let taken = self.source.take(rows)?;
+        let taken = match (&self.rows, &self.mapping) {
+            (None, None) => return Ok(&self.source),
+            (None, Some(mapping)) => mapping.apply(&self.source)?,
+            (Some(rows), None) => self.source.selected(rows)?,
+            (Some(rows), Some(mapping)) => mapping.apply(&self.source.selected(rows)?)?,
+        };
         Ok(self.taken.get_or_init(|| taken))
     }
 
     /// `composed` has the earlier selections that have been combined with `rows`.
     fn selected(&self, rows: &Rows, composed: &mut Vec<(Rows, Rows)>) -> Arc<Self> {
-        let (None, Some(earlier)) = (self.taken.get(), &self.rows) else {
-            let source = self.taken.get().unwrap_or(&self.source);
-            return Self::at(source.clone(), Some(Arc::clone(rows)));
-        };
-        let known = composed.iter().find(|(own, _)| Arc::ptr_eq(own, earlier));
-        let both = known.map(|(_, both)| Arc::clone(both));
-        let both = both.unwrap_or_else(|| {
-            let both = Arc::new(gather(earlier, rows));
-            composed.push((Arc::clone(earlier), Arc::clone(&both)));
-            both
+        if let Some(taken) = self.taken.get() {
+            return Self::at(taken.clone(), Some(Arc::clone(rows)), None);
+        }
+        let both = self.rows.as_ref().map_or(Arc::clone(rows), |earlier| {
+            let known = composed.iter().find(|(own, _)| Arc::ptr_eq(own, earlier));
+            let both = known.map(|(_, both)| Arc::clone(both));
+            both.unwrap_or_else(|| {
+                let both = Arc::new(Selection::within(earlier, rows));
+                composed.push((Arc::clone(earlier), Arc::clone(&both)));
+                both
+            })
         });
-        Self::at(self.source.clone(), Some(both))
+        Self::at(self.source.clone(), Some(both), self.mapping.clone())
     }
 }
 
@@ -126,22 +150,27 @@ impl Frame {
     /// The rows of `mask`.
     #[must_use]
     pub fn filtered(&self, mask: &BooleanBuffer) -> Self {
-        if mask.count_set_bits() == self.rows {
+        let count = count_rows(mask);
+        if count == self.rows {
             return self.clone();
         }
-        self.selected(set_rows(mask))
+        self.at(Selection::of_mask(mask.clone(), count))
     }
 
     /// The rows at `rows`, whose people must ascend.
     #[must_use]
     pub fn selected(&self, rows: Vec<u32>) -> Self {
+        self.at(Selection::of_rows(rows))
+    }
+
+    fn at(&self, rows: Selection) -> Self {
         let rows = Arc::new(rows);
         let mut composed = Vec::new();
         let people = self.people.selected(&rows, &mut composed);
         let columns = self.columns.iter();
         let columns = columns.map(|column| column.selected(&rows, &mut composed));
         Self {
-            rows: rows.len(),
+            rows: rows.count(),
             people,
             columns: columns.collect(),
             computed: Arc::default(),

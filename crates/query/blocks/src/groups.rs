@@ -1,12 +1,12 @@
 //! `Groups`: numbers the people of a frame, and the keys of each person.
 
-use crate::Result;
+use arrow::buffer::BooleanBuffer;
+
 use crate::column::{Column, Values};
 use crate::numbering::Numbering;
 use crate::numbers::Numbers;
-
-/// The order of keys is tested for so many rows at a time.
-const TESTED_ROWS: usize = 512;
+use crate::simd::{mask_neighbours, running_counts, set_rows};
+use crate::{NONE, Result};
 
 /// A division of rows. Groups are numbered from 0, in the order of their first rows.
 #[derive(Debug)]
@@ -28,25 +28,17 @@ impl Groups {
 
     /// A group for each run of equal `people`.
     pub fn by_person(people: &Numbers) -> Self {
-        let (min, max) = people.bounds();
-        if max.abs_diff(min) <= u32::MAX.into() {
-            Self::of_runs(&people.distances(min))
-        } else {
-            Self::of_runs(&people.values())
+        if people.rows() == 0 {
+            return Self::of_all(0);
         }
+        Self::of_runs(&people.changes())
     }
 
-    fn of_runs<T: Copy + PartialEq>(values: &[T]) -> Self {
-        let mut of_row = vec![0_u32; values.len()];
-        let mut firsts = vec![0_u32; values.len() + 1];
-        let mut group = 0_u32;
-        // No branch depends on the data: the slot of the next group is written at every row.
-        for (row, (pair, own)) in (1..).zip(values.windows(2).zip(of_row.iter_mut().skip(1))) {
-            firsts[group as usize + 1] = row;
-            group += u32::from(pair[0] != pair[1]);
-            *own = group;
-        }
-        firsts.truncate(values.len().min(group as usize + 1));
+    /// `ends` has a bit for each row but the last, which is set if the next starts a group.
+    pub(crate) fn of_runs(ends: &BooleanBuffer) -> Self {
+        let mut firsts = vec![0];
+        firsts.extend(set_rows(ends).iter().map(|last| last + 1));
+        let of_row = running_counts(ends);
         Self { of_row, firsts }
     }
 
@@ -58,15 +50,14 @@ impl Groups {
         if keys.is_empty() {
             return Ok(self);
         }
-        if let [key] = keys
-            && let (Values::Numbers(keys) | Values::Texts(keys, _), None) =
-                (&key.values, &key.nulls)
-            && self.has_ascending(keys)
-        {
-            return Ok(self.divided_into_runs(&keys.values()));
+        if let Some(ends) = self.runs_of(keys) {
+            return Ok(Self::of_runs(&ends));
         }
         let rows = self.of_row.len();
         let (numbering, numbers) = Numbering::new(keys, rows)?;
+        if self.firsts.len() == 1 {
+            return Ok(Self::of_numbers(&numbers, numbering.count));
+        }
         // By the number of a key, its newest group plus one. It counts if it is above `floor`.
         let mut newest = vec![0_u32; numbering.count];
         let mut of_row = self.of_row;
@@ -88,33 +79,41 @@ impl Groups {
         Ok(Self { of_row, firsts })
     }
 
-    /// Whether there are several groups, and no key of one is below an earlier one. That is usual
-    /// for days and for order numbers, whose codes are in the order of their first rows.
-    fn has_ascending(&self, keys: &Numbers) -> bool {
-        let ascends = |start: usize| {
-            let rows = (TESTED_ROWS + 1).min(keys.rows() - start);
-            let keys = keys.slice(start, rows).values();
-            let pairs = self.of_row[start..].windows(2).zip(keys.windows(2));
-            pairs.fold(true, |all, (groups, keys)| {
-                all & ((groups[0] != groups[1]) | (keys[0] <= keys[1]))
-            })
-        };
-        self.firsts.len() > 1 && (0..keys.rows()).step_by(TESTED_ROWS).all(ascends)
+    /// The ends of the runs of `keys`, if there are several groups, and no key of one is below an
+    /// earlier one. That is usual for days and for order numbers, whose codes are in the order of
+    /// their first rows.
+    fn runs_of(&self, keys: &[Column]) -> Option<BooleanBuffer> {
+        let has_several = self.firsts.len() > 1;
+        let mut ends = has_several.then(|| mask_neighbours(&self.of_row, |a, b| a != b))?;
+        for key in keys {
+            let (Values::Numbers(own) | Values::Texts(own, _), None) = (&key.values, &key.nulls)
+            else {
+                return None;
+            };
+            if (&own.descents() & &!&ends).has_true() {
+                return None;
+            }
+            ends = &ends | &own.changes();
+        }
+        Some(ends)
     }
 
-    /// Divides each group where its key changes.
-    fn divided_into_runs(self, keys: &[i64]) -> Self {
-        let mut of_row = self.of_row;
-        let mut firsts = vec![0_u32; keys.len() + 1];
-        let mut last = (0, keys[0]);
-        let mut count = 0_u32;
-        for ((group, key), row) in of_row.iter_mut().zip(keys).zip(0..) {
-            firsts[count as usize + 1] = row;
-            count += u32::from((*group != last.0) | (*key != last.1));
-            last = (*group, *key);
-            *group = count;
-        }
-        firsts.truncate(count as usize + 1);
+    /// A group for each of `numbers`, which are below `count`.
+    fn of_numbers(numbers: &[u32], count: usize) -> Self {
+        let mut known = vec![NONE; count];
+        let mut firsts = Vec::new();
+        let of_row = numbers
+            .iter()
+            .zip(0..numbers.len() as u32)
+            .map(|(number, row)| {
+                let group = &mut known[*number as usize];
+                if *group == NONE {
+                    *group = firsts.len() as u32;
+                    firsts.push(row);
+                }
+                *group
+            });
+        let of_row = of_row.collect();
         Self { of_row, firsts }
     }
 }

@@ -3,18 +3,19 @@
 //! The keys of the right side are numbered, and each left row finds its partners by that number.
 //! A text key is translated once for each dictionary, and never compared for a row.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use arrow::buffer::{BooleanBuffer, NullBuffer};
+use arrow::buffer::BooleanBuffer;
 use arrow::error::ArrowError;
 
-use crate::bits::{gather, mask_where, set_rows};
-use crate::column::{Column, Values};
+use crate::bits::gather;
+use crate::column::Column;
 use crate::expr::Expr;
-use crate::frame::{Frame, LazyColumn};
+use crate::frame::{Frame, LazyColumn, Mapping};
+use crate::memo::Memo;
 use crate::numbering::Numbering;
-use crate::numbers::Numbers;
 use crate::order::Buckets;
+use crate::simd::{Lane, mask_where, set_rows};
 use crate::{NONE, Result};
 
 /// The maximum number of pairs for one frame, unless the sides have more rows than that.
@@ -46,6 +47,8 @@ pub struct Join {
     pub matches_null: bool,
     /// A further condition, on the columns of both sides.
     pub filter: Option<Expr>,
+    /// Whether each person's pairs may come in any order.
+    pub ignores_order: bool,
 }
 
 /// The right side of a join, ready to be searched.
@@ -57,6 +60,24 @@ pub struct LookupTable {
     row_of: Vec<u32>,
     /// Only if some number has several rows.
     repeated: Option<Buckets>,
+}
+
+/// A table of nobody, which all frames search.
+#[derive(Debug)]
+pub struct SharedTable {
+    table: Arc<LookupTable>,
+    /// Whether a key has a row.
+    matches: KeyFunction,
+    columns: Vec<Arc<KeyFunction>>,
+}
+
+/// What a table with one distinct key has for each value of that key.
+#[derive(Debug)]
+struct KeyFunction {
+    table: Arc<LookupTable>,
+    /// The position of a column; `None`: whether there is a row.
+    column: Option<usize>,
+    memo: Mutex<Memo>,
 }
 
 /// The rows of both sides that belong together, in the order of the left ones.
@@ -93,22 +114,12 @@ impl LookupTable {
     /// # Errors
     /// The keys have other types than its own.
     pub fn column_for(&self, keys: &[Column], position: usize) -> Result<Column> {
-        let rows = keys[0].rows();
-        if let [key] = keys
-            && let Values::Texts(codes, dictionary) = &key.values
-            && dictionary.size() < rows
-        {
-            let size = dictionary.size();
-            let all = Numbers::of_codes(Vec::from_iter(0..size as u32), size);
-            let all = Values::Texts(all, Arc::clone(dictionary));
-            let all = Column::new(key.data_type.clone(), all, None);
-            let found = self.column_for(&[all], position)?;
-            let found = found.take(&codes.distances(0))?;
-            let nulls = NullBuffer::union(found.nulls.as_ref(), key.nulls.as_ref());
-            return Ok(Column { nulls, ..found });
-        }
-        let partners = self.any_partners(&self.numbering.find(keys, rows, false)?);
+        let partners = self.partners_of(keys)?;
         self.rows.column(position)?.take_or_null(&partners)
+    }
+
+    fn partners_of(&self, keys: &[Column]) -> Result<Vec<u32>> {
+        Ok(self.any_partners(&self.numbering.find(keys, keys[0].rows(), false)?))
     }
 
     /// For each of `numbers`, one of its rows or [`NONE`].
@@ -143,7 +154,7 @@ impl LookupTable {
 
     /// Its columns at `rows`, which may be [`NONE`].
     fn columns_at(&self, rows: Vec<u32>) -> Result<Vec<Arc<LazyColumn>>> {
-        if !rows.contains(&NONE) {
+        if !mask_where(&rows, |row| row == NONE).has_true() {
             return Ok(self.rows.selected(rows).columns);
         }
         let columns = 0..self.rows.columns.len();
@@ -152,8 +163,75 @@ impl LookupTable {
     }
 }
 
+impl From<LookupTable> for SharedTable {
+    fn from(table: LookupTable) -> Self {
+        let table = Arc::new(table);
+        let function = |column| KeyFunction {
+            table: Arc::clone(&table),
+            column,
+            memo: Mutex::default(),
+        };
+        let columns = (0..table.rows.columns.len()).map(|own| Arc::new(function(Some(own))));
+        Self {
+            matches: function(None),
+            columns: columns.collect(),
+            table,
+        }
+    }
+}
+
+impl Mapping for KeyFunction {
+    fn apply(&self, key: &Column) -> Result<Column> {
+        let of_rows = |key: Column| match self.column {
+            Some(position) => self.table.column_for(&[key], position),
+            None => {
+                let found = mask_where(&self.table.partners_of(&[key])?, |row| row != NONE);
+                Ok(Column::of_bools(found, None))
+            }
+        };
+        let mut memo = self.memo.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = memo.apply(key, &of_rows)?;
+        known.map_or_else(|| of_rows(key.clone()), Ok)
+    }
+}
+
 impl Join {
-    pub(crate) fn apply(&self, left: &Frame, right: &LookupTable) -> Result<Frame> {
+    /// With one distinct key, each column of the table is a function of it, and is read lazily.
+    pub(crate) fn with_table(&self, left: &Frame, right: &SharedTable) -> Result<Frame> {
+        let is_function = self.keys.len() == 1 && right.table.repeated.is_none();
+        let reads_right = matches!(self.kind, JoinKind::Inner | JoinKind::Left);
+        if !is_function || !reads_right || self.filter.is_some() || self.matches_null {
+            return self.apply(left, &right.table);
+        }
+        let keys = Expr::project(&self.keys, left)?;
+        let mut matched = None;
+        if self.kind == JoinKind::Inner {
+            matched = Some(right.matches.apply(keys.column(0)?)?.true_rows());
+        }
+        let mut both = left.clone();
+        for function in &right.columns {
+            both.columns.push(keys.columns[0].mapped(function.clone())?);
+        }
+        Ok(matched.map_or_else(|| both.clone(), |rows| both.filtered(&rows)))
+    }
+
+    /// `right` has the same people, and these `keys`. The side with fewer rows is numbered.
+    pub(crate) fn with_rows(&self, left: &Frame, right: Frame, keys: &[Expr]) -> Result<Frame> {
+        if self.kind != JoinKind::Inner || !self.ignores_order || right.rows() <= left.rows() {
+            return self.apply(left, &LookupTable::new(right, keys)?);
+        }
+        let swapped = Self {
+            keys: keys.to_vec(),
+            filter: None,
+            ..*self
+        };
+        let mut both = swapped.apply(&right, &LookupTable::new(left.clone(), &self.keys)?)?;
+        both.columns.rotate_left(right.columns.len());
+        let both = both.with_columns(both.columns.clone());
+        Expr::filter(self.filter.as_slice(), both)
+    }
+
+    fn apply(&self, left: &Frame, right: &LookupTable) -> Result<Frame> {
         let keys = self.keys.iter().map(|key| key.evaluate(left));
         let keys = keys.collect::<Result<Vec<_>>>()?;
         let numbering = &right.numbering;
@@ -191,9 +269,9 @@ impl Join {
         let matched: BooleanBuffer = mask_where(&rows, |row| row != NONE);
         match self.kind {
             JoinKind::Inner if matched.has_false() => {
-                let kept = set_rows(&matched);
-                let partners = gather(&rows, &kept);
-                joined(left.selected(kept), right, partners)
+                let kept = left.filtered(&matched);
+                let partners = u32::filtered(&rows, &matched, kept.rows());
+                joined(kept, right, partners)
             }
             JoinKind::Inner | JoinKind::Left => joined(left.clone(), right, rows),
             JoinKind::Semi => Ok(left.filtered(&matched)),

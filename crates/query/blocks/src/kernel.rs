@@ -9,9 +9,10 @@ use arrow::compute::{and_kleene, or_kleene};
 use arrow::datatypes::DataType;
 
 use crate::Result;
-use crate::bits::{mask_where, replace_where};
+use crate::bits::replace_where;
 use crate::column::{Column, Values, common_codes};
 use crate::numbers::Numbers;
+use crate::simd::{self, mask_where};
 
 /// How two numbers are compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -138,11 +139,10 @@ impl Comparison {
             (_, Some(constant)) => self.with_constant(left, constant),
             (Some(constant), None) => self.mirrored().with_constant(right, constant),
             (None, None) => {
-                let signs = zipped(left, right, |left, right| left.cmp(&right) as i8);
+                let signs = zipped(left, right, |l, r| i8::from(l > r) - i8::from(l < r));
                 let (low, high, is_inside) = self.range(0);
-                mask_where(&signs, |sign| {
-                    (low..=high).contains(&sign.into()) == is_inside
-                })
+                let [low, high] = [low, high].map(|bound| bound.signum() as i8);
+                mask_where(&signs, |sign| ((low <= sign) & (sign <= high)) == is_inside)
             }
         }
     }
@@ -200,18 +200,23 @@ pub(crate) fn magnitude(numbers: &Numbers) -> Option<i64> {
 }
 
 #[inline]
-fn zipped<T>(left: &Numbers, right: &Numbers, compute: impl Fn(i64, i64) -> T) -> Vec<T> {
-    let left = left.values();
-    let right = right.values();
-    let pairs = left.iter().zip(right.iter());
-    pairs.map(|(left, right)| compute(*left, *right)).collect()
+fn zipped<T: Copy + Default>(
+    left: &Numbers,
+    right: &Numbers,
+    compute: impl Fn(i64, i64) -> T,
+) -> Vec<T> {
+    simd::zipped(&left.values(), &right.values(), compute)
 }
 
 fn added(left: &Numbers, right: &Numbers, subtracts: bool) -> Option<Numbers> {
     let (left_min, left_max) = left.bounds();
     let (right_min, right_max) = right.bounds();
-    if constant(right) == Some(0) {
-        return Some(left.clone());
+    if let Some(amount) = constant(right) {
+        return left.shifted(if subtracts {
+            amount.checked_neg()?
+        } else {
+            amount
+        });
     }
     Some(if subtracts {
         let min = left_min.checked_sub(right_max)?;

@@ -8,7 +8,7 @@
 //!
 //! | Layer | Modules |
 //! | --- | --- |
-//! | Values | `bits`, `numbers`, `dictionary`, `column` |
+//! | Values | `simd`, `bits`, `selection`, `numbers`, `dictionary`, `column`, `table` |
 //! | Rows | `block`, `frame` |
 //! | Expressions | `kernel`, `memo`, `expr` |
 //! | Keys | `numbering`, `groups`, `order` |
@@ -32,24 +32,27 @@ mod numbering;
 mod numbers;
 mod order;
 mod plan;
+mod selection;
+mod simd;
+mod table;
 #[cfg(test)]
 mod tests;
 mod totals;
 mod window;
 
 pub use self::aggregate::{Aggregate, Fold, GroupFunction, Grouping};
-pub use self::bits::{mask_where, set_rows};
 pub use self::block::{Block, next_frames};
 pub use self::column::{Column, Values};
 pub use self::dictionary::Dictionary;
 pub use self::expr::{Expr, Function};
 pub use self::frame::Frame;
 pub use self::groups::Groups;
-pub use self::join::{Join, JoinKind, LookupTable};
+pub use self::join::{Join, JoinKind, LookupTable, SharedTable};
 pub use self::kernel::{Comparison, Kernel};
 pub use self::numbers::Numbers;
 pub use self::order::person_order;
-pub use self::plan::{Inputs, Plan};
+pub use self::plan::{Inputs, People, Plan};
+pub use self::simd::{mask_where, set_rows};
 pub use self::totals::Totals;
 pub use self::window::{Bound, Window, WindowCall, WindowFunction};
 

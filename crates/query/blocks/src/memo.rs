@@ -9,12 +9,10 @@ use crate::Result;
 use crate::bits::replace_where;
 use crate::column::{Column, Values};
 use crate::numbers::Numbers;
+use crate::table::ValueTable;
 
 /// The maximum number of values in a range.
 const RANGE_MAX: u64 = 1 << 16;
-
-/// A condition that holds for at most so many ranges of values is tested by comparisons.
-const COMPARED_RANGES_MAX: usize = 4;
 
 /// A longer result is not remembered: no memory pool would count its copy for each row.
 const TEXT_BYTES_MAX: usize = 1_024;
@@ -41,10 +39,8 @@ enum Results {
     Unknown,
     /// It fails for some value, which perhaps no row has, or its result may be large.
     Failed,
-    /// For each value, and then for NULL.
-    Values(Column),
-    /// It is TRUE in these ranges of values and FALSE in all others. The option is that of NULL.
-    Ranges(Vec<(i64, i64)>, Option<bool>),
+    /// For each value, and the same with one more row for NULL.
+    Known(Box<ValueTable>, Column),
 }
 
 impl Memo {
@@ -73,24 +69,21 @@ impl Memo {
             let results = results.ok().filter(has_small_values);
             self.results = results.map_or(Results::Failed, |all| Results::of(all, domain));
         }
-        Ok(match &self.results {
-            Results::Unknown | Results::Failed => None,
-            Results::Values(results) => {
-                let mut positions = numbers.distances(domain.min);
-                if let Some(nulls) = &argument.nulls {
-                    let mut with_nulls = positions.to_vec();
-                    replace_where(&mut with_nulls, &!nulls.inner(), |_| domain.size() as u32);
-                    positions = with_nulls.into();
-                }
-                Some(results.take(&positions)?)
-            }
-            Results::Ranges(ranges, of_null) => {
-                let each = ranges.iter().map(|(low, high)| numbers.within(*low, *high));
-                let inside = each.reduce(|all, own| &all | &own);
-                let inside = inside.unwrap_or_else(|| BooleanBuffer::new_unset(numbers.rows()));
-                Some(with_null_result(inside, argument.nulls.as_ref(), *of_null))
-            }
-        })
+        let Results::Known(table, all) = &self.results else {
+            return Ok(None);
+        };
+        let nulls = argument.nulls.as_ref();
+        let of_null = all.slice(domain.size(), 1);
+        let Some(nulls) = nulls.filter(|_| of_null.nulls.is_none()) else {
+            return table.read(numbers, nulls).map(Some);
+        };
+        if let Values::Bools(of_null) = &of_null.values {
+            let results = table.read(numbers, None)?;
+            return Ok(Some(with_null_result(&results, nulls, of_null.value(0))));
+        }
+        let mut positions = numbers.distances(domain.min).to_vec();
+        replace_where(&mut positions, &!nulls.inner(), |_| domain.size() as u32);
+        all.take(&positions).map(Some)
     }
 
     /// Moves to a domain that includes `own`, and returns that.
@@ -145,20 +138,8 @@ impl Domain {
 
 impl Results {
     fn of(results: Column, domain: Domain) -> Self {
-        let size = domain.size();
-        let of_values = results.slice(0, size);
-        let (Values::Bools(bools), None) = (&of_values.values, &of_values.nulls) else {
-            return Self::Values(results);
-        };
-        if bools.set_slices().nth(COMPARED_RANGES_MAX).is_some() {
-            return Self::Values(results);
-        }
-        let value = |position: usize| domain.min + position as i64;
-        let ranges = bools.set_slices();
-        let ranges = ranges.map(|(start, end)| (value(start), value(end - 1)));
-        let has_null_result = results.valid_rows().value(size);
-        let of_null = has_null_result.then(|| results.true_rows().value(size));
-        Self::Ranges(ranges.collect(), of_null)
+        let table = ValueTable::new(results.slice(0, domain.size()), domain.min);
+        Self::Known(Box::new(table), results)
     }
 }
 
@@ -173,14 +154,14 @@ fn has_small_values(column: &Column) -> bool {
     }
 }
 
-fn with_null_result(
-    bools: BooleanBuffer,
-    nulls: Option<&NullBuffer>,
-    of_null: Option<bool>,
-) -> Column {
-    match (nulls, of_null) {
-        (Some(nulls), Some(true)) => Column::of_bools(&bools | &!nulls.inner(), None),
-        (Some(nulls), Some(false)) => Column::of_bools(&bools & nulls.inner(), None),
-        _ => Column::of_bools(bools, nulls.cloned()),
-    }
+/// The boolean `results`, with `of_null` for the rows that are NULL in `nulls`.
+fn with_null_result(results: &Column, nulls: &NullBuffer, of_null: bool) -> Column {
+    let null_rows = !nulls.inner();
+    let bools = if of_null {
+        &results.true_rows() | &null_rows
+    } else {
+        &results.true_rows() & nulls.inner()
+    };
+    let valid = results.nulls.as_ref().map(|own| own.inner() | &null_rows);
+    Column::of_bools(bools, valid.map(NullBuffer::new))
 }

@@ -8,16 +8,17 @@ use arrow::buffer::ScalarBuffer;
 use arrow::error::ArrowError;
 use hashbrown::HashMap;
 
-use crate::bits::{gather, replace_where};
+use crate::bits::replace_where;
 use crate::column::{Column, Values};
 use crate::dictionary::Dictionary;
-use crate::numbers::{Numbers, bounds_of};
+use crate::numbers::Numbers;
 use crate::order::ascending;
+use crate::simd::{bounds_of, zipped};
 use crate::{NONE, Result};
 
-/// Clearing so many entries of an array costs about as much as hashing one row.
+/// An array has at most so many entries for each row, and so many more. It stays in the cache.
 const ENTRIES_PER_ROW: usize = 16;
-const ENTRIES_MIN: usize = 1_024;
+const ENTRIES_MIN: usize = 32_768;
 
 /// The numbers of some rows' keys. NULL is a value of its own.
 #[derive(Debug)]
@@ -71,7 +72,7 @@ impl Numbering {
                 Some(earlier) if key.count == 1 => earlier,
                 Some(earlier) if product <= limit => combined(&earlier, &own, key.count),
                 Some(earlier) => {
-                    let (pairs, numbers) = IntegerNumbers::hashed(&pairs(&earlier, &own));
+                    let (pairs, numbers) = IntegerNumbers::hashed(&pairs(&earlier, &own).values());
                     key.pairs = Some(pairs);
                     numbers
                 }
@@ -108,18 +109,17 @@ fn combined(
     own: &ScalarBuffer<u32>,
     count: usize,
 ) -> ScalarBuffer<u32> {
-    let both = earlier.iter().zip(own.iter()).map(|(earlier, own)| {
-        let number = earlier.wrapping_mul(count as u32).wrapping_add(*own);
-        let is_missing = (*earlier == NONE) | (*own == NONE);
+    let both = zipped(earlier, own, |earlier, own| {
+        let number = earlier.wrapping_mul(count as u32).wrapping_add(own);
+        let is_missing = (earlier == NONE) | (own == NONE);
         if is_missing { NONE } else { number }
     });
-    both.collect()
+    both.into()
 }
 
-fn pairs(earlier: &ScalarBuffer<u32>, own: &ScalarBuffer<u32>) -> Vec<i64> {
-    let both = earlier.iter().zip(own.iter());
-    let both = both.map(|(earlier, own)| u64::from(*earlier) << 32 | u64::from(*own));
-    both.map(u64::cast_signed).collect()
+fn pairs(earlier: &[u32], own: &[u32]) -> Numbers {
+    let pair = |earlier: u32, own: u32| (u64::from(earlier) << 32 | u64::from(own)).cast_signed();
+    Numbers::bounded(zipped(earlier, own, pair), i64::MIN, i64::MAX)
 }
 
 /// Integers that are equal where the values of `column` are.
@@ -162,10 +162,11 @@ impl KeyNumbers {
     fn find(&self, column: &Column, matches_null: bool) -> Result<Vec<u32>> {
         let (integers, form) = integers(column)?;
         let mut numbers = match (&self.form, form) {
-            (KeyForm::Integers, KeyForm::Integers) => self.values.find_each(&integers.values()),
+            (KeyForm::Integers, KeyForm::Integers) => self.values.find_each(&integers),
             (KeyForm::Codes(known), KeyForm::Codes(own)) => {
-                let codes = gather(&own.codes_in(known), &integers.distances(0));
-                self.values.find_each(&codes)
+                let codes = integers.looked_up(&own.codes_in(known), 0);
+                self.values
+                    .find_each(&Numbers::of_codes(codes, NONE as usize + 1))
             }
             _ => {
                 let reason = format!("a join cannot compare keys of type {}", column.data_type);
@@ -213,18 +214,16 @@ impl IntegerNumbers {
         }
     }
 
-    fn find_each<T: Copy + Into<i64>>(&self, values: &[T]) -> Vec<u32> {
-        let values = values.iter().map(|value| -> i64 { (*value).into() });
-        match self {
-            Self::Range(min, max) => {
-                let width = max.abs_diff(*min);
-                let distances = values.map(|value| value.wrapping_sub(*min).cast_unsigned());
-                let numbers = distances.map(|own| if own <= width { own as u32 } else { NONE });
-                numbers.collect()
-            }
-            Self::Hashed(known) => {
-                let numbers = values.map(|value| known.get(&value).copied().unwrap_or(NONE));
-                numbers.collect()
+    fn find_each(&self, values: &Numbers) -> Vec<u32> {
+        match *self {
+            Self::Range(min, max) => values.map(|value| {
+                let distance = value.wrapping_sub(min).cast_unsigned();
+                let is_inside = distance <= max.abs_diff(min);
+                if is_inside { distance as u32 } else { NONE }
+            }),
+            Self::Hashed(ref known) => {
+                let number = |value: &i64| known.get(value).copied().unwrap_or(NONE);
+                values.values().iter().map(number).collect()
             }
         }
     }

@@ -5,7 +5,9 @@
 
 use arrow::buffer::{BooleanBuffer, ScalarBuffer};
 
-use crate::bits::{gather, mask_where};
+use crate::bits::gather;
+use crate::selection::Selection;
+use crate::simd::{bounds_of, mapped, mask_neighbours, mask_where};
 
 /// Instants in microseconds need only 32 bits if they are whole seconds.
 const SECOND: i64 = 1_000_000;
@@ -141,20 +143,48 @@ impl Numbers {
 
     /// `convert` of each value.
     #[inline]
-    pub fn map<T: Clone>(&self, convert: impl Fn(i64) -> T) -> Vec<T> {
-        let min = self.min;
+    pub fn map<T: Copy + Default>(&self, convert: impl Fn(i64) -> T) -> Vec<T> {
+        let Self { min, step, .. } = *self;
         by_storage!(&self.storage,
         Storage::Constant(rows) => vec![convert(min); *rows],
-        Storage::Plain(values) => values.iter().map(|value| convert(*value)).collect(),
-        @ offsets => {
-            let offsets = offsets.iter().map(|offset| widened(*offset));
-            if self.step == 1 {
-                let values = offsets.map(|offset| min.wrapping_add(offset.into()));
-                values.map(convert).collect()
-            } else {
-                offsets.map(|offset| convert(self.unpacked(offset))).collect()
-            }
+        Storage::Plain(values) => mapped(values, convert),
+        @ offsets => if step == 1 {
+            mapped(offsets, |offset| convert(min.wrapping_add(offset.into())))
+        } else {
+            let value = |offset| min.wrapping_add(i64::from(offset).wrapping_mul(step));
+            mapped(offsets, |offset| convert(value(offset)))
         })
+    }
+
+    /// For each value, the entry of `table` at its distance from `first`.
+    pub(crate) fn looked_up<T: Copy>(&self, table: &[T], first: i64) -> Vec<T> {
+        let skipped = table.get(self.min.abs_diff(first) as usize..);
+        let skipped = skipped.filter(|_| self.step == 1 && self.min >= first);
+        match (skipped, &self.storage) {
+            (Some(table), Storage::U8(offsets)) => gather(table, offsets),
+            (Some(table), Storage::U16(offsets)) => gather(table, offsets),
+            (Some(table), Storage::U32(offsets)) => gather(table, offsets),
+            _ => gather(table, &self.distances(first)),
+        }
+    }
+
+    /// For each row but the last, whether the next has another value.
+    pub(crate) fn changes(&self) -> BooleanBuffer {
+        self.neighbours(|is_less, is_greater| is_less | is_greater)
+    }
+
+    /// For each row but the last, whether the next has a lower value.
+    pub(crate) fn descents(&self) -> BooleanBuffer {
+        self.neighbours(|_, is_greater| is_greater)
+    }
+
+    /// `holds` of whether a value is less than the next, and of whether it is greater.
+    #[inline]
+    fn neighbours(&self, holds: impl Fn(bool, bool) -> bool) -> BooleanBuffer {
+        by_storage!(&self.storage,
+            Storage::Constant(rows) => BooleanBuffer::new_unset(rows.saturating_sub(1)),
+            Storage::Plain(values) => mask_neighbours(values, |a, b| holds(a < b, a > b)),
+            @ offsets => mask_neighbours(offsets, |a, b| holds(a < b, a > b)))
     }
 
     /// All values with 64 bits.
@@ -178,7 +208,7 @@ impl Numbers {
         let greatest = self.max.abs_diff(self.min) / self.step.unsigned_abs();
         let ordinals = by_storage!(&self.storage,
             Storage::Constant(_) | Storage::Plain(_) => self.map(|own| own.abs_diff(self.min)),
-            @ offsets => offsets.iter().map(|own| widened(*own).into()).collect());
+            @ offsets => mapped(offsets, u64::from));
         (ordinals, greatest)
     }
 
@@ -232,6 +262,23 @@ impl Numbers {
         Self { storage, ..*self }
     }
 
+    pub(crate) fn selected(&self, rows: &Selection) -> Self {
+        let storage = by_storage!(&self.storage,
+            Storage::Constant(_) => Storage::Constant(rows.count()),
+            Storage::Plain(values) => Storage::Plain(rows.values(values).into()),
+            @ offsets => Offset::storage(rows.values(offsets).into()));
+        Self { storage, ..*self }
+    }
+
+    /// The values at the distances of `positions` from `first`.
+    pub(crate) fn at(&self, positions: &Self, first: i64) -> Self {
+        let storage = by_storage!(&self.storage,
+            Storage::Constant(_) => Storage::Constant(positions.rows()),
+            Storage::Plain(values) => Storage::Plain(positions.looked_up(values, first).into()),
+            @ offsets => Offset::storage(positions.looked_up(offsets, first).into()));
+        Self { storage, ..*self }
+    }
+
     /// Each value times a positive `factor`; `None` if that may overflow.
     pub(crate) fn scaled(&self, factor: i64) -> Option<Self> {
         let min = self.min.checked_mul(factor)?;
@@ -248,26 +295,44 @@ impl Numbers {
         })
     }
 
+    /// Each value plus `amount`; `None` if that may overflow.
+    pub fn shifted(&self, amount: i64) -> Option<Self> {
+        let min = self.min.checked_add(amount)?;
+        let max = self.max.checked_add(amount)?;
+        if amount != 0 && matches!(self.storage, Storage::Plain(_)) {
+            let values = self.map(|value| value.wrapping_add(amount));
+            return Some(Self::bounded(values, min, max));
+        }
+        let storage = self.storage.clone();
+        Some(Self {
+            storage,
+            min,
+            max,
+            ..*self
+        })
+    }
+
     /// The same values in the fewest bytes, with exact bounds.
     #[must_use]
     pub fn packed(&self) -> Self {
         let values = self.values();
         let (min, max) = bounds_of(&values);
         let range = max.abs_diff(min);
-        let distances = values.iter().map(|value| value.abs_diff(min));
         let second = SECOND.unsigned_abs();
+        let distance = |value: i64| value.wrapping_sub(min).cast_unsigned();
+        let is_whole = |value: &i64| distance(*value) % second == 0;
         let mut step = 1;
         let storage = if range == 0 {
             Storage::Constant(values.len())
         } else if range <= u8::MAX.into() {
-            Storage::U8(distances.map(|own| own as u8).collect())
+            Storage::U8(mapped(&values, |own| distance(own) as u8).into())
         } else if range <= u16::MAX.into() {
-            Storage::U16(distances.map(|own| own as u16).collect())
+            Storage::U16(mapped(&values, |own| distance(own) as u16).into())
         } else if range <= u32::MAX.into() {
-            Storage::U32(distances.map(|own| own as u32).collect())
-        } else if range / second <= u32::MAX.into() && distances.clone().all(|d| d % second == 0) {
+            Storage::U32(mapped(&values, |own| distance(own) as u32).into())
+        } else if range / second <= u32::MAX.into() && values.iter().all(is_whole) {
             step = SECOND;
-            Storage::U32(distances.map(|own| (own / second) as u32).collect())
+            Storage::U32(mapped(&values, |own| (distance(own) / second) as u32).into())
         } else {
             // A slice would keep all of its buffer.
             Storage::Plain(values.to_vec().into())
@@ -300,11 +365,4 @@ impl Numbers {
             Storage::Plain(values) => size_of_val(&values[..]),
             @ offsets => size_of_val(&offsets[..]))
     }
-}
-
-/// The least and the greatest value, or zeros.
-pub(crate) fn bounds_of(values: &[i64]) -> (i64, i64) {
-    let first = values.first().copied().unwrap_or(0);
-    let widen = |(min, max): (i64, i64), value: &i64| (min.min(*value), max.max(*value));
-    values.iter().fold((first, first), widen)
 }

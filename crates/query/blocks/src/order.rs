@@ -7,6 +7,7 @@ use crate::Result;
 use crate::bits::{gather, replace_where};
 use crate::column::{Column, Values};
 use crate::numbers::Numbers;
+use crate::simd::{ascends, count_rows, mask_neighbours, set_rows, zipped};
 
 /// A counting sort may use so many buckets for each row, and always a chunk of people.
 const BUCKETS_PER_ROW: usize = 4;
@@ -27,9 +28,7 @@ pub(crate) fn order_keys(keys: &[(Column, SortOptions)], rows: usize) -> Result<
         if *bits + own_bits >= u64::BITS {
             (*numbers, *bits) = with_bits(ranks(numbers));
         }
-        for (number, own) in numbers.iter_mut().zip(own) {
-            *number = *number << own_bits | own;
-        }
+        *numbers = zipped(numbers, &own, |earlier, own| earlier << own_bits | own);
         *bits += own_bits;
     }
     Ok(all.map_or_else(|| vec![0; rows], |(numbers, _)| numbers))
@@ -117,6 +116,9 @@ pub(crate) struct Buckets {
 
 impl Buckets {
     pub(crate) fn new(numbers: &[u32], count: usize) -> Self {
+        if ascends(numbers) {
+            return Self::of_sorted(numbers, count);
+        }
         // While rows are placed, each start moves one entry to the left.
         let mut starts = vec![0_u32; count + 2];
         for number in numbers {
@@ -137,6 +139,20 @@ impl Buckets {
         Self { rows, starts }
     }
 
+    fn of_sorted(numbers: &[u32], count: usize) -> Self {
+        let mut starts = vec![0_u32; count + 1];
+        for (number, end) in numbers.iter().zip(1..=numbers.len() as u32) {
+            starts[*number as usize + 1] = end;
+        }
+        let mut last = 0;
+        for start in &mut starts {
+            last = last.max(*start);
+            *start = last;
+        }
+        let rows = Vec::from_iter(0..numbers.len() as u32);
+        Self { rows, starts }
+    }
+
     /// The rows with `number`; none if that is not below the count.
     #[inline]
     pub(crate) fn of(&self, number: u32) -> &[u32] {
@@ -146,12 +162,36 @@ impl Buckets {
         }
     }
 
-    /// Sorts the rows of each number by their `keys`, and returns those in the same order.
-    pub(crate) fn sort_by(&mut self, keys: &[u64]) -> Vec<u64> {
-        for bounds in self.starts.windows(2) {
-            let rows = &mut self.rows[bounds[0] as usize..bounds[1] as usize];
-            rows.sort_by_key(|row| keys[*row as usize]);
+    /// Sorts the rows of each of its `numbers` by their `keys`, and then by their position. Returns
+    /// the number and the key of each in that order.
+    ///
+    /// Rows are mostly in the order of their times already, or in its reverse. So only the buckets
+    /// that are in neither are sorted.
+    pub(crate) fn sort_by(&mut self, numbers: &[u32], keys: &[u64]) -> (Vec<u32>, Vec<u64>) {
+        let numbers = gather(numbers, &self.rows);
+        let mut sorted = gather(keys, &self.rows);
+        let together = mask_neighbours(&numbers, |a, b| a == b);
+        let mut disordered = &together & &mask_neighbours(&sorted, |a, b| a > b);
+        if 2 * count_rows(&disordered) > count_rows(&together) {
+            let mirrored = numbers.iter().zip(1..).map(|(number, end)| {
+                let number = *number as usize;
+                self.rows[(self.starts[number] + self.starts[number + 1] - end) as usize]
+            });
+            self.rows = mirrored.collect();
+            sorted = gather(keys, &self.rows);
+            disordered = &together & &mask_neighbours(&sorted, |a, b| a >= b);
         }
-        gather(keys, &self.rows)
+        let mut buckets = gather(&numbers, &set_rows(&disordered));
+        buckets.dedup();
+        for bucket in buckets {
+            let places =
+                self.starts[bucket as usize] as usize..self.starts[bucket as usize + 1] as usize;
+            let rows = &mut self.rows[places.clone()];
+            rows.sort_unstable_by_key(|row| (keys[*row as usize], *row));
+            for (key, row) in sorted[places].iter_mut().zip(rows) {
+                *key = keys[*row as usize];
+            }
+        }
+        (numbers, sorted)
     }
 }

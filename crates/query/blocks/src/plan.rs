@@ -1,12 +1,17 @@
 //! `Plan`: a tree of operators, which computes the rows of some people from their frames.
 
+use std::fmt;
+use std::sync::Arc;
+
+use arrow::error::ArrowError;
+
 use crate::Result;
 use crate::aggregate::Grouping;
-use crate::bits::mask_where;
 use crate::block::Block;
 use crate::expr::Expr;
 use crate::frame::Frame;
-use crate::join::{Join, LookupTable};
+use crate::join::{Join, SharedTable};
+use crate::simd::{mask_where, set_rows};
 use crate::window::Window;
 
 /// A join's right side reads only the people of its left side, if that has so many times fewer
@@ -20,7 +25,16 @@ pub struct Inputs<'a> {
     /// For each scan, all rows of the same people.
     pub frames: &'a [Frame],
     /// The tables of nobody.
-    pub tables: &'a [LookupTable],
+    pub tables: &'a [SharedTable],
+}
+
+/// A table with at most one row for each person, which is read for given people.
+pub trait People: fmt::Debug + Send + Sync {
+    /// The rows of the ascending, distinct `oneids`.
+    ///
+    /// # Errors
+    /// They cannot be read.
+    fn rows(&self, oneids: &[i64]) -> Result<Block>;
 }
 
 /// An operator with its inputs. Its rows are ordered by person.
@@ -28,6 +42,8 @@ pub struct Inputs<'a> {
 pub enum Plan {
     /// The frame at this position.
     Scan(usize),
+    /// On the right side of a join, the rows of the people of its left side.
+    People(Arc<dyn People>),
     /// The rows for which all conditions are TRUE.
     Filter(Box<Self>, Vec<Expr>),
     /// A column for each expression.
@@ -58,6 +74,7 @@ impl Plan {
         let rows = |plan: &Self| plan.rows_among(inputs, among);
         match self {
             Self::Scan(position) => of_people(&inputs.frames[*position], among),
+            Self::People(table) => Ok(table.rows(&distinct_people(among)?)?.into()),
             Self::Filter(input, conditions) => Expr::filter(conditions, rows(input)?),
             Self::Project(input, exprs) => Expr::project(exprs, &rows(input)?),
             Self::Group(input, grouping) => grouping.apply(&rows(input)?),
@@ -65,9 +82,11 @@ impl Plan {
             Self::Join(left, join, right, keys) => {
                 let left = rows(left)?;
                 let right = right.rows_among(inputs, Some(&left))?;
-                join.apply(&left, &LookupTable::new(right, keys)?)
+                join.with_rows(&left, right, keys)
             }
-            Self::Lookup(left, join, table) => join.apply(&rows(left)?, &inputs.tables[*table]),
+            Self::Lookup(left, join, table) => {
+                join.with_table(&rows(left)?, &inputs.tables[*table])
+            }
             Self::Union(plans) => united(plans.iter().map(rows).collect::<Result<_>>()?),
         }
     }
@@ -87,8 +106,16 @@ fn of_people(frame: &Frame, among: Option<&Frame>) -> Result<Frame> {
             *own = true;
         }
     }
-    let people = frame.people()?.distances(min);
-    Ok(frame.filtered(&mask_where(&people, |own| is_wanted[own as usize])))
+    let wanted = frame.people()?.looked_up(&is_wanted, min);
+    Ok(frame.filtered(&mask_where(&wanted, |is_wanted| is_wanted)))
+}
+
+fn distinct_people(rows: Option<&Frame>) -> Result<Vec<i64>> {
+    let outside = || ArrowError::NotYetImplemented("people are looked up outside a join".into());
+    let people = rows.ok_or_else(outside)?.people()?;
+    let mut lasts = set_rows(&people.changes());
+    lasts.extend((people.rows() as u32).checked_sub(1));
+    Ok(people.take(&lasts).map(|oneid| oneid))
 }
 
 fn united(mut frames: Vec<Frame>) -> Result<Frame> {

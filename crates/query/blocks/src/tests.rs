@@ -4,14 +4,15 @@
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Int64Array};
+use arrow::buffer::BooleanBuffer;
 use arrow::compute::SortOptions;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
 use crate::numbering::Numbering;
-use crate::order::order_keys;
-use crate::{Column, NONE, Numbers, mask_where, person_order, set_rows};
+use crate::order::{Buckets, order_keys};
+use crate::{Block, Column, Frame, NONE, Numbers, mask_where, person_order, set_rows};
 
 type Integers = Vec<Option<i64>>;
 
@@ -136,5 +137,56 @@ fn rows_are_ordered_by_person_whether_people_are_near_or_far() {
     for step in [1, 1 << 40] {
         let people = Numbers::new([3, 1, 3, 2, 1].map(|person| person * step).to_vec());
         assert_eq!(person_order(&people), Some(vec![1, 4, 3, 0, 2]));
+    }
+}
+
+/// A mask that starts within a byte.
+fn random_mask(random: &mut StdRng, rows: usize) -> BooleanBuffer {
+    let share = *[0.0, 0.01, 0.05, 0.5, 0.97, 1.0].choose(random).unwrap();
+    BooleanBuffer::collect_bool(rows + 3, |_| random.random_bool(share)).slice(3, rows)
+}
+
+#[test]
+fn two_filters_leave_the_same_rows_at_any_density_and_width() {
+    let mut random = StdRng::seed_from_u64(5);
+    for rows in [0, 1, 63, 64, 65, 128, 1_000].repeat(30) {
+        let keys = random_keys(&mut random, rows);
+        let people = Numbers::new(Vec::from_iter(0..rows as i64)).packed();
+        let columns = keys.iter().map(column).collect();
+        let mut frame = Frame::from(Block { people, columns });
+        let mut kept = Vec::from_iter(0..rows);
+        for _filter in 0..2 {
+            let mask = random_mask(&mut random, kept.len());
+            kept = mask.set_indices().map(|row| kept[row]).collect();
+            frame = frame.filtered(&mask);
+        }
+        assert_eq!(frame.people().unwrap().map(|own| own as usize), kept);
+        for (position, key) in keys.iter().enumerate() {
+            let expected = Int64Array::from_iter(kept.iter().map(|row| key[*row]));
+            let found = frame.column(position).unwrap().to_arrow().unwrap();
+            assert_eq!(found.as_ref(), &expected);
+        }
+    }
+}
+
+#[test]
+fn buckets_are_sorted_stably_whether_their_keys_ascend_descend_or_do_neither() {
+    let mut random = StdRng::seed_from_u64(6);
+    for (spread, slope) in [0, 3]
+        .into_iter()
+        .flat_map(|own| [(own, 1), (own, -1), (own, 0)])
+    {
+        let numbers =
+            Vec::from_iter((0..500).map(|row| row / 4 * 2 + random.random_range(0..=spread)));
+        let keys = (0..500_i64).map(|row| (1_000 + slope * row + random.random_range(0..2)) as u64);
+        let keys = Vec::from_iter(keys);
+        let mut buckets = Buckets::new(&numbers, 260);
+        let (sorted_numbers, sorted_keys) = buckets.sort_by(&numbers, &keys);
+        let mut expected = Vec::from_iter(
+            (0..500_u32).map(|row| (numbers[row as usize], keys[row as usize], row)),
+        );
+        expected.sort_unstable();
+        let found = (0..500).map(|at| (sorted_numbers[at], sorted_keys[at], buckets.rows[at]));
+        assert_eq!(Vec::from_iter(found), expected);
     }
 }

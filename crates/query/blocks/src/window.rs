@@ -2,21 +2,20 @@
 //!
 //! Rows keep their order. Only their positions are sorted, and rows with equal keys stay in turn.
 
-use std::ops::Range;
-
 use arrow::buffer::NullBuffer;
 use arrow::compute::SortOptions;
 use arrow::datatypes::DataType;
 use arrow::error::ArrowError;
 
 use crate::aggregate::{Aggregate, Fold, aggregated, sum_bound};
-use crate::bits::{gather, mask_where, replace_where};
+use crate::bits::{gather, replace_where};
 use crate::column::{Column, Values};
 use crate::expr::Expr;
 use crate::frame::{Frame, LazyColumn};
 use crate::groups::Groups;
 use crate::numbers::Numbers;
 use crate::order::{Buckets, order_keys};
+use crate::simd::{mask_neighbours, mask_where, zipped};
 use crate::{NONE, Result};
 
 /// Calls with the same `PARTITION BY` and `ORDER BY`. Each adds a column.
@@ -73,7 +72,8 @@ pub enum WindowFunction {
 /// The rows of a frame, sorted by partition and then by keys.
 struct Sorted {
     buckets: Buckets,
-    /// By position.
+    /// The partition and the key of each position.
+    partitions: Vec<u32>,
     keys: Vec<u64>,
 }
 
@@ -126,41 +126,83 @@ impl Window {
         let keys = keys.map(|(key, options)| Ok((key.evaluate(frame)?, *options)));
         let keys = order_keys(&keys.collect::<Result<Vec<_>>>()?, frame.rows())?;
         let mut buckets = Buckets::new(&groups.of_row, groups.firsts.len());
-        let keys = buckets.sort_by(&keys);
-        Ok(Sorted { buckets, keys })
+        let (partitions, keys) = buckets.sort_by(&groups.of_row, &keys);
+        Ok(Sorted {
+            buckets,
+            partitions,
+            keys,
+        })
     }
 }
 
 impl Sorted {
-    fn partitions(&self) -> impl Iterator<Item = Range<usize>> {
-        let bounds = self.buckets.starts.windows(2);
-        bounds.map(|bounds| bounds[0] as usize..bounds[1] as usize)
+    /// The rows with equal keys in each partition, by position.
+    fn peers(&self) -> Groups {
+        let partitions = mask_neighbours(&self.partitions, |a, b| a != b);
+        let mut peers =
+            Groups::of_runs(&(&partitions | &mask_neighbours(&self.keys, |a, b| a != b)));
+        peers.of_row.truncate(self.keys.len());
+        peers
     }
 
-    /// For each row, `compute` of the positions of its partition and of its frame.
-    #[inline]
-    fn by_frame<T: Clone + Default>(
-        &self,
-        call: &WindowCall,
-        compute: impl Fn(&Range<usize>, Range<usize>) -> T,
-    ) -> Vec<T> {
-        let mut results = vec![T::default(); self.keys.len()];
-        let needs_peers = call.start == Bound::Peers || call.end == Bound::Peers;
-        for partition in self.partitions() {
-            let mut peers = partition.start..partition.start;
-            for position in partition.clone() {
-                if needs_peers && position == peers.end {
-                    let later = self.keys[position..partition.end].iter();
-                    let equal = later.take_while(|key| **key == self.keys[position]);
-                    peers = position..position + equal.count();
+    /// For each position, that at which its frame starts or, if it `is_end`, the one after it.
+    fn positions(&self, bound: Bound, is_end: bool) -> Vec<u32> {
+        let side = usize::from(is_end);
+        let rows = self.keys.len() as i64;
+        match bound {
+            Bound::Partition => gather(&self.buckets.starts[side..], &self.partitions),
+            Bound::Peers => {
+                let Groups { of_row, mut firsts } = self.peers();
+                firsts.push(rows as u32);
+                gather(&firsts[side..], &of_row)
+            }
+            Bound::Rows(offset) => {
+                let first = offset.clamp(-rows, rows) + side as i64;
+                let all = Vec::from_iter((first..first + rows).map(|own| own.max(0) as u32));
+                match first {
+                    0 | 1 => all,
+                    ..0 => zipped(&all, &self.positions(Bound::Partition, false), u32::max),
+                    2.. => zipped(&all, &self.positions(Bound::Partition, true), u32::min),
                 }
-                let start = call.start.position(&partition, &peers, position, false);
-                let end = call.end.position(&partition, &peers, position, true);
-                let row = self.buckets.rows[position] as usize;
-                results[row] = compute(&partition, start.min(end)..end);
             }
         }
+    }
+
+    /// For each row, `compute` of the first position of its frame and of the one after it.
+    #[inline]
+    fn by_frame<T: Copy + Default>(
+        &self,
+        call: &WindowCall,
+        compute: impl Fn(u32, u32) -> T,
+    ) -> Vec<T> {
+        let starts = self.positions(call.start, false);
+        let ends = self.positions(call.end, true);
+        self.by_row(&zipped(&starts, &ends, |start, end| {
+            compute(start.min(end), end)
+        }))
+    }
+
+    /// The values of positions, in the order of their rows.
+    fn by_row<T: Copy + Default>(&self, values: &[T]) -> Vec<T> {
+        let mut results = vec![T::default(); values.len()];
+        for (row, value) in self.buckets.rows.iter().zip(values) {
+            results[*row as usize] = *value;
+        }
         results
+    }
+
+    /// For each row, that of `rows` at the first or the last position of its frame, or [`NONE`].
+    fn frame_rows(&self, call: &WindowCall, rows: &[u32], takes_last: bool) -> Vec<u32> {
+        let none = rows.len() as u32;
+        let positions = self.by_frame(call, |start, end| {
+            let own = if takes_last {
+                end.wrapping_sub(1)
+            } else {
+                start
+            };
+            if start < end { own } else { none }
+        });
+        gather(&[rows, &[NONE]].concat(), &positions)
     }
 
     fn column(&self, call: &WindowCall, frame: &Frame) -> Result<Column> {
@@ -169,22 +211,19 @@ impl Sorted {
             let numbers = Numbers::of_codes(numbers, rows.len() + 1);
             Column::new(DataType::UInt64, Values::Numbers(numbers), None)
         };
-        let row_at = |position: Option<usize>| position.map_or(NONE, |own| rows[own]);
+        let rank = |numbers: &[u32], firsts: &[u32]| {
+            unsigned(self.by_row(&zipped(numbers, firsts, |own, first| own - first + 1)))
+        };
+        let partitions = || self.positions(Bound::Partition, false);
         Ok(match &call.function {
-            WindowFunction::Rows => unsigned(self.by_frame(call, |_, own| own.len() as u32)),
-            WindowFunction::Rank => {
-                unsigned(self.by_frame(call, |all, own| (own.start - all.start + 1) as u32))
-            }
+            WindowFunction::Rows => unsigned(self.by_frame(call, |start, end| end - start)),
+            WindowFunction::Rank => rank(&self.positions(call.start, false), &partitions()),
             WindowFunction::DenseRank => {
-                let changes = self.keys.windows(2).map(|pair| pair[0] != pair[1]);
-                let changes = prefix_sums(changes.map(i64::from));
-                let rank = |all: &Range<usize>, own: Range<usize>| {
-                    (changes[own.start] - changes[all.start] + 1) as u32
-                };
-                unsigned(self.by_frame(call, rank))
+                let peers = self.peers().of_row;
+                rank(&peers, &gather(&peers, &partitions()))
             }
             WindowFunction::First(value, default) => {
-                let mut found = self.by_frame(call, |_, mut own| row_at(own.next()));
+                let mut found = self.frame_rows(call, rows, false);
                 let mut values = value.evaluate(frame)?;
                 if let Some(default) = default {
                     let missing = mask_where(&found, |row| row == NONE);
@@ -194,7 +233,7 @@ impl Sorted {
                 values.take_or_null(&found)?
             }
             WindowFunction::Last(value) => {
-                let found = self.by_frame(call, |_, mut own| row_at(own.next_back()));
+                let found = self.frame_rows(call, rows, true);
                 value.evaluate(frame)?.take_or_null(&found)?
             }
             WindowFunction::Aggregate(aggregate) => self.running(call, aggregate, frame)?,
@@ -215,15 +254,14 @@ impl Sorted {
             let options = SortOptions::new(matches!(aggregate.fold, Fold::Max), false);
             let keys = order_keys(&[(argument.clone(), options)], rows.len())?;
             let best = self.running_least(&keys);
-            let found = self.by_frame(call, |_, mut own| {
-                own.next_back().map_or(NONE, |at| best[at])
-            });
-            return argument.take_or_null(&found);
+            return argument.take_or_null(&self.frame_rows(call, &best, true));
         }
         let valid = argument.valid_rows();
         let is_valid = || rows.iter().map(|row| valid.value(*row as usize));
         let counts = prefix_sums(is_valid().map(i64::from));
-        let counts = self.by_frame(call, |_, own| counts[own.end] - counts[own.start]);
+        let counts = self.by_frame(call, |start, end| {
+            counts[end as usize] - counts[start as usize]
+        });
         if matches!(aggregate.fold, Fold::Count) {
             let counts = Numbers::bounded(counts, 0, rows.len() as i64);
             return Ok(Column::of_integers(counts));
@@ -235,7 +273,7 @@ impl Sorted {
         };
         let values = gather(&numbers.values(), rows).into_iter().zip(is_valid());
         let sums = prefix_sums(values.map(|(value, is_valid)| value * i64::from(is_valid)));
-        let sums = self.by_frame(call, |_, own| sums[own.end] - sums[own.start]);
+        let sums = self.by_frame(call, |start, end| sums[end as usize] - sums[start as usize]);
         let values = Values::Numbers(Numbers::bounded(sums, -bound, bound));
         let nulls = NullBuffer::new(mask_where(&counts, |count| count > 0));
         Ok(Column::new(
@@ -248,36 +286,13 @@ impl Sorted {
     /// For each position, the row with the least of `keys` from the start of its partition on.
     fn running_least(&self, keys: &[u64]) -> Vec<u32> {
         let mut best = self.buckets.rows.clone();
-        for partition in self.partitions() {
-            for position in partition.skip(1) {
-                if keys[best[position - 1] as usize] <= keys[best[position] as usize] {
-                    best[position] = best[position - 1];
-                }
+        for position in 1..best.len() {
+            let has_earlier = self.partitions[position - 1] == self.partitions[position];
+            if has_earlier && keys[best[position - 1] as usize] <= keys[best[position] as usize] {
+                best[position] = best[position - 1];
             }
         }
         best
-    }
-}
-
-impl Bound {
-    /// Where the frame of `row` starts or, if it `is_end`, the position after it.
-    #[inline]
-    fn position(
-        self,
-        partition: &Range<usize>,
-        peers: &Range<usize>,
-        row: usize,
-        is_end: bool,
-    ) -> usize {
-        let side = |range: &Range<usize>| if is_end { range.end } else { range.start };
-        match self {
-            Self::Partition => side(partition),
-            Self::Peers => side(peers),
-            Self::Rows(offset) => {
-                let position = (row + usize::from(is_end)).saturating_add_signed(offset as isize);
-                position.clamp(partition.start, partition.end)
-            }
-        }
     }
 }
 

@@ -132,7 +132,10 @@ mod tests {
             (0..999).map(|n| n % 3).chain([1 << 50]).collect(),
         ];
         // Codes are sparse with a stride of 5, and dense with one of 1.
-        for (mut values, stride) in cases.iter().flat_map(|own| [(own.clone(), 1), (own.clone(), 5)]) {
+        for (mut values, stride) in cases
+            .iter()
+            .flat_map(|own| [(own.clone(), 1), (own.clone(), 5)])
+        {
             let population = values.len() as u32 * stride + 3;
             let builder = SectionBuilder::new(TagKind::Int, population);
             let mut builder = builder.with_format(SectionFormat::Compact);

@@ -24,6 +24,6 @@ mod tests;
 
 pub(crate) use self::cache::BlockCache;
 pub(crate) use self::frames::{BlockSource, FRAME_ROWS, Frames};
-pub(crate) use self::local_time::LocalTime;
-pub(crate) use self::people::people_blocks;
+pub(crate) use self::local_time::{LocalTime, ShiftedTime};
+pub(crate) use self::people::PeopleColumns;
 pub(crate) use self::scan::{ALL_ONEIDS, BlockRead, table_blocks};

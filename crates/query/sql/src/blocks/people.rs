@@ -1,12 +1,13 @@
 //! The table `people` as blocks: a row for each living person, with the values of some tags.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use arrow::datatypes::{DataType, SchemaRef};
+use arrow::datatypes::{DataType, FieldRef};
 use datafusion::common::Result;
 use futures::{StreamExt, stream};
-use tagma_blocks::{Block, Column, Numbers};
+use tagma_blocks::{Block, Column, Numbers, People};
 use tagma_core::{OneId, Ordinal};
+use tagma_engine::chunk::{ChunkSet, split};
 
 use super::frames::{BlockSource, FRAME_ROWS};
 use crate::tables::{PeopleTable, TagReader};
@@ -14,48 +15,97 @@ use crate::tables::{PeopleTable, TagReader};
 /// The values of a block, at most.
 const VALUES_MAX: usize = 1 << 20;
 
-/// A tag's type, and its values if a version is published.
-type TagColumn = (DataType, Option<Arc<dyn TagReader>>);
-
-/// The blocks of `table`, with the columns of `tags`.
-pub(crate) fn people_blocks(table: &PeopleTable, tags: &SchemaRef) -> Result<BlockSource> {
-    let mut columns: Vec<TagColumn> = Vec::with_capacity(tags.fields().len());
-    for field in tags.fields() {
-        columns.push((field.data_type().clone(), table.source.tag(field.name())?));
-    }
-    let empty = block_of(table, &columns, &[])?;
-    let rows = FRAME_ROWS.min(VALUES_MAX.div_ceil(columns.len().max(1)));
-    let table = table.clone();
-    let mut next = Some(0);
-    let mut read = move || -> Result<Option<Block>> {
-        let mut ordinals = Vec::with_capacity(rows);
-        if let Some(from) = next {
-            table.source.alive(from, rows, &mut ordinals)?;
-        }
-        next = ordinals
-            .last()
-            .and_then(|last: &Ordinal| last.checked_add(1));
-        let block = block_of(&table, &columns, &ordinals)?;
-        Ok(Some(block).filter(|block| block.rows() > 0))
-    };
-    let blocks = stream::iter(std::iter::from_fn(move || read().transpose())).boxed();
-    Ok(BlockSource { empty, blocks })
+/// Some tags of the table `people`.
+#[derive(Debug, Clone)]
+pub(crate) struct PeopleColumns {
+    table: PeopleTable,
+    /// The type of each, and its values if a version is published.
+    tags: Vec<(DataType, Option<Arc<dyn TagReader>>)>,
+    /// The last chunk of which people were looked up, and who of it is in the table.
+    chunk: Arc<Mutex<(Option<u32>, ChunkSet)>>,
 }
 
-fn block_of(table: &PeopleTable, tags: &[TagColumn], ordinals: &[Ordinal]) -> Result<Block> {
-    let mut columns = Vec::with_capacity(tags.len());
-    for (data_type, reader) in tags {
-        let mut column = match reader.as_ref().filter(|_| !ordinals.is_empty()) {
-            Some(reader) => Column::from_arrow(&reader.read_compact(ordinals)?)?,
-            None => Column::of_nulls(data_type, ordinals.len())?,
-        };
-        // It has the session's time zone.
-        column.data_type = data_type.clone();
-        columns.push(column);
+impl PeopleColumns {
+    pub(crate) fn new(table: &PeopleTable, fields: &[FieldRef]) -> Result<Self> {
+        let mut tags = Vec::with_capacity(fields.len());
+        for field in fields {
+            tags.push((field.data_type().clone(), table.source.tag(field.name())?));
+        }
+        let table = table.clone();
+        let chunk = Arc::default();
+        Ok(Self { table, tags, chunk })
     }
-    let first = OneId::new(table.shard, 0).get();
-    let oneid = |ordinal: &Ordinal| first + i64::from(*ordinal);
-    let [min, max] = [ordinals.first(), ordinals.last()].map(|own| own.map_or(first, oneid));
-    let people = Numbers::bounded(Vec::from_iter(ordinals.iter().map(oneid)), min, max);
-    Ok(Block { people, columns })
+
+    /// The blocks of all living people.
+    pub(crate) fn blocks(self) -> Result<BlockSource> {
+        let empty = self.block(&[])?;
+        let rows = FRAME_ROWS.min(VALUES_MAX.div_ceil(self.tags.len().max(1)));
+        let mut next = Some(0);
+        let mut read = move || -> Result<Option<Block>> {
+            let mut ordinals = Vec::with_capacity(rows);
+            if let Some(from) = next {
+                self.table.source.alive(from, rows, &mut ordinals)?;
+            }
+            next = ordinals
+                .last()
+                .and_then(|last: &Ordinal| last.checked_add(1));
+            Ok(Some(self.block(&ordinals)?).filter(|block| block.rows() > 0))
+        };
+        let blocks = stream::iter(std::iter::from_fn(move || read().transpose())).boxed();
+        Ok(BlockSource { empty, blocks })
+    }
+
+    /// Those of the ascending `ordinals` who are in the table.
+    fn living(&self, mut ordinals: Vec<Ordinal>) -> Result<Vec<Ordinal>> {
+        let mut known = self.chunk.lock().unwrap_or_else(PoisonError::into_inner);
+        let (number, people) = &mut *known;
+        let mut count = 0;
+        for row in 0..ordinals.len() {
+            let (chunk, position) = split(ordinals[row]);
+            if *number != Some(chunk) {
+                *number = None;
+                self.table.alive_in(chunk, people)?;
+                *number = Some(chunk);
+            }
+            ordinals[count] = ordinals[row];
+            count += usize::from(people.contains(position));
+        }
+        ordinals.truncate(count);
+        Ok(ordinals)
+    }
+
+    fn first_oneid(&self) -> i64 {
+        OneId::new(self.table.shard, 0).get()
+    }
+
+    fn block(&self, ordinals: &[Ordinal]) -> Result<Block> {
+        let mut columns = Vec::with_capacity(self.tags.len());
+        for (data_type, reader) in &self.tags {
+            let mut column = match reader.as_ref().filter(|_| !ordinals.is_empty()) {
+                Some(reader) => Column::from_arrow(&reader.read_compact(ordinals)?)?,
+                None => Column::of_nulls(data_type, ordinals.len())?,
+            };
+            // It has the session's time zone.
+            column.data_type = data_type.clone();
+            columns.push(column);
+        }
+        let first = self.first_oneid();
+        let oneid = |ordinal: &Ordinal| first + i64::from(*ordinal);
+        let [min, max] = [ordinals.first(), ordinals.last()].map(|own| own.map_or(first, oneid));
+        let people = Numbers::bounded(Vec::from_iter(ordinals.iter().map(oneid)), min, max);
+        Ok(Block { people, columns })
+    }
+}
+
+impl People for PeopleColumns {
+    fn rows(&self, oneids: &[i64]) -> tagma_blocks::Result<Block> {
+        let first = self.first_oneid();
+        // The slots of guests are outside the shard's range.
+        let start = oneids.partition_point(|own| *own < first);
+        let end = oneids.partition_point(|own| own - first <= i64::from(Ordinal::MAX));
+        let ordinals = oneids[start..end]
+            .iter()
+            .map(|own| (own - first) as Ordinal);
+        Ok(self.block(&self.living(ordinals.collect())?)?)
+    }
 }

@@ -7,14 +7,15 @@ use arrow::array::{ArrayRef, AsArray};
 use arrow::compute::cast;
 use arrow::compute::kernels::numeric::sub;
 use arrow::datatypes::{DataType, Date32Type};
+use datafusion::common::ScalarValue;
 use datafusion::physical_expr::ScalarFunctionExpr;
 use datafusion::physical_expr::expressions::{CastExpr, Literal};
 use tagma_blocks::{self as blocks, Function, Kernel};
-use tagma_core::time::Zone;
+use tagma_core::time::{MICROS_PER_DAY, Zone};
 
 use super::exprs::{Exprs, General, Physical};
 use crate::arrow_types::timestamp_type;
-use crate::blocks::LocalTime;
+use crate::blocks::{LocalTime, ShiftedTime};
 use crate::tables::midnights;
 
 /// Functions of one instant and of constants that read only its local day.
@@ -87,6 +88,29 @@ pub(super) fn days_apart(
         days,
         DataType::Int64,
     ))
+}
+
+/// `function` with a faster way, if `node` moves an instant by a constant number of days.
+pub(super) fn shifting(exprs: &Exprs<'_>, node: &Physical, function: General) -> Box<dyn Function> {
+    let micros = || {
+        let call = node.downcast_ref::<ScalarFunctionExpr>()?;
+        let (sign, by) = match (call.name(), call.args()) {
+            ("after", [_, by]) => (1, by),
+            ("before", [_, by]) => (-1, by),
+            _ => return None,
+        };
+        let ScalarValue::IntervalMonthDayNano(Some(by)) = by.downcast_ref::<Literal>()?.value()
+        else {
+            return None;
+        };
+        let is_instant = exprs.type_of(node)? == timestamp_type(exprs.zone()?.name());
+        let is_days = is_instant && by.months == 0 && by.nanoseconds == 0;
+        MICROS_PER_DAY.checked_mul(is_days.then_some(sign * i64::from(by.days))?)
+    };
+    match micros().zip(exprs.zone()) {
+        Some((micros, zone)) => Box::new(ShiftedTime::new(zone, micros, Box::new(function))),
+        None => Box::new(function),
+    }
 }
 
 /// What `node` reads of `operand`, its only one that is not constant.

@@ -22,11 +22,11 @@ use datafusion::physical_plan::{
     execute_stream,
 };
 use futures::{FutureExt, TryStreamExt, stream};
-use tagma_blocks::{Block, Frame, Inputs, LookupTable, Totals};
+use tagma_blocks::{Block, Frame, Inputs, LookupTable, SharedTable, Totals};
 
 use super::program::{Program, Scan};
 use crate::arrow_types::ONEID;
-use crate::blocks::{Frames, people_blocks, table_blocks};
+use crate::blocks::{Frames, table_blocks};
 use crate::metrics;
 use crate::session::{Stop, bounded};
 
@@ -84,7 +84,7 @@ enum Stage {
 /// A program whose scans are open.
 struct Running {
     frames: Frames,
-    tables: Vec<LookupTable>,
+    tables: Vec<SharedTable>,
     table_bytes: usize,
     memory: MemoryReservation,
 }
@@ -121,11 +121,11 @@ impl Running {
             let frames = frames.map_or_else(|| own.frames.empty(), |(frames, _)| frames);
             let rows = own.rows(&lookup.program, &frames)?;
             memory.try_grow(rows.rows() * (lookup.program.width + 1) * VALUE_BYTES)?;
-            tables.push(LookupTable::new(rows, &lookup.keys)?);
+            tables.push(LookupTable::new(rows, &lookup.keys)?.into());
         }
         let sources = program.scans.iter().map(|scan| match scan {
             Scan::Table(read) => table_blocks(*read.clone(), context),
-            Scan::People(table, tags) => people_blocks(table, tags),
+            Scan::People(people) => people.clone().blocks(),
         });
         let rows = FRAME_BATCHES_MAX * context.session_config().batch_size();
         let rows = rows.min(FRAME_VALUES_MAX.div_ceil(program.width));

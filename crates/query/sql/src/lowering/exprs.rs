@@ -18,7 +18,7 @@ use datafusion::physical_expr::{PhysicalExpr, ScalarFunctionExpr, create_physica
 use tagma_blocks::{self as blocks, Comparison, Function, Kernel};
 use tagma_core::time::Zone;
 
-use super::calendar::{by_local_time, days_apart};
+use super::calendar::{by_local_time, days_apart, shifting};
 use crate::session::{is_arithmetic, with_column_casts};
 
 pub(super) type Physical = Arc<dyn PhysicalExpr>;
@@ -126,7 +126,7 @@ impl<'a> Exprs<'a> {
         if kernel == Some(Kernel::Case) && arguments.len().is_multiple_of(2) {
             arguments.push(blocks::Expr::constant(&new_null_array(&data_type, 1)).ok()?);
         }
-        let general = Box::new(general);
+        let general = shifting(self, node, general);
         Some(blocks::Expr::call(general, kernel, arguments, data_type))
     }
 

@@ -10,7 +10,7 @@ use tagma_core::schema::TableKind;
 use super::exprs::Exprs;
 use super::program::{Lookup, Lowered, Lowering};
 use crate::owners::{OwnerKey, owner_pair, owners_of};
-use crate::tables::ShardTable;
+use crate::tables::{PeopleTable, ShardTable};
 
 /// One input of a join.
 struct Side<'a> {
@@ -45,7 +45,8 @@ impl Lowering<'_> {
             keys: pairs.iter().map(|(_, key)| key).collect(),
             people: owners[1].people,
         };
-        let (kind, is_swapped) = kind_of(join, !left.people && right.people)?;
+        let looks_up_left = !left.people || (is_people(left.plan) && !is_people(right.plan));
+        let (kind, is_swapped) = kind_of(join, looks_up_left && right.people)?;
         if is_swapped {
             std::mem::swap(&mut left, &mut right);
         }
@@ -58,6 +59,7 @@ impl Lowering<'_> {
             keys: self.keys(&left)?,
             matches_null,
             filter: None,
+            ignores_order: !needs_order,
         };
         if let Some(condition) = conjunction(conditions) {
             lowered.filter = Some(Exprs::new(self.state, &both).lower(&condition)?);
@@ -99,10 +101,25 @@ impl Lowering<'_> {
             self.lookups.push(Lookup { program, keys });
             Plan::Lookup(input, join, self.lookups.len() - 1)
         } else {
-            let other = self.rows(right.plan, needs_order)?.plan;
-            Plan::Join(input, join, Box::new(other), keys)
+            let was_joined = std::mem::replace(&mut self.is_joined, true);
+            let other = self.rows(right.plan, needs_order);
+            self.is_joined = was_joined;
+            Plan::Join(input, join, Box::new(other?.plan), keys)
         };
         Some(Lowered { plan, time })
+    }
+}
+
+/// Whether `plan` has at most one row for each person, from the table `people`.
+fn is_people(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::TableScan(scan) => {
+            source_as_provider(&scan.source).is_ok_and(|own| own.is::<PeopleTable>())
+        }
+        LogicalPlan::SubqueryAlias(_) | LogicalPlan::Filter(_) | LogicalPlan::Projection(_) => {
+            plan.inputs().into_iter().all(is_people)
+        }
+        _ => false,
     }
 }
 

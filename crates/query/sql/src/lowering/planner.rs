@@ -11,6 +11,7 @@ use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchemaRef, Result};
+use datafusion::datasource::source_as_provider;
 use datafusion::execution::SessionState;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
 use datafusion::logical_expr::{
@@ -20,11 +21,13 @@ use datafusion::logical_expr::{
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner};
 use tagma_blocks::Totals;
+use tagma_core::schema::TableKind;
 
 use super::exec::{BlockExec, BlockQuery};
 use super::program::Lowering;
 use crate::owners::{owners_of, unaliased};
 use crate::session::Stop;
+use crate::tables::ShardTable;
 
 /// What the reader of a plan does with its rows.
 #[derive(Debug, Clone, Copy, Default)]
@@ -88,7 +91,8 @@ fn block_exec(node: &dyn UserDefinedLogicalNode) -> Option<Arc<dyn ExecutionPlan
     Some(Arc::clone(&node.0) as Arc<dyn ExecutionPlan>)
 }
 
-/// Whether it is only the first or the last time, for which a scan skips most sections.
+/// Whether it is only the first or the last time of an event table, for which a scan skips most
+/// sections.
 fn is_time_bounds(aggregate: &Aggregate) -> bool {
     let is_bound = |expr: &Expr| {
         let Expr::AggregateFunction(call) = unaliased(expr) else {
@@ -99,7 +103,17 @@ fn is_time_bounds(aggregate: &Aggregate) -> bool {
             && call.params.filter.is_none()
             && matches!(data_type, Ok(DataType::Timestamp(..) | DataType::Date32))
     };
-    aggregate.group_expr.is_empty() && aggregate.aggr_expr.iter().all(is_bound)
+    let is_events = |node: &LogicalPlan| {
+        let LogicalPlan::TableScan(scan) = node else {
+            return Ok(false);
+        };
+        let provider = source_as_provider(&scan.source)?;
+        let table = provider.downcast_ref::<ShardTable>();
+        Ok(table.is_some_and(|own| own.definition().kind == TableKind::Events))
+    };
+    aggregate.group_expr.is_empty()
+        && aggregate.aggr_expr.iter().all(is_bound)
+        && aggregate.input.exists(is_events).unwrap_or(true)
 }
 
 fn lowered(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray};
 use arrow::compute::SortOptions;
-use arrow::datatypes::{Date32Type, Schema, SchemaRef};
+use arrow::datatypes::Date32Type;
 use datafusion::datasource::source_as_provider;
 use datafusion::execution::SessionState;
 use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
@@ -18,7 +18,7 @@ use super::exprs::Exprs;
 use super::joins::without_unread_lookup;
 use super::windows::lower_window_call;
 use crate::arrow_types::ONEID;
-use crate::blocks::{ALL_ONEIDS, BlockRead};
+use crate::blocks::{ALL_ONEIDS, BlockRead, PeopleColumns};
 use crate::owners::{Owned, OwnerKey, owners_of, unaliased};
 use crate::tables::{How, PeopleTable, ShardTable, labelled, midnights};
 
@@ -35,8 +35,7 @@ pub(super) struct Program {
 #[derive(Debug)]
 pub(super) enum Scan {
     Table(Box<BlockRead>),
-    /// With these tags.
-    People(PeopleTable, SchemaRef),
+    People(PeopleColumns),
 }
 
 /// Rows of nobody, with the keys by which a join finds them.
@@ -59,6 +58,8 @@ pub(super) struct Lowering<'a> {
     scans: Vec<Scan>,
     pub(super) lookups: Vec<Lookup>,
     width: usize,
+    /// Whether the current plan is on the right side of a join of people's rows.
+    pub(super) is_joined: bool,
     /// Whether it does more than copy the rows of stored tables.
     pub(super) is_worthwhile: bool,
 }
@@ -83,6 +84,7 @@ impl<'a> Lowering<'a> {
             scans: Vec::new(),
             lookups: Vec::new(),
             width: 1,
+            is_joined: false,
             is_worthwhile: false,
         }
     }
@@ -154,8 +156,12 @@ impl<'a> Lowering<'a> {
                     tags.push(Arc::clone(field));
                 }
             }
-            let tags = Arc::new(Schema::new(tags));
-            self.scans.push(Scan::People(people.clone(), tags));
+            let tags = PeopleColumns::new(people, &tags).ok()?;
+            if self.is_joined {
+                let input = Box::new(Plan::People(Arc::new(tags)));
+                return Some(Lowered::of(Plan::Project(input, columns)));
+            }
+            self.scans.push(Scan::People(tags));
             return Some(Lowered::of(Plan::Project(input, columns)));
         }
         let table = provider.downcast_ref::<ShardTable>()?;

@@ -43,10 +43,11 @@ impl AnalyzerRule for TimeLiterals {
                     return Ok(Transformed::no(expr));
                 }
                 let name = names.save(&expr);
-                let rewritten = expr.transform_up(|part| match as_instant_cast(&part, &schema) {
-                    Some(instant) => Ok(Transformed::yes(instant)),
-                    None => Ok(with_castable_text(part)),
-                })?;
+                let rewritten =
+                    expr.transform_up(|part| match as_instant_cast(&part, &schema) {
+                        Some(instant) => Ok(Transformed::yes(instant)),
+                        None => Ok(with_castable_text(part)),
+                    })?;
                 Ok(rewritten.update_data(|expr| name.restore(expr)))
             })
         });

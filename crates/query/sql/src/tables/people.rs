@@ -1,6 +1,6 @@
 //! `people`: one row a living person, published tags as columns.
 //!
-//! Owns the traits by which a worker lends its engine: nothing here knows chunks or bitmaps.
+//! Owns the traits by which a worker lends its engine.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use tagma_core::schema::{Name, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{Ordinal, ShardId};
 use tagma_engine::OrdinalSet;
+use tagma_engine::chunk::{ChunkSet, join};
 
 use super::engine_people::EnginePeople;
 use super::people_exec::PeopleExec;
@@ -24,6 +25,9 @@ use crate::errors::PeopleError;
 
 /// Name of the table.
 pub const PEOPLE: &str = tagma_core::sql_text::PEOPLE;
+
+/// So many people are listed at a time in search of those of a chunk.
+const LISTED_PEOPLE: usize = 4_096;
 
 /// The people of a shard at an index.
 pub trait PeopleSource: fmt::Debug + Send + Sync {
@@ -114,6 +118,29 @@ impl PeopleTable {
     /// The tag of a column; `None` for `oneid`.
     pub(crate) fn tag_at(&self, column: usize) -> Option<&(Name, TagKind)> {
         self.tags.get(column.checked_sub(1)?)
+    }
+
+    /// Makes `people` those of `chunk` who are in the table.
+    pub(crate) fn alive_in(&self, chunk: u32, people: &mut ChunkSet) -> Result<(), PeopleError> {
+        if let Some(alive) = self.source.engine().and_then(EnginePeople::unscoped) {
+            alive.chunk(chunk, people);
+            return Ok(());
+        }
+        let mut ordinals = Vec::new();
+        let first = join(chunk, 0);
+        let last = join(chunk, u16::MAX);
+        let mut next = Some(first);
+        while let Some(from) = next.filter(|from| *from <= last) {
+            let before = ordinals.len();
+            self.source.alive(from, LISTED_PEOPLE, &mut ordinals)?;
+            next = ordinals[before..]
+                .last()
+                .and_then(|own: &Ordinal| own.checked_add(1));
+        }
+        ordinals.truncate(ordinals.partition_point(|own| *own <= last));
+        people.clear();
+        people.insert_ascending(ordinals.iter().map(|own| *own as u16));
+        Ok(())
     }
 
     /// The same table over another source with the same tags.

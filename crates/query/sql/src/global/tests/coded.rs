@@ -20,7 +20,9 @@ use crate::runtime::on_deep_stack;
 use crate::session::{SessionSpec, Stop, build_session};
 use crate::tables::{ShardTable, scan_context};
 use crate::tag_run::ShardAt;
-use crate::test_world::{FakePeople, DAY, MARCH, Row, World, batch, block_on, name, row, shard, table};
+use crate::test_world::{
+    DAY, FakePeople, MARCH, Row, World, batch, block_on, name, row, shard, table,
+};
 
 const KINDS: [&str; 6] = ["", "cart", "done", "paid", "shipped", "void"];
 

@@ -33,7 +33,11 @@ struct InstantCast {
 
 impl ScalarUDFImpl for InstantCast {
     fn name(&self) -> &str {
-        if self.is_try { "try_instant" } else { "instant" }
+        if self.is_try {
+            "try_instant"
+        } else {
+            "instant"
+        }
     }
 
     fn signature(&self) -> &Signature {
