@@ -42,13 +42,13 @@ const MODULES: &[&str] = &[
     "global",
     "tag_run",
     "setup",
-    "test_world",
 ];
 
 pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
     let inner = file.path.strip_prefix(FOLDER);
     let module = inner.and_then(|inner| inner.split(['/', '.']).next());
-    let Some(module) = module.filter(|module| *module != "lib" && !file.is_test) else {
+    let module = module.filter(|module| !["lib", "test_world"].contains(module));
+    let Some(module) = module.filter(|_| !file.is_test) else {
         return Vec::new();
     };
     let finding = |line, item: &str, message| Finding::new(RULE, &file.path, line, item, message);
@@ -60,6 +60,8 @@ pub(crate) fn check(file: &SourceFile) -> Vec<Finding> {
     for mention in &file.mentions {
         if let [root, name, ..] = mention.path.as_slice()
             && root == "crate"
+            // Only tests can import it, but a variable may have the name of such an import.
+            && name != "test_world"
             && file.is_production(mention.line)
             && let Some(message) = import_problem(module, name)
         {
