@@ -1,6 +1,6 @@
-//! Times of the set questions over two million people in one shard, on one thread.
+//! Times segment counts over two million people in one shard, on one thread.
 //!
-//! `cargo bench -p tagma-engine`: prints the median of many runs and the answer, for comparison.
+//! `cargo bench -p tagma-engine` prints each query's median time and its count.
 #![allow(clippy::print_stdout, reason = "the figures are the output")]
 
 use std::{sync::Arc, time::Instant};
@@ -36,7 +36,7 @@ const TAGS: [(&str, TagKind); 7] = [
     ("level", TagKind::Category),
 ];
 
-/// A value for a person, from a number that is spread evenly.
+/// A value of the tag in `slot`, derived from a uniformly distributed number.
 fn value(slot: usize, random: u64) -> Value {
     match slot {
         0..=2 => Value::Bool(random % 10 < 3),

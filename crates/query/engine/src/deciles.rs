@@ -76,8 +76,8 @@ fn raw(value: &Value) -> Option<i64> {
     }
 }
 
-/// The bucket of each of `ranks`, and its position among the sorted values of that bucket. So many
-/// values come `before` the first bucket.
+/// The bucket of each of `ranks`, and its position among the sorted values of that bucket. `before`
+/// is the number of values that precede the first bucket.
 fn locate(counts: &[u32], mut before: u64, ranks: &[u64]) -> Vec<(usize, usize)> {
     let mut bucket = 0;
     let located = ranks.iter().map(|&rank| {
@@ -90,8 +90,8 @@ fn locate(counts: &[u32], mut before: u64, ranks: &[u64]) -> Vec<(usize, usize)>
     located.collect()
 }
 
-/// Visits the values of each chunk. The minimum is often the zero of most people, so values that
-/// equal `min` may be skipped. Returns their number.
+/// Visits the values of each chunk. Values that equal `min` may be skipped, as it is often a zero
+/// that most people have. Returns the number of skipped values.
 fn each_chunk(section: &TagSection, min: i64, mut visit: impl FnMut(&[i64])) -> Result<u64, Error> {
     let (mut people, mut decoded) = (ChunkSet::default(), DecodedChunk::default());
     let mut skipped = 0;

@@ -10,12 +10,12 @@ use crate::{
     section::{self, Codes, ColumnData, Patch, StoredChunk, TagSection, ValueIndex},
 };
 
-/// Which group a raw value is in.
+/// How raw values map to groups.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Groups<'a> {
-    /// Its own: a bool's 0 and 1, the numbers of texts.
+    /// The raw value is the group number: a bool's 0 or 1, or a string's dictionary code.
     Raw,
-    /// That between two cuts.
+    /// The group is the bin between two cuts (bin boundaries).
     Cuts(&'a CutTable),
 }
 
@@ -29,7 +29,7 @@ impl Groups<'_> {
     }
 }
 
-/// One tag in one chunk.
+/// Counts people by the values of one tag in one chunk.
 pub(super) struct ColumnCounter<'a> {
     pub(super) section: &'a TagSection,
     pub(super) chunk: u32,
@@ -37,8 +37,8 @@ pub(super) struct ColumnCounter<'a> {
 }
 
 impl ColumnCounter<'_> {
-    /// Adds the people of `set` to the counts of their groups, of a set tag to that of each of
-    /// their texts; answers how many have a value. `raws` is a buffer.
+    /// Adds the people of `set` to the counts of their groups, and returns how many have a value.
+    /// For a set tag, a person counts once for each of their strings. `raws` is a scratch buffer.
     ///
     /// # Errors
     /// [`section::Error::Corrupt`].
@@ -94,7 +94,7 @@ impl ColumnCounter<'_> {
         let present = people.count();
         let others = bounds.rows.saturating_sub(present);
         if present == 0 {
-            // Nobody to look at.
+            // No person in the set has a value.
         } else if one_group {
             self.add(counts, bounds.min, present);
         } else if let Some(index) = self.stored().value_index()?.filter(|_| others < present) {
@@ -107,14 +107,14 @@ impl ColumnCounter<'_> {
     }
 
     fn add(&self, counts: &mut [u32], raw: i64, people: u32) {
-        // Damage that no checksum has found must not panic.
+        // Corrupt data that passed its checksum must not cause a panic.
         if let Some(count) = counts.get_mut(self.groups.of(raw)) {
             *count = count.wrapping_add(people);
         }
     }
 
-    /// Where most people of a chunk are asked about: everybody by the lengths of lists, less those
-    /// who are not.
+    /// Counts by complement, for when `people` covers most of the chunk: adds the length of each
+    /// value's list in the index, then subtracts the people who are not in `people`.
     fn count_all_but(
         &self,
         index: &ValueIndex<'_>,
@@ -138,7 +138,7 @@ impl ColumnCounter<'_> {
         Ok(())
     }
 
-    /// `people` all have a value, and `present` is their number.
+    /// Counts by reading the column. All of `people` have a value, and `present` is their number.
     fn count_values(
         &self,
         people: &ChunkSet,

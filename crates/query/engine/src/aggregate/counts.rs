@@ -1,4 +1,4 @@
-//! Counts of one shard: by the numbers of values there, until they get their names.
+//! The counts of one shard, indexed by its own value codes until [`Counts::named`] decodes them.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -12,13 +12,13 @@ use tagma_core::{
 use super::ranking::Candidates;
 use crate::section::{Error, TagSection};
 
-/// People of some chunks of one shard, counted by one [`super::Tallier`].
+/// The counts that one [`super::Tallier`] produced for some chunks of one shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Counts {
-    /// Per set.
+    /// The number of people in each set.
     pub(super) sizes: Vec<u64>,
     pub(super) overlaps: Vec<u64>,
-    /// Per group of keys.
+    /// The number of people in each bin of the key.
     pub(super) keys: Vec<u32>,
     /// Per tag; `None`: it has too many values.
     pub(super) tags: Vec<Option<TagCounts>>,
@@ -26,8 +26,8 @@ pub struct Counts {
     pub(super) candidates: Option<Candidates>,
 }
 
-/// All stored values of one section by one grouping, whether their people are alive or not. It is
-/// valid at every log index.
+/// The counts of all stored values of one section under one grouping, including those of people who
+/// are not alive. It is therefore valid at every log index.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Baseline(SetCounts);
 
@@ -38,20 +38,20 @@ impl Baseline {
     }
 }
 
-/// People by the groups of one tag.
+/// The counts by the groups of one tag, for each set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct TagCounts {
     pub(super) sets: Vec<SetCounts>,
-    /// The values of people who are not alive. Only counted with baselines; no groups until then.
+    /// The values of people who are not alive. Empty unless baselines are used.
     pub(super) removed: SetCounts,
 }
 
-/// People of one set: a shard has fewer than 2³².
+/// The counts of one tag for one set. `u32` suffices, as a shard has fewer than 2³² people.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SetCounts {
-    /// Those who have a value.
+    /// The number of people who have a value.
     pub(super) present: u64,
-    /// Those of each group.
+    /// The number of people in each group.
     pub(super) groups: Vec<u32>,
 }
 
@@ -85,7 +85,7 @@ impl SetCounts {
 }
 
 impl Counts {
-    /// Adds other chunks of the same shard.
+    /// Adds the counts of other chunks of the same shard.
     pub fn add(&mut self, other: &Self) {
         let add = |sums: &mut [u64], counts: &[u64]| {
             sums.iter_mut()
@@ -130,8 +130,8 @@ impl Counts {
         }
     }
 
-    /// The counts by value, which other shards' can be added to; `sections` and `spec` are those
-    /// that were counted.
+    /// Replaces value codes with values, so that the counts of different shards can be added.
+    /// `sections` and `spec` must be those that were counted.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -183,7 +183,7 @@ impl Counts {
     }
 }
 
-/// Only values that somebody of some set has.
+/// The count of each value in each set, omitting values that occur in no set.
 fn by_value(section: &TagSection, counts: &TagCounts) -> Result<BTreeMap<Value, Vec<u64>>, Error> {
     let people = |group: usize| -> Option<Vec<u64>> {
         let of_set = |set: &SetCounts| set.groups.get(group).copied().map_or(0, u64::from);

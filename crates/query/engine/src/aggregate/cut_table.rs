@@ -1,13 +1,13 @@
-//! Finds the group of a raw value between cuts, in a step or two wherever the cuts lie.
+//! Maps a raw value to its group, the bin between two cuts, with a lookup and a short search.
 
-/// Slots of the first step: small enough for the cache, enough to tell most values apart.
+/// Maximum slots of the lookup table: it fits in the CPU cache, yet most slots have few cuts.
 pub(super) const SLOTS_MAX: usize = 16_384;
 
-/// Values that are searched side by side, so that their loads overlap.
+/// The number of values whose searches are interleaved, so that their memory loads overlap.
 const LANES: usize = 8;
 
-/// Every value takes the steps of the fullest slot, without a branch, if they are at most this
-/// many or the cuts are few. Many cuts in a few slots are better skipped by a branch.
+/// The search is branchless, with as many steps as the fullest slot needs, if that is at most this
+/// many or there are at most `FEW_CUTS` cuts. With many cuts in a few slots, branching is faster.
 const FIXED_STEPS_MAX: u32 = 3;
 const FEW_CUTS: usize = 256;
 
@@ -23,15 +23,15 @@ pub(super) struct WideGroup {
     pub(super) high: i64,
 }
 
-/// Cuts, and where to start looking: the range from the first to the last cut is divided into slots
-/// of equal width, each of which knows the cuts before it.
+/// Cuts (bin boundaries) with a lookup table that narrows the binary search. The range from the
+/// first to the last cut is divided into slots of equal width.
 #[derive(Debug, Clone)]
 pub(super) struct CutTable {
     /// Ascending.
     cuts: Vec<i64>,
     /// Width of a slot, as a power of two.
     shift: u32,
-    /// Number of cuts before each slot, and of all.
+    /// The number of cuts before each slot, followed by the total.
     before: Vec<u32>,
     /// Steps of a binary search through the fullest slot.
     steps: u32,
@@ -42,7 +42,7 @@ pub(super) struct CutTable {
 impl CutTable {
     /// `cuts` ascend. The table has at most `slots_max` slots, which is at least 2.
     pub(super) fn new(mut cuts: Vec<i64>, slots_max: usize) -> Self {
-        // They come over the wire: whatever they are, nothing may panic on them.
+        // Cuts come from a request, so unsorted or duplicate ones must not cause a panic.
         cuts.sort_unstable();
         cuts.dedup();
         let (first, last) = (cuts.first().copied(), cuts.last().copied());
@@ -72,7 +72,7 @@ impl CutTable {
         self.cuts.len() + 1
     }
 
-    /// How many cuts are not above the value.
+    /// The group of a value: the number of cuts that are less than or equal to it.
     #[inline]
     pub(super) fn group(&self, raw: i64) -> usize {
         let Some(first) = self.cuts.first().filter(|first| **first <= raw) else {

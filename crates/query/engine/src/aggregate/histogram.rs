@@ -43,7 +43,8 @@ pub(super) fn count_codes(
     }
 }
 
-/// Codes of one byte. Neighbours are counted apart, so that equal ones do not wait for each other.
+/// A histogram of one-byte codes. Neighbouring positions use separate counters, so that increments
+/// for equal codes do not stall the CPU.
 fn count_bytes(codes: &[u8], people: &ChunkSet) -> [u32; 256] {
     let mut lanes = [[0_u32; 256]; 4];
     people.for_each(|position| {

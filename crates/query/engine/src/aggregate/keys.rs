@@ -1,5 +1,5 @@
-//! Counts people by where a number of theirs lies between cuts: a computed one, their lot, their
-//! OneID.
+//! Counts people in the bins of a numeric key: a tag or computed value, their sampling hash (`lot`)
+//! or their OneID.
 
 use tagma_core::{
     OneId,
@@ -15,15 +15,15 @@ use crate::{
     eval::{Error, ShardView},
 };
 
-/// What people are counted by, with the cuts as they are searched.
+/// The key to count people by, and the lookup table of its cuts (bin boundaries).
 #[derive(Debug, Clone)]
 pub(super) struct KeyCounter {
     keys: KeyCuts,
-    /// The cuts that lie among Int64, as keys are stored; and how many lie below.
+    /// The number of cuts below `i64::MIN`, and the table of the cuts that fit in an `i64`.
     stored: (usize, CutTable),
 }
 
-/// Lots are all of `u64`: as Int64 in the same order.
+/// Subtracted from a `u64` sampling hash to map it to `i64` in the same order.
 const LOTS_START: i128 = 1 << 63;
 
 impl KeyCounter {
@@ -87,7 +87,7 @@ impl KeyCounter {
         Ok(())
     }
 
-    /// Computed keys may lie below Int64, too.
+    /// Counts by a computed key. It may not fit in an `i64`, so the cut table is not used.
     fn add_computed(
         &self,
         (view, chunk): (&ShardView, u32),
@@ -111,7 +111,7 @@ impl KeyCounter {
     }
 }
 
-/// The section of a value that is a tag alone.
+/// The tag's section, if `value` is a plain reference to a tag.
 fn tag_of<'a>(value: &Node, view: &'a ShardView) -> Option<&'a crate::section::TagSection> {
     match value.kind {
         NodeKind::Tag(slot) => view.program.section(slot),
@@ -120,7 +120,7 @@ fn tag_of<'a>(value: &Node, view: &'a ShardView) -> Option<&'a crate::section::T
 }
 
 fn add(counts: &mut [u32], group: usize) {
-    // Cuts come over the wire: whatever they are, nothing may panic on them.
+    // Cuts come from a request, so invalid ones must not cause a panic.
     if let Some(count) = counts.get_mut(group) {
         *count += 1;
     }

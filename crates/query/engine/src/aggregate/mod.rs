@@ -1,9 +1,9 @@
 //! Counts the people of several sets by the values of tags, a chunk at a time.
 //!
-//! [`Tallier`] says what is counted, [`Evaluator::tally`](crate::eval::Evaluator::tally) counts
-//! over chunk ranges of a shard, [`Counts`] of one shard add up and get the names of values at
-//! last: each shard has a dictionary of its own. All tags are counted in one pass, while the sets
-//! of a chunk are in cache. Must not know what the counts are for.
+//! [`Tallier`] describes what to count, and [`Evaluator::tally`](crate::eval::Evaluator::tally)
+//! counts a range of a shard's chunks. The [`Counts`] of one shard are summed, and only then are
+//! codes replaced by values, because each shard has its own dictionary. All tags are counted in one
+//! pass, while the sets of a chunk are in cache. This module must not know what the counts are for.
 
 mod column;
 mod counts;

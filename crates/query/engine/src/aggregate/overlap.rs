@@ -4,15 +4,15 @@ use tagma_core::insight::COMBINED_SETS_MAX;
 
 use crate::chunk::{Arena, ChunkSet};
 
-/// Adds the people of each cell of `tagma_core::insight::cells`. People in none of the sets are
-/// left out: the first cell of up to six sets stays as it is.
+/// Adds the number of people in each cell of `tagma_core::insight::cells` to `counts`. With up to
+/// six sets, the first cell (people in none of the sets) is not counted.
 pub(super) fn count_cells(sets: &[ChunkSet], counts: &mut [u64], arena: &mut Arena) {
     if sets.len() > COMBINED_SETS_MAX {
         return count_pairs(sets, counts, arena);
     }
     let mut seen = arena.lend();
     for (number, set) in sets.iter().enumerate() {
-        // Those whose first set this is; the later sets tell the rest of the cell.
+        // Take the people who are in no earlier set, and split them by the later sets.
         let mut first = arena.lend_copy(set);
         first.and_not(&seen);
         divide(
@@ -28,7 +28,8 @@ pub(super) fn count_cells(sets: &[ChunkSet], counts: &mut [u64], arena: &mut Are
     arena.give_back(seen);
 }
 
-/// `cell` has a bit for each set that `people` are in, of those before number `next`.
+/// Recursively splits `people` by membership in `sets`, and counts each cell. `cell` has a bit for
+/// each set before number `next` that `people` are in.
 fn divide(
     people: &ChunkSet,
     sets: &[ChunkSet],

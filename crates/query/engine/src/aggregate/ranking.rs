@@ -30,7 +30,7 @@ pub(super) struct Ranker {
     threshold: AtomicI64,
 }
 
-/// The people of some chunks who may be among the first.
+/// The people of some chunks who may be among the top `limit`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Candidates {
     pub(super) limit: u32,
@@ -86,7 +86,7 @@ impl Ranker {
         let person = |position| OneId::new(view.shard, join(chunk, position));
         let own = match found.last {
             None => Some(i64::MIN),
-            // Everybody in a later chunk loses a tie.
+            // Ties go to the lower OneID, so a person in a later chunk needs a higher value.
             Some((raw, last)) if last < person(0) => raw.checked_add(1),
             Some((raw, _)) => Some(raw),
         };
@@ -109,7 +109,8 @@ impl Ranker {
 }
 
 impl Candidates {
-    /// Keeps the first `limit` if there are half as many again, and returns their lowest value.
+    /// Once there are 1.5 × `limit` candidates, keeps the top `limit` and returns their lowest
+    /// value.
     fn trim(&mut self) -> Option<i64> {
         let limit = self.limit as usize;
         if self.people.len() < limit + limit / 2 {

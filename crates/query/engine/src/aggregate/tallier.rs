@@ -1,4 +1,4 @@
-//! What is counted, ready for any shard; and the counting of its chunks.
+//! A tally query prepared for use on any shard, and the loop that counts a shard's chunks.
 
 use std::{ops::Range, sync::Arc};
 
@@ -21,8 +21,8 @@ use crate::{
     eval::{Error, Evaluator, Program, ShardView},
 };
 
-/// Counters of all values, tags and sets of one question, in each unit of work: 32 MiB. A tag that
-/// would need more has too many values beside the others.
+/// Maximum counters (32 MiB) for all values, tags and sets of one query, per unit of work. A tag
+/// whose values do not fit in the remainder is reported as having too many.
 const COUNTERS_MAX: usize = 1 << 23;
 
 /// Slots of all cut tables of one query, which are built for every request.
@@ -31,8 +31,8 @@ const ALL_SLOTS_MAX: usize = 1 << 20;
 /// Per tag of a query, its baseline if one is known.
 type Baselines = [Option<Arc<Baseline>>];
 
-/// One query about the people of several sets. Share it between the threads and shards that
-/// evaluate that query; a ranking makes it unfit for any other.
+/// A prepared query that counts the people of several sets. Share it between the threads and shards
+/// that evaluate that query. Do not reuse it for another: a ranking stores its threshold here.
 #[derive(Debug)]
 pub struct Tallier {
     tags: Vec<(usize, TagGroups)>,
@@ -49,7 +49,7 @@ enum TagGroups {
 }
 
 impl Tallier {
-    /// Brings a question into the form in which it is answered.
+    /// Prepares the query, building the lookup tables for its cuts.
     pub fn new(spec: &TallySpec) -> Self {
         let slots = (ALL_SLOTS_MAX / spec.tags.len().max(1)).clamp(2, SLOTS_MAX);
         let ranker = spec.keys.as_ref().and_then(Ranker::new);
@@ -70,7 +70,7 @@ impl Tallier {
         }
     }
 
-    /// Counts of nobody, with room for the groups of a shard.
+    /// Zeroed counts, sized for the groups of a shard.
     fn counts(&self, program: &Program) -> Result<Counts, Error> {
         let sets = program.conjuncts();
         let counted = sets.saturating_sub(1);
@@ -87,7 +87,7 @@ impl Tallier {
                 (TagGroups::Cuts(table), _) => table.groups(),
                 (TagGroups::Values, Some(TagKind::Bool)) => 2,
                 (TagGroups::Values, _) => match section {
-                    // Only one of the two has texts.
+                    // A section has at most one of the two dictionaries.
                     Some(section) => section.dictionary()?.len() + section.texts()?.len() as usize,
                     None => 0,
                 },
@@ -110,7 +110,7 @@ impl Tallier {
         })
     }
 
-    /// Adds the people of one chunk: of each set, the last of which is only sized.
+    /// Counts one chunk. For the last of `sets`, only the size is counted.
     fn add(
         &self,
         (view, chunk): (&ShardView, u32),
@@ -208,7 +208,7 @@ impl Evaluator<'_> {
         self.view.shard
     }
 
-    /// Counts the people of the chunks: of each conjunct of the program, taken as a set of its own.
+    /// Counts the people of `chunks`, treating each conjunct of the program as a separate set.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].
@@ -216,9 +216,9 @@ impl Evaluator<'_> {
         self.tally_with_baselines(tallier, &[], chunks)
     }
 
-    /// The same with one entry of `baselines` per tag, or none at all. With baselines, the first
-    /// set must be all living people, and is not counted for a tag whose baseline is known. The sum
-    /// over all chunks must then be completed by [`Counts::apply_baselines`].
+    /// Like [`Self::tally`], with one entry of `baselines` per tag, or none at all. With baselines,
+    /// the first set must be all living people, and is not counted for a tag whose baseline is
+    /// known. The sum over all chunks must then be completed by [`Counts::apply_baselines`].
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].

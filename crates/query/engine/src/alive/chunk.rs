@@ -1,4 +1,4 @@
-//! One chunk of live state: the newest set, and how it came to be.
+//! The living people of one chunk: the newest set, and the history of its changes.
 
 use tagma_core::LogIndex;
 
@@ -10,7 +10,7 @@ use crate::chunk::ChunkSet;
 pub(super) struct LiveChunk {
     pub(super) newest: ChunkSet,
     pub(super) count: u32,
-    /// How it came to be, back to the floor.
+    /// The changes since the floor (the oldest readable index).
     pub(super) changes: History,
 }
 
@@ -53,7 +53,7 @@ impl LiveChunk {
         self.changes = self.changes.without(positions);
     }
 
-    /// The first stretch within `start..end` of people who are `alive`, as the set now stands.
+    /// The first run of positions within `start..end` whose current state equals `alive`.
     fn next_stretch(&self, start: u32, end: u32, alive: bool) -> Option<(u32, u32)> {
         if let Some(len) = self.newest.prefix() {
             let (from, to) = match alive {
@@ -68,7 +68,7 @@ impl LiveChunk {
         Some((from, to))
     }
 
-    /// Makes `into` the people alive at `index`.
+    /// Sets `into` to the people alive at `index`.
     pub(super) fn at(&self, index: LogIndex, into: &mut ChunkSet) {
         into.assign(&self.newest);
         for change in self.changes.after(index).rev() {
@@ -82,7 +82,7 @@ impl LiveChunk {
     /// Whether the person at a position is alive at `index`.
     pub(super) fn contains_at(&self, index: LogIndex, position: u16) -> bool {
         let position_in = |change: &&Change| (change.start..change.end).contains(&position.into());
-        // The state before the first later change of that person is the opposite of what it made.
+        // If the person changed after `index`, the state is the opposite of the first such change.
         let later = self.changes.after(index).find(position_in);
         later.map_or_else(|| self.newest.contains(position), |change| !change.alive)
     }

@@ -1,11 +1,11 @@
-//! What can go wrong with live state.
+//! Errors of the [`LiveBitmap`](super::LiveBitmap).
 
 use tagma_core::{ErrorKind, LogIndex};
 
-/// An error of applying, reading or loading live state.
+/// An error in updating, reading or decoding the set of living people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// Entries are applied in order.
+    /// An entry is older than one that was already applied.
     #[error("entry {index} is out of order: entry {newest} was already applied")]
     OutOfOrder {
         /// The entry.
@@ -13,7 +13,7 @@ pub enum Error {
         /// The newest one applied.
         newest: LogIndex,
     },
-    /// The history of that index is folded away.
+    /// The index is below the floor, so its history has been dropped.
     #[error("index {index} is below the oldest readable index, {floor}")]
     Expired {
         /// The index asked for.
@@ -21,7 +21,7 @@ pub enum Error {
         /// The oldest index that can be read.
         floor: LogIndex,
     },
-    /// Bytes are damaged.
+    /// The encoded bytes are corrupt.
     #[error("{object}: the set of live people is corrupt: {what}")]
     Corrupt {
         /// The name that the caller gave the bytes.
@@ -45,7 +45,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which tells the caller how to react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::OutOfOrder { .. } => ErrorKind::Internal,

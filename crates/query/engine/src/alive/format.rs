@@ -1,4 +1,4 @@
-//! Live state as bytes, for the shard manifest. Little-endian:
+//! The encoding of a [`LiveBitmap`] for the shard manifest. Little-endian:
 //!
 //! | bytes | what |
 //! | --- | --- |
@@ -13,7 +13,8 @@
 //!
 //! A chunk: u32 people, u8 form of the set (a container form), 3 × 0, u32 length of its payload,
 //! u32 number of changes; the payload; per change u64 index, u32 start, u32 end, u8 alive, 7 × 0.
-//! Changes stand in order of application. A full set is all 65,536; one of the first n, a run.
+//! Changes are in order of application. The form `Full` means all 65,536 positions; a set of only
+//! the first n is stored as a run.
 
 use tagma_core::LogIndex;
 
@@ -48,7 +49,7 @@ impl LiveBitmap {
         out
     }
 
-    /// The state of bytes; `name` says in errors what they are.
+    /// Decodes the output of [`Self::encode`]. `name` identifies the bytes in errors.
     ///
     /// # Errors
     /// [`Error::Corrupt`], [`Error::Incompatible`].
@@ -154,7 +155,7 @@ fn decode_chunk(
         .ok_or("the change history does not match the set")
 }
 
-/// A set of the first n is kept as that.
+/// Decodes a container. A single run from position 0 becomes a prefix, which needs no bitmap.
 fn set_of(container: &Container<'_>) -> ChunkSet {
     let mut set = ChunkSet::default();
     match container {
@@ -166,8 +167,8 @@ fn set_of(container: &Container<'_>) -> ChunkSet {
     set
 }
 
-/// Whether every change, taken back from the newest on, meets people who are what it made them:
-/// then no reading can go wrong.
+/// Whether the history is consistent: undoing the changes newest first, each finds its people in
+/// the state that it set. Reads at older indexes rely on this.
 fn check_history(chunk: &LiveChunk) -> bool {
     let mut set = chunk.newest.clone();
     let mut stretch = ChunkSet::default();
@@ -189,7 +190,7 @@ fn check_history(chunk: &LiveChunk) -> bool {
     })
 }
 
-/// Up to eight bytes at `at`, fewer at the end.
+/// Reads a little-endian number of eight bytes at `at`, or fewer if `bytes` ends earlier.
 fn number(bytes: &[u8], at: usize) -> u64 {
     let mut out = [0; 8];
     let end = bytes.len().min(at + 8);

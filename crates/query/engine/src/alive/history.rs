@@ -1,16 +1,16 @@
-//! The changes of a chunk, in blocks: what is full is shared by all clones.
+//! The change history of a chunk, stored in blocks. Clones share the full blocks.
 
 use std::sync::Arc;
 
 use tagma_core::LogIndex;
 
-/// A stretch of people who all changed in one entry: every one of them was the opposite before.
+/// A range of positions that one log entry changed. Each had the opposite state before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Change {
     pub(super) index: LogIndex,
     pub(super) start: u32,
     pub(super) end: u32,
-    /// Came alive; else left.
+    /// True if the people were added, false if they were removed.
     pub(super) alive: bool,
 }
 
@@ -27,13 +27,14 @@ const BLOCK_CHANGES: usize = 256;
 /// Changes, ascending by index, in order of application.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct History {
-    /// Full ones; the first may have lost its beginning.
+    /// The full blocks. The first may be shorter, once old changes are dropped.
     blocks: Vec<Arc<Vec<Change>>>,
     tail: Vec<Change>,
 }
 
 impl History {
-    /// Adds a change, joined to the last where it carries that on.
+    /// Appends a change, or extends the last one if it is adjacent and has the same index and
+    /// state.
     pub(super) fn record(&mut self, change: Change) {
         if let Some(last) = self.tail.last_mut()
             && (last.index, last.alive, last.end) == (change.index, change.alive, change.start)
@@ -58,7 +59,7 @@ impl History {
         self.tail.len() + self.blocks.iter().map(|block| block.len()).sum::<usize>()
     }
 
-    /// The changes after `index`, oldest first. None at the newest index costs two searches.
+    /// The changes after `index`, oldest first. If there are none, this costs two binary searches.
     pub(super) fn after(&self, index: LogIndex) -> impl DoubleEndedIterator<Item = &Change> {
         let first = self
             .blocks

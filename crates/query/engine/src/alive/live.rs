@@ -1,4 +1,4 @@
-//! The writer's side: entries in, snapshots out.
+//! [`LiveBitmap`]: applies log entries to the set of living people, and provides snapshots of it.
 
 use std::{ops::Range, sync::Arc};
 
@@ -9,8 +9,8 @@ use crate::chunk::{join, split};
 
 /// People alive in a shard, at every index from the floor on.
 ///
-/// A clone is two words and shares all chunks; a chunk is copied when it is changed while a clone
-/// or a view holds it.
+/// A clone is cheap and shares all chunks. A chunk is copied when it is changed while a clone or a
+/// view holds it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LiveBitmap {
     pub(super) chunks: Arc<Vec<Arc<LiveChunk>>>,
@@ -28,13 +28,13 @@ pub struct Applied {
 }
 
 impl LiveBitmap {
-    /// Nobody is alive at index 0.
+    /// An empty set at index 0.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Applies one entry: first `added` come alive, then `removed` leave. Adding the living and
-    /// removing the absent changes nothing. An entry may be applied in several calls.
+    /// Applies one log entry: first adds `added`, then removes `removed`. Adding a living person or
+    /// removing an absent one changes nothing. An entry may be applied in several calls.
     ///
     /// # Errors
     /// [`Error::OutOfOrder`] if a later entry has been applied; nothing has changed then.
@@ -102,7 +102,7 @@ impl LiveBitmap {
         added
     }
 
-    /// Removes positions of one chunk; what lies beyond it belongs to the next one.
+    /// Removes positions of one chunk. Positions past its end are removed from the next chunk.
     fn remove(&mut self, index: LogIndex, chunk: u32, positions: Range<u32>) -> u64 {
         let within = positions.start..positions.end.min(crate::chunk::CHUNK_ORDINALS);
         let beyond = positions.end - within.end;
@@ -117,8 +117,8 @@ impl LiveBitmap {
         removed
     }
 
-    /// The people alive at `index`, as a snapshot. An index beyond the newest entry applied reads
-    /// as that: that no entry up to `index` is missing is the caller's knowledge.
+    /// A snapshot of the people alive at `index`. An index after the newest applied entry gives the
+    /// newest state, so the caller must ensure that all entries up to `index` were applied.
     ///
     /// # Errors
     /// [`Error::Expired`] below the floor.
@@ -132,8 +132,8 @@ impl LiveBitmap {
         Ok(AliveView::new(Arc::clone(&self.chunks), index))
     }
 
-    /// The ordinals that came alive or left after one index and up to another, as ranges that may
-    /// overlap. `after` must not be below the floor.
+    /// The ordinals that were added or removed in the entries after `after`, up to and including
+    /// `through`, as ranges that may overlap. `after` must not be below the floor.
     pub fn changed(&self, after: LogIndex, through: LogIndex) -> Vec<Range<u32>> {
         let mut changed = Vec::new();
         if after >= self.newest {

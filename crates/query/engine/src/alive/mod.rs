@@ -1,10 +1,10 @@
-//! Who is alive in a shard, at every readable index: the live state mechanism for one bit a person.
+//! Tracks which people of a shard are alive, at every readable log index.
 //!
-//! Each chunk holds its newest set and the changes that led there, by index, back to the floor: a
-//! read at the newest index is a read of a bitmap, an older one takes the later changes back. New
-//! people come as dense ranges, so a batch costs one change of a few bytes, and a chunk in which
-//! nobody has left yet is a mere length. Chunks are shared: a [`AliveView`] is a snapshot that
-//! writers do not disturb.
+//! Each chunk holds its newest set and its changes since the floor (the oldest readable index). A
+//! read at the newest index copies a bitmap; a read at an older one also undoes the later changes.
+//! New people get consecutive ordinals, so a batch costs one change of a few bytes, and a chunk
+//! without removals is just a length. Chunks are copied on write, so an [`AliveView`] is a snapshot
+//! that later writes do not affect.
 
 mod chunk;
 mod error;

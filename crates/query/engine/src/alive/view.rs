@@ -1,4 +1,4 @@
-//! The reader's side: the people alive at one index.
+//! A snapshot of the people alive at one log index.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::{
 pub struct AliveView {
     chunks: Arc<Vec<Arc<LiveChunk>>>,
     index: LogIndex,
-    /// If set, these of the living people are the only ones.
+    /// If set, the view is restricted to these living people.
     subset: Option<Arc<OrdinalSet>>,
 }
 
@@ -28,13 +28,13 @@ impl AliveView {
         }
     }
 
-    /// The view in which only `subset`, which must consist of living people, exists.
+    /// Restricts the view to `subset`, which must consist of living people.
     #[must_use]
     pub fn within(self, subset: Option<Arc<OrdinalSet>>) -> Self {
         Self { subset, ..self }
     }
 
-    /// The index.
+    /// The log index of the snapshot.
     pub fn index(&self) -> LogIndex {
         self.index
     }
@@ -63,7 +63,7 @@ impl AliveView {
             .map_or(0, |chunk| chunk.count_at(self.index))
     }
 
-    /// Makes `into` the people of one chunk.
+    /// Sets `into` to the living people of one chunk.
     pub fn chunk(&self, chunk: u32, into: &mut ChunkSet) {
         if let Some(subset) = &self.subset {
             into.clear();

@@ -1,4 +1,4 @@
-//! Set operations of a working set with a stored one, without unpacking it first.
+//! Set operations between a [`ChunkSet`] and a stored [`Container`], which is read in place.
 
 use super::{
     ChunkSet, Container,
@@ -10,11 +10,11 @@ use crate::kernel::{self, BITMAP_BYTES, Words};
 pub(super) fn run_bounds(run: [u8; 4]) -> (u32, u32) {
     let start = u32::from(u16::from_le_bytes([run[0], run[1]]));
     let more = u32::from(u16::from_le_bytes([run[2], run[3]]));
-    // A damaged run could reach beyond the chunk: `check` reports it, nothing may panic on it.
+    // A corrupt run could extend past the chunk. Clamp it, so that it cannot cause a panic.
     (start, (start + more + 1).min(super::CHUNK_ORDINALS))
 }
 
-/// Calls `visit` for the stretches of ones of a word whose first bit is position `base`.
+/// Calls `visit(start, end)` for each run of ones in a word whose first bit is position `base`.
 pub(super) fn runs_of_word(word: u64, base: u32, visit: &mut impl FnMut(u32, u32)) {
     let mut rest = word;
     while rest != 0 {
@@ -95,7 +95,7 @@ impl ChunkSet {
         }
     }
 
-    /// Makes it the indexes of those of the stored `positions` that are in `people`.
+    /// Replaces the set with the indexes of those stored `positions` that are in `people`.
     pub(crate) fn assign_ranks(&mut self, positions: &[[u8; 2]], people: &Self) {
         let position = |stored: &[u8; 2]| usize::from(u16::from_le_bytes(*stored));
         if let Some(len) = people.prefix {
@@ -114,7 +114,7 @@ impl ChunkSet {
         );
     }
 
-    /// Makes it a copy of a stored bitmap.
+    /// Replaces the set with a copy of a stored bitmap.
     fn load(&mut self, bytes: &[u8; BITMAP_BYTES]) {
         self.prefix = None;
         for (word, stored) in self.words.iter_mut().zip(bytes.as_chunks::<8>().0) {
@@ -122,7 +122,7 @@ impl ChunkSet {
         }
     }
 
-    /// Makes it a copy of a stored set.
+    /// Replaces the set with a copy of a stored set.
     pub fn assign_container(&mut self, other: &Container<'_>) {
         self.clear();
         self.or_container(other);

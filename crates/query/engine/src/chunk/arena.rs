@@ -1,4 +1,4 @@
-//! Lends working sets and takes them back, so that a loop over chunks allocates only at first.
+//! A pool of reusable sets, so that a loop over chunks allocates only in its first iterations.
 
 use super::ChunkSet;
 
@@ -23,7 +23,7 @@ impl Arena {
         copy
     }
 
-    /// Takes a set back.
+    /// Returns a set to the pool.
     pub fn give_back(&mut self, set: ChunkSet) {
         self.free.push(set);
     }

@@ -1,7 +1,7 @@
 //! The stored form of a set within a chunk, read in place: the payload of one Roaring container.
 //!
 //! Payloads are those of the portable Roaring format: sorted u16 array, 1,024 u64 words, or runs.
-//! Owns their checking; must not own where they lie in a file.
+//! This module validates payloads. Their location in a file is the caller's concern.
 
 use super::{ContainerForm, apply, rank::ones};
 use crate::kernel::{self, BITMAP_BYTES};
@@ -122,7 +122,8 @@ impl<'a> Container<'a> {
         }
     }
 
-    /// Place of a position in an array; `None` if it is not there, or this is no array.
+    /// The index of a position in an array container; `None` if it is absent or this is not an
+    /// array.
     pub(crate) fn rank(&self, position: u16) -> Option<usize> {
         match self {
             Self::Array(values) => values

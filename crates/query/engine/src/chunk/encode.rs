@@ -3,7 +3,7 @@
 use super::{ChunkSet, apply::runs_of_word};
 use crate::kernel::BITMAP_BYTES;
 
-/// How a stored set is laid out; the number is what formats carry.
+/// The layout of a stored set. The discriminant is persisted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ContainerForm {
@@ -20,7 +20,7 @@ pub enum ContainerForm {
 }
 
 impl ContainerForm {
-    /// The form of a stored number.
+    /// The form with this discriminant, if any.
     pub fn from_number(number: u8) -> Option<Self> {
         Some(match number {
             0 => Self::Empty,
@@ -33,8 +33,8 @@ impl ContainerForm {
     }
 }
 
-/// Appends the payload of `set`, in a chunk of `len` ordinals, and says its form: the smallest,
-/// arrays before runs before bitmaps where equal, which is also Roaring's canonical choice.
+/// Appends the payload of `set`, in a chunk of `len` ordinals, and returns its form. It picks the
+/// smallest; on a tie it prefers an array, then a bitmap.
 pub fn encode_words(set: &ChunkSet, len: u32, out: &mut Vec<u8>) -> ContainerForm {
     let count = set.count();
     if count == 0 {
@@ -107,7 +107,7 @@ pub(crate) fn encode_positions(
     ContainerForm::Bitmap
 }
 
-/// The set's stretches of consecutive positions, joined across words.
+/// The set's runs of consecutive positions, joined across words.
 fn runs(set: &ChunkSet) -> Vec<(u32, u32)> {
     let mut runs: Vec<(u32, u32)> = Vec::new();
     for (index, word) in set.word_values().enumerate() {

@@ -1,4 +1,4 @@
-//! Where an ordinal lies: its chunk, and its position there.
+//! Converts between an ordinal and its chunk and position in that chunk.
 
 /// Ordinals in a chunk.
 pub const CHUNK_ORDINALS: u32 = tagma_core::limits::CHUNK_ORDINALS;

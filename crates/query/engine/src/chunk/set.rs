@@ -1,18 +1,18 @@
-//! The working form of a set within a chunk: a bitmap, or "the first n", which costs nothing.
+//! The mutable form of a set within a chunk: a bitmap, or just a length for the first n positions.
 //!
-//! A sorted list for small sets was left out: at 8 KiB a chunk every operation on the bitmap takes
-//! about 0.1 µs from cache, less than deciding between forms.
+//! Small sets have no sorted-list form: an operation on the cached 8 KiB bitmap takes about 0.1 µs,
+//! less than choosing between forms would.
 
 use super::CHUNK_ORDINALS;
 use crate::kernel::{self, LISTED_WORDS, PositionList, Words};
 
 /// A set of positions 0 to 65,535 of one chunk.
 ///
-/// The empty set, and a whole chunk, are held as a length alone.
+/// The empty set and a full chunk are represented by a length alone.
 #[derive(Clone)]
 pub struct ChunkSet {
     pub(super) words: Box<Words>,
-    /// `Some(n)`: exactly the positions below `n`, and `words` says nothing.
+    /// `Some(n)`: the set is exactly the positions below `n`, and `words` is ignored.
     pub(super) prefix: Option<u32>,
 }
 
@@ -40,17 +40,17 @@ impl PartialEq for ChunkSet {
 impl Eq for ChunkSet {}
 
 impl ChunkSet {
-    /// Makes it the empty set.
+    /// Empties the set.
     pub fn clear(&mut self) {
         self.prefix = Some(0);
     }
 
-    /// Makes it the positions below `len` (at most 65,536).
+    /// Replaces the set with the positions below `len` (at most 65,536).
     pub fn fill(&mut self, len: u32) {
         self.prefix = Some(len.min(CHUNK_ORDINALS));
     }
 
-    /// Makes it a copy of `other`, in place.
+    /// Replaces the set with a copy of `other`, without allocating.
     pub fn assign(&mut self, other: &Self) {
         self.prefix = other.prefix;
         if other.prefix.is_none() {
@@ -93,7 +93,7 @@ impl ChunkSet {
         }
     }
 
-    /// The positions below `len` that are not in it.
+    /// Replaces the set with its complement within the positions below `len`.
     pub fn not_within(&mut self, len: u32) {
         match self.prefix {
             Some(0) => self.fill(len),
@@ -199,7 +199,7 @@ impl ChunkSet {
         self.next_word(0).is_none()
     }
 
-    /// `Some(n)` if it is known, without looking, to be the positions below `n`.
+    /// `Some(n)` if the set is represented as the positions below `n`. The bitmap is not inspected.
     pub fn prefix(&self) -> Option<u32> {
         self.prefix
     }

@@ -1,4 +1,4 @@
-//! From a bound plan to a program: the shape of the set expression.
+//! Compiles the set expression of a bound plan into a [`Program`].
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -20,8 +20,8 @@ impl Program {
     /// `None` where the tag has no published version.
     ///
     /// # Errors
-    /// [`Error::KindMismatch`], [`Error::NoSuchSlot`] where plan and sections do not belong
-    /// together, [`Error::Section`] where a dictionary cannot be read.
+    /// [`Error::KindMismatch`] or [`Error::NoSuchSlot`] if the sections do not match the plan,
+    /// [`Error::Section`] if a dictionary cannot be read.
     pub fn compile(plan: &Plan, sections: &[Option<Arc<TagSection>>]) -> Result<Self, Error> {
         let conjuncts = match &plan.root {
             Predicate::And(parts) => parts.as_slice(),
@@ -171,7 +171,8 @@ fn cheapest_first(steps: Vec<Step>, sections: &[Option<Arc<TagSection>>]) -> Vec
     ranked.into_iter().map(|(_, step)| step).collect()
 }
 
-/// Steps are dropped only where they cannot have an error: computed leaves always stay registered.
+/// A simplified AND. Dropping a step hides no error, as computed leaves stay in
+/// `Program::computed`.
 fn intersection(steps: Vec<Step>) -> Step {
     if steps.contains(&Step::Nothing) {
         return Step::Nothing;
@@ -202,7 +203,7 @@ fn union(steps: Vec<Step>) -> Step {
     }
 }
 
-/// A complement is pushed into what has one of the same form.
+/// A simplified NOT: constants, double negations and value sets are negated directly.
 fn complement(step: Step) -> Step {
     match step {
         Step::All => Step::Nothing,

@@ -1,7 +1,7 @@
-//! Leaves that no kernel answers: computed person by person.
+//! Leaves that no kernel can evaluate, which are computed person by person.
 //!
-//! Where a leaf reads one tag of few different values, it is computed once for each value met.
-//! Where it reads only one calendar field of the tag, it is computed once for each field value.
+//! If a leaf reads one tag with a small range of values, its result is memoized per value. If it
+//! reads only one calendar field of the tag, its result is memoized per field value.
 
 use std::sync::Arc;
 
@@ -26,8 +26,8 @@ use crate::{
     section::{self, ChunkValues, TagSection},
 };
 
-/// Whether a leaf is TRUE for the values of its one tag, as far as known: by distance from the
-/// section's smallest raw value, and last for "no value".
+/// Cached results of a leaf that reads one tag, indexed by offset from the section's smallest raw
+/// value. The last entry is for "no value".
 #[derive(Debug, Default)]
 pub(super) struct Memo(Vec<Option<bool>>);
 
@@ -40,7 +40,7 @@ pub(super) struct MemoRange {
     field: Option<TagField>,
 }
 
-/// A memo takes a byte for each raw value between the smallest and the greatest.
+/// Maximum size of a memo, which needs a byte for each raw value from the minimum to the maximum.
 const MEMO_VALUES_MAX: u64 = 1 << 20;
 
 impl MemoRange {
@@ -76,7 +76,7 @@ impl MemoRange {
 }
 
 impl Memo {
-    /// What is known under `key`, else what `compute` says.
+    /// The cached result for `key`. On a miss, calls `compute` and caches its result.
     fn get_or(
         &mut self,
         range: MemoRange,
@@ -95,7 +95,7 @@ impl Memo {
 }
 
 impl Narrower<'_> {
-    /// Leaves in `set` the people for whom the leaf is TRUE.
+    /// Keeps in `set` only the people for whom the leaf is TRUE.
     pub(super) fn keep_computed(&mut self, leaf: usize, set: &mut ChunkSet) -> Result<(), Error> {
         let program = self.program;
         let columns = Columns::load(&program.sections, &program.computed[leaf].slots, self.chunk)?;
@@ -119,7 +119,7 @@ impl Program {
     }
 }
 
-/// The values of one chunk that are computed with.
+/// The tag values of one chunk that an expression reads, by slot.
 pub(crate) struct Columns<'a> {
     columns: Vec<(usize, ChunkValues<'a>)>,
 }

@@ -1,8 +1,8 @@
 //! Conditions on one number, date, timestamp or text, as sets of its raw values.
 //!
-//! A condition divides the values (and "no value") into those for which it is TRUE, FALSE, and
-//! neither (NULL). Comparisons with constants, IN, BETWEEN, IS NULL and three-valued AND, OR, NOT
-//! over them are such divisions exactly, whatever the scale of the constant.
+//! A condition partitions the values (and "no value") into those for which it is TRUE, FALSE and
+//! NULL. The partition is exact for comparisons with constants of any scale, IN, BETWEEN, IS NULL,
+//! and three-valued AND, OR and NOT over them.
 
 use tagma_core::{
     Value,
@@ -11,7 +11,7 @@ use tagma_core::{
 
 use super::{interval::IntervalSet, ruler::Ruler};
 
-/// A set of values of one tag, of which "no value" is one.
+/// A set of values of one tag, which may include "no value".
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ValueSet {
     /// Raw values in it.
@@ -28,7 +28,7 @@ impl ValueSet {
         }
     }
 
-    /// Of everybody: those without a value, or those with one.
+    /// The set for `IS NULL`, or for `IS NOT NULL` if `negated`.
     pub(super) fn absent(negated: bool) -> Self {
         let absent = Self {
             raws: IntervalSet::empty(),
@@ -111,8 +111,8 @@ impl Division {
     }
 }
 
-/// The values of the one tag that `node` reads for which it is TRUE; `None` where it is not of the
-/// forms above. The node reads no other tag, and the ruler is the tag's.
+/// The values for which `node` is TRUE; `None` if it has an unsupported form. `node` must read only
+/// one tag, and `ruler` must be that tag's.
 pub(super) fn values_where(node: &Node, ruler: Ruler<'_>) -> Option<ValueSet> {
     divide(node, ruler).map(|division| division.yes)
 }
@@ -192,7 +192,7 @@ fn compare(op: CompareOp, value: &Value, ruler: Ruler<'_>) -> Option<Division> {
     }))
 }
 
-/// `tag IN (list)`; a NULL in the list makes what is not found NULL.
+/// `tag IN (list)`. If the list has a NULL, the result for unlisted values is NULL, not FALSE.
 fn one_of(list: &[Value], ruler: Ruler<'_>) -> Option<Division> {
     let mut raws = Vec::with_capacity(list.len());
     let mut has_null = false;

@@ -1,4 +1,4 @@
-//! What can go wrong when a segment is evaluated.
+//! Errors of segment evaluation.
 
 use tagma_core::{
     ErrorKind,
@@ -14,10 +14,10 @@ pub enum Error {
     /// A tag section cannot be read.
     #[error("a tag section cannot be read")]
     Section(#[from] section::Error),
-    /// A condition has no value for somebody.
+    /// Evaluating a condition failed for a person, for example with an overflow.
     #[error("a condition cannot be evaluated")]
     Condition(#[from] EvalError),
-    /// The plan and the sections do not belong together.
+    /// A tag's kind in the plan differs from that of its section.
     #[error("the plan reads tag {tag} as {expected}, but its section is {found}")]
     KindMismatch {
         /// The tag.
@@ -27,10 +27,10 @@ pub enum Error {
         /// Kind of the section.
         found: TagKind,
     },
-    /// What the plan asks of people's rows was not answered.
+    /// The plan has row subqueries whose results were not provided.
     #[error("the plan queries rows that were not read")]
     Rows,
-    /// The plan chooses the first people of a set, or names a list: no shard knows who that is.
+    /// The plan has a selection or a list that the caller must first resolve to people.
     #[error("the plan contains a selection or list that has not been resolved to people")]
     Undecided,
     /// The plan reads more tags than there are sections given.
@@ -44,7 +44,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which tells the caller how to react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Section(error) => error.kind(),

@@ -1,5 +1,5 @@
-//! How many people a step keeps and what it costs, roughly: the order of conditions, never an
-//! answer, depends on it.
+//! Estimates the selectivity and cost of a step. Estimates affect only the order of conditions,
+//! never a result.
 
 use std::sync::Arc;
 
@@ -9,16 +9,16 @@ use crate::section::{ChunkBounds, StoredChunk, TagSection};
 /// Cost of computing a leaf for one person, in units of testing a code of one byte.
 const COMPUTED_COST: f64 = 500.0;
 
-/// Cost of drawing a lot, in the same units.
+/// Cost of computing a sampling hash, in the same units.
 const LOT_COST: f64 = 20.0;
 
-/// Share of people that a leaf keeps of which nothing is known.
+/// The assumed share of people that a leaf keeps when there are no statistics.
 const UNKNOWN_SHARE: f64 = 0.5;
 
 /// Share of people that are expected to be in a list.
 const LISTED_SHARE: f64 = 0.1;
 
-/// What is expected of a step.
+/// The estimated selectivity and cost of a step.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Estimate {
     /// Share of the people that it keeps, 0 to 1.
@@ -90,19 +90,19 @@ impl Estimate {
                     Self::has(section, codes, *all)
                 }),
             Step::Below { .. } => estimate(UNKNOWN_SHARE, 0.0),
-            // Nearly always few of all, found without looking at anybody else.
+            // A list is nearly always small, and only its members are visited.
             Step::People { .. } => estimate(LISTED_SHARE, 0.125),
             Step::Lots { lots, .. } => {
                 let share = lots.1.saturating_sub(lots.0) as f64 / u64::MAX as f64;
                 estimate(share, LOT_COST)
             }
             Step::Computed { .. } => estimate(UNKNOWN_SHARE, COMPUTED_COST),
-            // A bitmap that is there already.
+            // The bitmap is already computed.
             Step::Rows { .. } => estimate(UNKNOWN_SHARE, 0.125),
         }
     }
 
-    /// One list of people is read for each text.
+    /// The estimate for `has_any` or `has_all`, which reads one list of people per string.
     fn has(section: &TagSection, codes: &[u32], all: bool) -> Self {
         let population = f64::from(section.population().max(1));
         let people = codes.iter().map(|code| {
@@ -119,7 +119,7 @@ impl Estimate {
         }
     }
 
-    /// Conditions are best evaluated in ascending order of this: cost per person got rid of
+    /// The sort key of conditions, lowest first: the cost per person eliminated
     /// (Hellerstein and Stonebraker, "Predicate Migration", 1993).
     pub(super) fn rank(self) -> f64 {
         self.cost / (1.0 - self.share).max(1e-6)
@@ -129,7 +129,7 @@ impl Estimate {
 /// Sets of more ranges than this are estimated over the section as a whole, not chunk by chunk.
 const RANGES_BY_CHUNK_MAX: usize = 64;
 
-/// People whose value is in the set, and the cost of testing a code.
+/// The estimated number of people whose value is in the set, and the cost of testing a code.
 fn values(section: &TagSection, set: &IntervalSet) -> (f64, f64) {
     let chunks = 0..section.chunks();
     let bits: f64 = chunks
@@ -151,7 +151,7 @@ fn values(section: &TagSection, set: &IntervalSet) -> (f64, f64) {
     (people, cost)
 }
 
-/// People in the set if the values were spread evenly between their bounds.
+/// The number of people in the set, assuming values are uniformly distributed within `bounds`.
 fn spread(bounds: ChunkBounds, set: &IntervalSet) -> f64 {
     let width = bounds.max as f64 - bounds.min as f64 + 1.0;
     let covered: f64 = set
@@ -165,7 +165,7 @@ fn spread(bounds: ChunkBounds, set: &IntervalSet) -> f64 {
 /// Ranges of more texts than this are estimated as if all texts were equally frequent.
 const TEXTS_COUNTED_MAX: i64 = 4_096;
 
-/// The exact number of people, where the dictionary tells it cheaply.
+/// The exact number of people, if the dictionary's counts give it cheaply.
 fn counted(section: &TagSection, ranges: &[(i64, i64)]) -> Option<f64> {
     let dictionary = section.dictionary().ok()?;
     let last = i64::try_from(dictionary.len())

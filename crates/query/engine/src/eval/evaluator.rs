@@ -14,14 +14,14 @@ use crate::{
     set::OrdinalSet,
 };
 
-/// One shard at one index, with the segment asked for.
+/// One shard at one log index, with the segment to evaluate.
 #[derive(Debug, Clone)]
 pub struct ShardView {
-    /// Which one: with an ordinal, somebody's OneID.
+    /// The shard's ID, which forms a OneID together with an ordinal.
     pub shard: ShardId,
-    /// Who is alive.
+    /// The people who are alive at that index.
     pub alive: AliveView,
-    /// Ordinals given out so far: every person's is below it.
+    /// The number of ordinals assigned so far. Every person's ordinal is below it.
     pub population: u32,
     /// The segment.
     pub program: Arc<Program>,
@@ -34,17 +34,17 @@ impl ShardView {
     }
 }
 
-/// Evaluates over a view; one for each thread.
+/// Evaluates the program of a [`ShardView`]. Each thread needs its own.
 #[derive(Debug)]
 pub struct Evaluator<'a> {
     pub(crate) view: &'a ShardView,
-    /// What the rows of one person answer, for questions about that person.
+    /// The results of the plan's row subqueries for one person, used in single-person evaluation.
     pub(super) rows: &'a [Result<Value, EvalError>],
     scratch: Scratch,
 }
 
 impl<'a> Evaluator<'a> {
-    /// An evaluator with working memory of its own, kept over calls.
+    /// Creates an evaluator with its own scratch memory, which is reused between calls.
     pub fn new(view: &'a ShardView) -> Self {
         Self {
             view,
@@ -53,8 +53,8 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// The same evaluator for questions about one person, whose rows answer the questions of the
-    /// plan so, by their number.
+    /// Prepares for single-person evaluation. `rows` holds that person's result of each row
+    /// subquery of the plan, by subquery number.
     pub fn with_rows(self, rows: &'a [Result<Value, EvalError>]) -> Self {
         Self { rows, ..self }
     }
@@ -79,7 +79,7 @@ impl<'a> Evaluator<'a> {
         Ok(members)
     }
 
-    /// The same as a list: each chunk that has members, with their ascending positions.
+    /// The members as a list: each chunk that has some, with their ascending positions.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].

@@ -1,9 +1,9 @@
-//! Proves of a leaf that it has no error for anybody in a shard.
+//! Tries to prove that a leaf cannot fail for any person in a shard.
 //!
 //! Bounds of every operand follow from the bounds of the sections' values: a sum of two ints that
 //! are below a thousand cannot have 39 digits, and a date of this century stays within the years 1
-//! to 9999 when a month is added. Where the proof fails, the leaf "may fail", which costs time and
-//! changes no answer.
+//! to 9999 when a month is added. If the proof fails, the leaf is marked "may fail", which costs
+//! time but changes no result.
 
 use std::sync::Arc;
 
@@ -15,28 +15,28 @@ use tagma_core::{
 
 use crate::section::TagSection;
 
-/// Greatest number that is no overflow: 38 digits.
+/// The largest number that does not overflow: 38 digits.
 const NUMBER_MAX: u128 = 10_u128.pow(38) - 1;
 
-/// Days from 1970-01-01 to 0002-01-01 and to 9998-12-31: within them no zone and no start of a
-/// unit leaves the years 1 to 9999.
+/// 0002-01-01 and 9998-12-31, in days since 1970-01-01. Within them, no time zone offset or
+/// truncation to a unit gives a date outside the years 1 to 9999.
 const SAFE_DAYS: (i64, i64) = (-718_797, 2_932_531);
 
 const DAY_MICROS: i64 = 86_400_000_000;
 
-/// Whether the leaf may have an error for somebody who has, or lacks, values of these sections.
+/// Whether the leaf may fail for some combination of these sections' values and NULL.
 pub(super) fn may_fail(leaf: &Node, sections: &[Option<Arc<TagSection>>]) -> bool {
     Prover { sections }.range(leaf).is_none()
 }
 
-/// What is known of a node's value if it has one.
+/// Bounds on a node's value when it is not NULL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Range {
-    /// A bool, a text, a set, or never a value.
+    /// No bounds are needed: a bool, a string, a set, or always NULL.
     Safe,
     /// `|unscaled|` at most this, at the scale of the node's type.
     Number(u128),
-    /// Days from and to, outwards.
+    /// The first and last possible day, rounded outwards.
     Days(i64, i64),
 }
 
@@ -45,12 +45,12 @@ struct Prover<'a> {
 }
 
 impl Prover<'_> {
-    /// The range of a node's value; `None` if it, or what it is made of, may have an error.
+    /// The range of a node's value; `None` if the node or one of its operands may fail.
     fn range(&self, node: &Node) -> Option<Range> {
         match &node.kind {
             NodeKind::Tag(slot) => self.tag(*slot, node.value_type),
             NodeKind::Literal(value) => Some(of_value(value)),
-            // Nothing is known of rows here; their leaves are computed for everybody anyway.
+            // Rows have no bounds here. Leaves that read them are computed for all people anyway.
             NodeKind::Rows(_) | NodeKind::Column(_) => None,
             NodeKind::Arithmetic { op, left, right } => self.arithmetic(*op, left, right, node),
             NodeKind::Shift { value, by, .. } => shifted(self.range(value)?, *by),
@@ -94,7 +94,7 @@ impl Prover<'_> {
         }
     }
 
-    /// A bool or text made of parts without errors.
+    /// `Safe` if none of `parts` can fail. For nodes that return a bool or a string.
     fn safe<'n>(&self, parts: impl IntoIterator<Item = &'n Node>) -> Option<Range> {
         for part in parts {
             self.range(part)?;
@@ -129,7 +129,7 @@ impl Prover<'_> {
     ) -> Option<Range> {
         let (a, b) = match (self.range(left)?, self.range(right)?) {
             (Range::Number(a), Range::Number(b)) => (a, b),
-            // One side never has a value, so the whole never has.
+            // One operand is always NULL, so the result is too.
             (Range::Safe, _) | (_, Range::Safe) => return Some(Range::Safe),
             _ => return None,
         };
@@ -141,7 +141,7 @@ impl Prover<'_> {
             }
             ArithmeticOp::Mul if from + to == own => a.checked_mul(b)?,
             ArithmeticOp::Mul => return None,
-            // Nothing is smaller than one unit of the divisor. Quotients have scale 9.
+            // The quotient is largest for a divisor of one unit. Quotients have scale 9.
             ArithmeticOp::Div if own < division_scale() => return None,
             ArithmeticOp::Div => {
                 let units = a.checked_mul(10_u128.checked_pow(u32::from(to + own))?)?;
@@ -195,13 +195,13 @@ fn scale_of(value_type: ValueType) -> Option<u8> {
     }
 }
 
-/// `size × 10^-from` in units of `10^-to`, if that is no less exact.
+/// Rescales `size` from scale `from` to `to`; `None` if that loses digits or overflows.
 fn at_scale(size: u128, from: u8, to: u8) -> Option<u128> {
     let power = 10_u128.checked_pow(u32::from(to.checked_sub(from)?))?;
     size.checked_mul(power).filter(|size| *size <= NUMBER_MAX)
 }
 
-/// The days moved by at most so many, if everything stays safe.
+/// Adds `back` days to the range's start and `on` to its end; `None` if it leaves `SAFE_DAYS`.
 fn moved(range: Range, back: i64, on: i64) -> Option<Range> {
     let Range::Days(from, to) = range else {
         return (range == Range::Safe).then_some(range);
@@ -213,7 +213,7 @@ fn moved(range: Range, back: i64, on: i64) -> Option<Range> {
 
 fn shifted(range: Range, by: Interval) -> Option<Range> {
     let days = i64::from(by.days) + by.micros.div_euclid(DAY_MICROS);
-    // A month is 28 to 31 days; two or three more for the zone and the parts of a day.
+    // A month has at most 31 days. The margins below cover the time zone and partial days.
     let months = i64::from(by.months) * 31;
     moved(
         range,

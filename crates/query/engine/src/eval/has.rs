@@ -1,4 +1,4 @@
-//! Leaves the people whose set holds one, or all, of some texts: by the lists of their people.
+//! Evaluates `has_any` and `has_all` on a set tag, using each string's list of people.
 
 use super::{Error, narrow::Narrower};
 use crate::{
@@ -7,7 +7,8 @@ use crate::{
 };
 
 impl Narrower<'_> {
-    /// `codes`: the numbers of the texts; `all`: each of them has to be there.
+    /// Keeps the people whose set has one of the strings with these `codes`, or each of them if
+    /// `all`.
     pub(super) fn keep_having(
         &mut self,
         section: &TagSection,

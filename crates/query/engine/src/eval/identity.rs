@@ -1,4 +1,4 @@
-//! Sets that go by OneIDs alone: no tag is read.
+//! Steps that depend only on OneIDs and read no tag.
 
 use tagma_core::{OneId, id::PeopleList, segment::lot};
 
@@ -6,14 +6,14 @@ use super::narrow::Narrower;
 use crate::chunk::{CHUNK_ORDINALS, ChunkSet, join, split};
 
 impl Narrower<'_> {
-    /// Leaves the people whose OneID is below `end`.
+    /// Keeps the people whose OneID is below `end`.
     pub(super) fn keep_below(&self, end: i64, set: &mut ChunkSet) {
         let first = OneId::new(self.shard, join(self.chunk, 0)).get();
         let people = end.saturating_sub(first).clamp(0, CHUNK_ORDINALS.into());
         set.truncate(people as u32);
     }
 
-    /// Leaves the people who are listed.
+    /// Keeps the people who are in the list.
     pub(super) fn keep_listed(&mut self, people: &PeopleList, set: &mut ChunkSet) {
         let people = people.as_slice();
         let [first, last] = [0, u16::MAX].map(|at| OneId::new(self.shard, join(self.chunk, at)));
@@ -33,7 +33,7 @@ impl Narrower<'_> {
         self.scratch.arena.give_back(kept);
     }
 
-    /// Leaves the people whose lot lies from `first` to `last`.
+    /// Keeps the people whose sampling hash is in `first..=last`.
     pub(super) fn keep_lots(&mut self, seed: u32, (first, last): (u64, u64), set: &mut ChunkSet) {
         let mut kept = self.scratch.arena.lend();
         let words = kept.words_mut();

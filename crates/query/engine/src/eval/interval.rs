@@ -13,7 +13,7 @@ impl IntervalSet {
         Self::default()
     }
 
-    /// The whole numbers of `low..=high`, which may lie outside Int64.
+    /// The integers of `low..=high`, clipped to Int64.
     pub(super) fn range(low: i128, high: i128) -> Self {
         let low = low.max(i128::from(i64::MIN));
         let high = high.min(i128::from(i64::MAX));
@@ -67,7 +67,7 @@ impl IntervalSet {
         self.complement().union(&other.complement()).complement()
     }
 
-    /// The intervals that meet `min..=max`, not cut to it.
+    /// The intervals that overlap `min..=max`, unclipped.
     pub(super) fn meeting(&self, min: i64, max: i64) -> Ranges<'_> {
         let first = self.0.partition_point(|(_, high)| *high < min);
         let end = self.0.partition_point(|(low, _)| *low <= max);

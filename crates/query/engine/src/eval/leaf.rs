@@ -1,4 +1,5 @@
-//! Leaves on one tag as sets of its values, and leaves on none as constants.
+//! Compiles a leaf that reads one tag into a set of values, and one that reads none into a
+//! constant.
 
 use std::sync::Arc;
 
@@ -32,7 +33,7 @@ impl BoolSet {
     }
 }
 
-/// Brings leaves to the sections of a shard.
+/// Compiles leaves against the sections of one shard.
 pub(super) struct LeafCompiler<'a> {
     pub(super) sections: &'a [Option<Arc<TagSection>>],
 }
@@ -42,7 +43,7 @@ impl<'a> LeafCompiler<'a> {
         Self { sections }
     }
 
-    /// The leaf as a kernel answers it; `None` if it must be computed for each person.
+    /// The leaf as a step that kernels can run; `None` if it must be computed for each person.
     pub(super) fn compile(&self, node: &Node, slots: &[usize]) -> Result<Option<Step>, Error> {
         let [slot] = *slots else {
             return Ok(match slots {
@@ -72,12 +73,12 @@ fn holds(node: &Node, value: &Value) -> Result<bool, EvalError> {
     scalar::matches(node, &mut |_| value.clone())
 }
 
-/// A leaf whose tags have no value for anybody, or that reads none.
+/// Folds a leaf that reads no tag, or only an unpublished one, into a constant; `None` if it fails.
 fn constant(node: &Node) -> Option<Step> {
     match holds(node, &Value::Null) {
         Ok(true) => Some(Step::All),
         Ok(false) => Some(Step::Nothing),
-        // It fails for everybody, but only where there is somebody.
+        // Defer the error: it must be reported only if there is a person to evaluate.
         Err(_) => None,
     }
 }

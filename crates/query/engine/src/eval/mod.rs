@@ -1,19 +1,18 @@
 //! Evaluates a bound segment over one shard, a chunk at a time.
 //!
-//! [`Program::compile`] brings a plan to the shard's sections: conditions on one tag become sets of
-//! raw values (a category's texts, a number's ranges) that kernels test code by code; what is left
-//! is computed person by person. Leaves that ask about people's rows come as sets ([`RowLeaves`]).
-//! [`Evaluator`] runs a program over chunk ranges of a [`ShardView`], and answers about single
-//! persons.
+//! [`Program::compile`] compiles a plan against the shard's sections. Conditions on one tag become
+//! sets of raw values (a category's codes, a number's ranges) that kernels test; the rest is
+//! computed person by person. Leaves with row subqueries are precomputed as sets ([`RowLeaves`]).
+//! [`Evaluator`] runs a program over chunk ranges of a [`ShardView`], or for a single person.
 //!
-//! Above leaves, sets; in a leaf, SQL's three-valued logic, of which only TRUE is in the set.
+//! A leaf uses SQL's three-valued logic and selects the people for whom it is TRUE. The operators
+//! above the leaves are plain set operations.
 //!
-//! **Errors do not depend on the way of evaluation.** A leaf that may fail (a product of more than
-//! 38 digits, a date beyond the year 9999) is computed for every living person of a chunk before
-//! anything else is looked at, so a count fails if and only if the leaf fails for somebody alive
-//! in the chunks asked for, whatever the order of conditions. The error is that of the first chunk,
-//! there the first such leaf in order of the plan, there the smallest ordinal. About one person,
-//! every leaf is computed likewise.
+//! **Errors do not depend on the order of evaluation.** A leaf that may fail (a product of more
+//! than 38 digits, a date beyond the year 9999) is computed for every living person of a chunk
+//! before any other condition. So a count fails if and only if the leaf fails for a living person
+//! in the requested chunks. The reported error is the first by chunk, then by the leaf's order in
+//! the plan, then by ordinal. Single-person evaluation likewise computes every leaf.
 
 mod calendar;
 mod compile;

@@ -1,7 +1,7 @@
-//! The heart of the evaluation: takes a set of people of one chunk and leaves those in a step.
+//! The core of evaluation: narrows a set of people of one chunk to those who match a step.
 //!
-//! A set only ever shrinks, so a condition is looked at only for people whom earlier ones left,
-//! and a complement is a difference. All sets come from the arena: no chunk allocates.
+//! A set only shrinks, so a condition is evaluated only for people who passed the earlier ones, and
+//! NOT is a set difference. All sets come from the arena, so nothing is allocated per chunk.
 
 use tagma_core::ShardId;
 
@@ -21,7 +21,7 @@ pub(super) struct Scratch {
     pub(super) arena: Arena,
     /// For each computed leaf that may fail: the people of the chunk for whom it is TRUE.
     pub(super) settled: Vec<Option<ChunkSet>>,
-    /// For each computed leaf: what is known of values of its one tag.
+    /// For each computed leaf: its cached results by tag value.
     pub(super) memos: Vec<Memo>,
 }
 
@@ -34,8 +34,8 @@ pub(super) struct Narrower<'a> {
 }
 
 impl Narrower<'_> {
-    /// Computes the leaves that may fail for everybody in `alive`, so that no error depends on the
-    /// order of conditions. To be called first.
+    /// Evaluates the leaves that may fail, for all of `alive`, so that no error depends on the
+    /// order of conditions. Call it before narrowing the chunk.
     pub(super) fn settle(&mut self, alive: &ChunkSet) -> Result<(), Error> {
         self.scratch
             .settled
@@ -57,7 +57,7 @@ impl Narrower<'_> {
         Ok(())
     }
 
-    /// Leaves in `set` the people who are in `step`.
+    /// Keeps in `set` only the people who match `step`.
     pub(super) fn narrow(&mut self, step: &Step, set: &mut ChunkSet) -> Result<(), Error> {
         match step {
             Step::All => Ok(()),
@@ -126,7 +126,7 @@ impl Narrower<'_> {
         }
     }
 
-    /// Leaves the people who are in every step.
+    /// Keeps the people who match every step.
     pub(super) fn narrow_all<'s>(
         &mut self,
         steps: impl Iterator<Item = &'s Step> + Clone,
@@ -165,7 +165,7 @@ impl Narrower<'_> {
         Ok(())
     }
 
-    /// Whether the bounds alone say that nobody of the chunk is in `step`.
+    /// Whether the chunk's value bounds alone prove that no person in it matches `step`.
     fn excludes(&self, step: &Step) -> bool {
         match step {
             Step::Nothing => true,
@@ -222,7 +222,7 @@ impl Narrower<'_> {
     }
 }
 
-/// Nobody has a value.
+/// Narrows by a tag that no person has: keeps everyone if the condition matches NULL, else no one.
 pub(super) fn keep_absent(null: bool, set: &mut ChunkSet) {
     if !null {
         set.clear();

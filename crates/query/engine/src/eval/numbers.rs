@@ -55,7 +55,7 @@ impl Numbers {
         }
     }
 
-    /// Replaces each value with `of` it and that of `other`: a number, and whether it is valid.
+    /// Combines each value with that of `other` in place. `of` returns the result and its validity.
     #[inline]
     fn with(mut self, other: &Self, mut of: impl FnMut(Slot, Slot) -> (i64, bool)) -> Self {
         let slot = |value, is_valid| Slot { value, is_valid };
@@ -73,7 +73,7 @@ impl Numbers {
         self
     }
 
-    /// NULL where either is. `of` also returns whether it overflowed.
+    /// Applies `of`, which also returns whether it overflowed. A NULL operand gives NULL.
     #[inline]
     fn checked(self, other: &Self, of: impl Fn(i64, i64) -> (i64, bool)) -> Option<Self> {
         let mut has_overflow = false;
@@ -85,7 +85,7 @@ impl Numbers {
         (!has_overflow).then_some(result)
     }
 
-    /// The same numbers with no fewer digits after the point.
+    /// Rescales to `scale`; `None` if that is lower than the current scale or a value overflows.
     pub(super) fn at_scale(mut self, scale: u8) -> Option<Self> {
         let factor = 10_i64.checked_pow(scale.checked_sub(self.scale)?.into())?;
         if factor > 1 {
@@ -121,7 +121,8 @@ impl Numbers {
         Self { scale: 0, ..self }
     }
 
-    /// `decisive` if either truth value is, else NULL if either is: OR for true, AND for false.
+    /// Three-valued OR if `decisive` is true, else AND. An operand equal to `decisive` decides the
+    /// result; otherwise a NULL operand gives NULL.
     pub(super) fn decided_by(self, decisive: bool, other: &Self) -> Self {
         let decides = |slot: Slot| slot.is_valid & (slot.value == i64::from(decisive));
         self.with(other, |left, right| {
@@ -180,7 +181,7 @@ impl Numbers {
         }
     }
 
-    /// Truncated toward zero; NULL for a divisor 0.
+    /// Divides, truncating toward zero. Division by 0 gives NULL.
     fn divided(self, divisors: Self) -> Option<Self> {
         let (dividends, divisors) = self.aligned(divisors)?;
         let (scale, mut fits) = (division_scale(), true);

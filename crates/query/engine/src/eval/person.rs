@@ -1,4 +1,5 @@
-//! Questions about one person: the plan's own tree, computed from the person's values.
+//! Single-person evaluation, which computes the plan's predicates directly from the person's
+//! values.
 
 use tagma_core::{
     OneId, Value,
@@ -10,7 +11,7 @@ use tagma_core::{
 
 use super::{Error, Evaluator, leaf::slots_of_set};
 
-/// A leaf of a segment, or a saved segment in it, and one person.
+/// The result of one leaf of a segment, or of a saved segment in it, for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeafAnswer {
     /// The tags that it reads, by slot, and the person's values; NULL without one.
@@ -20,7 +21,7 @@ pub struct LeafAnswer {
 }
 
 impl Evaluator<'_> {
-    /// Whether the person is in the segment; nobody who is not alive is.
+    /// Whether the person is in the segment. False for a person who is not alive.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].
@@ -35,8 +36,8 @@ impl Evaluator<'_> {
         Ok(inside)
     }
 
-    /// For each leaf (or saved segment), in the order given: the values that the person has of the
-    /// tags in it, and whether the person is in it. They read the slots of the program. `None` if
+    /// For each of `leaves` (a leaf or a saved segment), in order: the person's values of its tags,
+    /// and whether the person matches it. The leaves must use the program's tag slots. `None` if
     /// the person is not alive.
     ///
     /// # Errors
@@ -80,12 +81,12 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Whether somebody with this ordinal lives at the index.
+    /// Whether the person with this ordinal is alive at the view's index.
     pub fn is_alive(&self, ordinal: u32) -> bool {
         ordinal < self.view.population && self.view.alive.contains(ordinal)
     }
 
-    /// Whether somebody alive is in a set that reads the slots of the program. Every leaf is
+    /// Whether a living person is in `set`, which must use the program's tag slots. Every leaf is
     /// computed, so that an error does not depend on the order of conditions.
     ///
     /// # Errors
