@@ -1,5 +1,5 @@
-//! When rows arrived, after their log index is no longer readable, and what the log's times show of
-//! a wrong clock.
+//! The arrival times of rows whose log index is no longer readable, and the detection of a wrong
+//! clock from the log's timestamps.
 //!
 //! A row stores only the index of its entry. This map keeps the time of the first entry with rows
 //! in each minute, and for older entries in each hour, so it grows by at most 8,784 items a year.
@@ -15,7 +15,7 @@ const HOUR_MICROS: i64 = 60 * MINUTE_MICROS;
 
 /// No schedule records a time this far ahead: a live tag's next tick is at most 25 hours away.
 const AHEAD_MAX_MICROS: i64 = 48 * HOUR_MICROS;
-/// A longer time between two entries may be a leap of the clock.
+/// A longer gap between two entries may mean that the clock jumped.
 const GAP_MAX_MICROS: i64 = 7 * 24 * HOUR_MICROS;
 
 /// Minutes with writes that are kept: 30 days, if rows arrive all the time.
@@ -34,7 +34,7 @@ pub struct ArrivalTimes {
 pub struct Expired {
     /// Those that arrived up to this index.
     pub through: LogIndex,
-    /// Letters had to be younger than this, UTC microseconds.
+    /// The cutoff time for dead letters, in UTC microseconds. Only younger ones were kept.
     pub stamp: i64,
 }
 
@@ -116,8 +116,9 @@ impl Catalog {
             && firsts.flatten().any(|first| *first <= now)
     }
 
-    /// The time by which to delete old data that has no grace period. It is `now`, except for an
-    /// hour after a leap, in which the clock may be corrected: then it is the time before the leap.
+    /// The time to use for expiring data that has no grace period. It is `now`, except for an hour
+    /// after a clock jump, while the clock may still be corrected: then it is the time before the
+    /// jump.
     pub fn expiry_time(&self, now: i64) -> i64 {
         if self.stamp > now.saturating_add(HOUR_MICROS) {
             return now;

@@ -106,7 +106,7 @@ impl Catalog {
     pub(super) fn check_revisions(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         for (definition, based_on) in &documents.revisions {
             let is_new = *based_on == LogIndex::ZERO;
-            // A new status must be classifiable at once, wherever its event is maintained.
+            // Exempt events, so that the console can classify a new status in a repository's event.
             let is_event = definition.kind == DefinitionKind::BusinessEvent;
             let (id, problem) = match self.last_change(definition) {
                 None if is_new => continue,

@@ -1,7 +1,7 @@
-//! What a backup takes of a catalog, and what a cluster begins with that is restored from it.
+//! The objects that a backup must copy, and the initial catalog of a restored cluster.
 //!
-//! Owns the first step from the catalog to every stored byte: objects that it names, some of which
-//! name others. Must not read them: their formats are their owners'.
+//! This module lists only the objects that the catalog references directly. Some of them reference
+//! further objects, but reading them is left to the modules that own their formats.
 
 use std::collections::BTreeMap;
 
@@ -16,16 +16,16 @@ use super::{
 };
 use crate::id::ShardId;
 
-/// An object that the catalog names.
+/// An object that the catalog references.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NamedObject {
     /// The object.
     pub object: ObjectRef,
-    /// Which others it names.
+    /// The other objects that it references.
     pub names: Names,
 }
 
-/// Which objects an object names.
+/// The kind of objects that an object references.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Names {
     /// None.
@@ -34,13 +34,13 @@ pub enum Names {
     Runs(ShardId),
     /// The map files of an identity checkpoint.
     MapFiles(CheckpointRef),
-    /// The packs of a run of tags: it is a [`crate::job::TagManifest`].
+    /// The packs of a tag run: the object is a [`crate::job::TagManifest`].
     Packs,
 }
 
 impl Catalog {
-    /// Every object that the catalog names, once, by key. With those that these name, they are all
-    /// that is stored of the state at [`Catalog::applied`]: whatever is readable there.
+    /// Every object that the catalog references, without duplicates and sorted by key. Together
+    /// with the objects that they reference, they hold all data readable at [`Catalog::applied`].
     pub fn named_objects(&self) -> Vec<NamedObject> {
         let journal = self.journal.values();
         let journal = journal.map(|entry| (&entry.object, Names::Nothing));
@@ -68,9 +68,9 @@ impl Catalog {
         by_key.into_values().collect()
     }
 
-    /// The same state as the beginning of another cluster: nothing in it belongs to a process of
-    /// the old one. Indexes, terms and epochs go on, so that no key is ever given twice. Numbers of
-    /// coordinators begin anew: calls and folders of the old ones name another cluster.
+    /// This state as the initial catalog of a new cluster, without the old cluster's nodes, shard
+    /// placement and open backups. Indexes, terms and epochs continue, so no object key is reused.
+    /// Coordinator IDs restart, which is safe because the old nodes have another cluster ID.
     #[must_use]
     pub fn restored(&self, cluster_id: &str) -> Self {
         let mut restored = self.clone();

@@ -100,7 +100,8 @@ impl Catalog {
         }
     }
 
-    /// The events and metrics that exist here, and give other results in `after`.
+    /// The events and metrics of this catalog that are removed or give different results in
+    /// `after`.
     pub(super) fn restated_in(&self, after: &Self) -> Vec<DefinitionRef> {
         let is_changed = |table: &Name| {
             let table = table.as_str();
@@ -142,7 +143,7 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// Checks the events at `index` against the names and the owners of tables.
+    /// Rejects an event at `index` whose name conflicts with a table, or that reads a built-in one.
     pub(super) fn check_event_tables(&self, index: LogIndex) -> Result<(), Refusal> {
         // Access to these tables depends on more than the labels of their columns.
         let is_built_in = |name: &&Name| {

@@ -1,7 +1,7 @@
-//! Changes of who is who, as the log carries them.
+//! Log entries that change identities: merges, unmerges, undos and erasures.
 //!
-//! Replicated and stored, as all of a [`super::Command`]: fields are added with a default, never
-//! renamed or re-used.
+//! Like every [`super::Command`], they are replicated and stored: fields are added with a default,
+//! and never renamed or reused.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,37 +15,37 @@ use super::{
 };
 use crate::id::{LogIndex, OneId, PeopleList, ShardId};
 
-/// Rows move between people, or become nobody's; none is new but those that tell of it.
+/// An entry that moves rows between people or retracts them. It adds no source rows.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChangePeople {
-    /// Next number of the chain.
+    /// The next sequence number of the chain.
     pub chain: u64,
     /// The journal object.
     pub object: ObjectRef,
     /// Nonce in the object's header.
     pub nonce: [u8; 16],
-    /// Where each shard's part lies, ascending by shard.
+    /// The location of each shard's section in the object, sorted by shard.
     pub sections: Vec<(ShardId, SectionRef)>,
-    /// Where the identity layer lies.
+    /// The location of the identity layer in the object.
     pub identity: Option<SectionRef>,
-    /// People whose merge is decided here and lands later.
+    /// People whose merge this entry decides. A later entry moves their rows.
     pub decided: PeopleList,
-    /// People whose rows move to their survivors here; their merges must be pending.
+    /// People whose rows this entry moves to their survivors. Their merges must be pending.
     pub landed: PeopleList,
-    /// People some of whose rows move here, since all together are too many for one entry: their
-    /// merges stay pending.
+    /// People with too many rows for one entry, of which this entry moves a part. Their merges stay
+    /// pending.
     #[serde(default)]
     pub portions: PeopleList,
-    /// Index at which the rows were read: not before a portion of them moved.
+    /// The index at which the rows were read. It must not precede an earlier partial move of them.
     #[serde(default)]
     pub read_at: LogIndex,
-    /// People whose earlier rows all come back to them here; their unmerges must be pending.
+    /// People whose unmerge this entry completes by moving their rows back. It must be pending.
     #[serde(default)]
     pub returned: PeopleList,
-    /// People some of whose earlier rows come back here: their unmerges stay pending.
+    /// People to whom this entry moves back only some rows. Their unmerges stay pending.
     #[serde(default)]
     pub returned_in_part: PeopleList,
-    /// What an operator asked for; `None`: rows move, and nothing is decided.
+    /// The operation that an operator requested; `None` if the entry only moves rows.
     #[serde(default)]
     pub operation: Option<PeopleOperation>,
     /// People created, ascending by shard.
@@ -54,7 +54,7 @@ pub struct ChangePeople {
 }
 
 impl ChangePeople {
-    /// The entry of an object without parts, as number `chain` of the chain; about nobody yet.
+    /// An entry with sequence number `chain` that has no sections and affects no people yet.
     pub fn new(chain: u64, object: ObjectRef, nonce: [u8; 16]) -> Self {
         Self {
             chain,
@@ -73,7 +73,7 @@ impl ChangePeople {
         }
     }
 
-    /// Whether rows go from one person to another.
+    /// Whether the entry moves rows from one person to another.
     pub fn moves_rows(&self) -> bool {
         let moving = [
             &self.landed,
@@ -84,47 +84,47 @@ impl ChangePeople {
         moving.into_iter().any(|people| !people.is_empty())
     }
 
-    /// Whether rows come back of an unmerge.
+    /// Whether the entry moves rows back after an unmerge.
     pub fn returns_rows(&self) -> bool {
         let returning = [&self.returned, &self.returned_in_part];
         returning.into_iter().any(|people| !people.is_empty())
     }
 }
 
-/// What an operator changes about people.
+/// An operation that changes identities or removes rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeopleOperation {
-    /// Two people become one; who is merged away stands in [`ChangePeople::decided`] too.
+    /// Merges two people. The loser is also listed in [`ChangePeople::decided`].
     Merge {
-        /// Who is merged away.
+        /// The person who is merged away.
         loser: OneId,
-        /// Who stays.
+        /// The person who remains.
         survivor: OneId,
     },
-    /// A merge is undone: the loser is alive again, and its rows are to come back.
+    /// Undoes a merge: the loser is a separate person again, and its rows will be moved back.
     Unmerge {
-        /// Who is a person of its own again.
+        /// The person who is restored.
         loser: OneId,
-        /// Who has its rows.
+        /// The person who currently has the loser's rows.
         holder: OneId,
-        /// Rows that came in under these are the loser's.
+        /// Rows that were first written under these OneIDs belong to the loser.
         origins: PeopleList,
     },
-    /// Two people may be joined again.
+    /// Lifts the separation of two people, so that they may be merged again.
     Lift {
         /// One of them.
         first: OneId,
         /// The other one.
         second: OneId,
     },
-    /// An identifier is nobody's.
+    /// Detaches an identifier from its person.
     Unbind {
-        /// Whose it was.
+        /// The person who had the identifier.
         person: OneId,
     },
-    /// An identifier is no longer in quarantine.
+    /// Releases an identifier from quarantine.
     Release,
-    /// A load is undone: its rows are nobody's from here on.
+    /// Undoes a load: from this entry on, its rows belong to no person.
     Retract {
         /// The load.
         load: ProducerId,
@@ -139,19 +139,19 @@ pub enum PeopleOperation {
     RestoreTable(crate::schema::Name),
     /// The contents of a table are replaced.
     Replace(Box<Replacement>),
-    /// Some people are as if an undone load had never been.
+    /// Repairs the identities of some people as if an undone load had never happened.
     Settle {
-        /// The load; its undoing must be pending.
+        /// The load, whose undo must be pending.
         load: ProducerId,
-        /// What that changes.
+        /// The effect on people.
         people: SettledPeople,
     },
-    /// Some people are as if the rules of now had always held.
+    /// Re-resolves some people as if the current identity rules had always applied.
     #[serde(rename = "Replay")]
     Reresolve {
-        /// Index of the entry that began it; it must not be finished.
+        /// The index of the entry that began the re-resolution, which must still be running.
         begun: LogIndex,
-        /// What that changes.
+        /// The effect on people.
         people: ReresolvedPeople,
     },
     /// People are erased. Their OneIDs and identifiers are in the entry's identity layer.

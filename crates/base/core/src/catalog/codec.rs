@@ -12,7 +12,7 @@ use crate::{error::ErrorKind, known_bug, msgpack};
 
 const FORMAT: u8 = 1;
 
-/// Bytes that are no value of the expected type.
+/// An error from decoding bytes as the expected type.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Written by a newer version.
@@ -23,12 +23,12 @@ pub enum Error {
         /// The byte found.
         found: u8,
     },
-    /// Not what was written.
+    /// The bytes are corrupt.
     #[error("cannot decode the {what}: the data is corrupt")]
     Damaged {
         /// The type expected.
         what: &'static str,
-        /// The decoder's word.
+        /// The decoder's error.
         #[source]
         source: msgpack::DecodeError,
     },

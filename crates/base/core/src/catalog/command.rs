@@ -34,7 +34,7 @@ use crate::{
     segment::SegmentDefinition,
 };
 
-/// Name of a request by its client, so that a retry is answered with the first outcome.
+/// A client-chosen request ID, by which a retry gets the outcome of the first attempt.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RequestId(pub String);
@@ -44,105 +44,105 @@ pub struct RequestId(pub String);
 pub struct Entry {
     /// The leader's clock in UTC microseconds, never before an earlier entry's.
     pub stamp: i64,
-    /// Set where the client may retry.
+    /// The request ID, if the client may retry.
     #[serde(default)]
     pub request: Option<RequestId>,
     /// The change.
     pub command: Command,
 }
 
-/// A change.
+/// A change of the catalog.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// First command of every cluster.
     CreateCluster(CreateCluster),
-    /// A worker process announces itself; the same name keeps its number.
+    /// Registers a worker process. A worker with a known name keeps its node ID.
     RegisterWorker {
         /// Stable name.
         name: String,
         /// Where coordinators reach it.
         address: String,
-        /// What it may lose together with others, as a rack or a data centre; empty: not told.
+        /// Its failure domain, such as a rack or a data centre; empty if not given.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         zone: String,
-        /// How many shards it takes beside others: one of 2 takes twice as many as one of 1.
+        /// Its relative capacity: a worker with 2 gets twice as many shards as one with 1.
         #[serde(default = "one", skip_serializing_if = "is_one")]
         capacity: u32,
     },
-    /// Gives shards to workers; every shard named gets a new epoch. [`Command::PlaceShards`] has
-    /// taken its place: it stays for logs that hold it.
+    /// Assigns shards to workers, each with a new epoch. [`Command::PlaceShards`] replaces this
+    /// command, which remains so that existing logs can be read.
     AssignShards {
-        /// (shard, owner, epoch that the proposer saw): a shard whose epoch has moved is left.
+        /// (shard, owner, epoch that the proposer saw). A shard whose epoch has changed is skipped.
         owners: Vec<(ShardId, NodeId, ShardEpoch)>,
     },
-    /// Says who holds shards from here on; one with another owner than before gets a new epoch.
+    /// Sets the holders of shards. A shard whose owner changes gets a new epoch.
     PlaceShards {
-        /// Those that change.
+        /// The placements that change.
         placements: Vec<ShardPlacement>,
     },
-    /// Says how many workers hold each shard.
+    /// Sets how many workers hold each shard.
     SetReplication {
-        /// Its owner among them, at least 1.
+        /// The number of holders including the owner, at least 1.
         holders: u16,
     },
-    /// A worker is given nothing more, and loses what it has to others; or no longer so.
+    /// Starts or stops draining a worker, which moves its shards to other workers.
     DrainWorker {
-        /// Which.
+        /// The worker's node ID.
         worker: NodeId,
-        /// Whether it is.
+        /// `true` starts draining, and `false` stops it.
         draining: bool,
     },
-    /// A worker that holds nothing is forgotten for ever: its name is refused from here on.
+    /// Permanently removes a worker that holds no shards. Its name is rejected afterwards.
     RemoveWorker {
-        /// Which.
+        /// The worker's node ID.
         worker: NodeId,
     },
-    /// Rows and identifiers, by reference.
+    /// Commits rows and identifiers that are stored in a journal object.
     Batch(Box<Batch>),
-    /// Merges land, or an operator changes who is who.
+    /// Moves the rows of merged people, or applies an operator's identity change.
     ChangePeople(Box<ChangePeople>),
-    /// Definitions, all or none.
+    /// Applies definitions atomically.
     Apply(Box<ApplyDocuments>),
     /// Removes a saved segment.
     DeleteSegment {
-        /// Which.
+        /// The segment's name.
         name: Name,
     },
     /// Removes a tag that nothing reads.
     DeleteTag {
-        /// Which.
+        /// The tag's name.
         name: Name,
-        /// The definitions in whose SQL nobody was found who reads it, as [`Catalog::defined`]
-        /// tells them; refused unless they are the newest.
+        /// The value of [`Catalog::defined`] when the proposer checked that no SQL reads the tag.
+        /// The command is rejected if definitions have changed since.
         ///
         /// [`Catalog::defined`]: super::Catalog::defined
         checked: LogIndex,
     },
     /// Removes a template.
     DeleteTemplate {
-        /// Which.
+        /// The template's name.
         name: Name,
     },
-    /// Makes or changes a kept list.
+    /// Creates or changes a static list.
     KeepList(Box<KeepList>),
-    /// Removes a kept list.
+    /// Removes a static list.
     DeleteList {
-        /// Which.
+        /// The list's name.
         name: Name,
     },
-    /// A client that streams rows in asks for its number and epoch.
+    /// Opens a producer for a client that streams rows, and returns its ID and epoch.
     OpenProducer {
-        /// Stable name given by the client; empty: it has none, and is another producer each time.
+        /// A stable name chosen by the client. An empty name creates a new producer each time.
         name: String,
     },
-    /// Dead letters are about to be read again: whoever did so before is fenced.
+    /// Starts a replay of dead letters, and fences any earlier replay.
     OpenLetterReplay,
-    /// Old dead letters are there no longer.
+    /// Expires old dead letters.
     ExpireLetters {
-        /// For how long they are kept, microseconds.
+        /// Their retention period in microseconds.
         kept_us: i64,
-        /// Which ones are old, as the leader has decided; `None` in entries of early versions:
-        /// those older than `kept_us` at the entry's own time.
+        /// The expired range, as decided by the leader. It is `None` in entries of early versions,
+        /// which expire the dead letters older than `kept_us` at the entry's time.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         expired: Option<Expired>,
     },
@@ -156,28 +156,28 @@ pub enum Command {
         epoch: u64,
         /// Requests sent in all.
         sequences: u64,
-        /// What the file held, if the client tells.
+        /// The profile of the file's contents, if the client sent one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         profile: Option<Box<FileProfile>>,
     },
-    /// People are as if an undone load had never been.
+    /// Records that the identity repair after an undone load is complete.
     FinishUndo {
         /// The load.
         load: ProducerId,
-        /// People with too many rows to be taken apart.
+        /// The number of people with too many rows to be split.
         kept: u64,
     },
-    /// People are to be resolved anew by the rules that hold at the entry.
+    /// Starts re-resolving all people under the identity rules in effect at this entry.
     #[serde(rename = "BeginReplay")]
     BeginReresolve,
-    /// Everybody has been resolved anew.
+    /// Records that all people have been re-resolved.
     #[serde(rename = "FinishReplay")]
     FinishReresolve {
         /// Index of the entry that began it.
         begun: LogIndex,
-        /// People who have too many rows to be joined or parted.
+        /// The number of people with too many rows to be merged or split.
         kept: u64,
-        /// People alive.
+        /// The number of live people.
         population: u64,
     },
     /// A shard's new manifest.
@@ -187,14 +187,14 @@ pub enum Command {
         /// Replaces an older one.
         checkpoint: CheckpointRef,
     },
-    /// A run of tags begins; its rows are those at the entry's own index, which stays pinned.
+    /// Starts a tag run. It reads the rows at this entry's index, which stays pinned.
     OpenJob {
         /// The tags of the run.
         tags: Vec<Name>,
         /// What `now()` means in it, UTC microseconds.
         as_of: i64,
     },
-    /// Tags are due: a run of them begins, once for each tag and instant.
+    /// Starts a scheduled run of due tags. Each tag is fired once per scheduled time.
     FireTags {
         /// The due instant: what `now()` means in the run, UTC microseconds.
         as_of: i64,
@@ -205,15 +205,15 @@ pub enum Command {
     PublishTags(PublishTags),
     /// A run ended without a result.
     FailJob {
-        /// Which.
+        /// The run's job ID.
         job: JobId,
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
-        /// Whose fault it is.
+        /// The kind of failure.
         #[serde(default)]
         end: JobEnd,
     },
-    /// An older version's values become the newest version.
+    /// Republishes the values of an older version as the newest version.
     RollbackTag {
         /// The tag.
         name: Name,
@@ -222,7 +222,7 @@ pub enum Command {
     },
     /// Stored tag values or list entries are replaced by a copy without some people.
     ReplaceObjects(Box<ObjectReplacement>),
-    /// Older indexes are no longer readable.
+    /// Raises the floor, so that older indexes are no longer readable.
     AdvanceFloor {
         /// The oldest readable index.
         to: LogIndex,
@@ -231,7 +231,7 @@ pub enum Command {
     Pin {
         /// A readable index.
         index: LogIndex,
-        /// Who asks, for people.
+        /// A human-readable name of the requester.
         owner: String,
         /// UTC microseconds.
         expires_at: i64,
@@ -243,40 +243,40 @@ pub enum Command {
         /// The pin's number.
         pin: u64,
     },
-    /// A backup begins: until it ends, no object is deleted. The entry's index is its number.
+    /// Opens a backup, whose ID is the entry's index. No object is deleted until it is closed.
     OpenBackup {
-        /// UTC microseconds: who has not extended it until then is taken for gone.
+        /// When the backup counts as abandoned unless it is extended, in UTC microseconds.
         expires_at: i64,
     },
-    /// A backup goes on.
+    /// Extends the lease of an open backup.
     ExtendBackup {
-        /// Its number.
+        /// The backup's ID.
         backup: LogIndex,
         /// As in [`Command::OpenBackup`].
         expires_at: i64,
     },
-    /// A backup has ended, or whoever made it is gone.
+    /// Closes a backup that has ended or was abandoned.
     CloseBackup {
-        /// Its number.
+        /// The backup's ID.
         backup: LogIndex,
     },
-    /// A coordinator is to take part: it is given a number that none ever had.
+    /// Adds a coordinator, with a node ID that has never been used.
     AddCoordinator(AddCoordinator),
-    /// A coordinator has taken its place: its log lies in this folder, and in no other.
+    /// Binds a coordinator's node ID to the one data directory that holds its log.
     SeatCoordinator {
-        /// Its number.
+        /// Its node ID.
         node: u64,
-        /// Where others reach it.
+        /// The address at which other nodes reach it.
         address: String,
-        /// Random number of the folder, never 0.
+        /// The random ID of the data directory, never 0.
         incarnation: u64,
     },
-    /// A coordinator takes no part any more, for ever.
+    /// Permanently removes a coordinator from the cluster.
     RemoveCoordinator {
-        /// Its number.
+        /// Its node ID.
         node: u64,
     },
-    /// Shards go on without the rows of a damaged entry.
+    /// Lets shards continue without the rows of a corrupt journal entry.
     SkipEntry(SkipEntry),
     /// Replaces a shard's manifest by one without the runs of a lost object.
     DropRuns {
@@ -285,12 +285,12 @@ pub enum Command {
         /// The first entry that loses rows. It is then treated as a skipped one.
         entry: LogIndex,
     },
-    /// The rows of an entry that was skipped are there again, or nobody misses them.
+    /// Records that the rows of a skipped entry were reloaded, or that their loss is accepted.
     SettleSkipped {
         /// The entry.
         entry: LogIndex,
     },
-    /// Every coordinator knows the kinds of entries of this feature level.
+    /// Raises the log's feature level to one that every coordinator supports.
     RaiseLevel {
         /// The level.
         level: u32,
@@ -334,19 +334,19 @@ pub struct CreateCluster {
 /// One batch of rows: an object, and what it changes in the catalog.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Batch {
-    /// Next number of the chain.
+    /// The next sequence number of the chain.
     pub chain: u64,
     /// The journal object.
     pub object: ObjectRef,
     /// Nonce in the object's header.
     pub nonce: [u8; 16],
-    /// Where each shard's rows lie, ascending by shard; shards without rows are absent.
+    /// The location of each shard's rows, sorted by shard. Shards without rows are omitted.
     pub sections: Vec<(ShardId, SectionRef)>,
-    /// Where the identity layer lies; `None`: no identifier is new.
+    /// The location of the identity layer; `None` if no identifier is new.
     pub identity: Option<SectionRef>,
     /// People created, ascending by shard.
     pub created: Vec<CreatedPeople>,
-    /// People merged away by it whose rows have still to move.
+    /// People whom the batch merges away, and whose rows have not moved yet.
     #[serde(default)]
     pub decided: PeopleList,
     /// How often each identity rule fired in it.
@@ -354,17 +354,17 @@ pub struct Batch {
     pub rules: RuleCounts,
     /// The requests in the batch, in the order in which their rows count.
     pub requests: Vec<BatchRequest>,
-    /// What it brings to each table, ascending by name.
+    /// The rows added to each table, sorted by table name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tables: Vec<TableRows>,
-    /// Where producers stand in their sources after it: for those that told, what their last
-    /// request told, ascending by producer. Opaque.
+    /// The last source position that each producer reported in this batch, sorted by producer. The
+    /// catalog does not interpret positions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub positions: Vec<(ProducerId, String)>,
-    /// What was found in rows of loads, ascending by load.
+    /// The quality counts of the rows of each load, sorted by load.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub counts: Vec<(ProducerId, LoadCounts)>,
-    /// Those of the requests whose rows are dead letters that were read again, ascending.
+    /// The requests that replay dead letters, in ascending order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<LetterReplay>,
     /// Whether its sections delete or outrank rows.
@@ -381,25 +381,25 @@ pub struct Batch {
     pub guests: Vec<RequestGuests>,
 }
 
-/// A request whose rows are dead letters that were read again.
+/// A request whose rows are replayed dead letters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LetterReplay {
-    /// Its place among the requests.
+    /// The position of the request in the batch.
     pub request: u32,
-    /// The load or stream whose rows they are; `None`: it is not known.
+    /// The load or stream that originally sent the rows; `None` if unknown.
     pub of: Option<ProducerId>,
     /// Bytes of the rows.
     pub bytes: u64,
 }
 
-/// Rows that came to a table, copies not counted.
+/// The rows that a batch adds to a table, excluding copies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableRows {
     /// The table.
     pub table: Name,
     /// Rows.
     pub rows: u64,
-    /// Bytes of the requests that they came in.
+    /// The size in bytes of the requests that contained them.
     pub bytes: u64,
     /// Whether one of them deletes a key or a person's attributes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -411,20 +411,20 @@ pub struct TableRows {
 pub struct RuleCounts {
     /// People merged away.
     pub merged: u64,
-    /// Identifiers left out: the person would have too many values of their type.
+    /// Identifiers dropped because the person would have too many values of their type.
     pub limit: u64,
-    /// Identifiers left out: the person would have two values of a unique type.
+    /// Identifiers dropped because the person would have two values of a unique type.
     pub unique: u64,
-    /// Identifiers left out: one person would consist of too many.
+    /// Identifiers dropped because too many people would be merged into one.
     pub guard: u64,
-    /// Identifiers left out: they link more people than their type allows.
+    /// Identifiers dropped because they link more people than their type allows.
     pub quarantined: u64,
-    /// Records that would have joined two people who are kept apart.
+    /// Records that would have merged two people who must stay separate.
     pub barred: u64,
 }
 
 impl RuleCounts {
-    /// Adds another's.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Self) {
         self.merged += other.merged;
         self.limit += other.limit;
@@ -451,7 +451,7 @@ pub struct CreatedPeople {
 #[serde(from = "(ProducerId, u64, u64, u64, u64, u64)")]
 #[serde(into = "(ProducerId, u64, u64, u64, u64, u64)")]
 pub struct BatchRequest {
-    /// Who sent it.
+    /// The producer that sent it.
     pub producer: ProducerId,
     /// The producer's epoch.
     pub epoch: u64,
@@ -490,21 +490,21 @@ impl From<BatchRequest> for (ProducerId, u64, u64, u64, u64, u64) {
 /// Definitions to create or replace, all or none.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct ApplyDocuments {
-    /// Next number of the chain: batches are checked against types and tables.
+    /// The next sequence number of the chain, as batches depend on identifier types and tables.
     pub chain: u64,
     /// Identifier types; `number` is given by the catalog.
     pub identifiers: Vec<IdentifierType>,
-    /// Refused unless these were the newest definitions: [`Catalog::defined`] as it was when the
-    /// change was planned. `None`: whatever they are.
+    /// The value of [`Catalog::defined`] when the change was planned. The entry is rejected if
+    /// definitions have changed since. `None` skips the check.
     ///
     /// [`Catalog::defined`]: super::Catalog::defined
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned: Option<LogIndex>,
-    /// An index whose definitions were known when the names in the documents were looked up:
-    /// refused where a tag was deleted since. `None`: whatever was.
+    /// The index at which the names in the documents were resolved. The entry is rejected if a tag
+    /// has been deleted since. `None` skips the check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked: Option<LogIndex>,
-    /// Identifier types that exist stay as they are, whatever `identifiers` says of them.
+    /// Whether existing identifier types stay unchanged, even if `identifiers` redefines them.
     #[serde(default)]
     pub keep_identifiers: bool,
     /// Tables.
@@ -520,8 +520,8 @@ pub struct ApplyDocuments {
     /// Templates of profiles.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub templates: Vec<TemplateDefinition>,
-    /// Definitions that go with the same entry. That nothing reads them which stays was found out
-    /// about the definitions that `planned` names: see [`Catalog::prune`].
+    /// Definitions that the same entry removes. The proposer checked at `planned` that no remaining
+    /// definition reads them: see [`Catalog::prune`].
     ///
     /// [`Catalog::prune`]: super::Catalog::prune
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -561,16 +561,16 @@ pub struct ApplyDocuments {
     pub row_changes: Option<super::JournalRef>,
 }
 
-/// A file by content.
+/// Opens the load of a file, which is identified by its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenLoad {
     /// The table.
     pub table: Name,
-    /// Hex digest of how columns map.
+    /// Hex digest of the column mapping.
     pub mapping: String,
     /// Hex digest of the bytes.
     pub content: String,
-    /// The file's name, for people.
+    /// The file's name, for display.
     pub file: String,
     /// The file's size.
     pub bytes: u64,

@@ -1,21 +1,21 @@
-//! Coordinators as the log knows them: who is to take part, and whose folder is whose.
+//! The coordinators in the catalog: the desired membership, and each node's data directory.
 
 use serde::{Deserialize, Serialize};
 
-/// A coordinator, as it is to be.
+/// The desired state of a coordinator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coordinator {
-    /// Where others reach it.
+    /// The address at which other nodes reach it.
     pub address: String,
-    /// Random number of the folder that its log lies in; 0: it has not taken its place yet.
+    /// The random ID of the data directory that holds its log; 0 until it has joined.
     pub incarnation: u64,
-    /// Whether it stays without a vote.
+    /// Whether it stays a non-voting learner.
     #[serde(default)]
     pub learner: bool,
-    /// The coordinator whose place it takes as soon as it has caught up.
+    /// The coordinator that it replaces once it has caught up.
     #[serde(default)]
     pub replaces: Option<u64>,
-    /// Whether it takes no part any more.
+    /// Whether it was removed from the cluster.
     #[serde(default)]
     pub removed: bool,
     /// The ordinal of its StatefulSet pod; `None`: it does not run with `--auto-join`.
@@ -23,17 +23,17 @@ pub struct Coordinator {
     pub ordinal: Option<u32>,
 }
 
-/// A coordinator that is to take part.
+/// A coordinator to add to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddCoordinator {
-    /// Where others reach it.
+    /// The address at which other nodes reach it.
     pub address: String,
-    /// Whether it is to stay a learner: it answers questions and has no vote.
+    /// Whether it stays a learner, which serves queries but does not vote.
     #[serde(default)]
     pub learner: bool,
-    /// The coordinator whose place it takes as soon as it has caught up.
+    /// The coordinator that it replaces once it has caught up.
     #[serde(default)]
     pub replaces: Option<u64>,
-    /// Greatest number that the proposer has ever seen: the new one is above it.
+    /// The highest node ID that the proposer has seen. The new ID is higher.
     pub above: u64,
 }

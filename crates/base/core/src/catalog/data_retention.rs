@@ -26,7 +26,7 @@ pub const RETENTION_KEY: &str = "privacy/retention";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RetentionSettings {
-    /// People who never became known.
+    /// The expiry of anonymous people.
     pub anonymous: Option<AnonymousExpiry>,
     /// Finished deliveries and campaigns, with their ledgers.
     pub deliveries: Option<MaxAge>,

@@ -1,11 +1,11 @@
-//! A definition through time: what held at an index.
+//! The versions of a definition by log index.
 
 use imbl::Vector;
 use serde::{Deserialize, Serialize};
 
 use crate::id::LogIndex;
 
-/// Values of one definition, each from an index on; `None` from a deletion on.
+/// The values of one definition, each with the index where it took effect. `None` is a deletion.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(bound(
     serialize = "T: Serialize + Clone",
@@ -29,32 +29,32 @@ impl<T: Clone> History<T> {
         self.versions.push_back((index, value));
     }
 
-    /// What holds now.
+    /// The current value.
     pub fn current(&self) -> Option<&T> {
         self.versions.last().and_then(|(_, value)| value.as_ref())
     }
 
-    /// What held at `index`.
+    /// The value in effect at `index`.
     pub fn at(&self, index: LogIndex) -> Option<&T> {
         let newest = self.versions.iter().rev().find(|(from, _)| *from <= index);
         newest.and_then(|(_, value)| value.as_ref())
     }
 
-    /// Forgets what no index from `floor` on can read.
+    /// Drops the values that were superseded at or before `floor`.
     pub fn forget_below(&mut self, floor: LogIndex) {
         while self.versions.get(1).is_some_and(|(from, _)| *from <= floor) {
             self.versions.pop_front();
         }
     }
 
-    /// The values that no index from `floor` on can read, each with its first index.
+    /// The values that were superseded at or before `floor`, each with its first index.
     pub fn unreadable(&self, floor: LogIndex) -> impl Iterator<Item = (LogIndex, &T)> {
         let pairs = self.iter().zip(self.iter().skip(1));
         let ended = pairs.take_while(move |(_, (next, _))| *next <= floor);
         ended.filter_map(|((from, value), _)| Some((from, value?)))
     }
 
-    /// Replaces the value that began at `from`, unless an index from `floor` on can read it.
+    /// Replaces the value that began at `from`, if it was superseded at or before `floor`.
     pub(super) fn replace_unreadable(&mut self, floor: LogIndex, from: LogIndex, new: &T) {
         if self.unreadable(floor).any(|(index, _)| index == from) {
             let mut versions = self.versions.iter_mut();
@@ -64,7 +64,7 @@ impl<T: Clone> History<T> {
         }
     }
 
-    /// The same history with every value changed.
+    /// A copy of the history with `change` applied to every value.
     pub(super) fn map(&self, change: impl Fn(&T) -> T) -> Self {
         let versions = self.iter().map(|(from, value)| (from, value.map(&change)));
         Self {

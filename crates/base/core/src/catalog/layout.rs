@@ -1,8 +1,8 @@
-//! `Layout`: where shards should live, given who can take them.
+//! `Layout`: the target placement of shards on the eligible workers.
 //!
-//! It starts from where they are and changes only what makes it better: a holder is missing; two
-//! holders share a zone while another zone has none; a worker has more than its share. So no shard
-//! moves without need, and a cluster that is in order stays as it is.
+//! It starts from the current placement, and changes it only if a holder is missing, if two holders
+//! share a zone while another zone has none, or if a worker has more than its share. So no shard
+//! moves needlessly, and a balanced cluster stays unchanged.
 //!
 //! Shards that were added together are a *generation*. They have the same size, and those of
 //! different generations may not, so each choice prefers to spread a generation evenly.
@@ -15,35 +15,35 @@ use std::{
 use super::{placement::Seen, state::Catalog};
 use crate::id::{LogIndex, NodeId, ShardId};
 
-/// A worker that can take shards.
+/// A worker that is eligible for shards, and its planned load.
 #[derive(Debug)]
 struct Taker<'a> {
     zone: &'a str,
     capacity: u32,
-    /// Shards that it is to hold.
+    /// The number of shards that it will hold.
     held: usize,
-    /// The same by generation.
+    /// That number by generation.
     generations: BTreeMap<LogIndex, usize>,
-    /// Those that it is to own.
+    /// The number of shards that it will own.
     owned: usize,
 }
 
-/// Who is to hold which shard, its owner first, if only workers do that live and stay.
+/// The target holders of each shard, owner first. Only live workers that are not leaving are used.
 pub(super) fn lay_out(catalog: &Catalog, seen: &Seen) -> BTreeMap<ShardId, Vec<NodeId>> {
     Layout::new(catalog, seen).shards
 }
 
-/// Who is to hold which shard.
+/// The target holders of each shard.
 #[derive(Debug)]
 struct Layout<'a> {
     catalog: &'a Catalog,
     takers: BTreeMap<NodeId, Taker<'a>>,
-    /// Owner first.
+    /// The holders of each shard, owner first.
     shards: BTreeMap<ShardId, Vec<NodeId>>,
 }
 
 impl<'a> Layout<'a> {
-    /// For the workers that live and stay.
+    /// Computes the layout for the live workers that are not leaving.
     fn new(catalog: &'a Catalog, seen: &Seen) -> Self {
         let stays = |id: &NodeId| seen.live.contains(id) && !seen.leaving.contains(id);
         let takers = catalog.workers.iter();
@@ -72,12 +72,12 @@ impl<'a> Layout<'a> {
         layout
     }
 
-    /// Who is to hold a shard, its owner first; nobody where nobody can.
+    /// The target holders of a shard, owner first; empty if no worker is eligible.
     fn holders(&self, shard: ShardId) -> &[NodeId] {
         self.shards.get(&shard).map_or(&[], Vec::as_slice)
     }
 
-    /// Leaves shards where they are, and gives each as many holders as are wanted.
+    /// Keeps each shard's eligible holders, and adds more until it has `wanted` of them.
     fn fill(&mut self, wanted: usize) {
         let catalog = self.catalog;
         for (shard, now) in &catalog.shards {
@@ -100,8 +100,8 @@ impl<'a> Layout<'a> {
         }
     }
 
-    /// The worker that should take a shard, among those of certain zones: from a zone that has it
-    /// not, one that has opened it already, the least burdened.
+    /// The best additional holder of a shard among the zones that `zone` accepts. It prefers a zone
+    /// without the shard, then a worker that already has it open, then the least loaded worker.
     fn next_holder(&self, shard: ShardId, zone: impl Fn(&str) -> bool) -> Option<NodeId> {
         let holders = self.holders(shard);
         let zones = self.zones(holders);
@@ -122,7 +122,7 @@ impl<'a> Layout<'a> {
         best.map(|(id, _)| *id)
     }
 
-    /// Takes holders apart that share a zone while another has none.
+    /// Moves holders that share a zone to zones that do not have the shard.
     fn spread(&mut self) {
         let shards: Vec<ShardId> = self.shards.keys().copied().collect();
         for shard in shards {
@@ -148,7 +148,7 @@ impl<'a> Layout<'a> {
         Some((*from, to))
     }
 
-    /// A shard whose move makes the burdens more even, from whom to whom.
+    /// A move that evens out the workers' load, as (shard, from, to).
     fn relief(&self) -> Option<(ShardId, NodeId, NodeId)> {
         let mut givers: Vec<_> = self.takers.iter().collect();
         givers.sort_by_key(|(id, taker)| (Reverse(burden(taker.held, taker.capacity)), **id));
@@ -170,8 +170,8 @@ impl<'a> Layout<'a> {
         None
     }
 
-    /// A shard that one worker can hold in the place of another, in no fewer zones: one that it has
-    /// opened already, if there is one, so that a move that has begun goes on.
+    /// A shard that can move from `from` to `to` without spanning fewer zones. It prefers one that
+    /// `to` already has open, so that a move in progress continues.
     fn movable(&self, from: NodeId, to: NodeId) -> Option<ShardId> {
         let can_move = |holders: &[NodeId]| {
             let others: Vec<NodeId> = holders.iter().copied().filter(|id| *id != from).collect();
@@ -189,7 +189,7 @@ impl<'a> Layout<'a> {
         })
     }
 
-    /// Lets holders own about as many of their shards as others do.
+    /// Balances ownership among the holders of each shard, in proportion to their capacity.
     fn share_ownership(&mut self) {
         let owners: Vec<NodeId> = self
             .shards
@@ -216,7 +216,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    /// A shard that another of its holders should own, and that one's place among them.
+    /// A shard that a less loaded replica should own, and that replica's position in its holders.
     fn lighter_owner(&self) -> Option<(ShardId, usize)> {
         let owns = |id: &NodeId, more: usize| {
             let taker = self.takers.get(id);
@@ -238,7 +238,7 @@ impl<'a> Layout<'a> {
         self.count(shard, to, 1);
     }
 
-    /// The burden of the shards of a shard's generation on a worker that gets `more` of them.
+    /// A worker's load from the generation of `shard`, if it got `more` shards of that generation.
     fn generation_burden(&self, shard: ShardId, worker: NodeId, more: usize) -> u64 {
         self.takers.get(&worker).map_or(0, |taker| {
             let held = taker.generations.get(&self.catalog.shard_added_at(shard));
@@ -266,7 +266,7 @@ impl<'a> Layout<'a> {
     }
 }
 
-/// Shards for each unit of capacity, as a number that can be compared.
+/// Shards per unit of capacity, as a fixed-point number.
 fn burden(shards: usize, capacity: u32) -> u64 {
     ((shards as u64) << 32) / u64::from(capacity)
 }

@@ -1,8 +1,8 @@
-//! Feature levels: which kinds of entries a node knows.
+//! Feature levels: which kinds of log entries a node supports.
 //!
-//! A node of an older version stops at an entry that it cannot read. So the log has a level, and a
-//! kind of a newer one is proposed only once every coordinator has told that it knows it.
-//! From [`WORKER_FORMATS_LEVEL`], the level also selects stored formats.
+//! A node of an older version stops at an entry that it cannot read. So the log has a level, and an
+//! entry of a newer level is proposed only once every coordinator has reported support for it. From
+//! [`WORKER_FORMATS_LEVEL`], the level also selects stored formats.
 
 use super::{
     accounts::{AccountChange, STAFF_LEVEL, TokenKind},
@@ -99,8 +99,8 @@ pub const COMPACT_SECTIONS_LEVEL: u32 = 4;
 /// The level from which journal objects are compressed.
 pub const COMPRESSED_JOURNAL_LEVEL: u32 = 4;
 
-/// The level from which on an operator may take an identifier from its person: older versions stop
-/// at how the identity map is told.
+/// The level from which an operator may unbind an identifier from its person. Older versions cannot
+/// read that change of the identity map.
 pub const UNBIND_LEVEL: u32 = 1;
 
 /// Whether a log at `level` comes from an earlier release. A new cluster starts at 0, and may pause
@@ -110,8 +110,8 @@ pub fn is_level_of_earlier_release(level: u32) -> bool {
 }
 
 impl Command {
-    /// The level from which on it may be proposed. A new kind is of the newest level, which is
-    /// raised with the first new kind of a release.
+    /// The feature level from which the command may be proposed. A new kind of command gets the
+    /// newest level, which is raised for the first new kind in each release.
     pub fn level(&self) -> u32 {
         match self {
             Self::PublishTags(publish) if !publish.live.is_empty() => LIVE_TAGS_LEVEL,
@@ -146,13 +146,13 @@ impl Command {
             | Self::Pin { .. }
             | Self::Barrier
             | Self::Unpin { .. } => 0,
-            // Proposed only where every coordinator knows the level that it names, and so itself.
+            // Proposed only when every coordinator supports the new level, and so this command.
             Self::RaiseLevel { .. } => 0,
-            // Older versions take all that have no name for one.
+            // Older versions treat all unnamed producers as one.
             Self::OpenProducer { name } => u32::from(name.is_empty()),
-            // Older versions overlook the decision, and make one of their own.
+            // Older versions ignore `expired`, and compute the range themselves.
             Self::ExpireLetters { expired, .. } => u32::from(expired.is_some()),
-            // Older versions overlook where a worker is, and place shards without it.
+            // Older versions ignore a worker's zone and capacity when they place shards.
             Self::RegisterWorker { zone, capacity, .. } => {
                 u32::from(!zone.is_empty() || *capacity != 1)
             }
@@ -266,8 +266,9 @@ impl ApplyDocuments {
             || self.any_expression(Expr::has_funnel_across_tables)
     }
 
-    /// The level from which on they may be proposed: older versions overlook templates, patterns of
-    /// columns, which segments are standing, what goes, and the sensitivity of columns.
+    /// The feature level from which these documents may be proposed. Older versions would ignore
+    /// newer fields, such as templates, column patterns, standing segments, removals and
+    /// sensitivity.
     pub fn level(&self) -> u32 {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;

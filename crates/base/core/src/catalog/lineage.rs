@@ -65,7 +65,7 @@ impl TagState {
         self.definitions.values().chain(published)
     }
 
-    /// The highest declaration of any tag that had this name. For each, the last one counts.
+    /// The highest label declared by any tag that had this name, using each tag's last definition.
     fn declared_label(&self) -> Label {
         let mut label = Label::LOWEST;
         let mut is_last = true;
@@ -139,7 +139,7 @@ impl Catalog {
     }
 }
 
-/// What a version's model has chosen to read, which no definition names.
+/// The tables and columns that a version's model selected as inputs. No definition lists them.
 fn read_by_model(version: &Published) -> impl Iterator<Item = DataObject> + '_ {
     version.model_inputs.iter().flat_map(|input| {
         let column = DataObject::Column(input.table.clone(), input.column.clone());
@@ -448,7 +448,8 @@ impl Lineage {
         inputs
     }
 
-    /// What expressions name. A column name counts for every table of the same expression.
+    /// The objects that expressions refer to. A column name counts for each table in its
+    /// expression.
     fn read_by_all<'e>(&self, exprs: impl IntoIterator<Item = &'e Expr>) -> BTreeSet<DataObject> {
         let mut inputs = BTreeSet::new();
         for expr in exprs {
@@ -474,7 +475,7 @@ impl Lineage {
         inputs
     }
 
-    /// Raises each label to those of its inputs. Labels only rise, so cycles end too.
+    /// Raises each label to those of its inputs. Labels only rise, so this terminates on cycles.
     fn inherit(&mut self) {
         let mut readers: BTreeMap<&DataObject, Vec<&DataObject>> = BTreeMap::new();
         for (reader, inputs) in &self.inputs {

@@ -93,7 +93,7 @@ impl Catalog {
         Some(version.map_or(defined, |one| &one.definition).kind)
     }
 
-    /// A run that skips a tag publishes a version with the same manifest, which changes nothing.
+    /// A tag's newest version at `index`. Consecutive versions with one manifest count as one.
     fn input_version(&self, name: &Name, index: LogIndex) -> InputVersion {
         let tag = self.tags.get(name).into_iter();
         let mut versions = tag.flat_map(|tag| tag.versions_at(index).rev());
@@ -175,7 +175,7 @@ impl Catalog {
         }
         let clock = version.live.as_ref().and_then(|live| live.clock);
         if self.is_kept_rollback(version) {
-            // It has the clock of its run, and cannot be kept beyond the day of the rollback.
+            // A rollback has its original run's clock, so it expires at the end of the day.
             let zone = self.zone_at(self.applied);
             let rolled_back = self.commit_time(version.index);
             let end = rolled_back.and_then(|at| tag.next_midnight(at, zone).ok());
@@ -198,7 +198,7 @@ impl Catalog {
             || (start < self.defined && self.reads_redefined(version))
     }
 
-    /// Whether an operator has brought this version back, and has not redefined the tag since.
+    /// Whether this version is a rollback, and the tag has not been redefined since.
     fn is_kept_rollback(&self, version: &Published) -> bool {
         let tag = self.tags.get(&version.definition.name);
         let declared = tag.and_then(|tag| tag.definitions.iter().next_back());

@@ -1,8 +1,8 @@
-//! Who takes part in the log: the next step from what is to what is to be.
+//! Raft membership changes: the next step from the actual membership to the desired one.
 //!
-//! The catalog says who is to take part, Raft who does. The leader takes one step at a time and
-//! looks again, so that whoever leads after a crash goes on where the last one stopped. Must not
-//! take a step that leaves the cluster without a majority that answers.
+//! The catalog has the desired members, and Raft the actual ones. The leader takes one step and
+//! then compares them again, so a new leader can resume after a crash. No step may leave the
+//! cluster without a reachable majority.
 
 use std::collections::BTreeSet;
 
@@ -13,45 +13,45 @@ use super::coordinator::Coordinator;
 /// A coordinator as the leader sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Member {
-    /// Its number.
+    /// Its node ID.
     pub node: u64,
     /// Whether it has a vote.
     pub votes: bool,
-    /// Whether it has answered lately.
+    /// Whether it has responded recently.
     pub alive: bool,
-    /// Whether its log has all entries but, at most, those of the last moment.
+    /// Whether its log has all but the most recent entries.
     pub caught_up: bool,
 }
 
-/// Everybody who takes part, as Raft has it.
+/// The actual membership, as Raft reports it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Membership {
-    /// By number.
+    /// The members, sorted by node ID.
     pub members: Vec<Member>,
-    /// Whether a change of voters is half done: majorities of two sets are needed.
+    /// Whether Raft is in joint consensus, where both the old and new voters need a majority.
     pub is_joint: bool,
 }
 
 /// What the leader does next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberStep {
-    /// The log is sent to a coordinator, which has no vote yet.
+    /// Starts replicating the log to a coordinator, as a learner.
     Add {
-        /// Its number.
+        /// Its node ID.
         node: u64,
         /// Where it is reached.
         address: String,
     },
-    /// A coordinator is removed, since the one in its place has caught up.
+    /// Removes a coordinator whose replacement has caught up.
     Retire(u64),
-    /// Exactly these vote.
+    /// Sets the voters to exactly these nodes.
     Vote(BTreeSet<u64>),
-    /// The log is sent to these no more.
+    /// Stops replicating the log to these nodes.
     Forget(BTreeSet<u64>),
 }
 
 impl Membership {
-    /// The next step; `None`: all is as it is to be, or somebody has to catch up first.
+    /// The next step; `None` if none is needed, or if a node must first catch up or respond.
     pub fn next_step(&self, coordinators: &OrdMap<u64, Coordinator>) -> Option<MemberStep> {
         let wanted: Vec<(&u64, &Coordinator)> = coordinators
             .iter()
@@ -85,7 +85,7 @@ impl Membership {
         (!gone.is_empty()).then_some(MemberStep::Forget(gone))
     }
 
-    /// Who votes and is not removed, and who is to vote and has caught up.
+    /// The current voters that are not removed, plus the future voters that have caught up.
     fn wanted_voters(&self, coordinators: &OrdMap<u64, Coordinator>) -> BTreeSet<u64> {
         let gains_vote = |node: u64| {
             let known = coordinators.get(&node);
@@ -101,14 +101,14 @@ impl Membership {
             .collect()
     }
 
-    /// Whether a majority of the voters that are left answers once `node` is gone.
+    /// Whether a majority of the remaining voters would be reachable without `node`.
     pub fn can_lose(&self, node: u64) -> bool {
         let mut voters = self.voters();
         voters.remove(&node);
         self.is_majority_alive(&voters)
     }
 
-    /// Who has a vote.
+    /// The node IDs of the voters.
     pub fn voters(&self) -> BTreeSet<u64> {
         let voters = self.members.iter().filter(|member| member.votes);
         voters.map(|member| member.node).collect()
@@ -123,7 +123,7 @@ impl Membership {
             .is_some_and(|member| member.alive && member.caught_up)
     }
 
-    /// Whether more than half of `voters` answer; never where there are none.
+    /// Whether more than half of `voters` are reachable; `false` for an empty set.
     fn is_majority_alive(&self, voters: &BTreeSet<u64>) -> bool {
         let alive = self.members.iter().filter(|member| member.alive);
         let alive = alive.filter(|member| voters.contains(&member.node));
@@ -135,7 +135,7 @@ fn is_removed(node: u64, coordinators: &OrdMap<u64, Coordinator>) -> bool {
     coordinators.get(&node).is_some_and(|known| known.removed)
 }
 
-/// The coordinator in whose place another one is to come, as long as it is there.
+/// The coordinator that `known` will replace, unless it has been removed already.
 fn waits_for(known: &Coordinator, coordinators: &OrdMap<u64, Coordinator>) -> Option<u64> {
     known.replaces.filter(|old| !is_removed(*old, coordinators))
 }

@@ -1,19 +1,19 @@
-//! Which objects may still be needed, by their keys.
+//! Decides from an object's key whether garbage collection must keep it.
 //!
-//! An object is **dead** once nothing names it and nothing ever can: then it stays dead, however
-//! old the catalog is that says so. Only keys are judged; one that is not understood is needed.
+//! An object is **dead** once nothing references it and nothing can in the future. That is
+//! permanent, so even an outdated catalog decides safely. An unrecognized key is always kept.
 //!
-//! | key | dead where |
+//! | key | dead when |
 //! | --- | --- |
-//! | `journal/{term}/{chain}-…` | no entry names it, and its term or chain number has passed |
-//! | `identity/{index}-{nonce}/…` | a checkpoint stands that is no older, and does not read it |
-//! | `tag/{job}/…` | the job is closed, and no kept version or open run has its values |
-//! | `list/{term}/…` | no kept list names it, and the term is over or a list has dropped it |
-//! | `delivery/{term}/…` | no record names it, and the term is over or a record has dropped it |
-//! | `keys/{revision}-…` | no record names it, and key files were published since that revision |
+//! | `journal/{term}/{chain}-…` | no entry references it, and its term or chain number has passed |
+//! | `identity/{index}-{nonce}/…` | the current checkpoint is at least as new, and does not use it |
+//! | `tag/{job}/…` | the job is closed, and no retained version or open run uses its values |
+//! | `list/{term}/…` | no static list references it, and the term is over or a list dropped it |
+//! | `delivery/{term}/…` | no record references it, and the term is over or a record dropped it |
+//! | `keys/{revision}-…` | no record references it, and key files were published since then |
 //! | `backup/{number}/…` | the backup has ended |
 //!
-//! Shards clean up after themselves: their objects are always needed here.
+//! Shards delete their own objects, so this module always keeps those.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ use crate::{
     known_bug,
 };
 
-/// What a catalog says of objects.
+/// The objects that a catalog needs, indexed for lookup by key.
 #[derive(Debug)]
 pub struct Needed<'a> {
     catalog: &'a Catalog,
@@ -41,8 +41,8 @@ pub struct Needed<'a> {
 }
 
 impl<'a> Needed<'a> {
-    /// By `catalog`, in which the first entry of `term` is applied: no proposal of an earlier term
-    /// will be taken any more.
+    /// `catalog` must have applied the first entry of `term`, so that no proposal from an earlier
+    /// term can still be committed.
     pub fn new(catalog: &'a Catalog, term: Term) -> Self {
         let journal = catalog.journal.values();
         let journal = journal.map(|entry| entry.object.key.as_str());

@@ -1,7 +1,7 @@
-//! Segments as they will be once the tags that a change moves have run.
+//! Predicts what segments will contain after the next run of the tags that a change affects.
 //!
-//! Owns which of these tags can be told before a run: those of rules, which are sets of people, and
-//! those of a column. What other SQL gives only a run can tell.
+//! The new values of rule tags and column tags can be written as expressions, so they are known
+//! before the run. Those of other SQL tags are not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,27 +15,27 @@ use crate::{
     },
 };
 
-/// Tags that will have other values, and what is known of these.
+/// The tags whose values will change, with a stand-in expression for those that are predictable.
 #[derive(Debug, Clone, Default)]
 pub struct NextRun {
     known: BTreeMap<Name, StandIn>,
-    /// Conditions of rules under names that no segment has, with their tags: each has the calendar
-    /// of its tag.
+    /// Each rule's condition as a synthetic segment under an unused name, with its tag. A segment
+    /// is used so that the condition keeps its tag's time zone.
     conditions: BTreeMap<Name, (Name, SavedSegment)>,
     unknown: BTreeSet<Name>,
 }
 
-/// Tags that have to run before a segment is what its definition says.
+/// The tags that must run before a segment reflects its new definition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Awaited {
-    /// Those whose new values are known.
+    /// Those whose new values can be predicted.
     pub known: BTreeSet<Name>,
-    /// Those whose new values only the run can tell.
+    /// Those whose new values are known only after the run.
     pub unknown: BTreeSet<Name>,
 }
 
 impl NextRun {
-    /// Of `tags` as `after` defines them.
+    /// Predicts the values of `tags` from their definitions in `after`.
     pub(super) fn new(after: &Catalog, tags: &BTreeSet<Name>) -> Self {
         let mut next = Self::default();
         let defined = tags.iter();
@@ -77,7 +77,7 @@ impl NextRun {
         }
     }
 
-    /// A name for a rule: it stands in errors about segments that grow too large by it.
+    /// An unused segment name for a rule. It appears in errors about segments that grow too large.
     fn free_name(&self, after: &Catalog, (tag, number): (&Name, usize)) -> Option<Name> {
         // A name has up to 128 bytes.
         let tag: String = tag.as_str().chars().take(25).collect();
@@ -91,7 +91,7 @@ impl NextRun {
         names.find(is_free)
     }
 
-    /// The tags that a segment waits for, itself or through others.
+    /// The changed tags that a segment reads, directly or indirectly.
     pub(super) fn awaited(&self, after: &Catalog, segment: &Name) -> Awaited {
         let mut found = Awaited::default();
         let mut seen = BTreeSet::from([segment]);
@@ -126,20 +126,20 @@ impl NextRun {
         found
     }
 
-    /// `scope`, in which tags whose new values are known have these.
+    /// Wraps `scope` so that its segments read the predicted values of tags.
     pub fn over<'a>(&'a self, scope: &'a dyn Scope) -> AfterRun<'a> {
         AfterRun { next: self, scope }
     }
 }
 
-/// Names as they are, with the next values of tags in the segments.
+/// A [`Scope`] whose segments read the predicted values of tags.
 pub struct AfterRun<'a> {
     next: &'a NextRun,
     scope: &'a dyn Scope,
 }
 
 impl AfterRun<'_> {
-    /// A rule sees the value that its own tag has: `reader`.
+    /// Substitutes the predicted values, except for `reader`: a rule sees its own tag's old value.
     fn after_run(&self, segment: SavedSegment, reader: Option<&Name>) -> SavedSegment {
         let stands = |written: &Name| {
             let tag = self.scope.tag(written.as_str())?;
@@ -210,8 +210,8 @@ impl Scope for AfterRun<'_> {
     }
 }
 
-/// Whether the rules of one of `tags` read it through segments or others of them. There a run reads
-/// its last version, and who runs first decides.
+/// Whether the rules of `tag` read it indirectly, through segments or other `tags`. A run then
+/// reads its last version, so the result depends on the order of the runs.
 fn reads_itself(after: &Catalog, (tags, tag): (&BTreeSet<Name>, &TagDefinition)) -> bool {
     let mut seen = BTreeSet::new();
     let own = tag.rules.iter().map(|rule| (&rule.expr, true));
@@ -237,7 +237,7 @@ fn reads_itself(after: &Catalog, (tags, tag): (&BTreeSet<Name>, &TagDefinition))
     false
 }
 
-/// The value of a column, where it is the tag's as it is; `None`: a run converts it.
+/// An expression for the values of a column tag; `None` if a run would convert the column's type.
 fn value_of(after: &Catalog, tag: &TagDefinition, source: &TagSource) -> Option<Scalar> {
     let table = after.table_at(source.table.as_str(), after.applied)?;
     let column = table.column(source.column.as_str())?;
@@ -258,7 +258,7 @@ fn value_of(after: &Catalog, tag: &TagDefinition, source: &TagSource) -> Option<
         name: source.column.clone(),
     });
     let value = match tag.kind {
-        // A bool has no greatest value.
+        // `MAX` is not defined for booleans.
         TagKind::Bool => Scalar::Compare {
             op: CompareOp::Eq,
             left: Box::new(greatest(source, as_number(column))),
@@ -272,7 +272,7 @@ fn value_of(after: &Catalog, tag: &TagDefinition, source: &TagSource) -> Option<
     })
 }
 
-/// A table of attributes has one value a person: the greatest.
+/// `MAX(argument)` over a person's rows, which is their only value in an attributes table.
 fn greatest(source: &TagSource, argument: Scalar) -> Scalar {
     Scalar::Subquery(Box::new(Subquery {
         aggregate: Aggregate::Max,

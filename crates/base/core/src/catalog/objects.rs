@@ -24,7 +24,7 @@ pub struct SectionRef {
     pub crc32c: u32,
 }
 
-/// A shard's state as of an index: which runs, which people.
+/// A reference to a shard's manifest, which lists its runs and people as of an index.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ManifestRef {
     /// The manifest object.
@@ -40,19 +40,19 @@ pub struct CheckpointRef {
     pub object: ObjectRef,
     /// Everything up to here is in the files.
     pub index: LogIndex,
-    /// Folders of earlier checkpoints, some of whose map files are files of this one, too.
+    /// The key prefixes of earlier checkpoints whose map files this one reuses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub older: Vec<String>,
 }
 
 impl CheckpointRef {
-    /// Folder of the object and of the map files that were written with it.
+    /// The key prefix of the object and of the map files that were written with it.
     pub fn folder(&self) -> &str {
         let key = &self.object.key;
         key.rsplit_once('/').map_or(key, |(folder, _)| folder)
     }
 
-    /// Whether objects in `folder` belong to it.
+    /// Whether the checkpoint uses objects under the prefix `folder`.
     pub fn reads(&self, folder: &str) -> bool {
         self.folder() == folder || self.older.iter().any(|older| older == folder)
     }

@@ -1,4 +1,4 @@
-//! What an entry led to.
+//! The outcomes of applying log entries.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,29 +14,29 @@ use crate::{
 /// Outcome of one entry.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// Done; there is nothing to tell.
+    /// The entry was applied, and has no result.
     Done,
-    /// Not done, and the state has not changed.
+    /// The entry was rejected, and the state is unchanged.
     Refused(Refusal),
-    /// The worker's number.
+    /// The worker's node ID.
     Worker(NodeId),
     /// The batch is in the journal: what each request did, in the batch's order.
     Batch(Vec<Recorded>),
-    /// What each definition was, in the order of the documents, then what is gone.
+    /// The change of each definition in document order, followed by the removals.
     Applied(Vec<Change>),
-    /// A producer may send.
+    /// A producer was opened.
     Producer {
-        /// Its number.
+        /// Its ID.
         id: ProducerId,
         /// Its epoch; older ones are fenced.
         epoch: u64,
-        /// The last sequence that was taken; 0: none.
+        /// The last committed sequence; 0 if there is none.
         last_sequence: u64,
-        /// The last position that was taken with it or before; empty: none.
+        /// The last source position committed up to that sequence; empty if there is none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         position: String,
     },
-    /// A file may be sent, or has been.
+    /// The state of a load that was opened or closed.
     Load(LoadState),
     /// A run is open at the entry's index.
     Job(JobId),
@@ -44,32 +44,32 @@ pub enum Outcome {
     Published(Vec<(Name, TagVersion)>),
     /// A pin's number.
     Pinned(u64),
-    /// What an operator's word did to people.
+    /// The people affected by an operator's identity change.
     People(PeopleChanged),
-    /// A coordinator's number.
+    /// A coordinator's node ID.
     Coordinator(u64),
 }
 
-/// Whom an operator's word was about.
+/// The people affected by an operator's identity change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeopleChanged {
     /// The entry's index.
     pub index: LogIndex,
-    /// Who stays of a merge, who is alive again, whose identifier was unbound, one of those whose
-    /// separation was lifted.
+    /// The survivor of a merge, the person restored by an unmerge, the person whose identifier was
+    /// unbound, or the first person of a lifted separation.
     pub person: Option<OneId>,
-    /// Who is merged away, who has the rows that come back, the other one whose separation was
-    /// lifted.
+    /// The loser of a merge, the person who holds the rows of an unmerge, or the second person of a
+    /// lifted separation.
     pub other: Option<OneId>,
 }
 
-/// Why an entry was not carried out.
+/// The reason why an entry was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Refusal {
-    /// What the caller should do.
+    /// The kind of error, from which the caller decides what to do.
     pub kind: ErrorKind,
-    /// What and why, for people.
+    /// A human-readable explanation.
     pub message: String,
     /// The message for translation. Only the proposing process needs it, so it is never encoded.
     #[serde(skip)]
@@ -104,16 +104,16 @@ impl ToMessage for Refusal {
     }
 }
 
-/// Where a load stands.
+/// The progress of a load.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoadState {
     /// The load's producer.
     pub producer: ProducerId,
     /// Its epoch.
     pub epoch: u64,
-    /// The last request that was taken; 0: none.
+    /// The sequence of the last committed request; 0 if there is none.
     pub last_sequence: u64,
-    /// Whether every row has been taken.
+    /// Whether every row has been committed.
     pub finished: bool,
     /// Index of the first batch with rows of the file; 0: none yet.
     pub first_index: LogIndex,
@@ -134,10 +134,10 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-/// What `apply` did with one document, or with a definition that goes.
+/// What `apply` did with one document, or with a removed definition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// `identifier`, `table`, `tag`, `segment` or `template`.
+    /// The kind of document, such as `identifier`, `table`, `tag`, `segment` or `template`.
     pub document: String,
     /// Its name.
     pub name: Name,
@@ -155,12 +155,12 @@ pub enum ChangeKind {
     Changed,
     /// It is as before.
     Unchanged,
-    /// It is there no longer.
+    /// It was removed.
     Removed,
 }
 
 impl Outcome {
-    /// Whether nothing was carried out.
+    /// Whether the entry was rejected.
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_))
     }

@@ -1,8 +1,8 @@
-//! Who holds which shard next: a pure function of the catalog and of who lives.
+//! The next placement of shards, as a pure function of the catalog and the workers' liveness.
 //!
-//! `layout` says where shards should be in the end, this file how they get there without a moment
-//! in which nobody can answer: whoever is to hold a shard opens it first as a replica; once it has
-//! caught up it may become the owner; who is to lose the shard goes last. Each step is one entry.
+//! `layout` computes the target placement. This file moves toward it while keeping every shard
+//! available: a new holder first opens the shard as a replica, may become the owner once it has
+//! caught up, and only then is the old holder dropped. Each step is one log entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,34 +15,34 @@ use super::{
 };
 use crate::id::{LogIndex, NodeId, ShardId};
 
-/// What is known of workers beside the catalog.
+/// What the leader has observed about workers, which the catalog does not record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Seen {
-    /// Workers that were heard of lately.
+    /// Workers with a recent heartbeat.
     pub live: BTreeSet<NodeId>,
     /// Those of them that are about to stop.
     pub leaving: BTreeSet<NodeId>,
-    /// Live holders that have caught up with their shard: they can answer for it, and own it.
+    /// Live holders that have caught up with their shard, and so can serve and own it.
     pub ready: BTreeSet<(ShardId, NodeId)>,
-    /// Live holders that stand still, or are far behind another one: somebody else is to own the
-    /// shard, if anybody can.
+    /// Live holders that are stalled or far behind another holder. They lose ownership of the shard
+    /// if another holder is ready.
     pub stuck: BTreeSet<(ShardId, NodeId)>,
 }
 
-/// Places shards. Where they should be in the end takes a while to find out for thousands of them,
-/// so it is remembered for as long as nothing changes that it depends on.
+/// Places shards. The target layout is slow to compute for thousands of shards, so it is cached
+/// until one of its inputs changes.
 #[derive(Debug, Default)]
 pub struct Placer {
     known: Option<(Grounds, Holders)>,
 }
 
-/// Who is to hold which shard, its owner first.
+/// The target holders of each shard, owner first.
 type Holders = BTreeMap<ShardId, Vec<NodeId>>;
 
 /// What a layout depends on.
 #[derive(Debug, PartialEq, Eq)]
 struct Grounds {
-    /// How many shards there are, and the last entry that has placed one.
+    /// The number of shards, and the last entry that placed one.
     placed: (usize, LogIndex),
     workers: OrdMap<NodeId, Worker>,
     holders_wanted: usize,
@@ -51,8 +51,8 @@ struct Grounds {
 }
 
 impl Placer {
-    /// The next step of every shard that has one, ascending by shard; empty where all is well, or
-    /// nobody lives.
+    /// The next step of every shard that needs one, sorted by shard. It is empty if no shard can or
+    /// must change, or if no worker is live.
     pub fn place(&mut self, catalog: &Catalog, seen: &Seen) -> Vec<ShardPlacement> {
         let layout = self.layout(catalog, seen);
         let steps = catalog.shards.iter().filter_map(|(shard, now)| {
@@ -101,7 +101,7 @@ impl Grounds {
     }
 }
 
-/// Owner and replicas after the next step; `None`: there is none.
+/// A shard's owner and replicas after the next step; `None` if they stay the same.
 fn step(
     shard: ShardId,
     now: &Assignment,
@@ -115,15 +115,15 @@ fn step(
     let first = wanted.first().copied();
     let mut others = wanted.iter().chain(&holders).copied();
     let owner = match now.owner.filter(lives) {
-        // Whoever can, at once; else whoever is to.
+        // Prefer a holder that is ready now; otherwise use the first candidate.
         None => others.clone().find(is_ready).or_else(|| others.next())?,
         Some(owner) if seen.stuck.contains(&(shard, owner)) => {
             others.find(is_ready).unwrap_or(owner)
         }
-        // It goes on until the next one can.
+        // The current owner stays until the target owner is ready.
         Some(owner) => first.filter(is_ready).unwrap_or(owner),
     };
-    // Questions may still be on their way to the owner before: it stays for another step.
+    // Queries may still be in flight to the previous owner, so keep it for one more step.
     let is_settled =
         now.owner == Some(owner) && first == Some(owner) && wanted.iter().all(is_ready);
     let kept = holders
@@ -163,7 +163,7 @@ mod tests {
         let mut placer = Placer::default();
         assert_eq!(placer.layout(&catalog, &seen)[&shard], [NodeId(1)]);
 
-        // Another layout in its place shows that it is not found anew.
+        // Tamper with the cached layout, to show that it is not recomputed.
         let (_, known) = placer.known.as_mut().expect("known");
         known.clear();
         catalog.applied = LogIndex(7);

@@ -20,43 +20,42 @@ use crate::{
 /// The catalog after documents, and how it differs.
 #[derive(Debug, Clone)]
 pub struct Preview {
-    /// One for each document, in their order, then what is gone.
+    /// One change per document, in their order, followed by the removals.
     pub changes: Vec<PlannedChange>,
-    /// Segments that would be other sets: by their own documents, or by those of segments that they
-    /// name, of tables whose rows they ask about and of tags that they read; and those that are
-    /// gone. By name.
+    /// The segments whose members could change, sorted by name. A segment is listed if it is
+    /// removed, or if its own definition or that of a segment, table or tag that it reads changes.
     pub segments: Vec<Name>,
-    /// What tags that would have other values have after their next run.
+    /// The predicted values of the tags that would change in their next run.
     pub next_run: NextRun,
     /// The catalog as it would be, one entry later. Versions of tags are the same.
     pub after: Catalog,
 }
 
-/// What would become of one definition.
+/// The planned change of one definition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedChange {
     /// What happens to it.
     pub change: Change,
-    /// The keys that differ, if it is there already.
+    /// The document keys that differ, if the definition already exists.
     pub keys: Vec<KeyChange>,
-    /// Who reads the tag, segment or table once all documents are applied, itself or through
-    /// others: by kind and name.
+    /// The definitions that read it, directly or indirectly, once all documents are applied. They
+    /// are sorted by kind and name.
     pub readers: Vec<DefinitionRef>,
 }
 
 impl Preview {
-    /// The tags that have to run before a segment is what its definition says.
+    /// The tags that must run before a segment reflects its new definition.
     pub fn awaited(&self, segment: &Name) -> Awaited {
         self.next_run.awaited(&self.after, segment)
     }
 }
 
 impl Catalog {
-    /// What `documents` would change, without changing anything. `sql` says what the SQL of tags
-    /// reads once they are applied.
+    /// What `documents` would change, without changing anything. `sql` has the inputs of each tag's
+    /// SQL after they are applied.
     ///
     /// # Errors
-    /// The refusal that applying them would meet.
+    /// The error with which applying them would be rejected.
     pub fn preview(
         &self,
         documents: &ApplyDocuments,
@@ -104,7 +103,7 @@ impl Catalog {
         })
     }
 
-    /// What a definition says now.
+    /// The keys and values of the current definition that `change` refers to.
     fn said(&self, change: &Change) -> Said {
         let name = &change.name;
         let tag = || {
@@ -131,8 +130,9 @@ impl Catalog {
         said
     }
 
-    /// Tags whose next run gives other values by what `after` says: they are computed otherwise, or
-    /// from such tags, from converted tables and from `segments`, which are other sets there.
+    /// The tags whose next run gives different values under `after`: those with a changed
+    /// definition, and those that read such tags, converted tables, changed events or metrics, or
+    /// `segments`.
     fn moved_tags(
         &self,
         after: &Self,
@@ -160,7 +160,7 @@ impl Catalog {
         named(moved, DefinitionKind::Tag).collect()
     }
 
-    /// Segments that are not defined here as they are in `after`, or there only in one of both.
+    /// The segments whose definition differs in `after`, or that exist in only one of the catalogs.
     fn redefined(&self, after: &Self) -> BTreeSet<Name> {
         let names = after.segments.keys();
         names
@@ -193,7 +193,7 @@ impl Catalog {
 fn readers_of(change: &Change, readers: &Readers) -> Vec<DefinitionRef> {
     let read = DefinitionRef::of_document(&change.document, &change.name);
     let mut found = readers.of(&read);
-    // Tags may read each other in a circle.
+    // Tags can read each other in a cycle, so exclude the definition itself.
     found.retain(|reader| Some(reader) != read.as_ref());
     found.into_iter().collect()
 }
@@ -209,7 +209,7 @@ fn is_computed_alike(one: &TagDefinition, other: &TagDefinition) -> bool {
         && one.on_missing == other.on_missing
 }
 
-/// The names of those that are of a kind.
+/// The names of the `definitions` of one kind.
 fn named(definitions: BTreeSet<DefinitionRef>, kind: DefinitionKind) -> impl Iterator<Item = Name> {
     let definitions = definitions.into_iter();
     let wanted = definitions.filter(move |definition| definition.kind == kind);

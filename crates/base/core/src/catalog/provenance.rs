@@ -62,7 +62,7 @@ impl Catalog {
         body.unwrap_or_default()
     }
 
-    /// Identifies an unbroken record of sent messages. A recovery keeps it, and a restore does not.
+    /// The ID of an unbroken history of sent messages. A recovery keeps it, and a restore does not.
     pub fn sender_id(&self) -> String {
         let inherited = self.provenance().sender;
         inherited.unwrap_or_else(|| self.cluster_id().to_owned())

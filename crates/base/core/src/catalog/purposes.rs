@@ -25,7 +25,7 @@ pub enum Purpose {
     Sharing,
 }
 
-/// Who refuses one purpose.
+/// The people who refuse one purpose.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StoredRefusals {
     /// The entry that last changed them; `None`: nothing was ever stored.

@@ -25,7 +25,7 @@ impl Catalog {
         })
     }
 
-    /// The cluster's name; empty before there is one.
+    /// The cluster's ID; empty before the cluster is created.
     pub fn cluster_id(&self) -> &str {
         let cluster = self.cluster.as_ref();
         cluster.map_or("", |cluster| &cluster.cluster_id)
@@ -45,19 +45,20 @@ impl Catalog {
             .find(|(_, worker)| worker.name == name)
     }
 
-    /// How many workers are to hold each shard, at least 1.
+    /// The target number of holders for each shard, at least 1.
     pub fn holders_wanted(&self) -> usize {
         usize::from(self.replication.max(1))
     }
 
-    /// Whether `index` can be read: from the floor on, or pinned. Served-ness is the caller's.
+    /// Whether `index` is applied, and at or above the floor or pinned. Shards may not serve it
+    /// yet.
     pub fn is_readable(&self, index: LogIndex) -> bool {
         let pinned = self.pins.values().any(|p| p.index == index)
             || self.jobs.values().any(|j| j.index == index);
         index <= self.applied && (index >= self.floor || pinned)
     }
 
-    /// Stamp of the newest command at or before `index`.
+    /// The commit time of the newest command at or before `index`.
     pub fn commit_time(&self, index: LogIndex) -> Option<AsOf> {
         self.stamps.get_prev(&index).map(|(_, stamp)| AsOf(*stamp))
     }
@@ -69,8 +70,8 @@ impl Catalog {
             .and_then(|tag| tag.definitions.at(index))
     }
 
-    /// The tag that an expression means by a name at `index`: its own, or one that it is shown
-    /// under, where only one tag is.
+    /// The tag that `name` refers to in an expression at `index`: the tag of that name, or else the
+    /// only tag with that display name.
     pub fn tag_called(&self, name: &str, index: LogIndex) -> Option<&TagDefinition> {
         if let Some(tag) = self.tag_at(name, index) {
             return Some(tag);
@@ -92,8 +93,8 @@ impl Catalog {
         self.tags.get(name)?.versions_at(index).next_back()
     }
 
-    /// The versions that a run published, by tag; none where it has not, or where all are
-    /// forgotten.
+    /// The retained versions that a run published, sorted by tag. It is empty if the run published
+    /// none, or if all have been dropped.
     pub fn published_by(&self, job: JobId) -> Vec<&Published> {
         let of_job = |published: &&Published| {
             published.source_index.0 == job.0 && published.rolled_back_to.is_none()
@@ -102,8 +103,8 @@ impl Catalog {
         versions.filter(of_job).collect()
     }
 
-    /// Whether a run came to its end and said what became of its tags; not where all of that is
-    /// forgotten.
+    /// Whether a run finished and published or rejected its tags. It is `false` once all of those
+    /// versions and failures have been dropped.
     pub fn is_concluded(&self, job: JobId) -> bool {
         let judged = |failure: &TagFailure| {
             failure.job == job && !matches!(failure.reason, FailureReason::Error(_))
@@ -112,8 +113,8 @@ impl Catalog {
         !self.published_by(job).is_empty() || failures().any(judged)
     }
 
-    /// The last run of a tag at or before `index`, where its values were not taken. One that a
-    /// newer version has overtaken says nothing against that version.
+    /// A tag's last failed run at or before `index`, unless a version was published after it. A run
+    /// that only lost to a newer version does not count as failed.
     pub fn failing_at(&self, name: &str, index: LogIndex) -> Option<&TagFailure> {
         let failures = self.tags.get(name)?.failures_at(index).rev();
         let counts = |failure: &&TagFailure| !matches!(failure.reason, FailureReason::Overtaken(_));
@@ -129,12 +130,12 @@ impl Catalog {
             .and_then(|history| history.at(index))
     }
 
-    /// The kept list at `index`.
+    /// The static list at `index`.
     pub fn list_at(&self, name: &str, index: LogIndex) -> Option<&KeptList> {
         self.lists.get(name).and_then(|history| history.at(index))
     }
 
-    /// Names of all kept lists at `index`, in order.
+    /// Names of all static lists at `index`, in order.
     pub fn list_names_at(&self, index: LogIndex) -> Vec<&Name> {
         let kept = |history: &History<KeptList>| history.at(index).is_some();
         let lists = self.lists.iter().filter(|(_, history)| kept(history));
@@ -146,7 +147,7 @@ impl Catalog {
         self.tables.get(name).and_then(|history| history.at(index))
     }
 
-    /// How much ever came to a table. Before rows were counted by table only loads of files tell.
+    /// The total rows and bytes that a table has received. Without a counter, it sums the loads.
     pub fn rows_of(&self, table: &Name) -> RowCount {
         if let Some(count) = self.table_rows.get(table) {
             return *count;
@@ -194,7 +195,7 @@ impl Catalog {
             .collect()
     }
 
-    /// Templates of profiles at `index`, those first that are used first.
+    /// The profile templates at `index`, in order of priority.
     pub fn templates_at(&self, index: LogIndex) -> Vec<&TemplateDefinition> {
         let templates = self.templates.values();
         let mut templates: Vec<_> = templates.filter_map(|h| h.at(index)).collect();

@@ -1,7 +1,6 @@
-//! Who reads which definition, through everything in between.
+//! The dependency graph of definitions: tables, events, metrics, tags, segments and templates.
 //!
-//! Owns the graph of tables, tags, segments and templates. What the SQL of a tag reads is told from
-//! outside: nobody here understands it.
+//! This crate does not plan SQL, so the caller supplies the inputs of each tag's SQL.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -76,7 +75,7 @@ impl DefinitionKind {
     }
 }
 
-/// A definition by its name.
+/// A reference to a definition by kind and name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DefinitionRef {
     /// What it is.
@@ -105,24 +104,24 @@ impl DefinitionRef {
         }
     }
 
-    /// `None` for identifier types.
+    /// The definition that a document declares; `None` for other kinds, such as identifier types.
     pub fn of_document(document: &str, name: &Name) -> Option<Self> {
         Some(Self::new(DefinitionKind::of_document(document)?, name))
     }
 }
 
-/// The definitions of a catalog that read each other.
+/// The dependencies between the definitions of a catalog.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Readers {
-    /// By what is read: who reads it itself.
+    /// The direct readers of each definition.
     pub(super) direct: BTreeMap<DefinitionRef, BTreeSet<DefinitionRef>>,
-    /// By reader: what it reads itself.
+    /// The direct inputs of each definition.
     pub(super) inputs: BTreeMap<DefinitionRef, BTreeSet<DefinitionRef>>,
 }
 
 impl Readers {
-    /// Who reads any of these, itself or through others. They are not in it, unless one of them
-    /// reads another.
+    /// The direct and indirect readers of the definitions in `read`. One of those is included only
+    /// if it is such a reader itself.
     pub(super) fn of<'r>(
         &self,
         read: impl IntoIterator<Item = &'r DefinitionRef>,
@@ -159,7 +158,7 @@ impl Catalog {
         self.readers(sql).direct.remove(&table).unwrap_or_default()
     }
 
-    /// Who reads whom now. `sql` says it of the tags that have some.
+    /// The dependency graph of the current definitions. `sql` has the inputs of each SQL tag.
     pub(super) fn readers(&self, sql: &BTreeMap<Name, SqlReads>) -> Readers {
         use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template};
         let mut readers = Readers::default();
@@ -212,7 +211,7 @@ impl Catalog {
         reads
     }
 
-    /// What an expression names itself.
+    /// The definitions that an expression refers to directly.
     fn read_by(&self, expr: &Expr) -> Vec<DefinitionRef> {
         use DefinitionKind::{Segment, Tag};
         let tags = expr.tags().into_iter();
@@ -228,7 +227,7 @@ impl Catalog {
     }
 }
 
-/// What a template shows.
+/// The tags, tables and segments that a template displays.
 fn shown(template: &TemplateDefinition) -> Vec<DefinitionRef> {
     let of = |kind, names: Vec<&Name>| -> Vec<DefinitionRef> {
         let names = names.into_iter();

@@ -53,7 +53,7 @@ pub struct RecordChange {
 /// The precondition of a [`RecordChange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Expected {
-    /// None.
+    /// No precondition.
     Any,
     /// The record does not exist.
     Absent,

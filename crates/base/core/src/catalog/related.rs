@@ -16,7 +16,7 @@ use crate::{
     schema::{Derivation, Guests, Name, TableSchema},
 };
 
-/// A request of a batch whose rows are copies of child rows, at their parent's new place.
+/// A request whose rows are copies of child rows, made because their parent row has moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCopies {
     /// The position of the request in the batch.

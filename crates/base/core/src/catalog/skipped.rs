@@ -1,44 +1,44 @@
-//! Entries of the journal without whose rows some shards go on, by an operator's word.
+//! Journal entries that some shards skip at an operator's request.
 //!
-//! Replicated and stored, as all of a [`super::Command`]: fields are added with a default, never
-//! renamed or re-used.
+//! Like every [`super::Command`], these types are replicated and stored: fields are added with a
+//! default, and never renamed or reused.
 
 use serde::{Deserialize, Serialize};
 
 use super::state::Catalog;
 use crate::id::{LogIndex, ShardId};
 
-/// What a shard finds in the place of its section of an entry: bytes of [`crate::journal`].
+/// A shard and the replacement for its section of an entry, in the format of [`crate::journal`].
 pub type Instead = (ShardId, Vec<u8>);
 
-/// Shards go on without their part of an entry whose object is damaged.
+/// Lets shards continue without their section of an entry whose object is corrupt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SkipEntry {
     /// The entry.
     pub entry: LogIndex,
-    /// What each of the shards takes for it.
+    /// The replacement section of each affected shard.
     pub instead: Vec<Instead>,
 }
 
-/// What became of an entry that was skipped.
+/// The state of a skipped entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Skipped {
-    /// What shards take for it; others take what is there.
+    /// The replacement sections. Shards that are not listed read the original object.
     pub instead: Vec<Instead>,
-    /// Whether its rows are there again, or nobody misses them.
+    /// Whether its rows were reloaded, or their loss was accepted.
     #[serde(default)]
     pub settled: bool,
 }
 
 impl Catalog {
-    /// What a shard takes for an entry that it was told to skip.
+    /// The replacement section that a shard reads for a skipped entry.
     pub fn instead_of(&self, entry: LogIndex, shard: ShardId) -> Option<&[u8]> {
         let skipped = &self.skipped.get(&entry)?.instead;
         let instead = skipped.iter().find(|(of, _)| *of == shard);
         instead.map(|(_, bytes)| bytes.as_slice())
     }
 
-    /// Entries up to `index` whose rows are missing, and in how many shards.
+    /// The entries up to `index` whose rows are missing, each with the number of affected shards.
     pub fn missing_at(&self, index: LogIndex) -> impl Iterator<Item = (LogIndex, usize)> + '_ {
         let skipped = self.skipped.range(..=index);
         let missing = skipped.filter(|(_, skipped)| !skipped.settled);

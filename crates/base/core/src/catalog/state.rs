@@ -1,4 +1,4 @@
-//! Everything that the log decides.
+//! The replicated state: the catalog and the types that it stores.
 
 mod reresolution;
 mod tag_runs;
@@ -40,7 +40,7 @@ use crate::{
     segment::SegmentDefinition,
 };
 
-/// Number of a producer, given once.
+/// The ID of a producer. It is never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ProducerId(pub u64);
@@ -57,59 +57,59 @@ pub struct Catalog {
     pub applied: LogIndex,
     /// Its term.
     pub term: Term,
-    /// Stamp of the last command, UTC microseconds.
+    /// The commit time of the last command, in UTC microseconds.
     pub stamp: i64,
-    /// Stamps of commands from the floor on.
+    /// The commit times of commands at or above the floor.
     pub stamps: OrdMap<LogIndex, i64>,
-    /// Stamps of commands below the floor, one an hour: back to the oldest dead letters.
+    /// The commit times of commands below the floor, one per hour, back to the oldest dead letters.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub old_stamps: OrdMap<LogIndex, i64>,
-    /// Which dead letters were there no longer, by the entry that said so.
+    /// The expired ranges of dead letters, by the entry that expired them.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub expired_letters: OrdMap<LogIndex, Expired>,
     /// The oldest readable index.
     pub floor: LogIndex,
-    /// Last number of the chain.
+    /// The last sequence number of the chain.
     pub chain: u64,
     /// `None` before [`super::Command::CreateCluster`].
     pub cluster: Option<ClusterInfo>,
     /// How many people were ever created.
     pub people: PeopleCounters,
-    /// Merges that are decided and have not landed: who is merged away, and since when.
+    /// Merges whose rows have not moved yet: the loser, and the index of the decision.
     #[serde(default)]
     pub pending_merges: OrdMap<OneId, LogIndex>,
-    /// Where the rows of a pending merge move in portions: when the last one has moved.
+    /// For each pending merge whose rows move in parts, the index of the latest part.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub moved_portions: OrdMap<OneId, LogIndex>,
-    /// Unmerges that are decided and whose rows have not all come back, by who is alive again.
+    /// Unmerges whose rows have not all moved back, by the restored person.
     #[serde(default)]
     pub pending_unmerges: OrdMap<OneId, PendingUnmerge>,
     /// The last entry that moved rows between people.
     #[serde(default)]
     pub rows_moved: LogIndex,
-    /// The last entry by which rows came back of an unmerge: those of merges are read after it.
+    /// The last entry that moved rows back after an unmerge. Merges must read their rows after it.
     #[serde(default)]
     pub rows_returned: LogIndex,
     /// How often each identity rule has fired.
     #[serde(default)]
     pub rules: RuleCounts,
-    /// Worker processes, removed ones among them: no number is given twice.
+    /// Workers by node ID. Removed ones stay, so that no ID is reused.
     pub workers: OrdMap<NodeId, Worker>,
-    /// How many workers hold each shard; 0: one, since nobody has said otherwise.
+    /// How many workers hold each shard. 0 means that it was never set, and counts as 1.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub replication: u16,
     /// The number of shards that the cluster should grow to; 0: none was declared.
     #[serde(default, skip_serializing_if = "is_unset")]
     pub declared_shards: u16,
-    /// Who holds which shard.
+    /// The owner, replicas and manifest of each shard.
     pub shards: OrdMap<ShardId, Assignment>,
     /// Data entries that some follower may still need.
     pub journal: OrdMap<LogIndex, JournalRef>,
-    /// Entries without whose rows some shards go on.
+    /// The journal entries that some shards skip.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub skipped: OrdMap<LogIndex, Skipped>,
-    /// Data entries up to here are forgotten: a follower that has not taken them starts from a
-    /// manifest or checkpoint.
+    /// Journal entries up to this index have been truncated. A follower that has not applied them
+    /// starts from a manifest or checkpoint.
     #[serde(default)]
     pub trimmed: LogIndex,
     /// The last published identity checkpoint.
@@ -119,9 +119,10 @@ pub struct Catalog {
     pub defined: LogIndex,
     /// Identifier types by name.
     pub identifiers: OrdMap<Name, IdentifierType>,
-    /// Tables by name. Their histories are kept whole: loads are known by the first types.
+    /// Tables by name. Histories are never truncated: a load's identity uses the first column
+    /// types.
     pub tables: OrdMap<Name, History<TableSchema>>,
-    /// Rows that ever came to tables.
+    /// The total rows that each table has received.
     #[serde(default)]
     pub table_rows: OrdMap<Name, RowCount>,
     /// When each table last received rows, UTC microseconds; recorded from feature level 7.
@@ -130,13 +131,13 @@ pub struct Catalog {
     /// By table, each range of [`LoadInfo::rows_at`] of its folded loads and removed dumps.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub old_load_rows: OrdMap<Name, OldLoadRows>,
-    /// The `_seq` behind the rows of the last batch.
+    /// The `_seq` after the last row of the last batch.
     #[serde(default)]
     pub rows_end: i64,
-    /// Loads that are undone and whose people are not settled, and since when.
+    /// Undone loads whose identity repair is not finished, each with the index of its undo.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub pending_undos: OrdMap<ProducerId, LogIndex>,
-    /// The last time that people were resolved anew, or are.
+    /// The running or most recent re-resolution.
     #[serde(rename = "replay", default, skip_serializing_if = "Option::is_none")]
     pub reresolution: Option<Reresolution>,
     /// Tags by name.
@@ -146,7 +147,7 @@ pub struct Catalog {
     /// Templates of profiles by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub templates: OrdMap<Name, History<TemplateDefinition>>,
-    /// Kept lists by name.
+    /// Static lists by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub lists: OrdMap<Name, History<KeptList>>,
     /// Producers by number.
@@ -159,7 +160,7 @@ pub struct Catalog {
     /// How many of them, and of old dumps, were removed. Their numbers are not reused.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub forgotten_producers: u64,
-    /// What was found in rows of loads that are not finished.
+    /// The quality counts of unfinished loads.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub load_counts: OrdMap<ProducerId, LoadCounts>,
     /// Quality of the last finished loads by table, oldest first.
@@ -167,7 +168,7 @@ pub struct Catalog {
     pub load_quality: OrdMap<Name, Vector<LoadQuality>>,
     /// Open tag runs.
     pub jobs: OrdMap<JobId, Job>,
-    /// The last runs that have an end, newest last.
+    /// The most recently ended runs, newest last.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub ended_runs: Vector<EndedRun>,
     /// Why the last runs failed, newest last.
@@ -178,9 +179,9 @@ pub struct Catalog {
     /// object is deleted.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub backups: OrdMap<LogIndex, i64>,
-    /// Outcomes of retriable requests of the last day, with their stamps.
+    /// The commit times and outcomes of the last day's retriable requests.
     pub requests: OrdMap<RequestId, (i64, Outcome)>,
-    /// Coordinators by number, those that were removed among them: no number is given twice.
+    /// Coordinators by node ID. Removed ones stay, so that no ID is reused.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub coordinators: OrdMap<u64, Coordinator>,
     /// Feature level of the log: entries of newer kinds are not proposed.
@@ -256,16 +257,16 @@ pub struct Catalog {
     pub origins_changed: LogIndex,
 }
 
-/// How much ever came to a table, copies not counted.
+/// The total that a table has received, excluding copies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCount {
-    /// Rows, every version of a key among them.
+    /// Rows, counting every version of a key.
     pub rows: u64,
-    /// Bytes of the requests that they came in.
+    /// The size in bytes of the requests that contained them.
     pub bytes: u64,
 }
 
-/// What the cluster is.
+/// The identity and settings of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterInfo {
     /// Random name that every node checks.
@@ -281,7 +282,7 @@ pub struct ClusterInfo {
 /// How many people were ever created, in all and per shard.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeopleCounters {
-    /// In all.
+    /// The total over all shards.
     pub created: u64,
     /// Next ordinal of shard 1, 2, …
     pub next_ordinal: Vector<Ordinal>,
@@ -290,14 +291,14 @@ pub struct PeopleCounters {
     pub shard_additions: Vec<ShardAddition>,
 }
 
-/// Rows that are to come back to somebody who was merged away.
+/// An unmerge whose rows have not all moved back to the restored person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingUnmerge {
-    /// Who has them.
+    /// The person who currently has the rows.
     pub holder: OneId,
-    /// From this index on new rows of the origins are not the holder's.
+    /// The index of the unmerge. From then on, new rows of `origins` do not go to the holder.
     pub decided: LogIndex,
-    /// The OneIDs that they came in under.
+    /// The OneIDs under which the rows were first written.
     pub origins: PeopleList,
 }
 
@@ -316,15 +317,15 @@ pub struct JournalRef {
     pub object: ObjectRef,
     /// Nonce in the object's header.
     pub nonce: [u8; 16],
-    /// Where each shard's rows lie, ascending by shard.
+    /// The location of each shard's rows in the object, sorted by shard.
     pub sections: Vec<(ShardId, SectionRef)>,
-    /// Where the identity layer lies.
+    /// The location of the identity layer in the object.
     pub identity: Option<SectionRef>,
-    /// Commit time of the entry, UTC microseconds: known for as long as the entry is.
+    /// The entry's commit time in UTC microseconds, kept here as long as the entry is.
     #[serde(default)]
     pub stamp: i64,
-    /// Whether it brings rows and new people and does nothing else, so that shards can go on
-    /// without the rows. `false` of entries of early versions: `apply` must not go by it.
+    /// Whether the entry only adds rows and people, so that shards can skip its rows. It is `false`
+    /// for all entries of early versions, so `apply` must not depend on it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub brings_rows_only: bool,
 }
@@ -332,68 +333,68 @@ pub struct JournalRef {
 /// A tag: definitions and published versions.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct TagState {
-    /// Definitions through time.
+    /// The history of its definition.
     pub definitions: History<TagDefinition>,
     /// Kept versions, oldest first.
     pub versions: Vector<Published>,
-    /// How far its schedule was followed; `None`: it has none.
+    /// The progress of its schedule; `None` if it has no schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due: Option<Due>,
-    /// The last runs whose values were not taken, oldest first.
+    /// The most recent runs whose values were not published, oldest first.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub failures: Vector<TagFailure>,
 }
 
-/// How far the schedule of a tag was followed.
+/// The progress of a tag's schedule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Due {
-    /// The last instant that was fired; before the first one: since when there is the schedule.
+    /// The last scheduled time that was fired; before the first, when the schedule was set.
     pub last: i64,
-    /// Instants before the last one that passed without a run: nobody was there to fire them.
+    /// How many scheduled times before the last one passed without being fired.
     #[serde(default)]
     pub missed: u32,
-    /// The run for the last instant, until it has an end.
+    /// The run for the last scheduled time, until it has ended.
     #[serde(default)]
     pub owed: Option<Owed>,
 }
 
-/// A due run without an end.
+/// A scheduled run that has not ended yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owed {
-    /// The job that was opened for it last; it may have broken off.
+    /// The job of the latest attempt, which may have been interrupted.
     pub job: JobId,
-    /// How often one was opened.
+    /// The number of attempts.
     pub tries: u32,
-    /// The next one is not opened before this, UTC microseconds.
+    /// The earliest time for the next attempt, in UTC microseconds.
     pub not_before: i64,
-    /// Whether the tag runs by itself, since a run together with others has failed.
+    /// Whether the tag runs alone, because a run together with other tags failed.
     pub apart: bool,
 }
 
-/// A run whose values of a tag were not taken: the version before it stays.
+/// A run whose values for a tag were not published. The previous version stays current.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagFailure {
-    /// Index of the entry that says so.
+    /// The index of the entry that recorded the failure.
     pub index: LogIndex,
     /// The run.
     pub job: JobId,
-    /// What `now()` meant.
+    /// The value of `now()` in the run.
     pub as_of: AsOf,
-    /// Why.
+    /// Why the values were not published.
     pub reason: FailureReason,
 }
 
-/// Why values of a tag are not taken.
+/// Why a run's values for a tag are not published.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FailureReason {
     /// They fail tests of the tag.
     Tests(Vec<FailedTest>),
-    /// They were computed from a tag that has failed itself.
+    /// They were computed from this tag, which failed.
     Input(Name),
-    /// There are none: the run ended with an error.
+    /// The run ended with an error, and produced no values.
     Error(String),
-    /// People without a new value were to keep their last one, and this version was published while
-    /// the run went on: it is the newer one.
+    /// This version was published during the run. The tag keeps the last value of people without a
+    /// new one, so the run's values are based on an outdated version.
     Overtaken(TagVersion),
 }
 
@@ -404,7 +405,7 @@ pub struct FailedTest {
     pub test: String,
     /// What was found instead.
     pub found: String,
-    /// Some of the people who break it.
+    /// Some of the people who fail it.
     pub examples: Vec<OneId>,
 }
 
@@ -417,7 +418,7 @@ pub struct Published {
     pub index: LogIndex,
     /// Index whose rows it was computed from.
     pub source_index: LogIndex,
-    /// What `now()` meant.
+    /// The value of `now()` in the run.
     pub as_of: AsOf,
     /// The object that names every shard's sections.
     pub manifest: ObjectRef,
@@ -425,7 +426,7 @@ pub struct Published {
     pub definition: TagDefinition,
     /// People with a value.
     pub rows: u64,
-    /// Set where the values are an older version's.
+    /// For a rollback, the older version whose values it has.
     pub rolled_back_to: Option<TagVersion>,
     /// Set if the run skipped the tag because its inputs were unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -445,15 +446,15 @@ pub struct Producer {
     pub name: String,
     /// Its current epoch.
     pub epoch: u64,
-    /// Last sequence taken; 0: none.
+    /// The last committed sequence; 0 if there is none.
     pub last_sequence: u64,
-    /// Outcomes of the last sequences, oldest first; older ones are forgotten.
+    /// The outcomes of the most recent sequences, oldest first.
     pub recorded: Vector<(u64, Recorded)>,
-    /// Set where the producer is a file.
+    /// Set if the producer loads a file.
     pub load: Option<LoadInfo>,
-    /// Index of the first batch with rows of it.
+    /// The index of the first batch with its rows.
     pub first_index: LogIndex,
-    /// Index of the last batch with rows of it.
+    /// The index of the last batch with its rows.
     pub last_index: LogIndex,
     /// Rows in tables.
     pub rows: u64,
@@ -461,7 +462,7 @@ pub struct Producer {
     pub rejected: u64,
     /// People created.
     pub created: u64,
-    /// Where it stands in its source, as the last request that told says; empty: none has. Opaque.
+    /// The last source position that it reported; empty if none. The catalog does not interpret it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub position: String,
     /// Rows of erased people that were dropped.
@@ -477,23 +478,23 @@ pub struct Producer {
 pub struct LoadInfo {
     /// The table.
     pub table: Name,
-    /// The file's name, for people.
+    /// The file's name, for display.
     pub file: String,
     /// The file's size.
     pub bytes: u64,
     /// Hex digest of the bytes.
     pub content: String,
-    /// Whether all rows have been taken.
+    /// Whether all rows have been committed.
     pub finished: bool,
-    /// Where its rows lie, letters included: half-open ranges of `_seq`, ascending and apart. They
-    /// hold no row of another source, rows about people excepted. `None`: it was begun before that
-    /// was kept.
+    /// The `_seq` ranges of its rows and dead letters: half-open, ascending and disjoint. They
+    /// contain no row of another source, except for system rows about people. `None` if the load
+    /// was begun by a version that did not record them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rows_at: Option<Vector<(i64, i64)>>,
-    /// Bytes of the requests that its rows came in.
+    /// The size in bytes of the requests that contained its rows.
     #[serde(default)]
     pub stored_bytes: u64,
-    /// Set where it was undone.
+    /// Set if the load was undone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Undone>,
     /// In the summary of a table's old loads, the fingerprints of their files.
@@ -501,32 +502,32 @@ pub struct LoadInfo {
     pub folded: OrdSet<u64>,
 }
 
-/// A load as if it had never been.
+/// The state of a load's undo.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Undone {
-    /// From this index on its rows are nobody's.
+    /// The index from which its rows belong to no person.
     pub index: LogIndex,
-    /// From this index on people are as without it; `None`: not yet.
+    /// The index at which the identity repair finished; `None` while it is running.
     pub settled: Option<LogIndex>,
-    /// What that changed, so far.
+    /// The effect of the repair so far.
     pub people: SettledPeople,
 }
 
-/// What settling did to people.
+/// The effect of an identity repair on people.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettledPeople {
-    /// People who have no row left, and live no longer.
+    /// People who no longer exist because they have no rows left.
     pub gone: u64,
-    /// People who became more, since no row joins them any more.
+    /// People who were split because no row links their identifiers any more.
     pub parted: u64,
-    /// Identifiers that no row names any more.
+    /// Identifiers that no longer appear in any row.
     pub identifiers: u64,
-    /// People with too many rows to be taken apart: they stay as they are.
+    /// People who stay unchanged because they have too many rows to be split.
     pub kept: u64,
 }
 
 impl SettledPeople {
-    /// Adds another's.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Self) {
         self.gone += other.gone;
         self.parted += other.parted;
@@ -556,7 +557,7 @@ pub struct Recorded {
 pub struct Pin {
     /// The index.
     pub index: LogIndex,
-    /// Who asked, for people.
+    /// A human-readable name of the requester.
     pub owner: String,
     /// UTC microseconds.
     pub expires_at: i64,

@@ -1,4 +1,4 @@
-//! `KeptList`: people who are kept by name; who they are stands in an object.
+//! `KeptList`: a static list, which is a named set of people whose entries are stored in an object.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,18 +9,18 @@ use crate::{
     schema::Name,
 };
 
-/// A list from one index on.
+/// One version of a static list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptList {
     /// The object with its entries.
     pub entries: ObjectRef,
-    /// Identifiers in it, known to anybody or not.
+    /// The number of identifiers in it, including those that match no person.
     pub identifiers: u64,
-    /// People who stand in it by OneID.
+    /// The number of people listed by OneID.
     pub people: u64,
-    /// When it became so, UTC microseconds.
+    /// When this version was created, in UTC microseconds.
     pub changed: i64,
-    /// Set where it is a segment as it was.
+    /// Set if the list is a frozen segment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub frozen: Option<Frozen>,
     /// Who created it; `None`: it was not recorded. A change of the list keeps it.
@@ -33,7 +33,7 @@ pub struct KeptList {
 pub struct Frozen {
     /// The index at which it was evaluated.
     pub index: LogIndex,
-    /// What `now()` meant.
+    /// The value of `now()` in that evaluation.
     pub as_of: AsOf,
     /// The expression, or a description of a lookalike or partner audience.
     pub expr: String,
@@ -63,13 +63,13 @@ impl KeptList {
     }
 }
 
-/// Makes or changes a list.
+/// Creates or changes a static list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeepList {
     /// Its name.
     pub name: Name,
-    /// Key of the entries that the new ones were made from; `None`: there must be no such list.
+    /// The key of the entries that the new ones are based on; `None` if the list must not exist.
     pub replaces: Option<String>,
-    /// What it is from here on.
+    /// The new version of the list.
     pub list: KeptList,
 }

@@ -98,8 +98,8 @@ impl Catalog {
         last.map(|(_, generation)| generation).unwrap_or_default()
     }
 
-    /// The identifier types that go with a pending deletion: those that a load created and that no
-    /// other table uses.
+    /// The identifier types that a pending deletion also deletes: those that a load created and
+    /// that no other table uses.
     pub fn identifier_types_deleted_by(&self, id: ProducerId) -> Vec<Name> {
         let deletion = self.table_deletions.get(&id).into_iter();
         let used = deletion.flat_map(|deletion| &deletion.schema.identifiers);

@@ -1,7 +1,7 @@
-//! Lives of a tag's name: a tag that was deleted and the next one of its name are two.
+//! Distinguishes a deleted tag from a later tag with the same name.
 //!
-//! Owns which versions and failed runs are those of the tag that has the name at an index, and how
-//! long they are kept. Whether a tag may be deleted is `apply`'s.
+//! This module decides which versions and failed runs belong to the tag that has a name at an
+//! index, and how long they are retained. `apply` decides whether a tag may be deleted.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ fn is_selected(
 }
 
 impl TagState {
-    /// Kept versions of the tag that has the name at `index`, published until then, oldest first.
+    /// The retained versions, up to `index`, of the tag that has the name at `index`, oldest first.
     pub fn versions_at(&self, index: LogIndex) -> impl DoubleEndedIterator<Item = &Published> {
         let begun = self.deleted_by(index);
         let is_read =
@@ -42,22 +42,22 @@ impl TagState {
         self.versions.iter().filter(is_read)
     }
 
-    /// Kept runs until `index` whose values were not taken, of the tag that has the name then,
-    /// oldest first.
+    /// The retained failed runs, up to `index`, of the tag that has the name at `index`, oldest
+    /// first.
     pub fn failures_at(&self, index: LogIndex) -> impl DoubleEndedIterator<Item = &TagFailure> {
         let begun = self.deleted_by(index);
         let is_read = move |failure: &&TagFailure| begun < failure.index && failure.index <= index;
         self.failures.iter().filter(is_read)
     }
 
-    /// Index of the last deletion until `index`; 0: there is none that a kept index could see.
+    /// The index of the last deletion at or before `index`; 0 if the retained history has none.
     fn deleted_by(&self, index: LogIndex) -> LogIndex {
         let mut definitions = self.definitions.iter().rev();
         let deletion = definitions.find(|(from, tag)| tag.is_none() && *from <= index);
         deletion.map_or(LogIndex::ZERO, |(from, _)| from)
     }
 
-    /// Whether the tag was deleted after `index`. Known as long as `index` is kept.
+    /// Whether the tag was deleted after `index`. This is reliable only while `index` is retained.
     pub(super) fn was_deleted_after(&self, index: LogIndex) -> bool {
         let mut definitions = self.definitions.iter();
         definitions.any(|(from, tag)| tag.is_none() && from > index)
@@ -66,7 +66,7 @@ impl TagState {
     /// Drops versions beyond the tag's history that no readable index or definition needs,
     /// and all that a deleted tag has left once it cannot be read.
     pub(super) fn forget(&mut self, floor: LogIndex, in_use: &[VersionChoice]) {
-        // Before the mark of the deletion goes: it alone tells whose versions these are.
+        // Do this before the deletion marker is dropped: only it shows which tag owns a version.
         let begun = self.deleted_by(floor);
         while self.versions.front().is_some_and(|v| v.index <= begun) {
             self.versions.pop_front();
@@ -109,7 +109,7 @@ impl TagState {
             && (0..position).all(|earlier| period(earlier) != own)
     }
 
-    /// Whether nothing is left of it but that it was deleted.
+    /// Whether only the tag's deletion marker remains.
     pub(super) fn is_gone(&self) -> bool {
         self.definitions.iter().all(|(_, tag)| tag.is_none()) && self.versions.is_empty()
     }
