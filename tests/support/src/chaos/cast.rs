@@ -1,5 +1,5 @@
-//! The cast: people who never change, with tags of every kind. What random expressions say about
-//! them the oracle knows before, whatever becomes of the processes meanwhile.
+//! The cast: a fixed set of people with tags of every kind. They never change, so the oracle knows
+//! the result of any expression about them, whatever faults occur.
 //!
 //! Owns their table, their tags, and the questions about them.
 
@@ -12,10 +12,10 @@ use tagma_proto::pb::ingest::v1::{Row, Value as Given, WriteRequest, value::Kind
 use crate::generate::{Coverage, Generator, Question, WorldShape, random_world};
 use crate::oracle::World;
 
-/// A tag that all of them have, and nobody else.
+/// A tag that only the people of the cast have.
 pub(super) const MEMBER: &str = "actor_rows";
 
-/// What they are drawn from.
+/// The size of the random world from which the cast is taken.
 const SHAPE: WorldShape = WorldShape {
     people: 300,
     last_index: 20,
@@ -25,16 +25,16 @@ const SHAPE: WorldShape = WorldShape {
     rows: 0,
 };
 
-/// The one index of their world.
+/// The only log index in the cast's oracle world.
 const ALWAYS: LogIndex = LogIndex(1);
 
 /// Depth of an expression, at most.
 const DEPTH: usize = 5;
 
-/// Questions that are drawn at once.
+/// The number of queries generated per batch.
 const DRAWN: usize = 10;
 
-/// Everybody in it, as the oracle knows them.
+/// The people of the cast and their tag values, as an oracle world.
 #[derive(Debug)]
 pub(super) struct Cast {
     world: World,
@@ -44,7 +44,7 @@ impl Cast {
     /// People and values from a seed.
     pub(super) fn draw(seed: u64) -> Self {
         let worlds = (0..).map(|number| random_world(seed.wrapping_add(number), SHAPE));
-        // Seldom nobody has a value of some tag: then others are drawn.
+        // Rarely, a tag has no value for any person. The next seed is then tried.
         let mut casts = worlds.filter_map(|drawn| settled(&drawn));
         let world = casts.next().expect("one of very many is complete");
         Self { world }
@@ -96,7 +96,7 @@ impl Cast {
         }
     }
 
-    /// One row with everything that is one value, and one for each text of a set.
+    /// A person's rows: one with all scalar values, and one for each string of a set.
     fn rows_of(&self, person: OneId) -> Vec<Row> {
         let who = Kind::TextValue(format!("A{}", person.ordinal()));
         let mut first = vec![("who".to_owned(), who.clone())];
@@ -117,7 +117,7 @@ impl Cast {
         rows
     }
 
-    /// Random questions with their answers; drawing them takes a while.
+    /// A batch of random queries with their expected results. Generating it is slow.
     pub(super) fn questions(&self, seed: u64, coverage: Coverage) -> (Vec<Question>, Coverage) {
         let mut generator = Generator::new(&self.world, seed, coverage);
         let questions = (0..DRAWN).map(|_| generator.question_at(ALWAYS, DEPTH));
@@ -132,14 +132,14 @@ impl Cast {
     }
 }
 
-/// A question in the segment language: who of the cast is in it.
+/// The query in the segment language, restricted to the cast.
 pub(super) fn expression(question: &Question) -> String {
     let asked = print(&question.expr.normalized());
     format!("{MEMBER} IS NOT NULL AND ({asked})")
 }
 
-/// The people and values that are left in the end, as if they had always been; `None` where a tag
-/// that was run has no value.
+/// A world with only the final people and values of `drawn`, all at index `ALWAYS`. `None` if a
+/// published tag has no values.
 fn settled(drawn: &World) -> Option<World> {
     let last = LogIndex(SHAPE.last_index + 1);
     let mut world = World::new(Tz::UTC);
@@ -171,7 +171,7 @@ fn row(values: Vec<(String, Kind)>) -> Row {
     }
 }
 
-/// A single value as a row brings it.
+/// Converts a scalar value to its form in a write request; `None` for NULL.
 fn given(value: &Value) -> Option<Kind> {
     Some(match value {
         Value::Null => return None,

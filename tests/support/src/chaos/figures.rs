@@ -1,4 +1,4 @@
-//! What a run did, as numbers that are kept.
+//! The statistics of a chaos run.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,15 +13,15 @@ use super::history::{Fate, History};
 pub struct Faults {
     /// Processes killed by `kill -9`.
     pub kills: u64,
-    /// Leaders that were stopped or cut off until another one led, and came back.
+    /// Leaders that were paused or partitioned until another was elected, and then came back.
     pub deposed_leaders: u64,
-    /// Workers that stood still until their shards had other owners, and came back.
+    /// Workers that were paused until their shards were reassigned, and then resumed.
     pub deposed_owners: u64,
-    /// Shards of theirs at which they woke up in the middle of writing files.
+    /// The shards of those workers that resumed in the middle of a flush or compaction.
     pub wake_ups: u64,
-    /// The same by code point.
+    /// `wake_ups` by the crash point at which the shard was paused.
     pub wake_ups_at: BTreeMap<&'static str, u64>,
-    /// Times that lines were cut.
+    /// Network partitions.
     pub cuts: u64,
     /// Times that the link of a host was down.
     pub links_down: u64,
@@ -31,87 +31,87 @@ pub struct Faults {
     pub power_cuts: u64,
     /// Times that the disk answered running processes with `EIO`.
     pub failing_disks: u64,
-    /// Times that it was full.
+    /// Times that the disk was full.
     pub full_disks: u64,
-    /// Processes that ended by themselves over a failing or a full disk.
+    /// Processes that exited because the disk failed or was full.
     pub ended_by_disk: u64,
 }
 
-/// What was found that must never be: how often.
+/// The number of violations of each kind.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Broken {
     /// Requests whose acknowledged rows are not all there.
     pub lost: u64,
     /// Requests whose rows are there more than once.
     pub doubled: u64,
-    /// Requests that were refused, cut in half or never sent, and have rows.
+    /// Requests that have rows although they were rejected or never sent, or were applied in part.
     pub phantom: u64,
-    /// Definitions whose operations no order explains.
+    /// Definitions whose operations are not linearizable.
     pub not_linearizable: u64,
-    /// Random expressions whose answer was not the oracle's.
+    /// Random expressions whose result differed from the oracle's.
     pub differences: u64,
-    /// Writes of old owners that were taken, and epochs with two owners.
+    /// Accepted writes of former shard owners, and epochs with two owners.
     pub accepted: u64,
     /// Everything else.
     pub others: u64,
 }
 
-/// How long something was not answered, each time that somebody had died.
+/// The durations of outages after a process was killed.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Outages {
-    /// How often it was measured.
+    /// The number of measurements.
     pub times: u64,
-    /// Half of them were not longer, milliseconds.
+    /// The median, in milliseconds.
     pub median_ms: u64,
-    /// 99 of 100 were not longer, milliseconds.
+    /// The 99th percentile, in milliseconds.
     pub p99_ms: u64,
 }
 
-/// How others take over from the dead.
+/// How long failover took after a process was killed.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Failover {
-    /// Silence of writes after the leader died.
+    /// Write outages after the leader was killed.
     pub writes: Outages,
-    /// Silence of reads after a worker died, with each shard on one worker.
+    /// Read outages after a worker was killed, with each shard on one worker.
     pub reads_held_once: Outages,
-    /// The same with each shard on two workers.
+    /// Read outages after a worker was killed, with each shard on two workers.
     pub reads_held_twice: Outages,
     /// Reads that failed after a worker died, with each shard on two workers.
     pub failed_reads_held_twice: u64,
 }
 
-/// What [`Failover`] is made of, nanoseconds each.
+/// The raw measurements behind [`Failover`]. Durations are in nanoseconds.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Silences {
     pub(super) writes: Vec<u64>,
-    /// By the number of workers that hold each shard.
+    /// Read outages, by the number of workers that hold each shard.
     pub(super) reads: BTreeMap<usize, Vec<u64>>,
-    /// Reads that failed, in the same way.
+    /// The number of failed reads, with the same key.
     pub(super) failed_reads: BTreeMap<usize, u64>,
 }
 
 /// Figures of a run.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Figures {
-    /// What the run was drawn from.
+    /// The run's random seed.
     pub seed: u64,
     /// Seconds from the first request to the last answer.
     pub seconds: u64,
-    /// What went wrong on purpose.
+    /// The injected faults.
     pub faults: Faults,
     /// Acknowledged rows.
     pub rows: u64,
     /// Acknowledged requests.
     pub requests: u64,
-    /// Requests whose writer was told that they were not taken.
+    /// Write requests that are known not to have been applied.
     pub refused_requests: u64,
-    /// Answers about people.
+    /// Count queries that returned a result.
     pub answers: u64,
     /// Published versions of tags.
     pub versions: u64,
     /// Operations on definitions.
     pub operations: u64,
-    /// Of those, how many were never answered.
+    /// The operations on definitions whose outcome is unknown.
     pub unanswered_operations: u64,
     /// Random expressions that were answered while shards moved and processes died.
     pub expressions: u64,
@@ -119,16 +119,16 @@ pub struct Figures {
     pub epochs: u64,
     /// Longest time in which no rows were acknowledged, milliseconds.
     pub longest_silence_ms: u64,
-    /// How others took over.
+    /// Failover times.
     pub failover: Failover,
-    /// What must never be.
+    /// The violations found.
     pub broken: Broken,
     /// What was found after power cuts of a build that skips every fsync; `None`: it was not run.
     pub without_fsync: Option<String>,
 }
 
 impl Figures {
-    /// Counts what a history has.
+    /// The figures that can be counted from a history. The others have their defaults.
     pub(super) fn of(history: &History) -> Self {
         let of = |wanted: fn(&Fate) -> bool| {
             let requests = history.requests.iter();
@@ -175,7 +175,7 @@ impl Broken {
 }
 
 impl Outages {
-    /// Of silences in nanoseconds.
+    /// Summarizes outage durations given in nanoseconds.
     fn of(silences: &[u64]) -> Self {
         let mut sorted = silences.to_vec();
         sorted.sort_unstable();
@@ -213,7 +213,7 @@ impl fmt::Display for Outages {
     }
 }
 
-/// What the run has shown, a line for each promise.
+/// A summary of the run, with one line per guarantee.
 impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {

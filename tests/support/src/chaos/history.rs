@@ -1,24 +1,24 @@
-//! What clients did and were told, and what workers took for their own.
-//! Checkers read nothing else.
+//! The record of a run: the clients' requests and responses, and which worker owned which shard. It
+//! is the input of the checkers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Everything that one run has to be judged by.
+/// Everything recorded during one run.
 #[derive(Debug, Clone, Default)]
 pub struct History {
-    /// Rows that were sent.
+    /// The write requests that were sent.
     pub requests: Vec<Request>,
-    /// Answers, in any order; the same question may be answered several times.
+    /// The results of count queries, in any order. A query may appear several times.
     pub answers: Vec<Answer>,
     /// Published versions of the tags.
     pub versions: Vec<Version>,
-    /// Operations by key: a saved segment or a kept list.
+    /// Operations by key, which names a saved segment or a static list.
     pub operations: BTreeMap<String, Vec<Operation>>,
-    /// Who took which shard for their own.
+    /// Which worker acquired which shard under which epoch.
     pub reigns: BTreeSet<Reign>,
 }
 
-/// A worker began to write the files of a shard under an epoch.
+/// A worker's ownership of a shard under one epoch.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reign {
     /// The shard.
@@ -29,55 +29,55 @@ pub struct Reign {
     pub worker: String,
 }
 
-/// Rows that one client sent at once, under a number of their own.
+/// One write request, identified by its writer and number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Request {
-    /// Who sent them.
+    /// The number of the writer that sent it.
     pub writer: u32,
     /// Which of the writer's requests, from 1.
     pub number: u32,
     /// How many rows.
     pub rows: u32,
-    /// What became of them, as the writer was told.
+    /// Its outcome, as far as the writer knows.
     pub fate: Fate,
 }
 
-/// What a writer knows of its rows.
+/// The outcome of a write request, as far as its writer knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// They were acknowledged with this index, at the first attempt or a later one.
+    /// The rows were acknowledged at this log index, on the first attempt or a retry.
     Acknowledged(u64),
-    /// The writer was told that they were not taken, and never will be.
+    /// The rows were not applied, and never will be.
     Refused,
-    /// Nobody has told: all of them are there, or none.
+    /// The outcome is unknown: either all rows were applied, or none.
     Unknown,
 }
 
-/// What is asked about people.
+/// A count query about the people who have visits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Question {
-    /// How many people there are who visit.
+    /// The number of people with any visit.
     Everybody,
-    /// How many have at least so many rows.
+    /// The number of people with at least this many rows.
     Visited(u32),
-    /// For how many the tag says at least so many rows.
+    /// The number of people whose tag, a count of their rows, is at least this value.
     Tagged(u32),
-    /// For how many two tags of one run, which say the same, differ.
+    /// The number of people for whom two identical tags of one run differ. It must be 0.
     Torn,
 }
 
-/// An answer: a function of question, index and `as_of`.
+/// The result of a count query, which must depend only on the query, the index and `as_of`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Answer {
-    /// What was asked.
+    /// The query.
     pub question: Question,
-    /// Index of the answer.
+    /// The log index at which it was evaluated.
     pub index: u64,
     /// What `now()` meant, UTC microseconds.
     pub as_of: i64,
     /// How many people.
     pub count: u64,
-    /// Newest acknowledged index when a linearizable question was asked; 0 for other questions.
+    /// For a linearizable query, the highest index acknowledged before it was sent; otherwise 0.
     pub at_least: u64,
 }
 
@@ -93,33 +93,33 @@ pub struct Version {
 /// A call that reads or changes one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Operation {
-    /// When it was called, nanoseconds of one clock.
+    /// When it was called, in nanoseconds on the clock that all clients share.
     pub called: u64,
     /// What it does.
     pub input: Input,
-    /// When it returned and what it told; `None`: nobody knows whether it was done.
+    /// When it returned, and its result. `None` if it is unknown whether it took effect.
     pub returned: Option<(u64, Output)>,
 }
 
 /// What an operation does to the value of its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Input {
-    /// Tells it.
+    /// Reads the value.
     Read,
-    /// Sets it.
+    /// Sets the value.
     Write(u64),
-    /// Sets it where there is none, and is refused else.
+    /// Sets the value if there is none, and is rejected otherwise.
     Create(u64),
-    /// Adds to it, and is refused where there is none.
+    /// Adds to the value, and is rejected if there is none.
     Add(u64),
 }
 
-/// What an operation tells.
+/// The result of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Output {
-    /// It was done.
+    /// It took effect.
     Done,
-    /// It was not, and never will be.
+    /// It was rejected, and will never take effect.
     Refused,
     /// The value, `None` where there is none.
     Value(Option<u64>),

@@ -1,9 +1,8 @@
-//! Chaos: clients at work on a cluster that is taken apart, and the proof that nobody was told
-//! anything wrong.
+//! Chaos tests: clients use a cluster while faults are injected, and their responses are checked.
 //!
-//! `history` is what clients were told, `check` judges it with pure functions, `clients` and
-//! `nemesis` make it, `verdict` asks again and judges, `run` puts them together.
-//! `docs/internals/reliability.md` says what that shows.
+//! `clients` and `nemesis` (the fault injector) produce a `history`, and `check` verifies it with
+//! pure functions. `verdict` repeats queries and runs the checks, and `run` ties it all together.
+//! `docs/internals/reliability.md` describes what this proves.
 
 mod cast;
 pub mod check;

@@ -1,7 +1,7 @@
-//! Carries out faults on a running cluster, one after the other, and sees that it comes back.
+//! Injects faults into a running cluster, one at a time, and waits for it to recover.
 //!
-//! Prints each with its time, by the clock that clients use. Must not judge answers: those that it
-//! gets are judged with all others.
+//! Each fault is printed with its time on the clients' clock. This module must not check query
+//! results: those that it collects are checked together with the clients'.
 
 mod disks;
 mod failover;
@@ -30,34 +30,35 @@ use crate::harness::{Cluster, Gates, wait_within};
 
 pub(super) use zombies::gate_setting;
 
-/// How long a killed process is away at most.
+/// The maximum time before a killed process is restarted.
 const ABSENCE: Duration = Duration::from_millis(1_500);
 
-/// Takes a cluster apart.
+/// The fault injector.
 pub(super) struct Nemesis<'a> {
     pub(super) cluster: &'a mut Cluster,
     pub(super) runtime: &'a Runtime,
     pub(super) shared: Arc<Shared>,
     pub(super) random: StdRng,
-    /// How long the cluster may take to come back.
+    /// How long the cluster may take to recover.
     pub(super) patience: Duration,
-    /// Where workers stand still in the middle of writing; `None`: the binary has no crash points.
+    /// Pauses workers in the middle of writing; `None` if the run uses no crash points.
     pub(super) gates: Option<&'a Gates>,
     /// What took effect.
     pub(super) faults: Faults,
-    /// How long nobody answered after somebody had died.
+    /// The outages measured after processes were killed.
     pub(super) silences: Silences,
-    /// What coordinators said that had been away.
+    /// The results of the count queries that the injector made itself.
     pub(super) answers: Vec<Answer>,
-    /// What was seen that must never be.
+    /// The violations that the injector observed itself.
     pub(super) violations: Vec<Violation>,
 }
 
 impl Nemesis<'_> {
-    /// Lets a fault happen and its cause go away; often waits until the cluster is back.
+    /// Injects a fault and removes it. Then waits until writes succeed again: always after a disk
+    /// fault or `KillAll`, and half the time otherwise.
     ///
     /// # Errors
-    /// The cluster does not come back; a process ended by itself; a client has failed.
+    /// The cluster does not recover, a process exited unexpectedly, or a client has failed.
     pub(super) fn strike(&mut self, fault: Fault) -> Result<()> {
         self.shared.check()?;
         self.act(fault).with_context(|| format!("{fault:?}"))?;
@@ -70,8 +71,8 @@ impl Nemesis<'_> {
         Ok(())
     }
 
-    /// What brings the run nearer to its goals; `None`: nothing but time, or they are reached.
-    /// Of all faults resets hold clients up least.
+    /// An extra fault that moves the run towards its goals; `None` if all but the row goal are met.
+    /// While clients need more time it picks resets, which delay them least.
     pub(super) fn lacks(&self, goals: &Goals) -> Option<Fault> {
         let is_woken = self.gates.is_none() || self.faults.wake_ups >= goals.wake_ups;
         let is_asked = self.shared.expressions() >= goals.expressions;
@@ -86,7 +87,7 @@ impl Nemesis<'_> {
     /// Waits until more rows are acknowledged than `before`.
     ///
     /// # Errors
-    /// None are in time; a client has failed; a process has ended by itself.
+    /// The wait timed out, a client has failed, or a process exited unexpectedly.
     pub(super) fn wait_for_rows(&mut self, before: u64) -> Result<()> {
         wait_within(self.patience, "rows are taken again", || {
             self.shared.check()?;
@@ -102,10 +103,10 @@ impl Nemesis<'_> {
         })
     }
 
-    /// Waits until all shards answer with everything that was acknowledged.
+    /// Waits until a linearizable count succeeds, which needs every shard to be caught up.
     ///
     /// # Errors
-    /// They do not in time; a client has failed.
+    /// The wait timed out, or a client has failed.
     pub(super) fn wait_for_answers(&self) -> Result<()> {
         let client = self.cluster.client().with_timeout("2s");
         wait_within(self.patience, "all shards answer", || {
@@ -143,7 +144,7 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Kills processes at once, and starts them again one by one.
+    /// Kills all the named processes, waits, and restarts them one by one.
     fn kill(&mut self, names: &[String]) -> Result<()> {
         self.tell(&format!("kill {}", names.join(" ")));
         for name in names {
@@ -160,7 +161,7 @@ impl Nemesis<'_> {
         Ok(())
     }
 
-    /// A leader that stands still until another one leads, and then goes on where it stood.
+    /// Pauses the leader until another is elected, then resumes and queries it.
     fn pause_leader(&mut self) -> Result<()> {
         let leader = self.leader_beside("")?;
         self.tell(&format!("{leader} stands still"));
@@ -173,7 +174,7 @@ impl Nemesis<'_> {
         self.question(&leader)
     }
 
-    /// Asks one coordinator alone, which may not know yet what has happened.
+    /// Queries one specific coordinator, whose state may be stale, and records the results.
     fn question(&mut self, coordinator: &str) -> Result<()> {
         let channel = self.shared.lines.to(number(coordinator)?);
         for linearizable in [true, false] {
@@ -184,7 +185,7 @@ impl Nemesis<'_> {
         Ok(())
     }
 
-    /// Processes that do not run.
+    /// The names of the processes that have exited.
     fn ended(&mut self) -> Result<Vec<String>> {
         let mut ended = Vec::new();
         for name in self.cluster.names() {
@@ -195,7 +196,7 @@ impl Nemesis<'_> {
         Ok(ended)
     }
 
-    /// Any process whose name begins so.
+    /// A random process whose name starts with `kind`.
     fn any(&mut self, kind: &str) -> Result<String> {
         let mut names = self.cluster.names();
         names.retain(|name| name.starts_with(kind));
@@ -203,7 +204,8 @@ impl Nemesis<'_> {
         name.cloned().context("no such process")
     }
 
-    /// Who leads as all others than `old` see it: another one.
+    /// Waits until a coordinator other than `old` reports a leader other than `old`, and returns
+    /// it.
     fn leader_beside(&self, old: &str) -> Result<String> {
         self.with_status(old, |status| {
             let leader = format!("c{}", status.leader);
@@ -211,7 +213,7 @@ impl Nemesis<'_> {
         })
     }
 
-    /// Waits until the status of a coordinator other than `old` has what is looked for.
+    /// Polls the status of the coordinators other than `old` until `look` returns a value.
     fn with_status<T>(&self, old: &str, look: impl Fn(&StatusResponse) -> Option<T>) -> Result<T> {
         let mut others = self.cluster.names();
         others.retain(|name| name.starts_with('c') && name != old);
@@ -226,7 +228,7 @@ impl Nemesis<'_> {
         })
     }
 
-    /// What a coordinator says of the cluster, or why it says nothing.
+    /// The cluster status according to one coordinator, or why the call failed.
     fn status(&self, coordinator: u64) -> std::result::Result<StatusResponse, String> {
         let mut client = ClusterServiceClient::new(self.shared.lines.to(coordinator));
         let told = self.runtime.block_on(call(client.status(StatusRequest {})));
@@ -236,7 +238,7 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Lets up to `most` pass, at least half of it.
+    /// Sleeps for a random time between half of `most` and `most`.
     fn pass(&mut self, most: Duration) {
         let end = Instant::now() + most.mul_f64(self.random.random_range(0.5..1.0));
         while let Some(left) = end.checked_duration_since(Instant::now()) {
@@ -251,7 +253,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// Number of a coordinator by its name.
+/// The number of a coordinator, parsed from its name.
 fn number(coordinator: &str) -> Result<u64> {
     let number = coordinator.strip_prefix('c');
     let number = number.and_then(|number| number.parse::<u64>().ok());

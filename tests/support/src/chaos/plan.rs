@@ -1,35 +1,35 @@
-//! Which faults a run has, in which order, beside how much work: a function of the seed.
+//! The plans of chaos runs: their faults, workload and goals. The seed decides the order of faults.
 
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 
-/// Something that goes wrong.
+/// A fault to inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
-    /// `kill -9` of any process, which comes back.
+    /// `kill -9` of a random process, which is then restarted.
     Kill,
-    /// `kill -9` of the leader while rows come in; it comes back when another one takes them.
+    /// `kill -9` of the leader during writes. It is restarted once a new leader accepts writes.
     KillLeader,
-    /// `kill -9` of a worker while each shard is on one worker alone, and people are counted.
+    /// `kill -9` of a worker during count queries, with each shard on only one worker.
     KillOnlyHolder,
-    /// The same while each shard is on two workers.
+    /// `kill -9` of a worker during count queries, with each shard on two workers.
     KillHolder,
     /// `kill -9` of all processes at once.
     KillAll,
-    /// The leader stands still until another one leads, then goes on where it stood.
+    /// The leader is paused until another is elected, then resumed.
     PauseLeader,
-    /// A worker stands still in the middle of writing files of its shards until they are others',
-    /// then goes on where it stood.
+    /// A worker is paused in the middle of writing shard files until its shards are reassigned,
+    /// then resumed.
     PauseWorker,
-    /// The leader reaches no process and is reached by none; clients reach it.
+    /// The leader is partitioned from all other processes, but clients still reach it.
     CutOffLeader,
-    /// The same for any process.
+    /// A random process is partitioned from all other processes.
     CutOff,
-    /// A process is heard and does not hear, or the other way round.
+    /// A process can send to the others but not receive from them, or the reverse.
     CutOneWay,
     /// Two processes do not reach each other, and all others reach both.
     CutBetween,
-    /// Everything that a process says and hears is late.
+    /// All traffic between one process and the others is delayed.
     Slow,
     /// The cable of a host is pulled: its packets are lost, those of clients too.
     LinkDown,
@@ -37,14 +37,14 @@ pub enum Fault {
     Reset,
     /// All processes and their disk lose power at once.
     PowerCut,
-    /// The disk of all processes answers every write and every fsync with `EIO` while they run.
+    /// The shared disk fails every write and fsync with `EIO` while the processes run.
     FailingDisk,
-    /// The disk of all processes has not a block left, for a while.
+    /// The shared disk is full for a while.
     FullDisk,
 }
 
 impl Fault {
-    /// Whether it takes a disk of the cluster's own.
+    /// Whether the fault needs the cluster to run on its own test volume.
     pub fn needs_volume(self) -> bool {
         matches!(self, Self::PowerCut | Self::FailingDisk | Self::FullDisk)
     }
@@ -56,15 +56,15 @@ pub type Mix = [(Fault, usize)];
 /// A kind of run.
 #[derive(Debug, Clone, Copy)]
 pub struct Plan<'a> {
-    /// Which faults.
+    /// The faults to inject.
     pub mix: &'a Mix,
-    /// What they meet.
+    /// The workload during the faults.
     pub work: Work,
-    /// How much has to come of it.
+    /// The minimum amount of work that the run must complete.
     pub goals: Goals,
 }
 
-/// How large the cluster is, and what its clients do most.
+/// The number of shards and the clients' workload.
 #[derive(Debug, Clone, Copy)]
 pub struct Work {
     /// Shards of the cluster.
@@ -109,8 +109,8 @@ pub const SHORT: Plan<'static> = Plan {
     },
 };
 
-/// A slice of the long run, which takes five of them: more rows and shards, and more of the faults
-/// by which rows are lost.
+/// One of the five parts of the long run: more rows and shards, and more of the faults that could
+/// lose rows.
 pub const LONG: Plan<'static> = Plan {
     mix: &[
         (Fault::Kill, 14),
@@ -144,20 +144,20 @@ pub const LONG: Plan<'static> = Plan {
     },
 };
 
-/// How much has to come of a run at least.
+/// The minimum amount of work that a run must complete.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Goals {
-    /// Acknowledged rows; without faults once those are over.
+    /// Acknowledged rows. Any that are missing after the last fault are written without faults.
     pub rows: u64,
     /// Operations on definitions.
     pub operations: u64,
     /// Random expressions that are answered.
     pub expressions: u64,
-    /// Shards of old owners that wake up in the middle of writing.
+    /// Shards whose former owner resumed in the middle of writing.
     pub wake_ups: u64,
 }
 
-/// The faults of a mix in an order that is drawn.
+/// The faults of a mix in random order.
 pub(super) fn draw(mix: &Mix, random: &mut StdRng) -> Vec<Fault> {
     let all = mix.iter().flat_map(|(fault, count)| vec![*fault; *count]);
     let mut all: Vec<Fault> = all.collect();

@@ -1,4 +1,4 @@
-//! One run: a cluster, clients, faults, and the judgement of what clients were told.
+//! One chaos run: starts a cluster and its clients, injects faults, and checks the responses.
 
 use std::fs;
 use std::sync::Arc;
@@ -26,10 +26,10 @@ use crate::harness::{
     Cluster, Flags, Gates, Ground, Network, Volume, has_crash_points, wait_until,
 };
 
-/// Coordinators, and workers.
+/// The numbers of coordinators and workers.
 const PROCESSES: (usize, usize) = (3, 3);
 
-/// Limits so small that checkpoints, snapshots, flushes and merges never rest.
+/// Limits so small that checkpoints, snapshots, flushes and compactions happen constantly.
 const SMALL: Flags<'static> = Flags {
     coordinator: &[
         "--checkpoint-identifiers",
@@ -51,45 +51,45 @@ const SMALL: Flags<'static> = Flags {
     ],
 };
 
-/// Threads of a process: its shards may stand still at code points, and it is to go on.
+/// Runtime threads per process: enough to keep it running while shards block at crash points.
 const THREADS: &str = "16";
 
-/// How much longer than their patience clients are waited for.
+/// How long to wait for clients to stop, in addition to `Settings::patience`.
 const GRACE: Duration = Duration::from_secs(15);
 
-/// How many times its own faults a run adds at most to reach its goals, as on a slow machine.
+/// To reach its goals on a slow machine, a run adds at most this multiple of its planned faults.
 const MORE_FAULTS: usize = 4;
 
-/// What a run is.
+/// The configuration of a run.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings<'a> {
-    /// Draws faults, requests and questions.
+    /// The seed for faults, requests and queries.
     pub seed: u64,
     /// Faults, work and goals.
     pub plan: Plan<'a>,
-    /// How long the cluster may take to come back after a fault.
+    /// How long the cluster may take to recover from a fault.
     pub patience: Duration,
-    /// A known bug that is put back, one of `tagma_core::known_bug::CLUSTER_BUGS`.
+    /// A known bug to enable, one of `tagma_core::known_bug::CLUSTER_BUGS`.
     pub bug: Option<&'a str>,
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Debug)]
 pub struct Report {
-    /// What it did.
+    /// Its statistics.
     pub figures: Figures,
-    /// What must never be; empty where all promises were kept.
+    /// The violations found; empty if all guarantees held.
     pub violations: Vec<Violation>,
 }
 
-/// Violations that an error shows.
+/// The maximum number of violations that an error lists.
 const SHOWN: usize = 10;
 
 impl Report {
-    /// An error if a promise was broken.
+    /// Checks that the run found no violation.
     ///
     /// # Errors
-    /// See above; tells the first violations.
+    /// There are violations. The message lists the first ones.
     pub fn judge(&self) -> Result<()> {
         let (all, first) = (self.violations.len(), self.violations.iter().take(SHOWN));
         let told: Vec<String> = first.map(|violation| format!("  {violation}")).collect();
@@ -102,10 +102,10 @@ impl Report {
     }
 }
 
-/// Starts a cluster, lets it live through all faults, and judges.
+/// Starts a cluster, injects all faults, and checks the history.
 ///
 /// # Errors
-/// The harness itself has failed; with the logs.
+/// The harness itself failed. The error includes the logs of a cluster that had started.
 pub fn run(settings: &Settings) -> Result<Report> {
     let has = |wanted| settings.plan.mix.iter().any(|(fault, _)| *fault == wanted);
     let gates = match has(Fault::PauseWorker) && has_crash_points()? {
@@ -147,7 +147,7 @@ fn run_on(ground: Ground, settings: &Settings, gates: Option<&Gates>) -> Result<
     outcome.map_err(|error| cluster.failure(&error))
 }
 
-/// What every process finds in its environment.
+/// The environment variables of every process.
 fn variables(bug: Option<&str>, gates: Option<&Gates>) -> Vec<(String, String)> {
     let bug = bug.map(|bug| format!("{bug}=return"));
     let settings: Vec<String> = bug.into_iter().chain(gates.map(gate_setting)).collect();
@@ -235,7 +235,7 @@ fn live_through(
     })
 }
 
-/// Why nothing can be asked any more: where a client has failed, others would wait for ever.
+/// The violation that aborts the run, if a client has failed or the cluster did not recover.
 fn broken(shared: &Shared, healed: Result<()>) -> Option<Violation> {
     if let Err(error) = shared.check() {
         return Some(Violation::Refused(format!("{error:#}")));
@@ -244,8 +244,7 @@ fn broken(shared: &Shared, healed: Result<()>) -> Option<Violation> {
     Some(Violation::NotHealed(with_waits(shared, &error)))
 }
 
-/// Declares tables and tags, and brings the cast in: from then on every coordinator answers with
-/// all that.
+/// Declares the tables and tags, loads the cast, and waits until every coordinator serves them.
 fn begin(cluster: &Cluster, cast: &Cast, (runtime, lines): (&Runtime, &Lines)) -> Result<()> {
     let client = cluster.client();
     let definitions = cluster.folder().join("definitions.yaml");
@@ -290,14 +289,14 @@ fn until_answered<T>(mut ask: impl FnMut() -> Told<T>) -> Result<T> {
     })
 }
 
-/// An error, and who waits for what.
+/// Formats an error together with the clients' open requests.
 fn with_waits(shared: &Shared, error: &anyhow::Error) -> String {
     let waits = shared.waits.tell().join("\n    ");
     format!("{error:#}; open requests:\n    {waits}")
 }
 
-/// Lets clients end, and asks again what was asked before: all that they were told, and
-/// contradictions that they saw themselves.
+/// Stops the clients and repeats earlier queries. Returns the history, and the violations that the
+/// clients found themselves.
 async fn finish(
     shared: &Shared,
     crew: Crew,
@@ -319,10 +318,10 @@ async fn finish(
     Ok((history, violations))
 }
 
-/// All faults, then rest until enough has come of it and all shards answer.
+/// Injects all faults, then waits until the goals are reached and all shards respond.
 fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<()> {
     for (done, fault) in (1..).zip(faults) {
-        // There is something to lose from the first fault on; half of all rows by the last one.
+        // Pace the faults: rows exist before the first, and half of the goal before the last.
         nemesis.wait_for_rows(done * goals.rows / (2 * faults.len() as u64))?;
         nemesis.strike(*fault)?;
     }

@@ -1,4 +1,4 @@
-//! The judgement of a run: what clients were told is asked again, and compared.
+//! The final checks of a run: repeats earlier queries, and runs the checkers on the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,16 +15,16 @@ use super::history::{Answer, Fate, History, Reign, Version};
 use super::visits::LEDGER;
 use crate::harness::{Client, Cluster, PATIENCE, wait_until};
 
-/// Old answers that are asked for again in the end.
+/// The maximum number of earlier queries that are repeated at the end.
 const ASKED_AGAIN: usize = 150;
 
 /// Pause before a coordinator that does not answer is asked again.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Learns the versions that coordinators know, and asks old questions again.
+/// Adds every coordinator's tag versions to the history, and repeats a sample of its queries.
 ///
 /// # Errors
-/// A coordinator tells nothing; a refusal that no fault explains.
+/// A coordinator does not list its versions in time, or a query is rejected unexpectedly.
 pub(super) async fn look_back(shared: &Shared, history: &mut History) -> Result<()> {
     for coordinator in 1..=shared.lines.count() {
         let known = timeout(PATIENCE, known_versions(shared, coordinator)).await;
@@ -53,7 +53,7 @@ async fn known_versions(shared: &Shared, coordinator: u64) -> Vec<Version> {
     }
 }
 
-/// Under which epochs each process has begun to write files of a shard, by its own log.
+/// The shard ownerships that each process acquired, parsed from its log.
 ///
 /// # Errors
 /// None, as long as the cluster has the processes that it names.
@@ -76,17 +76,17 @@ fn reign(worker: &str, line: &str) -> Option<Reign> {
     })
 }
 
-/// Everything that must not be.
+/// Runs all checkers, and returns the violations.
 pub(super) fn judge(client: &Client, shared: &Shared, history: &History) -> Vec<Violation> {
     let mut violations = match acknowledged(client, shared) {
         Ok(found) => not_once(&history.requests, &found),
-        // As after a disk that has lost what was acknowledged: nobody comes to that index again.
+        // For example, the disk lost acknowledged entries, so that index is never reached again.
         Err(error) => vec![Violation::NotHealed(format!("{error:#}"))],
     };
     violations.extend(changed(&history.answers));
     violations.extend(stale(&history.answers));
     violations.extend(two_writers(&history.reigns));
-    // Rows of a request that was given up may be there at any index.
+    // The rows of an abandoned request may appear at any index, so counts could not be checked.
     let mut requests = history.requests.iter();
     if requests.all(|request| request.fate != Fate::Unknown) {
         let counts = miscounted(&history.requests, &history.versions, &history.answers);
@@ -97,7 +97,7 @@ pub(super) fn judge(client: &Client, shared: &Shared, history: &History) -> Vec<
     violations
 }
 
-/// What the table holds of each request once it has everything that was acknowledged.
+/// The rows found per request, read at an index that includes every acknowledged write.
 fn acknowledged(client: &Client, shared: &Shared) -> Result<BTreeMap<(u32, u32), Found>> {
     let newest = shared.newest().to_string();
     let counted = client.until_done(&["count", "TRUE", "--at-least", &newest])?;
@@ -105,7 +105,7 @@ fn acknowledged(client: &Client, shared: &Shared) -> Result<BTreeMap<(u32, u32),
     ledger(client, &index)
 }
 
-/// What the table holds of each request at an index.
+/// The rows found per request at a log index.
 fn ledger(client: &Client, index: &str) -> Result<BTreeMap<(u32, u32), Found>> {
     let told = wait_until("the table tells its rows", || {
         let told = client.ask(&["sql", LEDGER, "--at", index]);

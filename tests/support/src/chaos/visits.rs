@@ -1,7 +1,6 @@
-//! What the rows are that chaos writes: visits, of which every one can be told from all others.
+//! The rows that chaos writers send: visits, each of which is uniquely identifiable.
 //!
-//! Owns tables, tags and who a row is about; both the writers and the second computation read it
-//! here.
+//! Defines their table, their tags and each row's person, for both the writers and the checkers.
 
 use tagma_proto::pb::ingest::v1::{Row, Value, WriteRequest, value::Kind};
 
@@ -11,7 +10,8 @@ use super::history::{Question, Request};
 /// People who visit.
 pub(super) const PEOPLE: u32 = 4_000;
 
-/// Tables, identifiers and tags, as documents. Both tags say the same and are run together.
+/// The YAML definitions of the table, identifier and tags. The two tags are identical and are run
+/// together.
 pub(super) const DEFINITIONS: &str = "table: visits
 kind: events
 identifiers: {crm_id: who}
@@ -35,14 +35,14 @@ sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 /// The tags.
 pub(super) const TAGS: [&str; 2] = ["visits_one", "visits_two"];
 
-/// What the table holds of each request: writer, request, rows, different rows, the last one.
+/// SQL that returns, per writer and request, the rows, the distinct rows and the last row number.
 pub(super) const LEDGER: &str = "SELECT writer, request, count(*) AS found, \
     count(DISTINCT place) AS different, max(place) AS last FROM visits \
     GROUP BY writer, request ORDER BY writer, request";
 
-/// Who a row is about, below [`PEOPLE`].
+/// The number of a row's person, below [`PEOPLE`].
 pub(super) fn person(request: &Request, row: u32) -> u32 {
-    // SplitMix64 (Steele, Lea, Flood 2014), so that neighbours are about others.
+    // SplitMix64 (Steele, Lea, Flood 2014), so that adjacent rows belong to unrelated people.
     let place = (u64::from(request.writer) << 48) ^ (u64::from(request.number) << 16);
     let mut mixed = (place ^ u64::from(row)).wrapping_add(0x9e37_79b9_7f4a_7c15);
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

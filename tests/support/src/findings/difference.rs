@@ -1,4 +1,4 @@
-//! What a difference between Tagma and the oracle looks like.
+//! A reported difference between Tagma and the oracle.
 
 use std::fmt;
 
@@ -9,15 +9,15 @@ use tagma_core::segment::{Expr, print};
 pub struct Difference {
     /// The expression asked.
     pub expr: Expr,
-    /// Where and when it was asked, what was expected, what came.
+    /// The context of the query, and the expected and actual results.
     pub what: String,
 }
 
 impl Difference {
-    /// What a wrong list of members is told as.
+    /// The phrase by which `what` reports a wrong list of members.
     pub const WRONG_ANSWER: &'static str = "the oracle has";
 
-    /// Whether Tagma answered, but with other people.
+    /// Whether Tagma returned a result, but with the wrong people.
     pub fn is_wrong_answer(&self) -> bool {
         self.what.contains(Self::WRONG_ANSWER)
     }

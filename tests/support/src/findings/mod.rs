@@ -1,7 +1,7 @@
-//! What a random test tells of a difference that it finds: the seed, the command that repeats it,
-//! the smallest expression that still differs.
+//! How a random test reports a difference: the seed, the command that reproduces it, and the
+//! smallest expression that still differs.
 //!
-//! Owns no question and no answer.
+//! It neither generates nor evaluates queries.
 
 mod difference;
 mod seeds;

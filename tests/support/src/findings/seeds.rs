@@ -14,9 +14,9 @@ const VARIABLE: &str = "TAGMA_SEED";
 /// A seed and how many questions to ask from it.
 #[derive(Debug, Clone, Copy)]
 pub struct Run {
-    /// Where it starts.
+    /// The seed.
     pub seed: u64,
-    /// How many.
+    /// The number of queries.
     pub questions: u64,
 }
 
@@ -30,19 +30,19 @@ impl Run {
     }
 }
 
-/// The command that asks the same questions again: test `test` of test binary `binary`.
+/// The command that reruns test `test` of test binary `binary` with this seed.
 pub fn command(binary: &str, test: &str, seed: u64) -> String {
     // The flags of `cargo xtask test`, so that nothing is compiled again.
     let build = "--workspace --features tagma-cli/failpoints";
     format!("{VARIABLE}={seed} cargo test {build} --test {binary} -- {test}")
 }
 
-/// Says how to repeat a run that panics: assertions deep inside do not know the seed.
+/// A guard that prints how to reproduce a run that panics, as assertions do not know the seed.
 #[derive(Debug)]
 pub struct Named(String);
 
 impl Named {
-    /// Says `command` if this thread panics before it is dropped.
+    /// Prints `command` if the guard is dropped during a panic.
     pub fn new(command: String) -> Self {
         Self(command)
     }

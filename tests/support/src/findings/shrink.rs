@@ -1,8 +1,8 @@
-//! Smaller expressions out of a larger one.
+//! Shrinks a failing expression to a minimal one.
 
 use tagma_core::segment::{Expr, Scalar};
 
-/// The smallest expression that `fails` which dropping and opening connectives leads to.
+/// Greedily shrinks `expr`, by dropping operands and unwrapping operators, while it still `fails`.
 pub fn smallest(expr: &Expr, fails: &dyn Fn(&Expr) -> bool) -> Expr {
     let mut best = expr.clone();
     while let Some(smaller) = smaller(&best).into_iter().find(|expr| fails(expr)) {
@@ -29,7 +29,7 @@ fn smaller(expr: &Expr) -> Vec<Expr> {
     }
 }
 
-/// Each part alone, the chain without one part, the chain with one part smaller.
+/// The shrinks of an AND or OR: each part alone, one part removed, or one part shrunk.
 fn of_chain(parts: &[Expr], chain: fn(Vec<Expr>) -> Expr) -> Vec<Expr> {
     let mut found = parts.to_vec();
     for place in 0..parts.len() {
@@ -47,7 +47,7 @@ fn of_chain(parts: &[Expr], chain: fn(Vec<Expr>) -> Expr) -> Vec<Expr> {
     found
 }
 
-/// Booleans out of CASE and COALESCE that could be a leaf themselves.
+/// The operands of CASE, COALESCE, AND, OR and NOT, each of which could replace the leaf.
 fn of_leaf(scalar: &Scalar) -> Vec<Scalar> {
     match scalar {
         Scalar::Case {

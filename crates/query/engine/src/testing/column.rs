@@ -1,4 +1,4 @@
-//! Random tags: values of every kind, dense and sparse, over whole and broken chunks.
+//! Random tags: values of every kind, dense and sparse, over full and partial chunks.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

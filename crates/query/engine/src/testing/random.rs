@@ -20,7 +20,7 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// Below `end`.
+    /// A number in `0..end`.
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.next() % end
     }
@@ -34,7 +34,7 @@ impl Random {
         &from[self.below(from.len() as u64) as usize]
     }
 
-    /// In `low..=high`.
+    /// A number in `low..=high`.
     pub(crate) fn between(&mut self, low: i64, high: i64) -> i64 {
         let span = i128::from(high) - i128::from(low) + 1;
         (i128::from(low) + i128::from(self.next()) % span) as i64

@@ -174,7 +174,7 @@ fn add_positions<T>(rows: &[T], position: impl Fn(&T) -> u16, people: &mut Chunk
                 let position = usize::from(position(row));
                 words[position / 64] |= 1 << (position % 64);
             };
-            // Neighboring rows wait for each other to change a word, so two halves alternate.
+            // Neighboring rows update the same word and would stall, so two halves are interleaved.
             let (lower, upper) = rows.split_at(rows.len() / 2);
             for (left, right) in lower.iter().zip(upper) {
                 add(left);

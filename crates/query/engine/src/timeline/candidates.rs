@@ -15,9 +15,9 @@ use super::block::Block;
 #[derive(Debug, Default)]
 pub(super) struct Candidates {
     positions: Range<u32>,
-    /// Log2 of a bucket's microseconds.
+    /// Log2 of a bucket's width in microseconds.
     shift: u32,
-    /// By person of the range.
+    /// The marked buckets of each person of the range, one bit per bucket.
     buckets: Vec<u64>,
     /// The marks of the current anchor.
     next: Vec<u64>,
@@ -29,7 +29,8 @@ pub(super) struct Candidates {
 }
 
 impl Candidates {
-    /// Starts with all rows that `blocks` blocks have of the people at `positions`.
+    /// Starts a new range of people, at `positions`, with all rows of `blocks` blocks as
+    /// candidates.
     pub(super) fn reset(&mut self, positions: Range<u32>, anchors: &[Anchor], blocks: usize) {
         let reach = |anchor: &Anchor| anchor.before.saturating_add(anchor.after);
         // No anchor reaches more than nine buckets, or all 16 that the largest shift leaves.
@@ -91,7 +92,8 @@ impl Candidates {
         &self.rows[part]
     }
 
-    /// No loop branches on its test, whose result cannot be predicted.
+    /// Drops a block's rows outside the marked buckets, and returns its part of `rows`. The loops
+    /// are branchless, because their tests cannot be predicted.
     fn narrow(&mut self, number: usize, block: Block<'_>) -> Range<usize> {
         let (buckets, first, shift) = (&self.buckets[..], self.positions.start as u16, self.shift);
         let marks = |position: u16| buckets[usize::from(position.wrapping_sub(first))];

@@ -12,19 +12,19 @@ use super::filter::RowFilter;
 use super::workspace::{Row, Workspace, first_tie};
 use crate::chunk::ChunkSet;
 
-/// Rows that are searched together, unless they belong to one person.
+/// The maximum number of rows searched together, unless they all belong to one person.
 const RANGE_ROWS: usize = 65_536;
 
-/// People who are searched together, so that the arrays by person stay in the cache.
+/// The maximum number of people searched together, so that per-person arrays stay in the cache.
 const RANGE_PEOPLE: u32 = 8_192;
 
-/// Anchors that are applied. Each one costs a pass over the people.
+/// The maximum number of anchors that are applied. Each costs a pass over the people.
 const ANCHORS_MAX: usize = 4;
 
 /// Scanned rows whose memory is kept for the next chunk.
 const KEPT_ROWS: usize = 1 << 20;
 
-/// For a person with many rows, so many of the earliest are searched first.
+/// For a person with many rows, this many of the earliest are searched first.
 const FIRST_ROWS: usize = 64;
 
 /// What is searched for in one person's rows.
@@ -51,12 +51,12 @@ pub struct TimelineSearch {
     matcher: Matcher,
     /// Lower levels are reported as 0.
     min_level: u8,
-    /// Whether rows matter that satisfy no condition.
+    /// Whether rows that satisfy no condition take part in the search.
     sees_others: bool,
     /// The rarest first.
     anchors: Vec<Anchor>,
     scanned: Vec<Row>,
-    /// By scanned row.
+    /// The position of each scanned row's person.
     positions: Vec<u16>,
     /// The scanned rows at which `positions` descends.
     breaks: Vec<usize>,
@@ -135,8 +135,8 @@ impl TimelineSearch {
         }
     }
 
-    /// Uses the anchors with the fewest rows first, by an estimate for a condition's bit. Later
-    /// steps are preferred, as they are without an estimate.
+    /// Orders the anchors by ascending row count, which `rows` estimates from a condition's bit. On
+    /// a tie, later steps come first, as in the default order.
     pub fn order_anchors(&mut self, rows: impl Fn(u64) -> u64) {
         self.anchors.sort_by_key(|anchor| rows(anchor.condition));
     }

@@ -55,7 +55,7 @@ pub struct Workspace {
 }
 
 impl Workspace {
-    /// An upper bound for the bytes that a search over so many people and rows needs.
+    /// An upper bound on the bytes that a search over `people` people and `rows` rows needs.
     pub fn bytes_for(people: usize, rows: usize) -> usize {
         let indexes = size_of::<u32>() + size_of::<u16>();
         people * (2 * size_of::<u64>() + indexes)
@@ -85,7 +85,7 @@ impl Workspace {
     pub(super) fn group(&mut self, people: usize) {
         self.ends.clear();
         self.ends.resize(people, 0);
-        // One more, since each row writes the next slot before it is known whether it keeps it.
+        // One spare slot: the branchless loop always writes the next slot, even if it is not kept.
         self.people.resize(people.min(self.owners.len()) + 1, 0);
         let (ends, mut found) = (self.ends.as_mut_slice(), 0);
         for owner in &self.owners {

@@ -1,5 +1,5 @@
-//! Answers at one index and `as_of` are equal for ever; linearizable ones know all that was
-//! acknowledged before.
+//! Checks that a query's result at one index and `as_of` never changes, and that a linearizable
+//! query includes everything acknowledged before it.
 
 use std::collections::HashMap;
 
@@ -20,7 +20,7 @@ pub fn changed(answers: &[Answer]) -> Vec<Violation> {
     wrong
 }
 
-/// Answers to linearizable questions that are older than they may be.
+/// Results of linearizable queries from an index before an already acknowledged write.
 pub fn stale(answers: &[Answer]) -> Vec<Violation> {
     let old = answers
         .iter()

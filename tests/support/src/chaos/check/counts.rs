@@ -1,4 +1,4 @@
-//! Every count is what the rows up to its index give, computed a second time by brute force.
+//! Checks every count against a brute-force computation from the rows up to its index.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use super::Violation;
 use crate::chaos::history::{Answer, Fate, Question, Request, Version};
 use crate::chaos::visits::{PEOPLE, person};
 
-/// Answers that the acknowledged rows do not explain. Rows of unknown fate count as not there: a
-/// run asks until it knows.
+/// The counts that differ from those computed from the acknowledged rows. Requests with an unknown
+/// outcome count as not applied; writers retry until they know the outcome.
 pub fn miscounted(
     requests: &[Request],
     versions: &[Version],
@@ -79,7 +79,7 @@ fn tallies(taken: &[(u64, &Request)], mut indexes: Vec<u64>) -> BTreeMap<u64, Ta
 mod tests {
     use super::*;
 
-    /// One row each: at 10 and, of the same person again, at 20.
+    /// Two requests of one row each, for the same person, acknowledged at indexes 10 and 20.
     fn requests() -> Vec<Request> {
         let request = |index| Request {
             writer: 1,

@@ -1,4 +1,4 @@
-//! Checkers: pure functions from what clients were told to what cannot be.
+//! Checkers: pure functions that find violations in a run's history.
 //!
 //! They know nothing of processes, and share no code with Tagma.
 

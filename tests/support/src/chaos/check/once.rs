@@ -1,22 +1,22 @@
-//! Acknowledged rows are there once, refused ones never.
+//! Checks that acknowledged rows are stored exactly once, and rejected rows not at all.
 
 use std::collections::BTreeMap;
 
 use super::Violation;
 use crate::chaos::history::{Fate, Request};
 
-/// What the table holds of one request.
+/// The rows that the table has of one request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Found {
     /// Rows.
     pub rows: u64,
-    /// Different row numbers.
+    /// The number of distinct row numbers.
     pub different: u64,
-    /// Greatest row number; they count from 0.
+    /// The highest row number, counting from 0.
     pub last: u64,
 }
 
-/// What is lost, doubled or nobody's, given what the table holds by writer and number.
+/// Finds lost, duplicated and phantom rows. `found` is keyed by writer and request number.
 pub fn not_once(requests: &[Request], found: &BTreeMap<(u32, u32), Found>) -> Vec<Violation> {
     let mut wrong = Vec::new();
     let mut left = found.clone();
@@ -89,7 +89,7 @@ mod tests {
         assert_eq!(not_once(&[acked], &found(2, 2, 2)), lost(2));
         let doubled = vec![Violation::Doubled(acked, 6)];
         assert_eq!(not_once(&[acked], &found(6, 3, 2)), doubled);
-        // One lost and one doubled do not make up for each other.
+        // A lost row and a duplicated row do not cancel out.
         let doubled = vec![Violation::Doubled(acked, 3)];
         assert_eq!(not_once(&[acked], &found(3, 2, 2)), doubled);
         let refused = request(Fate::Refused);

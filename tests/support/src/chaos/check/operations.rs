@@ -1,20 +1,20 @@
-//! Operations on one key are linearizable: some order of them explains everything that they told,
-//! in which each takes place between its call and its return.
+//! Checks that the operations on one key are linearizable: some order of them, in which each takes
+//! effect between its call and its return, explains all their results.
 //!
 //! The search is that of Wing and Gong ("Testing and verifying concurrent objects", 1993) with
-//! Lowe's memory of what was tried ("Testing for linearizability", 2017): an operation is taken
-//! out of the line of calls and returns where the value allows it; a return that comes up before
-//! its operation was taken ends a try.
+//! Lowe's memoization ("Testing for linearizability", 2017). An operation is removed from the list
+//! of calls and returns when the current value allows its result. Reaching the return of an
+//! operation that is still in the list makes the search backtrack.
 
 use std::collections::{HashMap, HashSet};
 
 use super::Violation;
 use crate::chaos::history::{Input, Operation, Output};
 
-/// Tries after which a key is given up.
+/// The number of search states after which a key is reported as undecided.
 const TRIES_MAX: usize = 1_000_000;
 
-/// What is wrong with the operations on `key`, which had no value at first.
+/// The violation, if any, in the operations on `key`, which initially has no value.
 pub fn not_linearizable(key: &str, operations: &[Operation]) -> Option<Violation> {
     let operations = bounded(operations);
     let mut line = Line::of(&operations);
@@ -57,11 +57,11 @@ pub fn not_linearizable(key: &str, operations: &[Operation]) -> Option<Violation
     None
 }
 
-/// The same with an end for writes whose outcome nobody was told, where others have seen it: else
-/// each of them could come to pass at any time, and tries would double with each.
+/// Gives a return time to writes with an unknown outcome. Otherwise each could take effect at any
+/// later time, and would double the search space.
 ///
-/// A value that one operation alone writes is there before its first reader returns, and where
-/// nobody has read it, it explains nothing. That holds among reads and writes alone.
+/// A write of a unique value took effect before the first read of that value returned. If it was
+/// never read, the write can be dropped. This applies only to keys with plain reads and writes.
 fn bounded(operations: &[Operation]) -> Vec<Operation> {
     let is_plain = |operation: &Operation| matches!(operation.input, Input::Read | Input::Write(_));
     if !operations.iter().all(is_plain) {
@@ -90,7 +90,7 @@ fn bounded(operations: &[Operation]) -> Vec<Operation> {
     bounded.collect()
 }
 
-/// The value after an operation; `None` where it cannot have told what it told.
+/// The value after an operation; `None` if its result is impossible for `value`.
 fn step(value: Option<u64>, operation: &Operation) -> Option<Option<u64>> {
     let output = operation.returned.map(|(_, output)| output);
     let may_be = |told: Output| output.is_none_or(|output| output == told);
@@ -107,7 +107,7 @@ fn flip(taken: &mut [u64], operation: usize) {
     taken[operation / 64] ^= 1 << (operation % 64);
 }
 
-/// Before the first event and behind the last one.
+/// The list's sentinel, before the first event and after the last.
 const HEAD: usize = 0;
 
 /// The event of an operation's call.
@@ -120,7 +120,7 @@ fn end(operation: usize) -> usize {
     2 * operation + 2
 }
 
-/// Calls and returns in order of time, a ring of neighbours.
+/// The calls and returns in time order, as a circular doubly linked list.
 struct Line {
     after: Vec<usize>,
     before: Vec<usize>,
@@ -130,7 +130,7 @@ impl Line {
     fn of(operations: &[Operation]) -> Self {
         let mut events: Vec<(u64, bool, usize)> = Vec::new();
         for (number, operation) in operations.iter().enumerate() {
-            // What nobody was told may come to pass at any later time.
+            // An operation with an unknown outcome may take effect at any later time.
             let returned = operation.returned.map_or(u64::MAX, |(at, _)| at);
             events.push((operation.called, false, call(number)));
             events.push((returned, true, end(number)));
@@ -154,7 +154,7 @@ impl Line {
         self.after[event]
     }
 
-    /// Of which operation an event is, and whether it is its call.
+    /// The number of an event's operation, and whether the event is its call.
     fn event(&self, event: usize) -> (usize, bool) {
         ((event - 1) / 2, event % 2 == 1)
     }
@@ -170,7 +170,7 @@ impl Line {
         }
     }
 
-    /// Undoes the last `take_out` that is not undone: in the opposite order.
+    /// Undoes `take_out`. Operations must be put back in reverse order.
     fn put_back(&mut self, operation: usize) {
         for event in [end(operation), call(operation)] {
             let (before, after) = (self.before[event], self.after[event]);

@@ -1,42 +1,42 @@
-//! What must never be.
+//! The violations that a chaos run can find.
 
 use std::fmt;
 
 use crate::chaos::history::{Answer, Question, Reign, Request};
 
-/// A broken promise.
+/// A broken guarantee.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Violation {
     /// Acknowledged rows are not all there.
     Lost(Request, u64),
     /// Rows are there more than once.
     Doubled(Request, u64),
-    /// Rows are there that were refused, or only some of a request.
+    /// Rows exist of a rejected request, or of only part of an unacknowledged one.
     Phantom(Request, u64),
-    /// Rows are there that nobody has sent: writer, number.
+    /// Rows exist of a request that was never sent: the writer and the request number.
     Unsent(u32, u32),
-    /// A writer was told two things that cannot both be, the second one last.
+    /// A writer got inconsistent responses about a request; the string describes them.
     Contradicted(Request, String),
-    /// A question had another answer at the same index and `as_of`.
+    /// A query returned a different count at the same index and `as_of`.
     Changed(Answer, u64),
-    /// A linearizable question was answered from before something that was acknowledged.
+    /// A linearizable query was evaluated at an index before an already acknowledged write.
     Stale(Answer),
-    /// A count is not what the rows up to its index give.
+    /// A count differs from the one computed from the rows, which is the second field.
     Miscounted(Answer, u64),
-    /// No order of a key's operations explains what they told; how many could be explained.
+    /// A key's operations are not linearizable: the key, and how many could be ordered.
     NotLinearizable(String, usize),
-    /// A key's operations were too many to be judged: the run is too long for its keys.
+    /// The linearizability search exceeded its limit: the run has too many operations per key.
     Undecided(String),
-    /// A random expression was not answered as the oracle does: what was asked, what was told, how
-    /// many people the oracle has.
+    /// A random expression's result differs from the oracle's: the query, the response, and the
+    /// expected count.
     Differs(String, String, u64),
-    /// A worker woke up after its shards had other owners, and something of it was taken.
+    /// A worker resumed after its shards were reassigned, and one of its writes was accepted.
     Accepted(String),
-    /// Two workers have owned a shard under one epoch: the later one, and the other's name.
+    /// Two workers owned a shard under one epoch: one's ownership, and the other's name.
     TwoWriters(Reign, String),
-    /// A client was refused for a reason that no fault explains.
+    /// A client's request was rejected for a reason that no fault explains.
     Refused(String),
-    /// Faults were over, and the cluster did not come back: what it lacked.
+    /// The cluster did not recover after a fault; the string says what was still missing.
     NotHealed(String),
 }
 

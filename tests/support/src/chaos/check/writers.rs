@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::violation::Violation;
 use crate::chaos::history::Reign;
 
-/// Epochs under which two workers took a shard for their own.
+/// Finds the epochs under which two workers acquired the same shard.
 pub fn two_writers(reigns: &BTreeSet<Reign>) -> Vec<Violation> {
     let neighbours = reigns.iter().zip(reigns.iter().skip(1));
     neighbours

@@ -1,4 +1,4 @@
-//! Asks random expressions about people who never change, while shards move and processes die.
+//! A client that counts random expressions about the cast, and compares them with the oracle.
 
 use std::mem;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::generate::{Coverage, Question};
 /// Time between two questions.
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Asks until it is over.
+/// Sends random expressions until the run ends.
 pub(in crate::chaos) struct Asker {
     shared: Arc<Shared>,
     cast: Arc<Cast>,
@@ -41,7 +41,7 @@ impl Asker {
         }
     }
 
-    /// Asks until it is over: every answer that is not the oracle's.
+    /// Queries until the run ends, and returns the results that differ from the oracle's.
     ///
     /// # Errors
     /// The generator has panicked.
@@ -55,7 +55,7 @@ impl Asker {
         Ok(self.differences)
     }
 
-    /// The next questions: the oracle takes its time.
+    /// Generates the next queries on a blocking thread, because the oracle is slow.
     async fn draw(&mut self) -> Result<Vec<Question>> {
         let (cast, seed) = (Arc::clone(&self.cast), self.random.random());
         let coverage = mem::take(&mut self.coverage);
@@ -88,7 +88,7 @@ impl Asker {
                 self.differ(place, told, expected);
             }
             Told::Refused(error) => self.differ(place, format!("{error:?}"), expected),
-            // Somebody else is asked the next time.
+            // No response. Skip this query; the next goes to a random coordinator again.
             Told::Nothing(_) => return,
         }
         self.shared.expressed();

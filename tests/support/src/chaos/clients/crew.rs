@@ -1,4 +1,4 @@
-//! All clients of a run together.
+//! Starts and joins all the clients of a run.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -16,18 +16,18 @@ use crate::chaos::check::Violation;
 use crate::chaos::history::{Answer, History, Operation, Request, Version};
 use crate::chaos::plan::Work;
 
-/// How many of each kind.
+/// The number of clients of each kind.
 const WRITERS: u32 = 4;
 const READERS: u32 = 2;
 const ASKERS: u32 = 2;
 
-/// A client at work, and what it tells in the end.
+/// The task of a running client.
 type Client<T> = JoinHandle<Result<T>>;
 
-/// What a writer tells: its requests, and contradictions.
+/// A writer's result: its requests, and the contradictory responses that it saw.
 type Written = (Vec<Request>, Vec<Violation>);
 
-/// Clients at work.
+/// The running clients.
 pub(in crate::chaos) struct Crew {
     writers: Vec<Client<Written>>,
     readers: Vec<Client<Vec<Answer>>>,
@@ -77,11 +77,11 @@ impl Crew {
         }
     }
 
-    /// Waits until all have finished what they do, which they begin once it is over: what they were
-    /// told, and contradictions that they saw themselves.
+    /// Waits for all clients, which stop once the run has ended. Returns their history, and the
+    /// violations that they found themselves.
     ///
     /// # Errors
-    /// That of the first who has failed.
+    /// The error of the first failed client, in the order in which they are joined.
     pub(in crate::chaos) async fn join(self) -> Result<(History, Vec<Violation>)> {
         let mut history = History::default();
         let mut violations = Vec::new();
@@ -106,7 +106,7 @@ impl Crew {
     }
 }
 
-/// Starts a client; its error is known to all at once.
+/// Starts a client. If it fails, the error is recorded in `shared` immediately.
 fn spawn<T: Send + 'static>(
     runtime: &Runtime,
     shared: &Arc<Shared>,

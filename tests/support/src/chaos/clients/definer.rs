@@ -1,5 +1,5 @@
-//! Changes and reads definitions, few keys by many clients at once: saved segments as registers,
-//! kept lists as sets that only grow.
+//! A client that changes and reads definitions, contending with others for a few keys. Saved
+//! segments act as registers, and static lists as grow-only sets.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -31,10 +31,10 @@ use crate::chaos::visits::TAGS;
 /// Time between two operations, and before an attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(15);
 
-/// After one in this many attempts without an answer a client gives up, where it may.
+/// After one in this many failed attempts, a client abandons a segment write.
 const FORGETS: u32 = 100;
 
-/// Refusals after which nobody will say any more what became of the attempts before them.
+/// After this many rejected retries, a change's outcome is recorded as unknown.
 const REFUSALS: u32 = 200;
 
 /// One in this many operations is a change.
@@ -43,11 +43,11 @@ const WRITES: u32 = 3;
 /// Keys of each kind.
 const KEYS: u32 = 8;
 
-/// A client that defines until it is over.
+/// A client that changes and reads definitions until the run ends.
 pub(in crate::chaos) struct Definer {
     shared: Arc<Shared>,
     number: u32,
-    /// The next of its own values, which no other client has.
+    /// The last value that it used, from a range that no other client uses.
     next: u64,
     random: StdRng,
     operations: Vec<(String, Operation)>,
@@ -65,12 +65,12 @@ impl Definer {
         }
     }
 
-    /// Defines until it is over: operations with their keys.
+    /// Runs until the chaos run ends, and returns its operations with their keys.
     ///
     /// # Errors
-    /// A refusal that no fault and no other client explains.
+    /// A request was rejected for a reason that neither a fault nor another client explains.
     pub(in crate::chaos) async fn run(mut self) -> Result<Vec<(String, Operation)>> {
-        // Nobody says what became of an entry for a list that is never made: each is made at once.
+        // Create a list first: a retried add to a list that never exists has no known outcome.
         let own = format!("set_{}", self.number % KEYS);
         self.write_list(own, ListChange::Create).await?;
         while !self.shared.is_over() {
@@ -142,7 +142,7 @@ impl Definer {
         Ok(())
     }
 
-    /// Creates a list with an entry of its own, or adds one to it.
+    /// Creates a list with one unique entry, or adds one to an existing list.
     async fn write_list(&mut self, key: String, change: ListChange) -> Result<()> {
         let called = self.shared.now();
         let input = match change {
@@ -169,14 +169,14 @@ impl Definer {
             let messages = stream::iter(messages.clone());
             async move { ListServiceClient::new(channel).write_list(messages).await }
         };
-        // Of a sum that may or may not have grown, every order would have to be tried.
+        // Do not abandon list writes: each unknown outcome would multiply the checker's search.
         let told = match self.until_told(&key, false, write).await {
             Changed::Done => Some(Output::Done),
             Changed::Unknown => None,
             Changed::Refused(error) => match error.kind {
                 ErrorKind::AlreadyExists => Some(Output::Refused),
-                // Somebody else was faster, or a leader that nobody follows any more does not know
-                // the list: nothing has happened.
+                // Another client won the race, or a deposed leader does not know the list. Either
+                // way, nothing was changed.
                 ErrorKind::Conflict | ErrorKind::NotFound => return Ok(()),
                 _ => bail!("list `{key}` was refused: {error:?}"),
             },
@@ -185,8 +185,8 @@ impl Definer {
         Ok(())
     }
 
-    /// Repeats a change under the name of its request until somebody tells what became of it.
-    /// `forgets`: whether the client may end before, and never know.
+    /// Retries a change with the same request ID until its outcome is known. With `forgets`, the
+    /// client may abandon it at random, leaving the outcome unknown.
     async fn until_told<T, F>(
         &mut self,
         key: &str,
@@ -222,7 +222,7 @@ impl Definer {
         Changed::Unknown
     }
 
-    /// Notes an operation that has just returned. A read without an answer tells nothing.
+    /// Records an operation that has just returned. A read without a result is dropped.
     fn note(&mut self, key: String, called: u64, input: Input, told: Option<Output>) {
         if input == Input::Read && told.is_none() {
             return;
@@ -238,7 +238,7 @@ impl Definer {
     }
 }
 
-/// What became of a change.
+/// The outcome of a change.
 enum Changed {
     Done,
     Refused(RemoteError),
@@ -251,7 +251,7 @@ async fn index_now(shared: &Shared, channel: GrpcChannel) -> Result<Option<u64>>
     Ok(answer.map(|answer| answer.index))
 }
 
-/// The value of a segment, `Some(None)` where there is none; `None` where nobody answers.
+/// The value of a segment: `Some(None)` if it does not exist, `None` if the call failed.
 async fn segment_now(
     shared: &Shared,
     channel: GrpcChannel,

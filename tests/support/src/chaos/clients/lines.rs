@@ -1,4 +1,4 @@
-//! Calls to coordinators, and what became of them.
+//! The connections to the coordinators, and the classification of call outcomes.
 
 use std::error::Error as _;
 use std::future::Future;
@@ -14,23 +14,23 @@ use tokio::time::timeout;
 use tonic::transport::Endpoint;
 use tonic::{Code, Response, Status};
 
-/// How long a call may take; after that nobody knows what became of it.
+/// The timeout of a call, after which its outcome is unknown.
 const PATIENCE: Duration = Duration::from_secs(4);
 
-/// A line to each coordinator.
+/// A gRPC channel to each coordinator.
 #[derive(Debug, Clone)]
 pub(in crate::chaos) struct Lines {
     channels: Vec<GrpcChannel>,
 }
 
-/// What became of a call.
+/// The outcome of a call.
 #[derive(Debug)]
 pub(in crate::chaos) enum Told<T> {
-    /// It was done.
+    /// It succeeded.
     Answer(T),
-    /// It was refused for a reason that no fault explains.
+    /// It was rejected with an error that is not transient.
     Refused(RemoteError),
-    /// It may have been done or not: nobody answered, or somebody who could not know. The reason.
+    /// Its outcome is unknown, after a timeout or a transient error. The string gives the reason.
     Nothing(String),
 }
 
@@ -43,7 +43,7 @@ impl<T> Told<T> {
         }
     }
 
-    /// For people.
+    /// A readable description of the outcome.
     pub(in crate::chaos) fn said(&self) -> String {
         match self {
             Self::Answer(_) => "done".to_owned(),
@@ -54,7 +54,7 @@ impl<T> Told<T> {
 }
 
 impl Lines {
-    /// To the comma-separated addresses; connects when it is first used. Needs a runtime.
+    /// Creates lazily connected channels to the comma-separated addresses. Needs a Tokio runtime.
     pub(in crate::chaos) fn open(addresses: &str) -> Result<Self> {
         let open = |address: &str| -> Result<GrpcChannel> {
             let endpoint = Endpoint::from_shared(address.to_owned())?
@@ -70,12 +70,12 @@ impl Lines {
         })
     }
 
-    /// Any coordinator.
+    /// The ID of a random coordinator.
     pub(in crate::chaos) fn draw(&self, random: &mut StdRng) -> u64 {
         random.random_range(1..=self.count())
     }
 
-    /// To any of them.
+    /// The channel to a random coordinator.
     pub(in crate::chaos) fn any(&self, random: &mut StdRng) -> GrpcChannel {
         self.to(self.draw(random))
     }
@@ -85,14 +85,14 @@ impl Lines {
         self.channels.len() as u64
     }
 
-    /// To coordinator `id`, from 1.
+    /// The channel to coordinator `id`, counting from 1. Larger IDs wrap around.
     pub(in crate::chaos) fn to(&self, id: u64) -> GrpcChannel {
         let place = usize::try_from(id).unwrap_or(1).saturating_sub(1);
         self.channels[place % self.channels.len()].clone()
     }
 }
 
-/// Waits for a call.
+/// Awaits a call with a timeout, and classifies its outcome.
 pub(in crate::chaos) async fn call<T>(
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Told<T> {
@@ -106,9 +106,9 @@ pub(in crate::chaos) async fn call<T>(
     }
 }
 
-/// Whether an error comes of a process or a line that is not there.
+/// Whether an error is transient, as when a process or a connection is down.
 fn passes(status: &Status) -> bool {
-    // Of this client's own line, which broke: whoever answers has to say more.
+    // These codes are transient only if this client's own transport raised them, not the server.
     let broken = [Code::Unknown, Code::Internal, Code::Cancelled];
     if status.source().is_some() && broken.contains(&status.code()) {
         return true;

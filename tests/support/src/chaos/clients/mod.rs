@@ -1,8 +1,7 @@
-//! Clients of a cluster that somebody takes apart: they write, ask and define until it is over,
-//! and note what they were told.
+//! The clients of a chaos run. They write, query and change definitions until the run ends, and
+//! record the responses.
 //!
-//! Each goes on through every fault. What a client is told that no fault explains ends it with an
-//! error.
+//! Each continues through every fault. A response that no fault explains stops it with an error.
 
 mod asker;
 mod crew;

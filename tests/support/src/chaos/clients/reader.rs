@@ -1,4 +1,4 @@
-//! Asks about people: now, and again at indexes that were answered before.
+//! A client that counts people at the newest index, and repeats earlier queries at their indexes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,13 +20,13 @@ use crate::chaos::visits;
 /// Time between two questions.
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// One in this many questions was asked before.
+/// One in this many queries repeats an earlier one.
 const AGAIN: u32 = 4;
 
-/// One in this many new ones wants to know all that was acknowledged.
+/// One in this many new queries is linearizable.
 const LINEARIZABLE: u32 = 2;
 
-/// Asks until it is over.
+/// Sends count queries until the run ends.
 pub(in crate::chaos) struct Reader {
     shared: Arc<Shared>,
     random: StdRng,
@@ -42,10 +42,10 @@ impl Reader {
         }
     }
 
-    /// Asks until it is over: all answers.
+    /// Queries until the run ends, and returns all results.
     ///
     /// # Errors
-    /// A refusal that no fault explains.
+    /// A query was rejected for a reason that no fault explains.
     pub(in crate::chaos) async fn run(mut self) -> Result<Vec<Answer>> {
         while !self.shared.is_over() {
             let channel = self.shared.lines.any(&mut self.random);
@@ -65,7 +65,7 @@ impl Reader {
     }
 }
 
-/// What somebody wants to know.
+/// A random count query.
 fn question(random: &mut StdRng) -> Question {
     let rows = random.random_range(1..60);
     match random.random_range(0..10) {
@@ -76,10 +76,10 @@ fn question(random: &mut StdRng) -> Question {
     }
 }
 
-/// A new question; `None` where nobody answers.
+/// Sends a new query; `None` if it fails transiently.
 ///
 /// # Errors
-/// A refusal that no fault explains.
+/// The query was rejected for a reason that no fault explains.
 pub(in crate::chaos) async fn ask(
     shared: &Shared,
     channel: GrpcChannel,
@@ -90,10 +90,10 @@ pub(in crate::chaos) async fn ask(
     Ok(told.answer())
 }
 
-/// A new question, and what came of it.
+/// Sends a new query, and returns the call's outcome.
 ///
 /// # Errors
-/// A refusal that no fault explains.
+/// The query was rejected for a reason that no fault explains.
 pub(in crate::chaos) async fn tell(
     shared: &Shared,
     channel: GrpcChannel,
@@ -108,10 +108,10 @@ pub(in crate::chaos) async fn tell(
     count(channel, question, at, at_least).await
 }
 
-/// The same question at the same index and `as_of`; `None` where nobody answers.
+/// Repeats a query at the same index and `as_of`; `None` if it fails transiently.
 ///
 /// # Errors
-/// A refusal that no fault explains: one of an index that is kept for a day, for example.
+/// The query was rejected for a reason that no fault explains, such as its index having expired.
 pub(in crate::chaos) async fn ask_again(
     channel: GrpcChannel,
     earlier: &Answer,

@@ -1,4 +1,4 @@
-//! What clients and faults know of each other.
+//! State that the clients of a chaos run share with each other and with the fault injector.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -13,26 +13,26 @@ use super::waits::{Wait, Waits};
 #[derive(Debug)]
 pub(in crate::chaos) struct Shared {
     pub(in crate::chaos) lines: Lines,
-    /// Requests that are open.
+    /// The requests that clients are still retrying.
     pub(in crate::chaos) waits: Arc<Waits>,
     started: Instant,
-    /// How long clients go on with what is open once it is over.
+    /// How long clients keep retrying open requests after the run has ended.
     patience: Duration,
-    /// Since when it is over.
+    /// When the run ended; unset while it is running.
     over: OnceLock<Instant>,
     /// Acknowledged rows.
     rows: AtomicU64,
     /// Operations on definitions.
     operations: AtomicU64,
-    /// Answered random expressions.
+    /// The number of random expressions that got a response.
     expressions: AtomicU64,
-    /// Greatest acknowledged index.
+    /// The highest acknowledged log index.
     newest: AtomicU64,
-    /// When rows were acknowledged, ascending, nanoseconds.
+    /// The time of each write acknowledgement, in nanoseconds since the start, ascending.
     acknowledgements: Mutex<Vec<u64>>,
-    /// Requests that clients have given up.
+    /// Descriptions of the requests that clients have abandoned.
     given_up: Mutex<Vec<String>>,
-    /// What ended a client before it was over.
+    /// The first error that stopped a client.
     failure: OnceLock<String>,
 }
 
@@ -59,7 +59,7 @@ impl Shared {
         u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// Every client finishes what it does and ends.
+    /// Ends the run. Each client finishes its current request and stops.
     pub(in crate::chaos) fn end(&self) {
         let _the_first_counts = self.over.set(Instant::now());
     }
@@ -68,12 +68,13 @@ impl Shared {
         self.over.get().is_some()
     }
 
-    /// A client begins to repeat a request until it is answered.
+    /// Registers a request that a client is about to retry until it gets a response.
     pub(super) fn wait(&self, what: String) -> Wait {
         self.waits.begin(what)
     }
 
-    /// Whether a request has to be given up: it has been over for long, and nobody answers.
+    /// Whether to abandon a request because the run ended more than `patience` ago. If so, the
+    /// request is recorded as abandoned.
     pub(super) fn is_in_vain(&self, wait: &Wait) -> bool {
         let over = self.over.get();
         let is_in_vain = over.is_some_and(|over| over.elapsed() > self.patience);
@@ -83,17 +84,17 @@ impl Shared {
         is_in_vain
     }
 
-    /// Requests that clients have given up, a sentence each.
+    /// Descriptions of the requests that clients have abandoned.
     pub(in crate::chaos) fn given_up(&self) -> Vec<String> {
         lock(&self.given_up).clone()
     }
 
-    /// A client has ended before it was over.
+    /// Records that a client stopped with an error. Only the first error is kept.
     pub(in crate::chaos) fn fail(&self, error: &anyhow::Error) {
         let _the_first_counts = self.failure.set(format!("{error:#}"));
     }
 
-    /// An error once a client has failed: nobody need wait for it.
+    /// Returns an error if a client has failed, so that callers stop waiting for progress.
     pub(in crate::chaos) fn check(&self) -> Result<()> {
         match self.failure.get() {
             Some(failure) => bail!("a client has failed: {failure}"),
@@ -101,7 +102,7 @@ impl Shared {
         }
     }
 
-    /// Rows were acknowledged with an index.
+    /// Records that `rows` rows were acknowledged at log index `index`.
     pub(super) fn acknowledged(&self, rows: u32, index: u64) {
         self.newest.fetch_max(index, Ordering::SeqCst);
         self.rows.fetch_add(rows.into(), Ordering::SeqCst);
@@ -109,12 +110,12 @@ impl Shared {
         times.push(self.now());
     }
 
-    /// An operation on a definition has returned.
+    /// Counts one operation on a definition.
     pub(super) fn operated(&self) {
         self.operations.fetch_add(1, Ordering::SeqCst);
     }
 
-    /// A random expression was answered.
+    /// Counts one random expression that got a response.
     pub(super) fn expressed(&self) {
         self.expressions.fetch_add(1, Ordering::SeqCst);
     }
@@ -129,24 +130,24 @@ impl Shared {
         self.operations.load(Ordering::SeqCst)
     }
 
-    /// Answered random expressions so far.
+    /// The number of random expressions that have got a response so far.
     pub(in crate::chaos) fn expressions(&self) -> u64 {
         self.expressions.load(Ordering::SeqCst)
     }
 
-    /// An index that whoever asks from now on must see.
+    /// The highest acknowledged log index, which any later linearizable read must include.
     pub(in crate::chaos) fn newest(&self) -> u64 {
         self.newest.load(Ordering::SeqCst)
     }
 
-    /// When rows were acknowledged first after a moment, nanoseconds.
+    /// The time of the first write acknowledgement after `moment`, in nanoseconds.
     pub(in crate::chaos) fn first_after(&self, moment: u64) -> Option<u64> {
         let times = lock(&self.acknowledgements);
         let place = times.partition_point(|at| *at <= moment);
         times.get(place).copied()
     }
 
-    /// Longest time between two moments in which no rows were acknowledged, nanoseconds.
+    /// The longest gap without a write acknowledgement between `from` and `to`, in nanoseconds.
     pub(in crate::chaos) fn silence(&self, from: u64, to: u64) -> u64 {
         let times = lock(&self.acknowledgements);
         let within = times.iter().copied().filter(|at| (from..to).contains(at));
@@ -158,7 +159,7 @@ impl Shared {
         longest
     }
 
-    /// The same from the beginning to the last acknowledgement.
+    /// The longest such gap between the start of the run and the last acknowledgement.
     pub(in crate::chaos) fn longest_silence(&self) -> u64 {
         let last = lock(&self.acknowledgements).last().copied();
         self.silence(0, last.unwrap_or(0))

@@ -1,4 +1,4 @@
-//! Runs the tags again and again, and learns which versions were published.
+//! A client that runs the tags repeatedly and records which versions were published.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use super::{Shared, Told, call};
 use crate::chaos::history::Version;
 use crate::chaos::visits::TAGS;
 
-/// Time between two runs, which read every row.
+/// The pause between tag runs, each of which reads every row.
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// Runs tags until it is over.
+/// Runs the tags until the chaos run ends.
 pub(in crate::chaos) struct Tagger {
     shared: Arc<Shared>,
     random: StdRng,
@@ -32,8 +32,8 @@ impl Tagger {
         }
     }
 
-    /// Runs them until it is over. A run may fail, since a process may die in it; whether it was
-    /// published, the versions tell that are returned.
+    /// Runs the tags until the chaos run ends, and returns the published versions. A tag run may
+    /// fail when a process dies, so its response is ignored and the versions are listed instead.
     pub(in crate::chaos) async fn run(mut self) -> BTreeSet<Version> {
         while !self.shared.is_over() {
             let channel = self.shared.lines.any(&mut self.random);
@@ -43,7 +43,7 @@ impl Tagger {
             };
             let mut client = TagServiceClient::new(channel.clone());
             let _published_or_not = call(client.run(request)).await;
-            // More versions are kept than come between two looks.
+            // The catalog keeps more versions than are published between two polls.
             self.versions
                 .extend(versions(channel).await.unwrap_or_default());
             sleep(PAUSE).await;
@@ -52,7 +52,7 @@ impl Tagger {
     }
 }
 
-/// The versions that a coordinator knows; `None` where it does not answer.
+/// The tag versions that a coordinator lists; `None` if the call fails.
 pub(in crate::chaos) async fn versions(channel: GrpcChannel) -> Option<Vec<Version>> {
     let name = TAGS[0].to_owned();
     let mut client = TagServiceClient::new(channel);

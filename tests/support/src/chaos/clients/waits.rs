@@ -1,5 +1,4 @@
-//! Who waits for what: requests that clients repeat until somebody answers. A run that does not end
-//! tells them.
+//! Tracks the requests that clients are still retrying, so that a run that hangs can report them.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,20 +10,20 @@ pub(in crate::chaos) struct Waits {
     open: Mutex<BTreeMap<u64, Open>>,
 }
 
-/// One of them, and what is known of it.
+/// The state of one open request.
 #[derive(Debug)]
 struct Open {
-    /// Whose it is, and what it wants.
+    /// A description of the client and its request.
     what: String,
     since: Instant,
     attempts: u32,
     /// Coordinators of the last attempt.
     asked: String,
-    /// What came of the last attempt that ended.
+    /// The outcome of the last completed attempt.
     heard: String,
 }
 
-/// A request for as long as its client waits.
+/// A guard that keeps a request registered as open until it is dropped.
 #[derive(Debug)]
 pub(super) struct Wait {
     waits: Arc<Waits>,
@@ -32,7 +31,7 @@ pub(super) struct Wait {
 }
 
 impl Waits {
-    /// A client begins to wait.
+    /// Registers an open request.
     pub(super) fn begin(self: &Arc<Self>, what: String) -> Wait {
         let mut open = self.open();
         let number = open.last_key_value().map_or(0, |(last, _)| last + 1);
@@ -50,7 +49,7 @@ impl Waits {
         }
     }
 
-    /// Every open request, a sentence each.
+    /// A description of each open request.
     pub(in crate::chaos) fn tell(&self) -> Vec<String> {
         self.open().values().map(Open::tell).collect()
     }
@@ -61,7 +60,7 @@ impl Waits {
 }
 
 impl Wait {
-    /// An attempt begins.
+    /// Records the start of an attempt at these coordinators.
     pub(super) fn asks(&self, coordinators: &str) {
         if let Some(open) = self.waits.open().get_mut(&self.number) {
             open.attempts += 1;
@@ -69,14 +68,14 @@ impl Wait {
         }
     }
 
-    /// What came of it.
+    /// Records the outcome of the last attempt.
     pub(super) fn hears(&self, said: String) {
         if let Some(open) = self.waits.open().get_mut(&self.number) {
             open.heard = said;
         }
     }
 
-    /// The request in a sentence.
+    /// A description of the request and its attempts.
     pub(super) fn tell(&self) -> String {
         let open = self.waits.open();
         open.get(&self.number).map_or_else(String::new, Open::tell)

@@ -1,5 +1,5 @@
-//! Sends rows, exactly once: each request until it is answered, sometimes twice at once, and
-//! sometimes as a process that has died and asks where it stood.
+//! A client that tests exactly-once writes. It retries each request until its outcome is known,
+//! sends some twice concurrently, and sometimes simulates a restart by reopening its producer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,17 +23,17 @@ use crate::chaos::visits;
 /// Time between two requests, and before an attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// One in this many requests is sent twice at once.
+/// One in this many attempts is sent twice concurrently.
 const TWICE: u32 = 10;
 
-/// One in this many unanswered attempts ends the process that made it.
+/// After one in this many attempts without a response, the writer simulates a restart.
 const DIES: u32 = 4;
 
-/// A producer that writes until it is over.
+/// A producer that writes until the run ends.
 pub(in crate::chaos) struct Writer {
     shared: Arc<Shared>,
     number: u32,
-    /// Of each request.
+    /// Rows per request.
     rows: u32,
     random: StdRng,
     seat: Seat,
@@ -41,12 +41,12 @@ pub(in crate::chaos) struct Writer {
     contradictions: Vec<Violation>,
 }
 
-/// Where the producer stands.
+/// The session of the writer's producer.
 #[derive(Debug, Clone, Copy, Default)]
 struct Seat {
     producer: u64,
     epoch: u64,
-    /// Last sequence taken.
+    /// The last sequence number that the cluster accepted.
     last: u64,
 }
 
@@ -69,11 +69,11 @@ impl Writer {
         }
     }
 
-    /// Writes until it is over: everything that was sent and what became of it, and requests that
-    /// were answered in two ways.
+    /// Writes until the run ends. Returns every request with its outcome, and the contradictory
+    /// responses that the writer saw.
     ///
     /// # Errors
-    /// A refusal, or an answer that cannot be.
+    /// A request was rejected for a reason that no fault explains.
     pub(in crate::chaos) async fn run(mut self) -> Result<(Vec<Request>, Vec<Violation>)> {
         let mut is_open = self.open().await?;
         while is_open && !self.shared.is_over() {
@@ -91,7 +91,7 @@ impl Writer {
         Ok((self.requests, self.contradictions))
     }
 
-    /// Opens the producer, as a process does that has just started; `false`: given up.
+    /// Opens the producer, as a newly started process would. Returns `false` if it gives up.
     async fn open(&mut self) -> Result<bool> {
         let name = format!("writer-{}", self.number);
         let wait = self.shared.wait(format!("{name} opens its producer"));
@@ -118,7 +118,7 @@ impl Writer {
         Ok(false)
     }
 
-    /// Sends a request until its fate is known, or it is given up.
+    /// Retries a request until its outcome is known or it is abandoned.
     async fn send(&mut self, request: &Request) -> Result<Fate> {
         let sequence = self.seat.last + 1;
         let rows = visits::rows(request);
@@ -144,10 +144,10 @@ impl Writer {
                     return Ok(Fate::Acknowledged(answer.log_index));
                 }
                 Told::Refused(error) => match error.reason {
-                    // An earlier attempt to open the producer was held up on its way.
+                    // A delayed earlier attempt to open the producer has raised the epoch.
                     Some(ErrorReason::Fenced) => true,
-                    // A leader that nobody follows any more does not know the last ones. If the gap
-                    // stays, an acknowledged request may be lost, which only reopening shows.
+                    // A deposed leader does not know the latest sequence numbers. If the gap
+                    // persists, an acknowledged request may be lost, which only reopening shows.
                     Some(ErrorReason::OutOfSequence { .. }) => {
                         gaps += 1;
                         gaps > 1 || self.random.random_ratio(1, DIES)
@@ -167,7 +167,7 @@ impl Writer {
                     self.contradict(request, told);
                 }
                 if last < sequence {
-                    // Whatever is still on its way has an epoch that is over.
+                    // Any attempt still in flight has an old epoch, and will be rejected.
                     return Ok(Fate::Refused);
                 }
             }
@@ -176,7 +176,7 @@ impl Writer {
         Ok(Fate::Unknown)
     }
 
-    /// One attempt; some are made twice at once, through different coordinators.
+    /// Makes one attempt. Some are sent twice concurrently, each to a random coordinator.
     async fn deliver(
         &mut self,
         request: &Request,

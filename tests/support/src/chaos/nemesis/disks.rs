@@ -1,4 +1,4 @@
-//! Faults of the disk below all processes and the object store: without power, failing, full.
+//! Faults of the disk that all processes and the object store share: power loss, I/O errors, full.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::Nemesis;
 use crate::harness::wait_within;
 
-/// How often a full disk is filled up again, since files are deleted, and how soon at the latest.
+/// How many times the disk is refilled, as deleted files free space, and the longest pause between.
 const FILLINGS: (u32, Duration) = (30, Duration::from_millis(100));
 
 impl Nemesis<'_> {
@@ -18,8 +18,8 @@ impl Nemesis<'_> {
         self.start_all()
     }
 
-    /// The disk fails below running processes. Coordinators that write their log have to end; what
-    /// anybody acknowledges meanwhile is lost when the disk is mounted again, and will be missed.
+    /// Fails the disk under running processes. Coordinators that write their log must exit. Any
+    /// write acknowledged meanwhile is lost at the remount, and the checkers will report it.
     pub(super) fn fail_disk(&mut self) -> Result<()> {
         self.wait_for_rows(self.shared.rows())?;
         self.tell("the disk fails");
@@ -38,8 +38,8 @@ impl Nemesis<'_> {
         self.start_all()
     }
 
-    /// Not a block is left for a while, the room that coordinators keep free included. Who ends
-    /// over that is started again; the others have to go on by themselves.
+    /// Fills the disk for a while, including the coordinators' reserve. Processes that exit are
+    /// restarted; the others must recover by themselves.
     pub(super) fn fill_disk(&mut self) -> Result<()> {
         self.wait_for_rows(self.shared.rows())?;
         self.wait_for_answers()?;

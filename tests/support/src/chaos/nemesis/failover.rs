@@ -1,4 +1,4 @@
-//! How long clients are left alone when somebody dies, measured on a cluster that was well before.
+//! Measures the outage that clients see when a process of a healthy cluster is killed.
 
 use std::time::Duration;
 
@@ -10,20 +10,21 @@ use crate::chaos::clients::{Told, tell};
 use crate::chaos::history::Question;
 use crate::harness::wait_within;
 
-/// Shorter than any election: an answer that comes later was not on its way from the dead.
+/// Nanoseconds after a kill in which an acknowledgement may still come from the old leader. It is
+/// shorter than any election.
 const ON_ITS_WAY: u64 = 300_000_000;
 
-/// How long people are counted at least once a worker has died: longer than it takes to notice.
+/// The minimum time to keep querying after a worker is killed; longer than failure detection takes.
 const COUNTED: Duration = Duration::from_secs(4);
 
-/// Entries that a holder may be behind what is served and still count as caught up.
+/// How many log entries a holder may lag behind the served index and still count as caught up.
 const NEAR: u64 = 256;
 
 impl Nemesis<'_> {
-    /// Kills the leader while rows come in, and starts it again once another one takes them.
+    /// Kills the leader during writes, and restarts it once a new leader accepts writes.
     pub(super) fn kill_leader(&mut self) -> Result<()> {
         self.wait_for_rows(self.shared.rows())?;
-        // Followers may still tell of the last one.
+        // Trust only a node that reports itself as leader: followers may still name the last one.
         let leader = self.with_status("", |status| {
             let leads = status.leader != 0 && status.leader == status.node;
             leads.then(|| format!("c{}", status.leader))
@@ -40,12 +41,12 @@ impl Nemesis<'_> {
         self.cluster.restart(&leader)
     }
 
-    /// Kills a worker while so many workers hold each shard, and counts people meanwhile.
+    /// Sets the number of holders per shard, kills a worker, and measures the read outage.
     pub(super) fn kill_holder(&mut self, holders: usize) -> Result<()> {
         let wanted = holders.to_string();
         let client = self.cluster.client();
         client.until_done(&["cluster", "replicate", &wanted])?;
-        // Each of them is asked later, and some may have come back a moment ago.
+        // Every coordinator is queried below, and some may only just have restarted.
         for coordinator in 1..=self.shared.lines.count() {
             wait_within(self.patience, "all know who holds what", || {
                 self.shared.check()?;
@@ -71,7 +72,7 @@ impl Nemesis<'_> {
         self.cluster.restart(&worker)
     }
 
-    /// `kill -9`; when it was dead.
+    /// Kills a process with `kill -9`, and returns the time at which it was dead.
     fn end_one(&mut self, name: &str) -> Result<u64> {
         self.tell(&format!("kill {name}"));
         let process = self.cluster.process(name)?;
@@ -81,8 +82,8 @@ impl Nemesis<'_> {
         Ok(self.shared.now())
     }
 
-    /// Counts people without a break, at one coordinator after the other: the longest time without
-    /// an answer, and how many questions failed.
+    /// Sends count queries back to back, to each coordinator in turn. Returns the longest time
+    /// without a result, in nanoseconds, and the number of failed queries.
     fn count_on(&mut self, died: u64) -> Result<(u64, u64)> {
         let until = died + nanoseconds(COUNTED);
         let (mut last, mut longest, mut failed) = (died, 0, 0);
@@ -113,7 +114,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// Whether so many workers answer for every shard.
+/// Whether every shard has exactly `holders` holders, all of them caught up.
 fn is_held(status: &StatusResponse, holders: usize) -> bool {
     let served = status.served_log_index;
     let is_held = |shard: &Shard| {

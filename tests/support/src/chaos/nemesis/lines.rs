@@ -1,4 +1,4 @@
-//! Faults of the network: lines that are cut, slow or reset, links that are down.
+//! Network faults: partitions, delays, connection resets and links that are down.
 
 use std::time::Duration;
 
@@ -7,17 +7,18 @@ use rand::seq::SliceRandom;
 
 use super::Nemesis;
 
-/// How long lines are cut or slow at most; at least half of it. Longer than a leader may be silent.
+/// The maximum duration of a network fault; each lasts at least half of it. That is longer than the
+/// leader's heartbeat timeout.
 const CUT: Duration = Duration::from_secs(6);
 
-/// How late everything is on slow lines.
+/// The delay added to slow connections.
 const DELAY: Duration = Duration::from_millis(80);
 
 /// How often in a row connections are reset, and the longest time between two resets.
 const RESETS: (u64, Duration) = (5, Duration::from_millis(300));
 
 impl Nemesis<'_> {
-    /// A leader that clients reach and nobody else, until another one leads.
+    /// Partitions the leader from all processes, but not from clients, until another is elected.
     pub(super) fn cut_off_leader(&mut self) -> Result<()> {
         let leader = self.leader_beside("")?;
         self.cut(&leader, (true, true))?;
@@ -35,7 +36,7 @@ impl Nemesis<'_> {
         self.heal()
     }
 
-    /// Cuts what a process says to others, what others say to it, or both.
+    /// Blocks a process's traffic to the others (`speaks`), from the others (`hears`), or both.
     fn cut(&mut self, name: &str, (speaks, hears): (bool, bool)) -> Result<()> {
         let what = match (speaks, hears) {
             (true, true) => "cut off",

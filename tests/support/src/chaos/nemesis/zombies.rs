@@ -1,7 +1,7 @@
-//! Workers that stand still in the middle of writing files of their shards until those are others':
-//! then they go on, and nothing that they were about to write may be taken.
+//! Pauses a worker in the middle of writing shard files until its shards are reassigned, then
+//! resumes it. Nothing that it was about to write may be accepted.
 //!
-//! Several shards of a worker stand at a named code point each, then the whole process does.
+//! Each shard is first blocked at a named crash point (a gate), then the whole process is paused.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use super::{Nemesis, reigns_of, shards_of};
 use crate::chaos::check::Violation;
 use crate::harness::{Gate, Gates};
 
-/// Where a shard's owner is about to write or to propose something.
+/// The crash points at which a shard's owner is about to write or propose something.
 const POINTS: [&str; 8] = [
     "flush.before_encode",
     "flush.after_encode",
@@ -25,16 +25,16 @@ const POINTS: [&str; 8] = [
     "compaction.before_commit",
 ];
 
-/// Where a shard's owner has been told that its manifest stands.
+/// The crash points that a shard's owner reaches after its manifest was committed.
 const TAKEN: [&str; 2] = ["flush.after_commit", "compaction.after_commit"];
 
-/// How long shards are waited for at a code point, and then at the one that all of them come to.
+/// How long to wait for shards to reach a crash point, or for a worker to have an even share.
 const GATHERED: Duration = Duration::from_millis(1_500);
 
-/// How long it is watched what becomes of a worker that goes on.
+/// How long to watch a resumed worker for accepted writes.
 const WATCHED: Duration = Duration::from_millis(700);
 
-/// Pause between two looks.
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(25);
 
 /// The value of `TAGMA_FAILPOINTS` that lets `gates` stop a worker at any of these points.
@@ -43,7 +43,7 @@ pub(in crate::chaos) fn gate_setting(gates: &Gates) -> String {
 }
 
 impl Nemesis<'_> {
-    /// A worker that stands still until its shards have other owners, and then goes on.
+    /// Pauses a worker until its shards have other owners, then resumes it.
     pub(super) fn pause_worker(&mut self) -> Result<()> {
         let name = self.owner()?;
         let process = self.cluster.process(&name)?.id();
@@ -55,9 +55,10 @@ impl Nemesis<'_> {
         let moved = self.with_status("", |status| (shards_of(status, &name) == 0).then_some(()));
         let standing: Vec<_> = shut.iter().map(|one| (one.point, one.standing())).collect();
         let all: u64 = standing.iter().map(|(_, shards)| shards).sum();
-        // Of a shard that stands elsewhere something may have been taken while it was the worker's.
-        // Gates do not tell who stands at them: where shards came or went meanwhile, one that has
-        // gone may be counted for one that does not stand.
+        // Check only if every shard is at a gate: any other shard may have committed while the
+        // worker still owned it. Gates do not identify their shards, so the worker's shards must
+        // also be unchanged. Otherwise a shard that has left could be counted in place of one that
+        // is running.
         let had = had.unwrap_or_default();
         let are_zombies = !had.is_empty() && had == before && all == had.len() as u64;
         let taken = match self.gates.filter(|_| are_zombies) {
@@ -80,8 +81,8 @@ impl Nemesis<'_> {
         self.watch(&name, &taken)
     }
 
-    /// A worker that owns shards: one that has just come back has none. Best one with an even
-    /// share, which is given no more and loses none.
+    /// Picks a worker that owns shards; one that has just restarted has none. It prefers one with
+    /// an even share, which rebalancing leaves alone.
     fn owner(&mut self) -> Result<String> {
         let mut names = self.cluster.names();
         names.retain(|name| name.starts_with('w'));
@@ -96,8 +97,8 @@ impl Nemesis<'_> {
         })
     }
 
-    /// Shuts gates in front of a worker until all its shards stand at one: some at any code point,
-    /// the others where each of them begins to write.
+    /// Shuts gates and waits, up to a timeout, until all of a worker's shards are blocked: first at
+    /// a random crash point, then at the start of a flush, which every shard reaches.
     fn gather(&mut self, process: u32, shards: usize) -> Result<Vec<Gate>> {
         let mut shut = Vec::new();
         let Some(gates) = self.gates else {
@@ -115,12 +116,12 @@ impl Nemesis<'_> {
         Ok(shut)
     }
 
-    /// Looks whether anything is taken of a worker that owns nothing.
+    /// Records a violation if a worker that owns no shard gets a manifest committed.
     fn watch(&mut self, name: &str, taken: &[Gate]) -> Result<()> {
         let end = Instant::now() + WATCHED;
         while Instant::now() < end {
             let accepted: u64 = taken.iter().map(Gate::standing).sum();
-            // Twice, since coordinators do not hear of new owners at the same instant.
+            // Check twice, since coordinators do not learn of new owners at the same instant.
             for _ in 0..2 {
                 thread::park_timeout(PAUSE);
                 let owned = self.with_status("", |status| Some(shards_of(status, name)))?;
