@@ -233,13 +233,13 @@ impl Catalog {
         self.defined = index;
     }
 
-    /// Takes a table out of the trash for its deletion.
+    /// Removes a table from the trash so that it can be deleted, and returns its schema.
     pub(super) fn end_trashed(&mut self, stored: &Name) -> Option<TableSchema> {
         let table = self.trash.get_mut(stored)?;
         table.history.take().map(|_| table.schema.clone())
     }
 
-    /// Moves what is known of a table's rows and loads to another name.
+    /// Moves a table's row counts, cutoffs and loads to another name.
     fn move_table(
         &mut self,
         index: LogIndex,

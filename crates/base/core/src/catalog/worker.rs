@@ -1,4 +1,4 @@
-//! Workers, and who holds which shard.
+//! Workers, and the assignment of shards to them.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,83 +12,83 @@ pub struct Worker {
     pub name: String,
     /// Where coordinators reach it.
     pub address: String,
-    /// What it may lose together with others; empty: not told.
+    /// Its failure domain, such as a rack or a data centre; empty if not given.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub zone: String,
-    /// How many shards it takes beside others, at least 1.
+    /// Its capacity for shards relative to other workers, at least 1.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub capacity: u32,
-    /// Whether it takes part.
+    /// Its membership state.
     #[serde(default, skip_serializing_if = "WorkerState::is_member")]
     pub state: WorkerState,
 }
 
-/// Whether a worker takes part.
+/// The membership state of a worker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WorkerState {
-    /// It is given shards.
+    /// It is eligible for shards.
     #[default]
     Member,
-    /// It is given none, and loses those that it has to others.
+    /// It gets no new shards, and its current ones move to other workers.
     Draining,
-    /// It is no part of the cluster any more, and never will be.
+    /// It was permanently removed from the cluster.
     Removed,
 }
 
 impl WorkerState {
-    /// Whether it is given shards.
+    /// Whether the worker is eligible for shards.
     pub fn is_member(&self) -> bool {
         *self == Self::Member
     }
 }
 
-/// Who holds a shard.
+/// The holders and the manifest of a shard.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {
-    /// Who alone writes its files; `None` until first placed.
+    /// The only worker that writes the shard's files; `None` until the shard is first placed.
     pub owner: Option<NodeId>,
-    /// Who else answers for it.
+    /// The other workers that serve the shard.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<NodeId>,
-    /// Grows with every owner.
+    /// Increases with every change of owner.
     pub epoch: ShardEpoch,
-    /// Index of the entry that placed it so.
+    /// The index of the entry that made this placement.
     pub since: LogIndex,
     /// The current manifest.
     pub manifest: Option<ManifestRef>,
 }
 
 impl Assignment {
-    /// Everybody who answers for the shard, its owner first.
+    /// All workers that serve the shard, owner first.
     pub fn holders(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.owner.into_iter().chain(self.replicas.iter().copied())
     }
 
-    /// Whether a worker answers for the shard.
+    /// Whether `worker` serves the shard.
     pub fn is_held_by(&self, worker: NodeId) -> bool {
         self.holders().any(|holder| holder == worker)
     }
 }
 
-/// What a worker counts for that does not say its capacity.
+/// The default capacity of a worker.
 pub(super) fn one() -> u32 {
     1
 }
 
-/// Workers without a capacity are stored as they always were.
+/// The default capacity is not serialized, so such workers keep their older encoding.
 pub(super) fn is_one(capacity: &u32) -> bool {
     *capacity == 1
 }
 
-/// Who holds a shard from an entry on.
+/// A new placement of one shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardPlacement {
     /// The shard.
     pub shard: ShardId,
-    /// Who alone writes its files.
+    /// The only worker that writes the shard's files.
     pub owner: NodeId,
-    /// Who else answers for it.
+    /// The other workers that serve the shard.
     pub replicas: Vec<NodeId>,
-    /// Index of the placement that the proposer saw; a shard that has another one by now is left.
+    /// The index of the placement that the proposer saw. The shard is skipped if that has changed.
     pub seen: LogIndex,
 }

@@ -1,14 +1,14 @@
-//! `BlockedPatterns`: values of an identifier type that identify nobody, by regular expression.
+//! `BlockedPatterns`: regular expressions for identifier values that must not identify a person.
 
 use regex::{Regex, RegexBuilder, RegexSet, RegexSetBuilder};
 
 use crate::error::ErrorKind;
 
-/// Bytes of compiled patterns of one type: bounds what a document can make a node hold.
+/// The size limit of one type's compiled patterns. It bounds the memory that a document can use.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
 
-/// What tills write for a guest, besides the built-in blocked values. A proposal lists them under
-/// `blocked` of a new type of customer numbers, where they match exactly.
+/// What point-of-sale systems write for a guest, besides the built-in blocked values. A proposal
+/// lists them under `blocked` of a new type of customer numbers, where they match exactly.
 pub const GUEST_NAMES: [&str; 11] = [
     "散客",
     "游客",
@@ -23,11 +23,11 @@ pub const GUEST_NAMES: [&str; 11] = [
     "walkin",
 ];
 
-/// Patterns of one type; each speaks about a whole normalised value.
+/// The blocked patterns of one identifier type. Each must match a whole normalized value.
 #[derive(Debug, Clone)]
 pub struct BlockedPatterns(RegexSet);
 
-/// A text that is no pattern.
+/// An invalid regular expression.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{pattern}` is not a valid regular expression: {reason}")]
 pub struct InvalidPattern {
@@ -38,17 +38,18 @@ pub struct InvalidPattern {
 }
 
 impl InvalidPattern {
-    /// Always [`ErrorKind::Invalid`]: write another pattern.
+    /// Always [`ErrorKind::Invalid`].
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
 }
 
 impl BlockedPatterns {
-    /// Compiles the patterns: the syntax of the crate `regex`, matched in linear time.
+    /// Compiles the patterns, which use the syntax of the `regex` crate and match in linear time.
     ///
     /// # Errors
-    /// [`InvalidPattern`] naming the first that is wrong, or all where together they are too large.
+    /// [`InvalidPattern`] with the first invalid pattern, or with all if together they are too
+    /// large.
     pub fn new(patterns: &[String]) -> Result<Self, InvalidPattern> {
         for pattern in patterns {
             whole(pattern)?;
@@ -60,7 +61,7 @@ impl BlockedPatterns {
             .map_err(|error| invalid(&patterns.join("`, `"), &error))
     }
 
-    /// Whether a value identifies nobody.
+    /// Whether `value` matches one of the patterns.
     pub fn block(&self, value: &str) -> bool {
         !self.0.is_empty() && self.0.is_match(value)
     }
@@ -70,21 +71,21 @@ fn anchored(pattern: &str) -> String {
     format!("^(?:{pattern})$")
 }
 
-/// Compiles a pattern that speaks about a whole value.
+/// Compiles a pattern that must match a whole value.
 pub(super) fn whole(pattern: &str) -> Result<Regex, InvalidPattern> {
     let build = |text: &str| {
         let mut builder = RegexBuilder::new(text);
         let built = builder.size_limit(COMPILED_BYTES_MAX).build();
         built.map_err(|error| invalid(pattern, &error))
     };
-    // As written too: a bracket must not be closed by what is put around it.
+    // Also compile it unanchored, so that the wrapping group cannot balance a stray parenthesis.
     build(pattern)?;
     build(&anchored(pattern))
 }
 
 fn invalid(pattern: &str, error: &regex::Error) -> InvalidPattern {
     let text = error.to_string();
-    // The crate draws the place of a syntax error over several lines; the last one says what.
+    // A `regex` syntax error spans several lines to mark the position. The last has the reason.
     let reason = text.lines().last().unwrap_or_default();
     InvalidPattern {
         pattern: pattern.chars().take(200).collect(),

@@ -1,19 +1,19 @@
-//! What a declared table may become: columns and identifiers are added, types get wider, and a
-//! table of people is converted between `events`, `keyed` and `attributes`.
+//! Schema evolution: a table may gain columns and identifiers, its types may be widened, and a
+//! table of people may be converted between `events`, `keyed` and `attributes`.
 //!
-//! Owns the rule by which stored rows stay what they were: every value of the narrower type is a
-//! value of the wider one, exactly. Must not know how rows are stored.
+//! Stored rows keep their values, because every value of a narrower type is exactly representable
+//! in the wider one. This module does not depend on how rows are stored.
 
 use super::{Column, ColumnType, Name, TableKind, TableSchema};
 use crate::{Diagnostic, Message, ToMessage};
 
-/// Digits of the greatest Int64.
+/// The number of digits of the maximum Int64.
 pub(super) const INT_DIGITS: u8 = 19;
 
-/// Why a table cannot become another, and what to do instead.
+/// Why a schema change is not allowed, and what to do instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoSuccessor {
-    /// A column is gone.
+    /// A column was removed.
     #[error(
         "the document omits column `{column}` of table `{table}`: columns cannot be removed, \
          because existing rows contain them; add it back"
@@ -24,7 +24,7 @@ pub enum NoSuccessor {
         /// The column.
         column: Name,
     },
-    /// A column has a type that does not hold all its values.
+    /// A column's new type cannot hold all of its values.
     #[error(
         "column `{column}` of table `{table}` cannot be changed from {is} to {asked}: {hint}; keep \
          the type, or add a column with a different name"
@@ -34,11 +34,11 @@ pub enum NoSuccessor {
         table: Name,
         /// The column.
         column: Name,
-        /// Its type.
+        /// Its current type.
         is: ColumnType,
-        /// The type that it was to get.
+        /// The requested type.
         asked: ColumnType,
-        /// What it may become.
+        /// Which changes are allowed, or why this one is not.
         hint: String,
     },
     /// The key of a converted table has a column that no existing row has.
@@ -52,7 +52,7 @@ pub enum NoSuccessor {
         /// The column.
         column: Name,
     },
-    /// Something else than columns differs.
+    /// A setting that cannot change differs.
     #[error(
         "`{what}` of existing table `{table}` cannot be changed from {is} to {asked}: only adding \
          columns or identifiers, widening types and converting between events, keyed and \
@@ -64,9 +64,9 @@ pub enum NoSuccessor {
         table: Name,
         /// The key of the document.
         what: &'static str,
-        /// What stands.
+        /// The current value.
         is: String,
-        /// What was asked.
+        /// The requested value.
         asked: String,
     },
 }
@@ -95,10 +95,10 @@ impl ToMessage for NoSuccessor {
 }
 
 impl ColumnType {
-    /// Whether every value of this type is exactly one of `wider`.
+    /// Whether `wider` can represent every value of this type exactly.
     ///
-    /// An int of 64 bits is a decimal with 19 digits before the point; it is not always a float.
-    /// Every value has a canonical text.
+    /// An Int64 fits a decimal with 19 digits before the point, but not always a float. Every value
+    /// has a canonical text form.
     pub fn fits_into(self, wider: Self) -> bool {
         let digits = |precision: u8, scale: u8| precision.saturating_sub(scale);
         match (self, wider) {
@@ -117,7 +117,7 @@ impl ColumnType {
         }
     }
 
-    /// What it may become, for people.
+    /// A hint for error messages that lists the types it can be widened to.
     fn wider_types(self) -> String {
         match self {
             Self::Int => {
@@ -139,10 +139,10 @@ impl ColumnType {
 }
 
 impl TableSchema {
-    /// Checks that rows stored by this schema can be read by `new`.
+    /// Checks that rows stored under this schema can be read under `new`.
     ///
     /// # Errors
-    /// The first thing that keeps it from being so.
+    /// The first incompatibility.
     pub fn check_successor(&self, new: &Self) -> Result<(), NoSuccessor> {
         self.check_fixed(new)?;
         for column in &self.columns {
@@ -252,7 +252,7 @@ impl TableSchema {
             let mut pairs: Vec<String> = pairs
                 .map(|(id, column)| format!("{id}: {column}"))
                 .collect();
-            // Their order says which is stronger, for a table that is made; nothing depends on it.
+            // The order sets priorities only when the table is created, so ignore it here.
             pairs.sort_unstable();
             format!("{{{}}}", pairs.join(", "))
         };
@@ -308,8 +308,8 @@ impl TableSchema {
         own.is_some_and(|own| column.column_type.fits_into(own.column_type))
     }
 
-    /// This schema with the types of `stored` where those are wider: what rows stored by either
-    /// can be read by.
+    /// This schema with the types of `stored` where those are wider, so that it can read rows
+    /// stored under either.
     #[must_use]
     pub fn widened_by<'a>(&self, stored: impl IntoIterator<Item = &'a Column>) -> Self {
         let mut widened = self.clone();

@@ -103,7 +103,7 @@ pub struct HashOf {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LimitWindow {
-    /// All that a person has.
+    /// All values that a person has.
     Ever,
     /// Those attached today or on one of the UTC days before it: this many days in all, from 1.
     Days(u32),
@@ -112,7 +112,7 @@ pub enum LimitWindow {
 /// How many values of a type one person may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PersonLimit {
-    /// Values, from 1.
+    /// The maximum number of values, at least 1.
     pub per_person: u32,
     /// Which values count.
     pub window: LimitWindow,
@@ -131,20 +131,21 @@ pub struct IdentifierType {
     pub normalize_version: u16,
     /// Default region of phone numbers, ISO 3166 alpha-2.
     pub region: Option<String>,
-    /// 1 is strongest; decides which identifier of a record is dropped or gives its origin.
+    /// 1 is the strongest. It decides which of a record's identifiers is dropped or sets its
+    /// origin.
     pub priority: u16,
-    /// Normalised values that never identify anybody.
+    /// Normalized values that never identify a person.
     pub blocked: Vec<String>,
-    /// Regular expressions for whole normalised values that never identify anybody.
+    /// Regular expressions for whole normalized values that never identify a person.
     #[serde(default)]
     pub blocked_patterns: Vec<String>,
-    /// Values per person; absent: any number.
+    /// The limit of values per person; `None` means no limit.
     #[serde(default)]
     pub limit: Option<PersonLimit>,
     /// Whether a person has at most one value of it, ever.
     #[serde(default)]
     pub unique: bool,
-    /// Merges that one value may decide; one more and the value is left out from then on.
+    /// The maximum number of merges that one value may cause. A value that exceeds it is ignored.
     #[serde(default = "quarantine")]
     pub quarantine: u32,
     /// Maximum number of values of one stronger type that one value of this type may link. A value

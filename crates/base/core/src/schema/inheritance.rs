@@ -1,4 +1,4 @@
-//! Which table can be a parent, and what a child takes from it (ADR 135).
+//! Which table can be a parent, and what a child inherits from it (ADR 135).
 
 use std::{collections::BTreeSet, sync::Arc};
 

@@ -1,11 +1,11 @@
-//! `ValuePattern`: what the values of a column look like, by regular expression.
+//! `ValuePattern`: a regular expression for the expected values of a column.
 
 use regex::Regex;
 
 use super::blocked::{InvalidPattern, whole};
 use crate::limits::REGEX_BYTES_MAX;
 
-/// A pattern of whole values. Two are equal where they are written alike.
+/// A pattern that matches whole values. Two patterns are equal if their text is equal.
 #[derive(Debug, Clone)]
 pub struct ValuePattern(Regex);
 
@@ -24,7 +24,7 @@ impl ValuePattern {
         whole(pattern).map(Self)
     }
 
-    /// Whether a value looks so, from its first character to its last.
+    /// Whether the whole of `value` matches.
     pub fn fits(&self, value: &str) -> bool {
         self.0.is_match(value)
     }

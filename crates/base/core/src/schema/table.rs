@@ -10,23 +10,25 @@ use serde::{Deserialize, Serialize};
 
 use super::{Derivation, Guests, MaxAge, Name, OutcomeFilter, Parent, Sensitivity};
 
-/// Columns that every table has and no file may bring.
+/// The columns that every table has, and that no file may contain.
 ///
-/// `oneid` Int64; `_seq` Int64 ([`crate::RowSeq`]); `_from` Int64, the index from which the row is
-/// visible under this person, null = its arrival; `_origin` Int64, the OneID that it came in
-/// under, null = this one; `_ids` Binary, the identifiers that it named and no rule left out: the
-/// first [`crate::groups::MARK_BYTES`] bytes of the hash of each, ascending, null = not kept.
+/// - `oneid`, Int64: the row's person.
+/// - `_seq`, Int64: its [`crate::RowSeq`].
+/// - `_from`, Int64: the index from which it is visible under this person; null means its arrival.
+/// - `_origin`, Int64: the OneID under which it was first written; null means `oneid`.
+/// - `_ids`, Binary: its identifiers that no rule dropped, as the first
+///   [`crate::groups::MARK_BYTES`] bytes of each hash, ascending; null if they were not kept.
 pub const HIDDEN_COLUMNS: [&str; 5] = ["oneid", "_seq", "_from", "_origin", "_ids"];
 
-/// The text column by which a row of attributes takes values away: names of columns, between commas
-/// or blanks. An ordinary column, which a table has where its document declares it.
+/// The text column by which an `attributes` row clears values: it lists column names, separated by
+/// commas or spaces. It is an ordinary column, which exists only if the table declares it.
 pub const CLEAR_COLUMN: &str = "_clear";
 
 /// The nullable boolean column by which a written row deletes its key, or a person's attributes.
 /// Every table except an `events` table accepts it without declaring it.
 pub const DELETED_COLUMN: &str = "_deleted";
 
-/// The names in a value of [`CLEAR_COLUMN`], as they are written: ASCII case does not count.
+/// The names in a value of [`CLEAR_COLUMN`], as written. Compare them ignoring ASCII case.
 pub fn cleared_names(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', ' ']).filter(|name| !name.is_empty())
 }
@@ -37,12 +39,12 @@ pub fn cleared_names(text: &str) -> impl Iterator<Item = &str> {
 pub enum TableKind {
     /// Append only: every row counts.
     Events,
-    /// Per person and column the latest non-null value counts, unless a later row has taken it away
-    /// ([`CLEAR_COLUMN`]).
+    /// For each person and column, the latest non-null value applies, unless a later row has
+    /// cleared it ([`CLEAR_COLUMN`]).
     Attributes,
-    /// Per key, within its [`KeyScope`], the row with the greatest version counts.
+    /// For each key, within its [`KeyScope`], the row with the highest version applies.
     Keyed,
-    /// Rows of nobody, a copy on every shard; per key the row with the greatest version counts.
+    /// Rows without a person, copied to every shard. For each key, the highest version applies.
     Reference,
 }
 
@@ -70,7 +72,7 @@ impl TableKind {
         matches!(self, Self::Keyed | Self::Reference)
     }
 
-    /// Whether its rows are those of people.
+    /// Whether its rows belong to people.
     pub fn is_of_people(self) -> bool {
         self != Self::Reference
     }
@@ -220,12 +222,12 @@ impl ColumnType {
         fits.then_some(Self::Decimal { precision, scale })
     }
 
-    /// Whether values of the type are found again by equality: a column of a key.
+    /// Whether the type can be used in a key, which requires exact equality.
     pub fn fits_key(self) -> bool {
         self != Self::Float
     }
 
-    /// Whether values of the type say which of two is the later one: a version.
+    /// Whether the type can be used as a version, which orders the rows of one key.
     pub fn fits_version(self) -> bool {
         !matches!(self, Self::Bool | Self::Float)
     }
@@ -248,7 +250,7 @@ pub struct TableSchema {
     pub name: Name,
     /// How rows combine.
     pub kind: TableKind,
-    /// Stored columns in declared order, hidden ones and dropped identifiers left out.
+    /// The stored columns in declared order, without hidden columns and dropped identifiers.
     pub columns: Vec<Column>,
     /// The column that is also `ts`: a timestamp or a date.
     pub time: Option<Name>,
@@ -260,15 +262,15 @@ pub struct TableSchema {
     pub identifiers: Vec<(Name, Name)>,
     /// Whether identifier columns also stay in the table.
     pub keep_ids: bool,
-    /// Columns that together name what a row is about; empty unless the kind has a key.
+    /// The columns that together identify a row; empty unless the kind has a key.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key: Vec<Name>,
-    /// Of rows with the same key the one with the greatest value here counts; of equal ones, and
-    /// without a version, the later arrival. Null is the smallest.
+    /// Among rows with the same key, the highest value in this column wins, and null is lowest. On
+    /// a tie, or without a version column, the later arrival wins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<Name>,
-    /// What the values of text columns look like, as regular expressions. Values that look
-    /// otherwise are counted and taken.
+    /// Regular expressions for the expected values of text columns. Values that do not match are
+    /// counted, but still accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub patterns: Vec<(Name, String)>,
     /// The sensitivity of the columns that declare one.
@@ -377,7 +379,7 @@ impl TableSchema {
         roles.flatten().chain(&self.key).chain(clear)
     }
 
-    /// What the values of a column look like, where that is declared.
+    /// The regular expression for a column's values, if one is declared.
     pub fn pattern(&self, column: &str) -> Option<&str> {
         let mut patterns = self.patterns.iter();
         let found = patterns.find(|(name, _)| name.as_str() == column);

@@ -23,9 +23,9 @@ use crate::{
 pub enum TagKind {
     /// `true` or `false`.
     Bool,
-    /// One text of few different ones: only equality.
+    /// One string out of a few distinct ones, without an order.
     Category,
-    /// Several texts at once, of few different ones.
+    /// A set of strings out of a few distinct ones.
     Set,
     /// Int64.
     Int,
@@ -40,12 +40,12 @@ pub enum TagKind {
     Date,
     /// UTC microseconds.
     Timestamp,
-    /// One text, mostly a different one for each person: a name, an address.
+    /// One string that usually differs for each person, such as a name or an address.
     Text,
 }
 
 impl TagKind {
-    /// Whether values lie on a line: numbers, dates, timestamps.
+    /// Whether values are ordered: numbers, dates and timestamps.
     pub fn is_ordered(self) -> bool {
         match self {
             Self::Int | Self::Decimal { .. } | Self::Date | Self::Timestamp => true,
@@ -94,20 +94,20 @@ pub enum TagLevel {
     Business,
 }
 
-/// Who may see a tag's values; the least open one is last.
+/// How confidential a tag or column is, from least to most.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Sensitivity {
-    /// Anybody.
+    /// Not confidential.
     Public,
-    /// Whoever works with the platform.
+    /// Visible to the platform's users.
     #[default]
     Internal,
-    /// What the law or the person counts as private: health, income, religion.
+    /// Private by law or to the person, such as health, income or religion.
     Sensitive,
-    /// What only named people may see.
+    /// Visible only to users with the highest clearance.
     Restricted,
 }
 
@@ -125,7 +125,7 @@ impl Sensitivity {
         Self::ALL.into_iter().find(|known| known.name() == name)
     }
 
-    /// As it is spelled.
+    /// Its name in documents.
     pub fn name(self) -> &'static str {
         match self {
             Self::Public => "public",
@@ -151,13 +151,13 @@ impl TagLevel {
     }
 }
 
-/// What happens to people that a run does not mention.
+/// What happens to people for whom a run returns no value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OnMissing {
     /// They have no value.
     Empty,
-    /// They keep the value that the version before gave them.
+    /// They keep their value from the previous version.
     KeepLast,
 }
 
@@ -214,37 +214,37 @@ pub struct TagDefinition {
     pub level: TagLevel,
     /// Path of the folder that it is shown in, levels separated by `/`.
     pub category: Option<String>,
-    /// Who answers for it.
+    /// The responsible person or team.
     pub owner: Option<String>,
     /// Display name by language code (`zh`, `en`).
     pub display: BTreeMap<String, String>,
-    /// What it says, in a sentence.
+    /// A one-sentence description.
     pub description: Option<String>,
-    /// Zone of its calendar; `None` is the cluster's.
+    /// The time zone for its dates and schedule; `None` means the cluster's.
     pub timezone: Option<String>,
-    /// What happens to people that a run does not mention.
+    /// What happens to people for whom a run returns no value.
     pub on_missing: OnMissing,
     /// Versions kept, ≥ 1.
     pub history: u32,
-    /// Who may see its values.
+    /// How confidential its values are.
     #[serde(default, skip_serializing_if = "Sensitivity::is_default")]
     pub sensitivity: Sensitivity,
-    /// The column that the values are, where the SQL says no more than that.
+    /// The column that it copies, if its SQL does nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<TagSource>,
-    /// Instead of SQL: conditions in order, of which the first that holds gives the value.
+    /// An alternative to SQL: ordered conditions, of which the first match gives the value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<TagRule>,
     /// The structure that `sql` was derived from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<Box<TagForm>>,
-    /// When it runs by itself, as cron in its time zone.
+    /// Its schedule, as a cron expression in its time zone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
-    /// What new values have to fulfil before they replace the old ones.
+    /// The tests that new values must pass before they are published.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tests: Vec<TagTest>,
-    /// Whether its values follow the rows as they come, and not only at runs.
+    /// Whether its values are updated as rows arrive, and not only by runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub live: bool,
     /// The stage of its life cycle.
@@ -262,7 +262,7 @@ pub struct TagDefinition {
     /// The display order and the labels of its values. It can have other values too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<ValueLabel>,
-    /// What it stands for. No other tag has the same.
+    /// Its business meaning. No two tags have the same concept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concept: Option<Concept>,
     /// `sql` with the views of `events`, and with the default dialect if that affects it. The
@@ -275,7 +275,7 @@ pub struct TagDefinition {
 }
 
 impl TagDefinition {
-    /// A tag of which no more is said than what it is and how it is computed.
+    /// A tag with a name, a kind and SQL, and defaults for everything else.
     pub fn new(name: Name, kind: TagKind, sql: &str) -> Self {
         Self {
             name,
@@ -371,7 +371,7 @@ impl fmt::Display for TagSource {
     }
 }
 
-/// A condition, and the value of the people for whom it is the first that holds.
+/// A condition, and the value for the people whose first matching condition it is.
 #[derive(Debug, Clone, Eq, Serialize, Deserialize)]
 pub struct TagRule {
     /// The condition as its author wrote it, in the segment language.
@@ -380,12 +380,12 @@ pub struct TagRule {
     pub expr: Expr,
     /// Of the tag's kind; never NULL.
     pub value: Value,
-    /// Where it stands in its file, for errors; not kept.
+    /// Its line in the source file, for error messages. It is not stored.
     #[serde(skip)]
     pub line: u32,
 }
 
-/// A rule that stands elsewhere is the same rule.
+/// Ignores `line`, so moving a rule within its file is not a change.
 impl PartialEq for TagRule {
     fn eq(&self, other: &Self) -> bool {
         let Self {

@@ -1,4 +1,4 @@
-//! Tests of a tag: what new values have to fulfil before they replace the old ones.
+//! The tests that a tag's new values must pass before they are published.
 
 use std::fmt;
 
@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::{number::Decimal, value::Value};
 
-/// A part of a whole, or an index, in millionths.
+/// A fraction, or a population stability index, in millionths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Millionths(pub u32);
 
 impl Millionths {
-    /// The whole.
+    /// The value 1, or 100%.
     pub const ALL: Self = Self(1_000_000);
 }
 
@@ -20,14 +20,14 @@ impl Millionths {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TagTest {
-    /// Every value lies between the two, both included.
+    /// Every value is within these inclusive bounds.
     Range {
         /// Smallest value allowed.
         min: Option<Value>,
-        /// Greatest value allowed.
+        /// Largest value allowed.
         max: Option<Value>,
     },
-    /// The part of the people who have a value.
+    /// The fraction of people who have a value.
     Coverage {
         /// At least.
         min: Millionths,
@@ -41,7 +41,7 @@ pub enum TagTest {
         /// At most.
         max: Option<u32>,
     },
-    /// Population stability index against the version that is live.
+    /// The population stability index against the current version.
     Drift {
         /// At most.
         psi_max: Millionths,

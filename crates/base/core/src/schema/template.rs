@@ -1,4 +1,4 @@
-//! Templates of profiles: what is shown of which people.
+//! Profile templates: what a profile shows, and for which people.
 
 use std::collections::BTreeMap;
 
@@ -12,16 +12,15 @@ use crate::segment::Expr;
 pub struct TemplateDefinition {
     /// Its name.
     pub name: Name,
-    /// Of several that fit somebody, the one with the least number is used; of equal ones the first
-    /// by name.
+    /// If several templates match a person, the lowest priority wins, and then the first name.
     pub priority: u32,
-    /// Whom it fits, as its author wrote it; `None`: everybody.
+    /// The condition for the people it applies to, as written; `None` means all people.
     pub when: Option<String>,
-    /// The tree of that.
+    /// The parsed form of `when`.
     pub expr: Expr,
     /// Display name by language code (`zh`, `en`).
     pub display: BTreeMap<String, String>,
-    /// Who answers for it.
+    /// The responsible person or team.
     pub owner: Option<String>,
     /// What it is for, in a sentence.
     pub description: Option<String>,
@@ -29,7 +28,7 @@ pub struct TemplateDefinition {
     pub sections: Vec<TemplateSection>,
 }
 
-/// Some of what is shown, under a heading.
+/// One section of a profile, with its heading.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TemplateSection {
     /// The heading.
@@ -38,7 +37,7 @@ pub struct TemplateSection {
     pub tags: Vec<Name>,
     /// Tables of people whose newest rows are shown.
     pub tables: Vec<Name>,
-    /// Saved segments that are told where the person is in them.
+    /// Saved segments that are listed if the person is a member.
     pub segments: Vec<Name>,
 }
 

@@ -52,7 +52,7 @@ impl TableSchema {
     /// As [`TableSchema::with_columns`], but the new numeric columns join `widen`.
     ///
     /// # Errors
-    /// Likewise.
+    /// [`AddColumnError`] for the first column that cannot be added.
     pub fn with_inferred_columns(&self, columns: &[NewColumn]) -> Result<Self, AddColumnError> {
         let mut table = self.with_columns(columns)?;
         for NewColumn { name, .. } in columns {

@@ -19,7 +19,7 @@ pub struct OidcUsers {
     pub grace_ends_at: Option<i64>,
 }
 
-/// The newest knowledge about one user.
+/// What the provider last confirmed about one user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OidcUser {
     /// What the user may do.

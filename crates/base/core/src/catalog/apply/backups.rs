@@ -1,4 +1,4 @@
-//! Open backups: objects stay for as long as there is one.
+//! Opens, extends and closes backups. No object is deleted while one is open.
 
 use super::super::{outcome::Outcome, state::Catalog};
 use crate::{error::ErrorKind, id::LogIndex};
@@ -9,7 +9,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// One that has ended cannot go on: objects may be gone since.
+    /// A closed backup cannot be extended, because objects may have been deleted since.
     pub(super) fn extend_backup(&mut self, backup: LogIndex, expires_at: i64) -> Outcome {
         if !self.backups.contains_key(&backup) {
             return not_open(backup);

@@ -1,4 +1,4 @@
-//! Batches: chain, producers, ordinals, journal.
+//! Applies a batch: checks its chain number, sequences and ordinals, and adds it to the journal.
 
 use super::{
     super::{
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{error::ErrorKind, id::LogIndex, known_bug, limits::BATCH_REQUESTS};
 
-/// Outcomes that a producer keeps for late retries.
+/// How many outcomes a producer keeps for late retries.
 const RECORDED_MAX: usize = BATCH_REQUESTS;
 
 impl Catalog {
@@ -25,7 +25,7 @@ impl Catalog {
             Ok(staged) => staged,
             Err(refusal) => return Outcome::Refused(refusal),
         };
-        // Before the producers count the rows, too.
+        // This must precede the producers' update, because `rows_of` may sum their rows.
         self.count_rows(batch);
         self.count_judged(batch);
         self.people = people;
@@ -38,7 +38,7 @@ impl Catalog {
         self.rows_end = rows_end;
         self.pending_merges = pending;
         if !batch.replays.is_empty() {
-            // Under numbers of long ago: rows that were read before for a landing are not all.
+            // Replayed rows keep their old `_seq`, so rows read earlier for a move are incomplete.
             self.rows_moved = index;
         }
         self.rules.add(&batch.rules);
@@ -73,7 +73,7 @@ impl Catalog {
         }
     }
 
-    /// Refuses anything but the chain's next number.
+    /// Rejects `chain` unless it is the next sequence number of the chain.
     pub(super) fn next_link(&self, chain: u64) -> Result<(), Refusal> {
         if chain == self.chain + 1 {
             return Ok(());
@@ -85,7 +85,7 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// The producers after the batch, and the end of its rows.
+    /// The producers after the batch, and the `_seq` after its last row.
     fn with_requests(
         &self,
         index: LogIndex,
@@ -169,7 +169,7 @@ impl Producer {
 }
 
 impl PeopleCounters {
-    /// The counters after new people, who must continue them.
+    /// The counters after adding `created`, whose ordinals must start at each shard's next one.
     pub(super) fn with_created(&self, created: &[CreatedPeople]) -> Result<Self, Refusal> {
         let mut next = self.clone();
         for people in created {
@@ -201,7 +201,7 @@ fn unknown(producer: ProducerId) -> Refusal {
     )
 }
 
-/// The outcome of the request at `place`.
+/// The outcome of the request at position `place` in the batch.
 fn recorded(index: LogIndex, batch: &Batch, place: usize) -> Recorded {
     let request = &batch.requests[place];
     let suppressed = batch.suppressed.iter().find(|one| one.0 as usize == place);

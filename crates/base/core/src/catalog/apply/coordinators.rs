@@ -1,7 +1,7 @@
-//! Coordinators: who is to take part, under which number, and from which folder.
+//! Adds and removes coordinators, and binds their node IDs to data directories.
 //!
-//! Owns the rule that a number stands for one folder, for ever: a log that has lost entries or a
-//! vote would let two leaders be elected.
+//! A node ID stays bound to one data directory for ever. A node that returned without its log
+//! entries or its vote could let two leaders be elected.
 
 use super::super::{
     coordinator::{AddCoordinator, Coordinator},
@@ -12,7 +12,7 @@ use super::super::{
 use crate::{error::ErrorKind, known_bug};
 
 impl Catalog {
-    /// The same wish again is answered with the same number.
+    /// Adds a coordinator. A repeated request returns the same node ID.
     pub(super) fn add_coordinator(&mut self, add: &AddCoordinator) -> Outcome {
         if let Some(old) = add.replaces
             && self.coordinators.get(&old).is_some_and(|old| old.removed)
@@ -72,7 +72,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// One that was never heard of is remembered, too: its number is used up.
+    /// Marks a node as removed. An unknown ID is recorded too, so that it is never assigned.
     pub(super) fn remove_coordinator(&mut self, node: u64) -> Outcome {
         let known = self.coordinators.get(&node).cloned().unwrap_or_default();
         let removed = Coordinator {

@@ -1,7 +1,7 @@
-//! Dead letters: who reads them again, and how long they are kept.
+//! The replay and the expiry of dead letters.
 //!
-//! Owns the fence that makes reading them again happen once, and their ages. Where they lie is the
-//! shards'.
+//! This module fences replays so that each dead letter is replayed once, and tracks their age. The
+//! shards store the dead letters themselves.
 
 use super::super::{
     arrival_times::Expired,
@@ -10,31 +10,31 @@ use super::super::{
 };
 use crate::{error::ErrorKind, id::LogIndex};
 
-/// The producer of rows that were dead letters. No stream and no file can have the name.
+/// The name of the producer of replayed dead letters. No stream or file can have this name.
 const REPLAY: &str = "replay";
 
-/// Microseconds between stamps that are kept below the floor.
+/// The minimum gap between the commit times that are kept below the floor, in microseconds.
 const HOUR: i64 = 60 * 60 * 1_000_000;
 
-/// Letters go in steps of this share of the time for which they are kept.
+/// Dead letters expire in steps of their retention period divided by this number.
 const STEPS: i64 = 30;
 
 impl Catalog {
-    /// Letters that are read from this entry on are read once: what was read before can no longer
-    /// be taken.
+    /// Starts a new epoch of the replay producer, so that dead letters read by an earlier replay
+    /// can no longer be committed.
     pub(super) fn open_replay(&mut self) -> Outcome {
         let id = self.producer_id(REPLAY, None);
         self.next_epoch(id)
     }
 
-    /// What somebody has read of dead letters does not count any more.
+    /// Fences a running replay, so that the dead letters it has read cannot be committed.
     pub(super) fn fence_replay(&mut self) {
         if let Some(id) = self.producer_names.get(REPLAY).copied() {
             self.next_epoch(id);
         }
     }
 
-    /// Keeps the time of an index that is below the floor from now on, where an hour has passed.
+    /// Keeps the commit time of an index that falls below the floor, at most one per hour.
     pub(super) fn remember_hour(&mut self, index: LogIndex, stamp: i64) {
         let last = self.old_stamps.get_max().map(|(_, last)| *last);
         if last.is_none_or(|last| stamp >= last.saturating_add(HOUR)) {
@@ -42,8 +42,8 @@ impl Catalog {
         }
     }
 
-    /// Takes the entry's word for which letters are old, so that every coordinator, of whatever
-    /// version, has the same ones. An entry without it is of an early version.
+    /// Expires the range that the entry specifies, so that coordinators of all versions agree.
+    /// Entries of early versions have no range, so it is computed from `kept_us`.
     pub(super) fn expire_letters(
         &mut self,
         index: LogIndex,
@@ -59,7 +59,7 @@ impl Catalog {
             return Outcome::Done;
         };
         self.expired_letters.insert(index, expired);
-        // The last one that every readable index knows says it for all of them.
+        // Of the records at or below the oldest readable index, only the newest is needed.
         let kept = self.oldest_kept();
         let second = |all: &imbl::OrdMap<LogIndex, Expired>| all.keys().nth(1).copied();
         while second(&self.expired_letters).is_some_and(|second| second <= kept) {
@@ -73,8 +73,8 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Which letters are older than `kept_us` at `now`, UTC microseconds; `None`: not enough more
-    /// than have expired already.
+    /// The dead letters older than `kept_us` at `now`, in UTC microseconds. `None` if the last
+    /// expiry was less than one step ago, or if nothing more would expire.
     pub fn due_letters(&self, kept_us: i64, now: i64) -> Option<Expired> {
         let stamp = now.saturating_sub(kept_us);
         let last = self.expired_letters.get_max().map(|(_, last)| *last);
@@ -93,13 +93,13 @@ impl Catalog {
         self.expires_more(&expired).then_some(expired)
     }
 
-    /// Whether letters go by it that are still there.
+    /// Whether `expired` extends the range that has already expired.
     fn expires_more(&self, expired: &Expired) -> bool {
         let last = self.expired_letters.get_max();
         last.is_none_or(|(_, last)| expired.through > last.through)
     }
 
-    /// Dead letters that arrived up to this index are there no longer at `index`.
+    /// The index up to which dead letters have expired, as of `index`.
     pub fn letters_expired(&self, index: LogIndex) -> LogIndex {
         let known = self.expired_letters.get_prev(&index);
         known.map_or(LogIndex::ZERO, |(_, expired)| expired.through)
@@ -107,7 +107,7 @@ impl Catalog {
 }
 
 impl Producer {
-    /// Rows of this one that were dead letters and were read again by another.
+    /// Credits this producer with its dead letters that the replay producer has committed.
     pub(super) fn take_back(&mut self, replayed: Recorded, bytes: u64) {
         self.last_index = replayed.index;
         self.rows += replayed.rows;

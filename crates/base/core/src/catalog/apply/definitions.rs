@@ -1,4 +1,4 @@
-//! Definitions: identifier types, tables, tags, segments, templates and views, all or none.
+//! Atomically applies definitions: identifier types, tables, tags, segments, templates and views.
 
 use super::super::{
     command::ApplyDocuments,
@@ -23,7 +23,7 @@ use crate::{
 
 type Defined = Result<Change, Refusal>;
 
-/// What SQL sees people as: a name that no table may have.
+/// The name of the built-in SQL table of people, which no declared table may use.
 const PEOPLE: &str = "people";
 
 impl Catalog {
@@ -87,7 +87,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Segments, tags and templates in whose expressions something stands.
+    /// The segments, tags and templates that have an expression for which `stands_in` is true.
     pub(super) fn users(&self, stands_in: impl Fn(&Expr) -> bool) -> Vec<String> {
         let segments = self
             .current_segments()
@@ -360,7 +360,7 @@ impl Catalog {
             let stamp = self.stamp;
             let tag = self.tags.entry(new.name.clone()).or_default();
             if is_other {
-                // What was due before there was the schedule is nobody's debt.
+                // A new schedule starts now, so its earlier times do not count as missed.
                 tag.due = new.schedule.as_ref().map(|_| Due {
                     last: stamp,
                     missed: 0,
@@ -423,7 +423,7 @@ impl Catalog {
         }
     }
 
-    /// Walks down from the last name of `path`; leaves the cycle in it.
+    /// Searches depth-first from the last segment of `path`. On a cycle, `path` ends with it.
     fn finds_cycle<'a>(&'a self, expr: &'a Expr, path: &mut Vec<&'a Name>) -> bool {
         for name in references(expr) {
             let closed = path.contains(&name);
@@ -438,7 +438,7 @@ impl Catalog {
     }
 }
 
-/// Whether the stored values of a type are still normal under its new declaration.
+/// Whether the stored values of a type are still normalized under its new declaration.
 fn keeps_values(known: &IdentifierType, new: &IdentifierType) -> bool {
     let becomes_digest = known.normalize == Normalizer::Lower && new.hash_of.is_some();
     becomes_digest || (known.normalize == new.normalize && known.region == new.region)

@@ -1,4 +1,4 @@
-//! Due runs: fired once for each tag and instant, and again only where nobody could end them.
+//! Scheduled tag runs: each is fired once per tag and time, and retried only if it did not finish.
 
 use super::super::{
     command::{DueTag, JobEnd},
@@ -11,10 +11,10 @@ use crate::{
     schema::{Name, TagDefinition},
 };
 
-/// Runs for one instant that may break off; then the tag counts as failed.
+/// The maximum number of interrupted attempts for one scheduled time before the tag fails.
 const TRIES_MAX: u32 = 6;
 
-/// Pause after the first run that broke off; each further one is four times as long.
+/// The delay after the first interrupted attempt. Each further delay is four times as long.
 const PAUSE_MICROS: i64 = 1_000_000;
 
 impl Catalog {
@@ -58,7 +58,7 @@ impl Catalog {
         Outcome::Job(job)
     }
 
-    /// The definition of a tag that may run for an instant.
+    /// A tag's definition, if the tag may run for the scheduled time `as_of`.
     fn check_due(&self, name: &Name, as_of: i64) -> Result<TagDefinition, Refusal> {
         let conflict = |message: String| Refusal::new(ErrorKind::Conflict, message);
         let definition = self.current_tag(name)?.clone();
@@ -81,7 +81,7 @@ impl Catalog {
         }
     }
 
-    /// A run has said what became of its tags.
+    /// Marks the scheduled run of `tags` as complete, once `job` has reported their results.
     pub(super) fn end_due(&mut self, job: JobId, tags: &[TagDefinition]) {
         for tag in tags {
             let state = self.tags.get_mut(&tag.name);
@@ -93,8 +93,8 @@ impl Catalog {
         }
     }
 
-    /// A due run ended without a result: whether it is over for its only tag. What broke off is
-    /// tried again, and several tags that failed together run one by one.
+    /// Handles a scheduled run that ended without a result, and returns whether its only tag has
+    /// finally failed. An interrupted run is retried, and tags that failed together rerun singly.
     pub(super) fn is_given_up(
         &mut self,
         (job, end): (JobId, JobEnd),

@@ -1,4 +1,4 @@
-//! The one way in: stamps, retries, dispatch.
+//! The entry point of the state machine: records commit times, detects retries and dispatches.
 
 use super::super::{
     command::{Command, CreateCluster, Entry},
@@ -17,7 +17,7 @@ use crate::{
 const REQUEST_MEMORY_MICROS: i64 = 24 * 60 * 60 * 1_000_000;
 
 impl Catalog {
-    /// Carries out one entry. Total: nonsense is refused and changes nothing but the position.
+    /// Applies one entry. An invalid one is rejected, and only advances the log position and time.
     pub fn apply(&mut self, index: LogIndex, term: Term, entry: &Entry) -> Outcome {
         self.pass(index, term);
         self.stamp = self.stamp.max(entry.stamp);
@@ -34,14 +34,14 @@ impl Catalog {
             self.record_input_changes(index, &entry.command);
             self.record_reranked(index, &entry.command);
         }
-        // A refusal has changed nothing: the same request may be judged anew.
+        // A rejection changed nothing, so it is not remembered and a retry is evaluated again.
         if let Some(id) = entry.request.as_ref().filter(|_| !outcome.is_refusal()) {
             self.remember(id.clone(), &outcome);
         }
         outcome
     }
 
-    /// Moves past an entry that says nothing to the catalog (blank, membership).
+    /// Advances past an entry without a command, such as a blank or membership entry.
     pub fn pass(&mut self, index: LogIndex, term: Term) {
         self.applied = index;
         self.term = term;
@@ -151,7 +151,7 @@ impl Catalog {
             zone: create.zone.clone(),
         });
         if create.is_zone_chosen {
-            // As after a change of the zone, although this one never applied to an entry.
+            // A non-empty `earlier_zones` marks the zone as chosen, as it does after a change.
             self.earlier_zones
                 .insert(LogIndex::ZERO, create.zone.clone());
         }

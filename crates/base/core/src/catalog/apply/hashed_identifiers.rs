@@ -60,7 +60,8 @@ impl Catalog {
         known.filter(|known| !self.deleted_identifiers.contains(&known.name))
     }
 
-    /// People and rows have the digests of a hashed form, so it can neither change nor end.
+    /// Rejects changing or removing a hashed form, because people and rows already have its
+    /// digests.
     fn check_form_is_kept(&self, new: &IdentifierType) -> Result<(), Refusal> {
         let known = self.identifiers.get(&new.name);
         let Some((known, hash_of)) = known.and_then(|one| Some((one, one.hash_of.as_ref()?)))
@@ -81,7 +82,7 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// The type whose values `form` hashes, if it can.
+    /// The plain type whose values `form` hashes, or an error if the declaration is invalid.
     fn plain_type(
         &self,
         form: &IdentifierType,

@@ -1,4 +1,4 @@
-//! Tag runs: opened once, published once or not at all.
+//! Opens, publishes and fails tag runs. A run is published at most once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use crate::{
     tag_checks::held,
 };
 
-/// Failed runs that are remembered.
+/// The maximum number of failed runs that are remembered.
 const FAILED_JOBS_MAX: usize = 256;
 
 impl Catalog {
@@ -60,7 +60,7 @@ impl Catalog {
             let message = format!("job {} has no result for tag `{}`", publish.job.0, tag.name);
             return Outcome::refused(ErrorKind::Invalid, message);
         }
-        // Others may have their names by now.
+        // Skip tags that were deleted during the run: new tags may have their names by now.
         let tags = job.tags.iter();
         let tags = tags.filter(|tag| self.is_same_tag_since(&tag.name, job.index));
         let tags: Vec<&TagDefinition> = tags.collect();
@@ -72,7 +72,7 @@ impl Catalog {
             let message = format!("tag `{}` has no version and cannot be skipped", tag.name);
             return Outcome::refused(ErrorKind::Invalid, message);
         }
-        // Older versions take nothing of such a run, and all have to say the same of an entry.
+        // Older versions reject such a run entirely, and all coordinators must agree on an entry.
         let is_overtaken = |tag: &&TagDefinition| self.overtaken_by(tag, job.index).is_some();
         if self.level == 0
             && let Some(tag) = tags.iter().copied().find(is_overtaken)
@@ -138,9 +138,9 @@ impl Catalog {
         }
     }
 
-    /// Of the tags of a run that began at `index` those that keep their last version: whom the run
-    /// gives up itself, those whose people keep values of a version that is no longer the last, and
-    /// what was computed from these.
+    /// The tags of a run opened at `index` that are not published: those that the run reports as
+    /// failed, `keep_last` tags that got a newer version during the run, and tags computed from the
+    /// latter.
     fn not_taken(
         &self,
         (index, tags): (LogIndex, &[&TagDefinition]),
@@ -174,8 +174,7 @@ impl Catalog {
         failed
     }
 
-    /// The newest version of a tag whose people keep their last values, where it was published
-    /// after `index`.
+    /// The newest version of a `keep_last` tag, if it was published after `index`.
     fn overtaken_by(&self, tag: &TagDefinition, index: LogIndex) -> Option<TagVersion> {
         let newest = self.tags.get(&tag.name)?.versions.last()?;
         let is_overtaken = tag.on_missing == OnMissing::KeepLast && newest.index > index;
@@ -202,7 +201,7 @@ impl Catalog {
         };
         self.remember_run(index, (job, &open), ended);
         let is_given_up = open.is_due && self.is_given_up((job, end), &open.tags);
-        // Which of several is at fault nobody knows here.
+        // With several tags, it is unknown which one failed, so none gets a failure.
         if let [tag] = open.tags.as_slice()
             && (end == JobEnd::Failed || is_given_up)
             && self.is_same_tag_since(&tag.name, open.index)
@@ -338,7 +337,7 @@ impl Catalog {
 }
 
 impl PublishTags {
-    /// Whether it says what has become of a tag.
+    /// Whether the result lists `tag` as published, failed or skipped.
     fn names(&self, tag: &Name) -> bool {
         let mut published = self.tags.iter().map(|published| &published.name);
         let mut failed = self.failed.iter().map(|failed| &failed.name);

@@ -1,4 +1,4 @@
-//! Kept lists: made, changed, removed.
+//! Creates, changes and deletes static lists.
 
 use super::super::{
     history::History,
@@ -78,7 +78,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Forgets what lists were below `kept`, so that their objects can go.
+    /// Drops the list versions superseded by index `kept`, so that their objects can be deleted.
     pub(super) fn forget_lists(&mut self, kept: LogIndex) {
         let names: Vec<Name> = self.lists.keys().cloned().collect();
         let mut dropped = Vec::new();

@@ -91,7 +91,7 @@ impl Catalog {
         if load.rows_at.iter().flatten().any(|(_, end)| *end > before) {
             return;
         }
-        // Clients take the rows that no listed load has for the rows of streams.
+        // Subtract them, because clients attribute rows without a listed load to streams.
         if let Some(count) = self.table_rows.get_mut(&load.table) {
             count.rows = count.rows.saturating_sub(*rows);
             count.bytes = count.bytes.saturating_sub(load.stored_bytes);

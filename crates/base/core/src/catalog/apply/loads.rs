@@ -1,4 +1,4 @@
-//! Producers and loads: who may send which sequence.
+//! Opens and closes producers and loads, and manages their epochs.
 
 use super::super::{
     command::OpenLoad,
@@ -7,13 +7,13 @@ use super::super::{
 };
 use crate::{error::ErrorKind, id::LogIndex};
 
-/// Before the names of producers that are no files, so that a file can never be one of them.
+/// The prefix of a stream's producer name, so that it cannot collide with a load's.
 const STREAM_PREFIX: &str = "client:";
 
-/// Before the numbers of producers that were opened without a name.
+/// The prefix of an unnamed producer's name, which is followed by its ID.
 const UNNAMED_PREFIX: &str = "unnamed:";
 
-/// Microseconds for which a producer without a name is kept that nobody uses.
+/// How long an unused unnamed producer is kept, in microseconds.
 const UNUSED_MICROS: i64 = 24 * 60 * 60 * 1_000_000;
 
 impl Catalog {
@@ -25,7 +25,7 @@ impl Catalog {
         self.next_epoch(id)
     }
 
-    /// A producer that nobody can open again. Those before it that are no longer used go.
+    /// Opens a producer that cannot be reopened, and removes unnamed ones that have been idle.
     fn open_unnamed(&mut self) -> Outcome {
         let oldest = self.stamp.saturating_sub(UNUSED_MICROS);
         let unused = self.unnamed_producers.iter();
@@ -48,7 +48,7 @@ impl Catalog {
         }
     }
 
-    /// Whoever sent as the producer until now is fenced.
+    /// Starts a new epoch of a producer, which fences the client that used the previous one.
     pub(super) fn next_epoch(&mut self, id: ProducerId) -> Outcome {
         let producer = self.producers.get_mut(&id).expect("just found or created");
         producer.epoch += 1;
@@ -133,14 +133,14 @@ impl Catalog {
         id
     }
 
-    /// Numbers are dense and given once.
+    /// The next producer ID. IDs are consecutive and never reused.
     fn next_producer(&self) -> ProducerId {
         ProducerId(self.producers.len() as u64 + self.forgotten_producers + 1)
     }
 }
 
 impl Catalog {
-    /// The stream of that name, as [`Producer::stream_name`] tells it.
+    /// The ID of the stream whose [`Producer::stream_name`] is `name`.
     pub fn stream(&self, name: &str) -> Option<ProducerId> {
         let named = self.producer_names.get(&format!("{STREAM_PREFIX}{name}"));
         let unnamed = self.producer_names.get(name);
@@ -150,8 +150,8 @@ impl Catalog {
 }
 
 impl Producer {
-    /// The name under which a client opened it, or the one that it was given; `None` where it is a
-    /// file.
+    /// The name that the client chose, or the generated name of an unnamed producer. `None` if the
+    /// producer is not a stream.
     pub fn stream_name(&self) -> Option<&str> {
         let is_unnamed = self.name.starts_with(UNNAMED_PREFIX);
         let named = self.name.strip_prefix(STREAM_PREFIX);

@@ -1,7 +1,8 @@
-//! Merges and unmerges between decision and landing, and rows that move.
+//! Applies identity changes, and tracks merges and unmerges from their decision until their rows
+//! move.
 //!
-//! Owns the sets of pending merges and unmerges: a landing of anybody else is refused, so after a
-//! crash between the two a landing is simply made again and taken once.
+//! A move is rejected unless its merge or unmerge is pending. So after a crash between the decision
+//! and the move, the move can be retried and is applied only once.
 
 use imbl::OrdMap;
 
@@ -77,15 +78,15 @@ impl Catalog {
         operation.map_or(Outcome::Done, |operation| told(index, operation))
     }
 
-    /// From when on the rows of a pending merge have been as they are, but for those that have
-    /// arrived: its decision, or the last portion that has moved.
+    /// The index of a pending merge's decision or of its latest partial move. Since then, the
+    /// loser's rows have changed only by new arrivals.
     pub fn pending_since(&self, loser: OneId) -> Option<LogIndex> {
         let decided = self.pending_merges.get(&loser)?;
         Some(*self.moved_portions.get(&loser).unwrap_or(decided))
     }
 
-    /// Refuses rows of a pending merge that were read before others of them moved, by it or back
-    /// from it.
+    /// Rejects a move unless the merge is pending, and its rows were read after the decision, after
+    /// any partial move and after the last return of unmerged rows.
     fn refuse_outdated(&self, loser: OneId, read_at: LogIndex) -> Result<(), Refusal> {
         let since = self.pending_since(loser);
         match since.map(|since| since.max(self.rows_returned)) {
@@ -98,7 +99,7 @@ impl Catalog {
         }
     }
 
-    /// The pending merges with those that an entry decides.
+    /// The pending merges, plus those that an entry decides.
     pub(super) fn with_decided(
         &self,
         index: LogIndex,
@@ -107,7 +108,7 @@ impl Catalog {
         with_decided(self.pending_merges.clone(), index, decided)
     }
 
-    /// The pending merges, and when portions of theirs have moved, after those that land.
+    /// The pending merges and the indexes of their partial moves, after applying `change`.
     fn with_landed(
         &self,
         index: LogIndex,
@@ -130,8 +131,8 @@ impl Catalog {
         Ok((with_decided(pending, index, &change.decided)?, portions))
     }
 
-    /// The pending unmerges without those whose rows are all back. Rows that were read before
-    /// others moved are refused: the holder may have got some of the same origins since.
+    /// The pending unmerges, without those that `change` completes. Rows read before a later move
+    /// are rejected, because the holder may have received more rows of the same origins since.
     fn with_returned(&self, change: &ChangePeople) -> Result<Unmerges, Refusal> {
         let mut pending = self.pending_unmerges.clone();
         let back = change.returned.iter().map(|person| (person, true));
@@ -172,7 +173,7 @@ fn with_decided(
     Ok(pending)
 }
 
-/// The pending unmerges with the one that an operator decides.
+/// The pending unmerges, plus `operation` if it is an unmerge.
 fn with_operation(
     merges: &Merges,
     mut unmerges: Unmerges,

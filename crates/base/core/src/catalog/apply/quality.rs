@@ -1,4 +1,4 @@
-//! The quality of loads: counted batch by batch, kept when a load is finished.
+//! The quality statistics of loads: accumulated per batch, and stored when the load finishes.
 
 use super::super::{
     command::Batch,
@@ -15,8 +15,8 @@ use crate::{
 };
 
 impl Catalog {
-    /// Closes a load. The first time its quality is kept, where the client tells what its file
-    /// held.
+    /// Closes a load. The first close also stores its quality statistics, if the client sent a
+    /// profile of the file.
     pub(super) fn finish_load(
         &mut self,
         id: ProducerId,
@@ -31,7 +31,7 @@ impl Catalog {
         outcome
     }
 
-    /// Adds what was found in rows of loads.
+    /// Adds a batch's quality counts to those of its loads.
     pub(super) fn count_judged(&mut self, batch: &Batch) {
         for (load, counts) in &batch.counts {
             let mut known = self.load_counts.get(load).cloned().unwrap_or_default();

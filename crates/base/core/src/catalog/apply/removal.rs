@@ -1,8 +1,7 @@
-//! Definitions that go because a whole set of documents does not name them.
+//! Pruning: removes the definitions that a complete set of documents omits.
 //!
-//! Owns which these are: the definitions that were not made in the console.
-//! Tables and identifier types stay, since rows and people are made of them, and so do the segments
-//! of people who refuse a purpose.
+//! Definitions made in the console are never pruned. Neither are tables and identifier types, on
+//! which rows and people depend, or the segments that list who refuses a purpose.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +16,8 @@ use super::super::{
 use crate::{id::LogIndex, schema::Name};
 
 impl Catalog {
-    /// Lets `documents` be all that there is: what they do not name goes with them. They are taken
-    /// only upon these definitions, since others may read what goes.
+    /// Makes `documents` remove the definitions that they omit. They are then tied to the current
+    /// definitions, because a later one might read something that they remove.
     pub fn prune(&self, documents: &mut ApplyDocuments) {
         documents.removed = self.unnamed(documents);
         if !documents.removed.is_empty() {
@@ -26,14 +25,15 @@ impl Catalog {
         }
     }
 
-    /// The catalog as it is without these, for checks before they go.
+    /// A copy of the catalog without `removed`, for validating a removal in advance.
     pub fn without(&self, removed: &[DefinitionRef]) -> Self {
         let mut rest = self.clone();
         rest.remove(self.applied, removed);
         rest
     }
 
-    /// Removes what is there of these. That nothing reads them which stays was looked for before.
+    /// Removes those of `removed` that exist. The proposer has checked that nothing else reads
+    /// them.
     pub(super) fn remove(&mut self, index: LogIndex, removed: &[DefinitionRef]) -> Vec<Change> {
         let mut changes = Vec::with_capacity(removed.len());
         for DefinitionRef { kind, name } in removed {
@@ -97,7 +97,7 @@ impl Catalog {
 }
 
 impl ApplyDocuments {
-    /// What they define, except identifier types and tables.
+    /// The definitions in these documents, except identifier types and tables.
     pub fn definitions(&self) -> impl Iterator<Item = DefinitionRef> + '_ {
         use DefinitionKind::{BusinessEvent, Metric, Segment, Tag, Template, View};
         let tags = self.tags.iter().map(|tag| (Tag, &tag.name));
@@ -114,7 +114,7 @@ impl ApplyDocuments {
     }
 }
 
-/// Ends a definition; whether there was one.
+/// Deletes a definition, and returns whether it existed.
 fn end<T: Clone>(
     definitions: &mut imbl::OrdMap<Name, History<T>>,
     index: LogIndex,

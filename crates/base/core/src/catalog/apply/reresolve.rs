@@ -1,4 +1,4 @@
-//! People who are resolved anew by the rules of now: begun once, carried out some at a time, ended.
+//! Re-resolution of people under the current identity rules: its start, its steps and its end.
 
 use super::super::{
     change_people::PeopleOperation,
@@ -8,7 +8,7 @@ use super::super::{
 use crate::{error::ErrorKind, id::LogIndex};
 
 impl Catalog {
-    /// Where resolving people anew stands, if it goes on.
+    /// The running re-resolution, if there is one.
     pub fn running_reresolution(&self) -> Option<&Reresolution> {
         let reresolution = self.reresolution.as_ref();
         reresolution.filter(|reresolution| reresolution.finished.is_none())
@@ -29,7 +29,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Refuses what is not of the one that goes on.
+    /// Rejects a re-resolution step that does not belong to the running re-resolution.
     pub(super) fn check_reresolution(
         &self,
         operation: Option<&PeopleOperation>,
@@ -40,7 +40,7 @@ impl Catalog {
         }
     }
 
-    /// Carries out what [`Catalog::check_reresolution`] lets pass.
+    /// Adds the counts of a step that [`Catalog::check_reresolution`] has accepted.
     pub(super) fn count_reresolved(&mut self, operation: Option<&PeopleOperation>) {
         if let (Some(PeopleOperation::Reresolve { people, .. }), Some(reresolution)) =
             (operation, &mut self.reresolution)
@@ -65,7 +65,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Rules stay as they are while people are resolved by them.
+    /// Rejects a change of an identifier type while a re-resolution is running.
     pub(super) fn check_rules_rest(&self, name: &str) -> Result<(), Refusal> {
         let Some(running) = self.running_reresolution() else {
             return Ok(());

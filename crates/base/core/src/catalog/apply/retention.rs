@@ -1,4 +1,4 @@
-//! What is readable, and what may be forgotten.
+//! The floor and pins, which decide what is readable, and the truncation of older state.
 
 use super::super::{
     outcome::Outcome,
@@ -44,7 +44,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Keeps the newest stamp at or below `kept`: it is the commit time of `kept`.
+    /// Drops old commit times, except the newest at or below `kept`, which is that index's time.
     fn forget_stamps(&mut self, kept: LogIndex) {
         while self
             .stamps
@@ -87,8 +87,8 @@ impl Catalog {
         }
     }
 
-    /// Forgets journal references that no follower needs: below every shard's flushed index and
-    /// the identity checkpoint.
+    /// Drops the journal references that no follower needs: those covered by every shard's manifest
+    /// and by the identity checkpoint.
     pub(super) fn trim_journal(&mut self) {
         // The new shards will continue from the manifest that is being copied for them.
         if self.pending_shards() > 0 {
@@ -113,8 +113,8 @@ impl Catalog {
         }
     }
 
-    /// The oldest index whose rows shards still need: people are settled by those that a load had
-    /// just before it was undone.
+    /// The oldest index whose rows shards must keep. The identity repair after an undo reads the
+    /// load's rows at the index just before the undo.
     pub fn oldest_stored(&self) -> LogIndex {
         let undone = self.pending_undos.values();
         let before = undone.map(|at| LogIndex(at.0.saturating_sub(1)));

@@ -1,4 +1,5 @@
-//! Workers, owners, manifests: nothing of an old epoch is taken.
+//! Applies changes of workers, shard placement, manifests and checkpoints. Stale epochs are
+//! rejected.
 
 use super::super::{
     command::CommitManifest,
@@ -227,7 +228,7 @@ impl Catalog {
             );
             return Outcome::refused(ErrorKind::Conflict, message);
         }
-        // What the one that stands does not read may be deleted already.
+        // Files that the current checkpoint does not use may have been deleted already.
         let stands = |older: &String| self.checkpoint.as_ref().is_some_and(|c| c.reads(older));
         if !checkpoint.older.iter().all(stands) {
             let message =

@@ -1,5 +1,5 @@
-//! Skipping a damaged entry. Whoever holds one of its shards opens it anew, so that all of them
-//! have the same, whatever they had read before.
+//! Skips a corrupt journal entry. Every holder of an affected shard reopens it, so that all holders
+//! have the same state, whatever they had read before.
 
 use super::super::{
     command::CommitManifest,
@@ -12,7 +12,7 @@ use crate::{
     id::{LogIndex, ShardEpoch, ShardId},
 };
 
-/// An open shard goes on through the next epoch, and not through the one after it.
+/// The epoch increment that forces a reopen: an open shard survives an increment of 1.
 const EPOCHS: u64 = 2;
 
 impl Catalog {

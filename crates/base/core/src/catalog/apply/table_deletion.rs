@@ -1,4 +1,4 @@
-//! Deleting a table: its definition, its loads and the identifier types that came with it.
+//! Deleting a table: its definition, its loads and the identifier types that its loads created.
 
 use std::collections::BTreeSet;
 
@@ -88,7 +88,7 @@ impl Catalog {
         listed.chain(old.map(|(id, ..)| *id)).collect()
     }
 
-    /// Takes the row ranges of a load that is no longer listed, for a deletion of its table.
+    /// Keeps the row ranges of a load that is no longer listed, for a later deletion of its table.
     pub(super) fn keep_old_rows(&mut self, id: ProducerId, load: &mut LoadInfo) {
         let ranges = self.old_load_rows.entry(load.table.clone()).or_default();
         let own = load.rows_at.take().into_iter().flatten();
@@ -125,7 +125,7 @@ impl Catalog {
             let settled = Some(index);
             self.mark_undone(load, Undone { settled, ..undone });
         }
-        // Only the entry that stands for removed dumps can be left.
+        // Undoing the loads lifted all replacements but the placeholder for removed dumps.
         self.replacements.remove(table);
         self.pending_undos.insert(id, index);
     }
@@ -133,7 +133,7 @@ impl Catalog {
     /// Removes the definition of a table that is deleted or moves to the trash.
     pub(in crate::catalog) fn end_table(&mut self, index: LogIndex, delete: &DeleteTable) {
         let table = &delete.table;
-        // Earlier definitions go too: the rows will not be readable at any index.
+        // Drop earlier definitions too: the rows will not be readable at any index.
         let mut history = History::default();
         history.set(index, None);
         self.tables.insert(table.clone(), history);

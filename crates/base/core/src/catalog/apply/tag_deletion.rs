@@ -1,4 +1,4 @@
-//! Deleting a tag: only one that nothing reads.
+//! Deletes a tag, provided that nothing reads it.
 
 use super::super::{
     command::ApplyDocuments,
@@ -9,7 +9,7 @@ use super::super::{
 use crate::{error::ErrorKind, id::LogIndex, message, schema::Name};
 
 impl Catalog {
-    /// `checked` are the definitions in whose SQL nobody was found who reads the tag.
+    /// `checked` is the `defined` index at which the proposer found no SQL that reads the tag.
     pub(super) fn delete_tag(
         &mut self,
         index: LogIndex,
@@ -36,21 +36,21 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Ends a tag; whether there was one.
+    /// Deletes a tag's definition, and returns whether it existed.
     pub(super) fn end_tag(&mut self, index: LogIndex, name: &Name) -> bool {
         let known = self.tags.get_mut(name);
         let Some(tag) = known.filter(|tag| tag.definitions.current().is_some()) else {
             return false;
         };
         tag.definitions.set(index, None);
-        // Whoever has the name next owes no run of this one.
+        // A later tag of this name must not inherit a pending scheduled run.
         tag.due = None;
         self.drop_last_change(DefinitionKind::Tag, name);
         true
     }
 
-    /// Segments, templates and tags of rules that read a tag, itself excepted. Who reads it in SQL
-    /// is not known here.
+    /// The segments, templates and other tags whose expressions read a tag, and the templates that
+    /// display it. Tags that read it in SQL are not included.
     pub fn tag_users(&self, name: &Name) -> Vec<String> {
         let means = |written: &Name| {
             let tag = self.tag_called(written.as_str(), self.applied);
@@ -67,7 +67,7 @@ impl Catalog {
         users
     }
 
-    /// What was found out about the names in documents does not hold where a tag has gone since.
+    /// Rejects documents that were validated before a tag was deleted: they may read it.
     pub(super) fn refuse_deleted_since(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         let Some(checked) = documents.checked else {
             return Ok(());

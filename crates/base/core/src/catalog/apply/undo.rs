@@ -1,7 +1,8 @@
-//! Loads that are undone: first their rows, then what these alone told of people.
+//! Undoes loads: first retracts their rows, then repairs the identities that only those rows
+//! linked.
 //!
-//! Owns where the rows of a load lie. Rows of a batch are numbered request by request, letters
-//! included, so that is known without a word in the entry.
+//! This module also records the `_seq` ranges of each load. A batch numbers its rows request by
+//! request, dead letters included, so the ranges can be derived and the entry need not list them.
 
 use std::ops::Range;
 
@@ -17,15 +18,15 @@ use crate::{
     message,
 };
 
-/// Where the next request's rows lie.
+/// A cursor over the `_seq` ranges of a batch's requests.
 pub(super) struct NextRows {
-    /// The end of the rows before them, those of earlier batches included.
+    /// The `_seq` after the previous request's rows, which may be in an earlier batch.
     before: i64,
     start: i64,
 }
 
 impl NextRows {
-    /// Those of the first request of the batch at `index`.
+    /// A cursor at the first request of the batch at `index`.
     pub(super) fn of_batch(index: LogIndex, rows_end: i64) -> Self {
         let earlier = LogIndex(index.0.saturating_sub(1));
         Self {
@@ -34,7 +35,7 @@ impl NextRows {
         }
     }
 
-    /// Gives a request's rows to its producer and moves on.
+    /// Assigns the next `rows` row numbers to `producer`, and advances the cursor.
     pub(super) fn give(&mut self, producer: &mut Producer, rows: u64) {
         let rows = self.start..self.start.saturating_add_unsigned(rows);
         if !rows.is_empty() {
@@ -43,15 +44,15 @@ impl NextRows {
         }
     }
 
-    /// The end of all rows so far.
+    /// The `_seq` after all rows so far.
     pub(super) fn end(&self) -> i64 {
         self.before
     }
 }
 
 impl Producer {
-    /// Rows that follow those before `before`: where these were the load's too, the last range goes
-    /// on, since nobody's rows lie in between.
+    /// Records a range of a load's rows. `before` is the end of the preceding rows. If those were
+    /// this load's too, its last range is extended, since no other rows are in between.
     fn note_rows(&mut self, before: i64, rows: Range<i64>) {
         let known = self.load.as_mut().and_then(|load| load.rows_at.as_mut());
         let Some(known) = known else {
@@ -72,11 +73,11 @@ impl LoadInfo {
 }
 
 impl Catalog {
-    /// The load, where it can be undone.
+    /// The load, if it can be undone.
     ///
     /// # Errors
-    /// NotFound for an unknown one; Invalid for a stream; Conflict where it is undone, or was begun
-    /// before it was kept where rows lie.
+    /// NotFound for an unknown load; Invalid for a stream; Conflict if it is already undone,
+    /// folded, expired or in the trash, or if its row ranges were not recorded.
     pub fn undoable(&self, id: ProducerId) -> Result<&LoadInfo, Refusal> {
         let refuse = |kind, message| Err(Refusal::new(kind, message));
         let number = id.0;
@@ -110,7 +111,7 @@ impl Catalog {
             );
             return refuse(ErrorKind::Conflict, message);
         }
-        // By this level, not by the version: all coordinators have to say the same of an entry.
+        // Decide by the log's level, not this node's version: all coordinators must agree.
         if !load.finished && self.level == 0 {
             let message = message!(
                 "load_incomplete",
@@ -144,7 +145,7 @@ impl Catalog {
         Ok(load)
     }
 
-    /// The load that was undone and had the row, if one did.
+    /// The undo of the load that contained `row`, if that load was undone.
     pub fn undone_with(&self, row: RowSeq) -> Option<&Undone> {
         let loads = self.producers.values().filter_map(|p| p.load.as_ref());
         let mut undone = loads.filter(|load| load.undone.is_some());
@@ -157,13 +158,13 @@ impl Catalog {
         })
     }
 
-    /// Whether the row was a load's, in a table or in the dead letters.
+    /// Whether `row` belongs to `load`, as a table row or a dead letter.
     pub fn has_row(&self, load: ProducerId, row: RowSeq) -> bool {
         let load = self.producers.get(&load).and_then(|p| p.load.as_ref());
         load.is_some_and(|load| load.has(row))
     }
 
-    /// Refuses what does not fit the state of a load.
+    /// Rejects an operation that the state of its load or table does not allow.
     pub(super) fn check_undo(&self, operation: Option<&PeopleOperation>) -> Result<(), Refusal> {
         match operation {
             Some(PeopleOperation::Retract { load }) => self.undoable(*load).map(|_| ()),
@@ -187,7 +188,7 @@ impl Catalog {
         ))
     }
 
-    /// Carries out what [`Catalog::check_undo`] lets pass.
+    /// Applies an operation that [`Catalog::check_undo`] has accepted.
     pub(super) fn undo(&mut self, index: LogIndex, change: &ChangePeople) {
         match &change.operation {
             Some(PeopleOperation::DeleteTable(delete)) => {
@@ -207,7 +208,7 @@ impl Catalog {
         }
     }
 
-    /// The load is as if it had never been; the same file is another load from here.
+    /// Starts the undo of a load. Loading the same file again then creates a new load.
     fn retract(&mut self, index: LogIndex, id: ProducerId) {
         let undone = Undone {
             index,
@@ -224,7 +225,7 @@ impl Catalog {
         let Some(producer) = self.producers.get_mut(&id) else {
             return;
         };
-        // Whoever still sends is fenced.
+        // Fence any client that is still sending.
         producer.epoch += 1;
         let Some(load) = &mut producer.load else {
             return;

@@ -22,10 +22,10 @@ pub struct PublishTags {
     pub manifest: ObjectRef,
     /// The tags in it.
     pub tags: Vec<PublishedTag>,
-    /// Tags of the run whose new values are not taken: their last version stays.
+    /// Tags of the run whose new values are not published. Their last version stays current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failed: Vec<FailedTag>,
-    /// Which others of the run each tag was computed from; those that were from none are left out.
+    /// For each tag, the other tags of the run that it read. Tags that read none are omitted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reads: BTreeMap<Name, BTreeSet<Name>>,
     /// Unchanged tags. Their new versions share the values that were current at the job's index.
@@ -44,19 +44,19 @@ pub struct PublishTags {
 pub struct DueTag {
     /// The tag.
     pub name: Name,
-    /// Instants before this one that passed without a run.
+    /// How many earlier scheduled times passed without a run.
     pub missed: u32,
 }
 
 /// How a run without a result ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobEnd {
-    /// Something broke off that has nothing to do with the tags: they may be run again.
+    /// The run was interrupted for a reason unrelated to its tags, so it may be retried.
     #[default]
     Lost,
     /// The tags cannot be computed.
     Failed,
-    /// Somebody said so.
+    /// The run was cancelled.
     Cancelled,
 }
 
@@ -65,7 +65,7 @@ pub enum JobEnd {
 pub struct FailedTag {
     /// The tag.
     pub name: Name,
-    /// Why.
+    /// Why it is not published.
     pub reason: FailureReason,
 }
 

@@ -4,37 +4,36 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::LogIndex;
 
-/// People resolved anew by the rules of an index.
+/// A re-resolution of all people under the identity rules in effect at its start.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reresolution {
     /// The entry that began it.
     pub begun: LogIndex,
-    /// The entry that ended it; `None`: it goes on.
+    /// The entry that ended it; `None` while it is running.
     pub finished: Option<LogIndex>,
     /// What it has changed so far.
     pub people: ReresolvedPeople,
-    /// People alive when it ended.
+    /// The number of live people when it ended.
     pub population: u64,
 }
 
-/// What resolving people anew does to them.
+/// The effect of a re-resolution on people.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReresolvedPeople {
-    /// People who are part of another one.
+    /// People who were merged into another person.
     pub merged: u64,
-    /// People who have become several.
+    /// People who were split into several.
     pub split: u64,
-    /// People who live and did not: new ones, and ones who had been merged away.
+    /// People who became live: new ones, and restored ones who had been merged away.
     pub created: u64,
-    /// People who are not as before: the merged and split ones, and who has gained or lost
-    /// identifiers or rows by it.
+    /// People who changed: those merged or split, and those who gained or lost identifiers or rows.
     pub changed: u64,
-    /// People with too many rows to be joined or parted: they stay as they are.
+    /// People who stay unchanged because they have too many rows to be merged or split.
     pub kept: u64,
 }
 
 impl ReresolvedPeople {
-    /// Adds another's.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Self) {
         self.merged += other.merged;
         self.split += other.split;
@@ -43,7 +42,7 @@ impl ReresolvedPeople {
         self.kept += other.kept;
     }
 
-    /// People who are as before, of `population` who live now.
+    /// The number of unchanged people, given the current `population`.
     pub fn unchanged(&self, population: u64) -> u64 {
         (population + self.merged).saturating_sub(self.created + self.changed)
     }

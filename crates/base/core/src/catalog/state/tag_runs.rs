@@ -17,9 +17,9 @@ pub struct Job {
     pub index: LogIndex,
     /// What `now()` means in it.
     pub as_of: AsOf,
-    /// (tag, definition at the index).
+    /// The definitions of its tags at that index.
     pub tags: Vec<TagDefinition>,
-    /// Whether a schedule asked for it.
+    /// Whether a schedule started it.
     #[serde(default)]
     pub is_due: bool,
     /// When it was opened, UTC microseconds.
@@ -52,13 +52,13 @@ impl Job {
 pub struct EndedRun {
     /// The run.
     pub job: JobId,
-    /// Its first tags, by name.
+    /// The names of its first tags; the list is truncated.
     pub tags: Vec<Name>,
-    /// How many it had in all.
+    /// The total number of its tags.
     pub tag_count: u32,
-    /// What `now()` meant.
+    /// The value of `now()` in the run.
     pub as_of: AsOf,
-    /// Whether a schedule asked for it.
+    /// Whether a schedule started it.
     pub is_due: bool,
     /// When it was opened, UTC microseconds.
     pub opened: i64,
@@ -73,13 +73,13 @@ pub struct EndedRun {
 /// How a tag run ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunEnd {
-    /// With values of its tags.
+    /// It finished, and its result was committed.
     Published {
-        /// Tags whose values were not taken.
+        /// The number of tags whose values were not published.
         not_taken: u32,
     },
-    /// With an error.
+    /// It failed with this error.
     Failed(String),
-    /// Somebody cancelled it.
+    /// It was cancelled.
     Cancelled,
 }

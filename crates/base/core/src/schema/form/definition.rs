@@ -148,7 +148,7 @@ pub struct RfmForm {
     pub amount: Name,
     /// Whether F counts calendar days instead of rows.
     pub counts_days: bool,
-    /// Of R, F and M.
+    /// The thresholds of R, F and M.
     pub thresholds: [Threshold; 3],
     /// Names in the order of [`RFM_CLASSES`].
     pub classes: [String; 8],
@@ -159,7 +159,7 @@ pub struct RfmForm {
     pub lines: OrderLines,
 }
 
-/// Where an RFM measure becomes good.
+/// The boundary from which an RFM measure counts as good.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Threshold {

@@ -26,7 +26,7 @@ impl ManualForm {
     /// What precedes the tag's name in the name of its table.
     pub const TABLE_PREFIX: &str = "manual_";
 
-    /// The newest change of a person, or of each element of a set, decides.
+    /// The tag's SQL. The newest change wins, per person or, for a set, per element.
     pub(crate) fn sql(&self, kind: TagKind) -> String {
         let table = &self.table;
         let holds = "event = 'set' AND (expires IS NULL OR expires > now())";

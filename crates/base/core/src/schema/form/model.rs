@@ -16,7 +16,7 @@ use crate::{
 pub struct ModelForm {
     /// The rows that are the event, the purchases or the conversions. It has no window.
     pub rows: RowSelection,
-    /// The number of days that a value is about.
+    /// The length of the prediction window in days.
     pub horizon_days: u32,
     /// What is predicted.
     pub method: ModelMethod,
