@@ -1,17 +1,17 @@
-//! Work that would hold up the consensus: files, and encoding what may be large.
+//! Runs work that would block Raft's async threads: file I/O, and encoding large values.
 
 use tokio::task::{JoinError, spawn_blocking};
 
-/// Does it on a thread that nothing else waits for.
+/// Runs `work` on tokio's blocking thread pool.
 ///
 /// # Errors
-/// It has panicked.
+/// If `work` panics.
 pub(super) async fn run_blocking<T, F>(work: F) -> Result<T, JoinError>
 where
     T: Send + 'static,
     F: FnOnce() -> T + Send + 'static,
 {
-    // When another thread is done is up to the machine, and a simulation has to repeat itself.
+    // A simulation must be deterministic, and the timing of another thread is not.
     #[cfg(test)]
     if crate::simulation::is_simulated() {
         return Ok(work());

@@ -1,4 +1,4 @@
-//! Why a coordinator's Raft cannot start, store or answer.
+//! Errors from starting Raft, from its storage and from requests to it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,14 +14,14 @@ pub type Result<T> = std::result::Result<T, Error>;
 /// A failure of the log, its snapshots, or of the consensus as a whole.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The operating system refused.
+    /// A file system operation failed.
     #[error("cannot {doing} {path}", path = path.display())]
     Io {
         /// What was tried.
         doing: &'static str,
         /// The file or folder.
         path: PathBuf,
-        /// The system's word.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
@@ -32,19 +32,19 @@ pub enum Error {
         doing: &'static str,
         /// The file.
         path: PathBuf,
-        /// The database's word.
+        /// The error from redb.
         #[source]
         source: Box<redb::Error>,
     },
-    /// A stored file is not what was written.
+    /// A stored file is corrupt.
     #[error("{path} is corrupt: {what}", path = path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What does not hold, and where.
+        /// The check that failed, and where.
         what: String,
     },
-    /// Bytes in a file cannot be used.
+    /// Part of a file cannot be decoded.
     #[error("{what} in {path} cannot be read", path = path.display())]
     Unreadable {
         /// The file.
@@ -55,7 +55,7 @@ pub enum Error {
         #[source]
         source: codec::Error,
     },
-    /// The folder belongs to somebody else.
+    /// The data directory belongs to another node or cluster.
     #[error(
         "{path} belongs to {found}, but this node is {expected}: check --data, which must be empty \
          after a recovery",
@@ -69,31 +69,31 @@ pub enum Error {
         /// Cluster and node of the settings.
         expected: String,
     },
-    /// Settings that cannot work.
+    /// The settings are invalid.
     #[error("invalid settings: {what}")]
     Settings {
         /// What and why.
         what: String,
     },
-    /// The leader is elsewhere, or unknown.
+    /// This node is not the leader.
     #[error("this node is not the leader")]
     NotLeader {
-        /// Where to ask, if known.
+        /// The leader's address, if known.
         leader: Option<String>,
     },
-    /// No answer from a quorum in time; nothing was changed.
+    /// A quorum did not respond in time. A membership change may still take effect later.
     #[error("no response from a quorum: {what}")]
     NoQuorum {
         /// What was tried.
         what: String,
     },
-    /// Who takes part stays as it is.
+    /// A membership change was rejected.
     #[error("the membership change failed: {what}")]
     Membership {
         /// Why.
         what: String,
     },
-    /// The consensus has stopped, for good.
+    /// Raft has stopped permanently.
     #[error("consensus has stopped: {reason}")]
     Stopped {
         /// Why.
@@ -102,7 +102,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Io { .. } => ErrorKind::Unavailable,
@@ -160,7 +160,7 @@ impl Error {
     }
 }
 
-/// Whether the file is not what was written, in the words of an `io::Error`.
+/// Whether an `io::Error` from redb means that the file is corrupt or truncated.
 fn not_a_log(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -168,7 +168,7 @@ fn not_a_log(error: &io::Error) -> bool {
     )
 }
 
-/// openraft's storage traits speak `io::Error`; the message keeps the whole chain.
+/// openraft's storage traits return `io::Error`. The message keeps the whole chain of causes.
 impl From<Error> for io::Error {
     fn from(error: Error) -> Self {
         let kind = match error.kind() {

@@ -1,8 +1,8 @@
-//! Consensus among coordinators: the one log, the catalog behind it, the calls between nodes.
+//! Raft consensus among coordinators: the log, the catalog built from it, and calls between nodes.
 //!
-//! The only folder that names openraft. To the rest of the coordinator it offers [`RaftNode`]:
-//! propose an entry, read the catalog, follow what is applied, know who leads. Must not know what
-//! an entry means beyond the catalog's `apply`.
+//! The only folder that uses openraft. The rest of the coordinator uses [`RaftNode`] to propose
+//! entries, read the catalog, subscribe to applied entries and find the leader. This module must
+//! not interpret an entry, except by calling the catalog's `apply`.
 //!
 //! - `codec`: bytes of everything stored and sent;
 //! - `log_store`: the files;

@@ -1,4 +1,4 @@
-//! Settings of one node, and what they are called in openraft.
+//! The Raft settings of one node, and their translation to openraft's configuration.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -12,19 +12,19 @@ use tagma_proto::channel::Connector;
 
 use super::error::{Error, Result};
 
-/// Time to send a whole snapshot, ms: openraft's own is 200 ms.
+/// The timeout for sending a whole snapshot. openraft's default is 200 ms.
 const SNAPSHOT_SEND_MS: u64 = 120_000;
 
-/// Entries behind which a follower gets a snapshot instead, beyond the snapshot interval.
+/// A follower that lags by the snapshot interval plus this many entries is sent a snapshot.
 const LAG_BEYOND_SNAPSHOT: u64 = 3_000;
 
-/// Well below the time after which a silent coordinator counts as gone.
+/// The longest heartbeat interval, well below the time after which a coordinator counts as dead.
 const HEARTBEAT_MAX: Duration = Duration::from_millis(500);
 
-/// Entries removed from the log at once.
+/// The minimum number of entries that one purge removes from the log.
 const PURGE_BATCH: u64 = 64;
 
-/// Waits between attempts to reach a node: a restarted one is caught up within half a second.
+/// Delays between attempts to reach a node. A restarted node is contacted within half a second.
 const BACKOFF: &str = "100ms 200ms ...500ms";
 
 /// Settings of one node.
@@ -32,29 +32,30 @@ const BACKOFF: &str = "100ms 200ms ...500ms";
 pub struct RaftSettings {
     /// The cluster's name; calls and files of another one are refused.
     pub cluster_id: String,
-    /// This node's number. Never give the number of a node whose folder is lost to an empty one:
-    /// it would vote twice in one term.
+    /// This node's ID. Never reuse the ID of a node whose directory was lost for an empty
+    /// directory: the node could vote twice in one term.
     pub node_id: u64,
     /// Voters of a new cluster and their addresses (`host:port`), this node among them.
     pub members: BTreeMap<u64, String>,
     /// Folder of log and snapshots; created if missing.
     pub folder: PathBuf,
-    /// State that the cluster goes on from, the same for every voter: nodes that have none yet
-    /// begin with it. `None`: the cluster is new, or the node has one.
+    /// The restored catalog that the cluster starts from, the same for every voter. A node without
+    /// its own state uses it. `None` if the cluster is new or the node has state.
     pub beginning: Option<Arc<Catalog>>,
     /// Interval of the leader's heartbeats.
     pub heartbeat: Duration,
-    /// Least silence, on top of `election_max`, before a follower stands for election.
+    /// The minimum time without contact, in addition to `election_max`, before a follower stands
+    /// for election.
     pub election_min: Duration,
-    /// Greatest such silence; also the leader's lease.
+    /// The maximum of that time, and also the length of the leader's lease.
     pub election_max: Duration,
     /// Time after which the outcome of a proposal is unknown.
     pub propose_timeout: Duration,
-    /// Entries after which a snapshot is made.
+    /// The number of entries between snapshots.
     pub snapshot_entries: u64,
-    /// Entries kept in the log behind a snapshot.
+    /// The number of entries that stay in the log although a snapshot covers them.
     pub kept_entries: u64,
-    /// Random number of the folder, told to the leader; 0: it is not told.
+    /// The random number that identifies the data directory, reported to the leader; 0 for none.
     pub incarnation: u64,
     /// The newest feature level that this node knows.
     pub feature_level: u32,
@@ -68,7 +69,7 @@ pub struct RaftSettings {
 }
 
 impl RaftSettings {
-    /// Settings with Tagma's own times: heartbeat 100 ms, election 400 to 800 ms.
+    /// Settings with Tagma's default timings: heartbeat 100 ms, election 400 to 800 ms.
     pub fn new(
         cluster_id: impl Into<String>,
         node_id: u64,
@@ -102,10 +103,12 @@ impl RaftSettings {
         self.heartbeat = (timeout / 8).min(HEARTBEAT_MAX);
     }
 
-    /// openraft's configuration. Besides the figures: a node asks whether it would be elected
-    /// before it disturbs a leader (pre-vote); a restarted leader has to be elected again; a
-    /// leader without quorum falls silent long enough for another to be elected; a follower whose
-    /// disk went back to a snapshot is brought up to date.
+    /// Builds openraft's configuration. Besides the timings, it sets that:
+    ///
+    /// - a node checks that it could win before it starts an election (pre-vote);
+    /// - a restarted leader must be elected again;
+    /// - a leader without a quorum pauses long enough for another to be elected;
+    /// - a follower whose disk was rolled back is brought up to date.
     pub(super) fn config(&self) -> Result<Arc<Config>> {
         let election_max = millis(self.election_max);
         let config = Config {
@@ -119,7 +122,8 @@ impl RaftSettings {
             max_in_snapshot_log_to_keep: self.kept_entries,
             purge_batch_size: PURGE_BATCH,
             quorum_loss_probe_interval: Some(2 * election_max),
-            // Until `RaftNode::campaign_from` has compared the log with the archive.
+            // Elections stay off until `RaftNode::campaign_from` has compared the log with the
+            // archive.
             enable_elect: self.archive_head.is_none_or(|head| head.index.0 == 0),
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),

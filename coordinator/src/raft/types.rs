@@ -1,7 +1,7 @@
 //! The types that openraft is instantiated with, and short names for its generic types.
 //!
-//! Owns the choice of standard Raft terms: at most one leader per term, so that a term alone names
-//! a leadership (object keys and bound proposals rely on it).
+//! Selects standard Raft terms: at most one leader per term, so that a term alone identifies a
+//! leader. Object keys and proposals that are bound to a term rely on this.
 
 use std::fmt;
 use std::sync::Arc;
@@ -28,11 +28,11 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-/// The running consensus.
+/// A running openraft instance.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 /// Term and index of an entry.
 pub(crate) type LogId = alias::LogIdOf<TypeConfig>;
-/// Whom this node voted for, and whether a quorum did too.
+/// The candidate that this node voted for, and whether a quorum did too.
 pub(crate) type Vote = alias::VoteOf<TypeConfig>;
 /// A log entry as openraft sees it.
 pub(crate) type RaftEntry = alias::EntryOf<TypeConfig>;
@@ -40,11 +40,11 @@ pub(crate) type RaftEntry = alias::EntryOf<TypeConfig>;
 pub(crate) type Payload = alias::PayloadOf<TypeConfig>;
 /// Voters and learners with their addresses.
 pub(crate) type Membership = openraft::Membership<u64, Peer>;
-/// A membership and the entry that it came with.
+/// A membership and the ID of the log entry that set it.
 pub(crate) type StoredMembership = alias::StoredMembershipOf<TypeConfig>;
-/// What a snapshot stands for.
+/// A snapshot's metadata: its last entry and membership.
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
-/// A snapshot and what it stands for.
+/// A snapshot with its metadata.
 pub(crate) type Snapshot = alias::SmSnapshotOf<TypeConfig, StateMachine>;
 
 /// The identity of an entry.
@@ -52,7 +52,7 @@ pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId::new_term_index(term, index)
 }
 
-/// A command of the catalog as it lies in the log: encoded once, by the proposer.
+/// A catalog entry as it is stored in the log: encoded once, by the proposer.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EntryBytes(Arc<[u8]>);
 
@@ -90,7 +90,7 @@ impl fmt::Display for EntryBytes {
     }
 }
 
-/// What applying an entry led to; `None` for entries that say nothing to the catalog.
+/// The outcome of applying an entry; `None` for blank and membership entries.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Reply(pub(crate) Option<Outcome>);
 

@@ -1,4 +1,4 @@
-//! Whoever calls coordinators, as real clients do: one after the other until one can answer.
+//! A simulated client. Like a real one, it tries the coordinators in turn until one succeeds.
 
 use std::{
     future::Future,
@@ -15,10 +15,10 @@ use tokio::time::{sleep, timeout};
 use super::{history::History, net::Net, numbers::COORDINATORS, violation::Bug};
 use crate::service::Context;
 
-/// Time that a coordinator has for an answer.
+/// The timeout of a call to a coordinator.
 pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Pause before the next one is asked.
+/// The delay before the next coordinator is tried.
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// A process that calls coordinators.
@@ -28,20 +28,20 @@ pub(super) struct Client {
     pub(super) net: Net,
     pub(super) history: History,
     pub(super) bug: Option<Bug>,
-    /// What its dice follow from.
+    /// The seed of the client's random numbers.
     pub(super) seed: u64,
-    /// Who answered last.
+    /// The coordinator that last responded, which is tried first.
     pub(super) favourite: Arc<AtomicU64>,
 }
 
 impl Client {
-    /// Its own dice.
+    /// A random number generator seeded for this client.
     pub(super) fn dice(&self) -> StdRng {
         StdRng::seed_from_u64(self.seed ^ self.number)
     }
 
-    /// Lets coordinators work on a request until one has an answer. One that answers too late may
-    /// have done the work all the same.
+    /// Runs `work` on the coordinators in turn until one returns a result. A call that timed out
+    /// may still have taken effect.
     pub(super) async fn ask<R, F>(&self, work: impl Fn(Context) -> F + Clone + Send + 'static) -> R
     where
         R: Send + 'static,

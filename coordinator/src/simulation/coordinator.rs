@@ -1,4 +1,4 @@
-//! A coordinator of a simulation: the real consensus and context, and the leader's tasks about
+//! A simulated coordinator: the real Raft node and context, and the leader's jobs that manage
 //! workers and coordinators.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
@@ -20,14 +20,14 @@ use crate::{
     tasks::cluster_jobs,
 };
 
-/// So few that every run has snapshots.
+/// Small enough that every run creates snapshots.
 const SNAPSHOT_ENTRIES: u64 = 120;
 const KEPT_ENTRIES: u64 = 40;
 
-/// What it takes to start one.
+/// Everything needed to start a simulated coordinator.
 pub(super) struct Coordinator {
     pub(super) client: Client,
-    /// Who founds the cluster, and where each is reached.
+    /// The initial members of the cluster and their addresses.
     pub(super) founders: BTreeMap<u64, String>,
     pub(super) disk: Disk,
     pub(super) folder: PathBuf,
@@ -35,7 +35,7 @@ pub(super) struct Coordinator {
 }
 
 impl Coordinator {
-    /// Takes part until the process ends.
+    /// Runs the coordinator until its host crashes or the simulation ends.
     pub(super) async fn run(self) {
         let (number, net) = (self.client.number, self.client.net.clone());
         let is_founder = self.founders.contains_key(&number);
@@ -66,7 +66,7 @@ impl Coordinator {
     }
 }
 
-/// Gives the coordinator that comes later its place.
+/// Admits the replacement coordinator to the cluster, and returns its node ID.
 async fn admit(context: Context, incarnation: u64) -> Option<u64> {
     let application = JoinApplication {
         cluster_id: CLUSTER.to_owned(),

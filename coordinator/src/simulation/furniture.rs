@@ -1,4 +1,4 @@
-//! What a coordinator's context has and no simulated task uses: one set for many runs.
+//! Resources that a coordinator's context requires but no simulated task uses. Runs share them.
 
 use std::{sync::Arc, time::Duration};
 
@@ -24,7 +24,7 @@ use crate::{
     settings::AtOnce,
 };
 
-/// A store that nothing is put in, and threads on which no SQL runs.
+/// An object store that stays empty, and SQL threads that stay idle.
 pub(crate) struct Furniture {
     store: Store,
     sql: Arc<SqlThreads>,
@@ -51,7 +51,7 @@ impl Furniture {
         }
     }
 
-    /// The context of a coordinator. Nobody takes writes: its sequencer is gone at once.
+    /// Builds a coordinator's context. Its sequencer is dropped, so it accepts no writes of rows.
     pub(crate) fn context(&self, raft: RaftNode) -> Context {
         let store = self.store.clone();
         let key = HashKey::from_bytes(&[5; 32]).expect("a key");

@@ -1,27 +1,28 @@
-//! What a simulation replaces on its thread: chance, the wall clock, and other threads.
+//! Thread-local state through which a simulation replaces randomness, the clock and other threads.
 
 use std::cell::Cell;
 
 thread_local! {
-    /// Seed of the next draw; `None`: there is no simulation here.
+    /// The next random seed; `None` if this thread runs no simulation.
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
-    /// UTC microseconds on the host whose turn it is.
+    /// The wall clock of the host that is currently running, in UTC microseconds.
     static NOW_MICROS: Cell<i64> = const { Cell::new(0) };
 }
 
-/// This thread runs a simulation until this is dropped.
+/// A guard that marks this thread as running a simulation until it is dropped.
 #[derive(Debug)]
 pub(super) struct Here(());
 
 impl Here {
-    /// Begins one, whose draws follow from `seed`.
+    /// Starts a simulation whose random numbers derive from `seed`.
     pub(super) fn begin(seed: u64) -> Self {
-        // Draws count up from here: those of the next seed must not be the same ones.
+        // Seeds count up from this value. Multiplying keeps runs with adjacent seeds from
+        // overlapping.
         SEED.set(Some(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15)));
         Self(())
     }
 
-    /// It is the turn of a host with this wall clock.
+    /// Sets the wall clock to that of the host that runs next.
     pub(super) fn set_now_micros(&self, now: i64) {
         NOW_MICROS.set(now);
     }
@@ -38,7 +39,7 @@ pub(crate) fn is_simulated() -> bool {
     SEED.get().is_some()
 }
 
-/// A seed that differs from draw to draw and not from run to run.
+/// The next seed of a deterministic sequence; `None` outside a simulation.
 pub(crate) fn next_seed() -> Option<u64> {
     let seed = SEED.get()?;
     SEED.set(Some(seed.wrapping_add(1)));

@@ -1,4 +1,4 @@
-//! What clients were told, and what they found wrong.
+//! The responses that clients received, and the violations that they detected.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -25,7 +25,7 @@ pub(super) struct History {
 struct Told {
     acknowledged: Vec<Acknowledged>,
     newest: LogIndex,
-    /// Who was acknowledged something since the last fault.
+    /// The producers that received an acknowledgement since the faults ended.
     lately: BTreeSet<ProducerId>,
     reads: u64,
     violation: Option<Violation>,
@@ -34,7 +34,7 @@ struct Told {
 }
 
 impl History {
-    /// A request was acknowledged.
+    /// Records an acknowledged request.
     pub(super) fn acknowledge(&self, acknowledged: Acknowledged) {
         let mut told = self.told.lock();
         told.newest = told.newest.max(acknowledged.index);
@@ -52,49 +52,49 @@ impl History {
         self.told.lock().newest
     }
 
-    /// From here on all is well.
+    /// Marks the end of the faults.
     pub(super) fn heal(&self) {
         self.told.lock().lately.clear();
     }
 
-    /// How many writers were answered since.
+    /// How many writers have received an acknowledgement since the faults ended.
     pub(super) fn answered_lately(&self) -> usize {
         self.told.lock().lately.len()
     }
 
-    /// A read was answered as it has to be, or not.
+    /// Records a completed read, and the violation that it revealed, if any.
     pub(super) fn read(&self, violation: Option<Violation>) {
         let mut told = self.told.lock();
         told.reads += 1;
         told.violation = told.violation.take().or(violation);
     }
 
-    /// Reads that were answered.
+    /// The number of completed reads.
     pub(super) fn reads(&self) -> u64 {
         self.told.lock().reads
     }
 
-    /// What clients found wrong first.
+    /// The first violation that a client detected.
     pub(super) fn violation(&self) -> Option<Violation> {
         self.told.lock().violation.clone()
     }
 
-    /// Another coordinator is to come, under this number.
+    /// Requests the start of a replacement coordinator with this node ID.
     pub(super) fn let_in(&self, coordinator: u64) {
         self.told.lock().late = Some(coordinator);
     }
 
-    /// A coordinator that is to come; told once.
+    /// Takes the node ID of the replacement coordinator that should be started, if any.
     pub(super) fn take_late(&self) -> Option<u64> {
         self.told.lock().late.take()
     }
 
-    /// Nobody changes anything any more.
+    /// Signals writers and workers to stop writing.
     pub(super) fn end(&self) {
         self.told.lock().is_over = true;
     }
 
-    /// Whether that is so.
+    /// Whether writers and workers should stop writing.
     pub(super) fn is_over(&self) -> bool {
         self.told.lock().is_over
     }

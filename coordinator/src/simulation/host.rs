@@ -1,5 +1,5 @@
-//! A host: a runtime of its own, whose clock moves when it is its turn, and never quite as fast as
-//! that of another.
+//! A simulated machine. It has its own runtime, whose clock advances in steps and at a slightly
+//! different rate than those of other hosts.
 
 use std::{future::Future, time::Duration};
 
@@ -8,7 +8,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::here::Here;
 
-/// Milliseconds that a host lives at a time.
+/// The length of one simulation step.
 pub(super) const STEP_MS: u64 = 10;
 
 /// UTC microseconds when a simulation begins.
@@ -16,19 +16,19 @@ const BEGINNING: i64 = 1_700_000_000_000_000;
 
 /// A machine with one process.
 pub(super) struct Host {
-    /// `None`: the process is gone.
+    /// `None` while the process is down.
     runtime: Option<Runtime>,
-    /// Microseconds that pass on it in a millisecond.
+    /// The clock rate: microseconds on this host per simulated millisecond.
     speed: u64,
     /// Wall clock, UTC microseconds.
     wall: i64,
-    /// Microseconds that have passed and that the process has not lived yet.
+    /// Microseconds that have elapsed but that the runtime's clock has not advanced by yet.
     owed: u64,
     still_until: u64,
 }
 
 impl Host {
-    /// A machine whose clock is wrong by up to two seconds, and by 5 % too fast or too slow.
+    /// Creates a host with a clock offset of up to two seconds and a drift of up to 5%.
     pub(super) fn new(dice: &mut StdRng) -> Self {
         Self {
             runtime: None,
@@ -51,22 +51,22 @@ impl Host {
         self.owed = 0;
     }
 
-    /// Ends it at once, whatever it is at.
+    /// Kills the process immediately.
     pub(super) fn crash(&mut self) {
         self.runtime = None;
     }
 
-    /// Whether there is a process.
+    /// Whether the process is running.
     pub(super) fn is_up(&self) -> bool {
         self.runtime.is_some()
     }
 
-    /// It does nothing until then, and does not notice.
+    /// Pauses the process until the simulated time `until`, without notifying it.
     pub(super) fn stand_still(&mut self, until: u64) {
         self.still_until = until;
     }
 
-    /// Lives for a step, up to `now`, milliseconds since the beginning.
+    /// Runs the process for one step. `now` is the step's end, in milliseconds since the start.
     pub(super) fn live(&mut self, now: u64, here: &Here) {
         let passed = STEP_MS * self.speed;
         self.wall += i64::try_from(passed).expect("a step is short");
@@ -79,7 +79,7 @@ impl Host {
         self.owed %= 1_000;
         let step = Duration::from_millis(STEP_MS);
         runtime.block_on(async move {
-            // After standing still much time has passed at once.
+            // After a pause, the clock jumps forward.
             if owed > 2 * step {
                 tokio::time::advance(owed - step).await;
                 tokio::time::sleep(step).await;

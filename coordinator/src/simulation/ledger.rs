@@ -1,7 +1,9 @@
-//! The log as it has to be: what any coordinator has applied first, and what follows from it.
+//! The reference log: each entry as it was first applied by any coordinator, and the resulting
+//! catalogs.
 //!
-//! Owns the promises about the log. It is followed from the coordinators' disks, and applied once
-//! more; who may do what is judged by the catalog before each entry, not by what `apply` said.
+//! Checks the log's invariants. Entries are read from the coordinators' disks and applied again.
+//! Whether an entry was allowed is checked against the preceding catalog, independently of the
+//! checks in `apply`.
 
 use std::{
     collections::BTreeMap,
@@ -18,22 +20,22 @@ use crate::raft::{Disk, Leadership, RaftNode, read_frame};
 
 /// Everything that was ever applied.
 pub(super) struct Ledger {
-    /// Entries from 1 on, as they lie on disks.
+    /// The encoded entries, from index 1.
     frames: Vec<Vec<u8>>,
-    /// The catalog after each of them, from before the first one on.
+    /// The catalog at each index, starting with the empty one at index 0.
     catalogs: Vec<Catalog>,
-    /// Who has led each term.
+    /// The leader of each term.
     leaders: BTreeMap<Term, u64>,
-    /// Where each request was taken.
+    /// The index at which each request was committed, by producer and sequence number.
     taken: BTreeMap<(ProducerId, u64), LogIndex>,
-    /// How far the log of each coordinator was compared.
+    /// The index up to which each coordinator's log has been compared.
     compared: BTreeMap<u64, u64>,
     manifests: u64,
     trace: DefaultHasher,
 }
 
 impl Ledger {
-    /// Nothing was applied.
+    /// Creates an empty ledger.
     pub(super) fn new() -> Self {
         Self {
             frames: Vec::new(),
@@ -46,7 +48,7 @@ impl Ledger {
         }
     }
 
-    /// Looks at what a coordinator has done since the last time.
+    /// Checks a coordinator's leadership, and the entries that it has applied since the last call.
     pub(super) fn follow(
         &mut self,
         node: u64,
@@ -59,21 +61,22 @@ impl Ledger {
         let applied = catalog.applied.0;
         let compared = self.compared.insert(node, applied).unwrap_or(0);
         for index in compared + 1..=applied {
-            // Entries that came as a snapshot do not lie on the disk.
+            // Entries that arrived in a snapshot are not in the node's log.
             let Some(frame) = disk.frame(index) else {
                 continue;
             };
             match self.frames.get(position(index) - 1) {
                 None => self.take(index, frame)?,
                 Some(known) if *known == frame => {}
-                // It may be one that a snapshot has overtaken, and that is still to be removed.
+                // This may be a stale entry that a snapshot has replaced and that is not purged
+                // yet.
                 Some(_) => self.judge_catalog(node, &catalog)?,
             }
         }
         Ok(())
     }
 
-    /// The catalog of a coordinator is what follows from the entries.
+    /// Checks that a coordinator's catalog equals the reference catalog at the same index.
     pub(super) fn judge_catalog(&self, node: u64, catalog: &Catalog) -> Result<(), Violation> {
         let index = catalog.applied.0;
         match self.catalogs.get(position(index)) {
@@ -82,7 +85,7 @@ impl Ledger {
         }
     }
 
-    /// Everything acknowledged is where its writer was told.
+    /// Checks that every acknowledged request was committed at the index returned to its writer.
     pub(super) fn judge_requests(&self, acknowledged: &[Acknowledged]) -> Result<(), Violation> {
         let is_lost = |told: &&Acknowledged| {
             let taken = self.taken.get(&(told.producer, told.sequence));
@@ -97,12 +100,12 @@ impl Ledger {
         })
     }
 
-    /// Entries, terms with a leader, and manifests.
+    /// The numbers of entries, terms with a leader, and manifests.
     pub(super) fn counts(&self) -> (usize, usize, u64) {
         (self.frames.len(), self.leaders.len(), self.manifests)
     }
 
-    /// A number that stands for all entries.
+    /// A hash of all entries.
     pub(super) fn trace(&self) -> u64 {
         self.trace.finish()
     }
@@ -125,7 +128,7 @@ impl Ledger {
         }
     }
 
-    /// The next entry.
+    /// Appends the next entry to the reference log, applies it and checks it.
     fn take(&mut self, index: u64, frame: Vec<u8>) -> Result<(), Violation> {
         assert_eq!(
             position(index),
@@ -150,7 +153,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Judges an entry that was carried out.
+    /// Checks an entry that the catalog accepted.
     fn judge(
         &mut self,
         before: &Catalog,
@@ -172,7 +175,8 @@ impl Ledger {
         }
     }
 
-    /// A manifest is its owner's, whose name its key begins with, under the newest epoch.
+    /// Checks that a manifest has the shard's current epoch and was written by its owner, whose
+    /// node ID is the prefix of the key.
     fn judge_manifest(
         &mut self,
         before: &Catalog,
@@ -211,7 +215,7 @@ impl Ledger {
     }
 }
 
-/// An index as a place in memory.
+/// Converts a log index to a vector index.
 fn position(index: u64) -> usize {
     usize::try_from(index).expect("a run is short")
 }

@@ -1,12 +1,12 @@
-//! Clusters of one thread that live through anything in simulated time, the same for the same seed.
+//! Deterministic simulation of a cluster under faults, on one thread and in simulated time.
 //!
-//! Coordinators are real: consensus, catalog, snapshots, the calls between them, placement, the
-//! task that adds and removes coordinators, and the services that workers reach. Simulated are
-//! disks, lines and clocks; workers, and clients, who send no rows. Each host has a tokio runtime
-//! of its own, whose clock moves by steps, so that it can crash, stand still, be fast or slow.
+//! The coordinators run real code: Raft, the catalog, snapshots, the calls between them, placement,
+//! the task that adds and removes coordinators, and the services that workers call. Disks, the
+//! network, clocks, workers and clients are simulated, and clients send no rows. Each host has its
+//! own tokio runtime, whose clock advances in steps, so that a host can crash, pause or drift.
 //!
-//! `world` runs a cluster, `strikes` takes it apart, `ledger` and `history` judge what it did.
-//! `docs/internals/reliability.md` says what that shows, decision 37 why it is built so.
+//! `world` runs a cluster, `strikes` injects faults, and `ledger` and `history` check the results.
+//! `docs/internals/reliability.md` describes what this proves, and ADR 37 explains the design.
 
 mod client;
 mod coordinator;

@@ -1,4 +1,4 @@
-//! The lines between all hosts: what is said takes its time, comes in another order, or not at all.
+//! The simulated network, which delays, reorders and drops messages.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,7 +13,7 @@ use tokio::{runtime::Handle, sync::oneshot};
 
 use crate::service::Context;
 
-/// The lines; clones share them.
+/// The network between all hosts; clones share it.
 #[derive(Clone)]
 pub(crate) struct Net {
     shared: Arc<Mutex<Shared>>,
@@ -26,30 +26,31 @@ pub(super) struct Desk {
     pub(super) context: Context,
 }
 
-/// Which lines are bad.
+/// The current network faults.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Weather {
-    /// Hosts that nobody hears.
+    /// Hosts whose outgoing messages are dropped.
     pub(super) mute: BTreeSet<u64>,
-    /// Hosts that hear nobody.
+    /// Hosts whose incoming messages are dropped.
     pub(super) deaf: BTreeSet<u64>,
-    /// Pairs that do not hear each other, the lower number first.
+    /// Pairs of hosts that are partitioned from each other, the lower number first.
     pub(super) apart: BTreeSet<(u64, u64)>,
-    /// Hosts with all of whose lines it takes longer, and by how many milliseconds.
+    /// Extra latency in milliseconds for all messages to and from a host.
     pub(super) late: BTreeMap<u64, u64>,
 }
 
-/// What happens where a message arrives; `None`: nobody listens there.
+/// Runs when a message arrives. Its argument is `None` if the target is not a running coordinator.
 type Message = Box<dyn FnOnce(Option<Desk>) + Send>;
 
-/// When a message arrives, from whom, to whom, and the how many-th it is from the one to the other.
+/// A message's arrival time, sender, receiver, and sequence number between those two hosts.
 type Arrival = (u64, u64, u64, u64);
 
 struct Shared {
     seed: u64,
     now: u64,
     weather: Weather,
-    /// Each way has dice of its own: what one host says does not change how another is heard.
+    /// A random number generator and a message count per (sender, receiver), so that traffic on one
+    /// link does not change the delays on another.
     ways: BTreeMap<(u64, u64), (StdRng, u64)>,
     under_way: BTreeMap<Arrival, Message>,
     desks: BTreeMap<u64, Desk>,
@@ -57,7 +58,7 @@ struct Shared {
 }
 
 impl Net {
-    /// Good lines.
+    /// Creates a network without faults.
     pub(super) fn new(seed: u64) -> Self {
         let shared = Shared {
             seed,
@@ -73,8 +74,8 @@ impl Net {
         }
     }
 
-    /// Lets a coordinator do something, on its own runtime; `None`: nobody listens there. Waits for
-    /// ever where request or answer get lost.
+    /// Runs `work` on the runtime of coordinator `to`; `None` if it is not running. Never returns
+    /// if the request or the response is lost.
     pub(crate) async fn call<R, F>(
         &self,
         from: u64,
@@ -111,7 +112,7 @@ impl Net {
         shared.under_way.insert(arrival, Box::new(message));
     }
 
-    /// Lets everything arrive that is due at `now`, milliseconds since the beginning.
+    /// Delivers the messages that are due at `now`, in milliseconds since the start.
     pub(super) fn deliver(&self, now: u64) {
         self.shared.lock().now = now;
         loop {
@@ -132,18 +133,18 @@ impl Net {
         }
     }
 
-    /// Changes which lines are bad.
+    /// Changes the network faults.
     pub(super) fn change(&self, change: impl FnOnce(&mut Weather)) {
         change(&mut self.shared.lock().weather);
     }
 
-    /// A coordinator can be called from now on.
+    /// Makes a coordinator reachable.
     pub(super) fn open(&self, number: u64, desk: Desk) {
         let before = self.shared.lock().desks.insert(number, desk);
         drop(before);
     }
 
-    /// It cannot any more.
+    /// Makes a coordinator unreachable.
     pub(super) fn close(&self, number: u64) {
         let closed = self.shared.lock().desks.remove(&number);
         drop(closed);
@@ -158,7 +159,8 @@ impl Net {
             .collect()
     }
 
-    /// Forgets everything: messages under way hold the lines, and these the messages.
+    /// Drops all messages and coordinators. They refer back to the network, which would otherwise
+    /// leak.
     pub(super) fn end(&self) {
         let mut shared = self.shared.lock();
         let desks = std::mem::take(&mut shared.desks);
@@ -167,7 +169,7 @@ impl Net {
         drop((under_way, desks));
     }
 
-    /// A number that stands for all that was said, and when.
+    /// A hash of the time, sender and receiver of every message that came due.
     pub(super) fn trace(&self) -> u64 {
         self.shared.lock().trace.finish()
     }

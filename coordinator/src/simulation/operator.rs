@@ -1,4 +1,4 @@
-//! Whoever runs the cluster: makes it, and puts another coordinator in the place of one.
+//! The simulated operator, which creates the cluster and may replace one coordinator.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::{
     service::{Context, CoordinatorService},
 };
 
-/// When a coordinator is replaced: in the middle of all faults.
+/// The delay before a coordinator is replaced, chosen so that it happens during the faults.
 const BEFORE_REPLACING: Duration = Duration::from_secs(3);
 
-/// Does so; `replaced` is who goes, if anybody does.
+/// Creates the cluster and sets its replication. Then replaces coordinator `replaced`, if given.
 pub(super) async fn operate(client: Client, replaced: Option<u64>) {
     client.ask(create).await;
     client.ask(replicate).await;
@@ -37,7 +37,7 @@ async fn create(context: Context) -> Option<()> {
         zone: "UTC".to_owned(),
         is_zone_chosen: false,
     };
-    // It is refused where an earlier attempt was taken.
+    // The catalog rejects the command if an earlier attempt was committed, which counts as success.
     let created = propose(&context.raft, Command::CreateCluster(create), None, None).await;
     created.ok().map(drop)
 }

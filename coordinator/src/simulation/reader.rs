@@ -1,4 +1,5 @@
-//! A client that reads: any coordinator has to know of everything that was acknowledged before.
+//! A client that checks linearizability: a read on any coordinator must see all earlier
+//! acknowledged writes.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use super::{
 };
 use crate::service::Context;
 
-/// Reads again and again.
+/// Reads from random coordinators in a loop.
 pub(super) async fn read(client: Client) {
     let mut dice = client.dice();
     loop {
@@ -39,6 +40,6 @@ async fn index(context: Context, bug: Option<Bug>) -> Option<LogIndex> {
         return Some(context.catalog().applied);
     }
     let index = context.raft.read_index().await.ok()?;
-    // The catalog is what is read.
+    // A real read uses the catalog, so the catalog must have reached the index too.
     Some(index.min(context.catalog().applied))
 }

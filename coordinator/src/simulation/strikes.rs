@@ -1,4 +1,4 @@
-//! What goes wrong, when, and for how long: the dice of the run decide.
+//! Fault injection. The run's seed determines each fault's kind, target and duration.
 
 use rand::Rng;
 
@@ -8,17 +8,17 @@ use super::{
     world::World,
 };
 
-/// What is put right after a fault.
+/// The action that ends a fault.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Repair {
     /// A process is started again.
     Process(u64),
-    /// All lines of a host are good again.
+    /// All network faults of a host are cleared.
     Lines(u64),
 }
 
 impl World {
-    /// Lets something go wrong for a while.
+    /// Injects one random, temporary fault.
     pub(super) fn strike(&mut self) {
         let victim = self.victim();
         let until = self.now + self.dice.random_range(100..4_000);
@@ -35,7 +35,7 @@ impl World {
         }
     }
 
-    /// Puts right what is due.
+    /// Ends the faults whose time is up.
     pub(super) fn repair(&mut self) {
         let now = self.now;
         let repairs = std::mem::take(&mut self.repairs);
@@ -56,7 +56,7 @@ impl World {
         }
     }
 
-    /// Puts everything right.
+    /// Ends all faults.
     pub(super) fn heal(&mut self) {
         self.repairs.clear();
         self.net.change(|weather| *weather = Weather::default());
@@ -70,7 +70,7 @@ impl World {
         self.history.heal();
     }
 
-    /// A machine of the cluster: often the leader's.
+    /// Picks a coordinator or worker host at random, with a bias towards the leader.
     fn victim(&mut self) -> u64 {
         let machines = self.hosts.keys().copied();
         let machines: Vec<u64> = machines.filter(|number| *number != CLIENTS).collect();
@@ -98,7 +98,7 @@ impl World {
         self.repairs.push((until, Repair::Process(number)));
     }
 
-    /// All coordinators crash at once, and come back one after the other.
+    /// Crashes all coordinators together, and schedules their restarts at different times.
     fn cut_power(&mut self, until: u64) {
         let coordinators = self.disks.keys().copied();
         let coordinators: Vec<u64> = coordinators.collect();

@@ -1,8 +1,8 @@
-//! What must never be, and the known bugs that bring it about.
+//! The invariants that a simulation checks, and known bugs that can be injected to violate them.
 
 use tagma_core::{LogIndex, ShardId, Term, catalog::ProducerId};
 
-/// A promise that was broken.
+/// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Violation {
     /// Election safety.
@@ -10,20 +10,20 @@ pub(super) enum Violation {
     TwoLeaders {
         /// The term.
         term: Term,
-        /// Who led first.
+        /// The first leader of the term.
         first: u64,
-        /// Who leads, too.
+        /// The second leader of the same term.
         second: u64,
     },
     /// State machine safety.
     #[error("coordinator {node} has another catalog at {index} than others have had")]
     OtherCatalog {
-        /// Who.
+        /// The coordinator.
         node: u64,
         /// The last entry applied.
         index: u64,
     },
-    /// Fencing.
+    /// Fencing: only a shard's current owner may commit a manifest.
     #[error("the manifest {key} of shard {shard} was taken at {index} from who is not its owner")]
     NotTheOwner {
         /// The shard.
@@ -41,58 +41,58 @@ pub(super) enum Violation {
         /// The entry's position.
         index: u64,
     },
-    /// A request counts once.
+    /// A request is committed at most once.
     #[error("request {sequence} of producer {producer} was taken at {first} and at {second}",
         producer = producer.0)]
     TakenTwice {
-        /// Whose.
+        /// The request's producer.
         producer: ProducerId,
-        /// Its number.
+        /// The request's sequence number.
         sequence: u64,
         /// The first entry.
         first: LogIndex,
         /// The second one.
         second: LogIndex,
     },
-    /// What was acknowledged stays.
+    /// An acknowledged request is never lost.
     #[error("request {sequence} of producer {producer} was acknowledged and is lost",
         producer = producer.0)]
     Lost {
-        /// Whose.
+        /// The request's producer.
         producer: ProducerId,
-        /// Its number.
+        /// The request's sequence number.
         sequence: u64,
     },
     /// Reads are linearizable.
     #[error("coordinator {node} told a reader {read} after {acknowledged} was acknowledged")]
     Stale {
-        /// Who.
+        /// The coordinator that served the read.
         node: u64,
-        /// The index that it told.
+        /// The index that it returned.
         read: LogIndex,
-        /// The newest index acknowledged before it was asked.
+        /// The newest index that was acknowledged before the read began.
         acknowledged: LogIndex,
     },
-    /// Nothing that goes wrong outside ends the consensus.
+    /// No external fault stops Raft.
     #[error("the consensus of coordinator {node} has stopped: {reason}")]
     Stopped {
-        /// Who.
+        /// The coordinator.
         node: u64,
         /// Why.
         reason: String,
     },
-    /// The cluster comes back by itself.
+    /// The cluster recovers without intervention after the faults end.
     #[error("long after the last fault {0}")]
     NotHealed(String),
 }
 
-/// A known bug that is put back.
+/// A known bug, injected to verify that the simulation detects it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Bug {
-    /// Manifests are taken under whatever epoch.
+    /// Manifests are accepted regardless of their epoch.
     IgnoresEpochs,
-    /// A read asks nobody whether there is a newer index.
+    /// A read uses the local catalog without requesting a read index.
     ReadsWithoutQuorum,
-    /// Votes and entries are lost with the power although they count.
+    /// Acknowledged votes and entries are not fsynced, so a crash loses them.
     SkipsFsync,
 }

@@ -1,5 +1,5 @@
-//! Workers as coordinators see them: they hold what they are given, open it in their time, and now
-//! and then write a manifest of what they own, as far as they know.
+//! Simulated workers. They open their assigned shards after a delay, and periodically commit a
+//! manifest for a shard that they believe they own.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,22 +28,22 @@ use crate::{
 /// Interval of heartbeats to each coordinator.
 const HEARTBEAT: Duration = Duration::from_millis(150);
 
-/// A worker that has its number.
+/// A registered worker.
 struct Worker {
     client: Client,
     node: NodeId,
     hands: Mutex<Hands>,
 }
 
-/// What it holds.
+/// A worker's assigned shards.
 #[derive(Default)]
 struct Hands {
     given: Given,
-    /// When each shard is open.
+    /// The time at which each shard finishes opening.
     open: BTreeMap<ShardId, Instant>,
 }
 
-/// The newest answer to a heartbeat.
+/// The newest heartbeat response.
 #[derive(Default)]
 struct Given {
     applied: LogIndex,
@@ -51,7 +51,7 @@ struct Given {
     replicas: Vec<AssignedShard>,
 }
 
-/// Works until the process ends.
+/// Registers the worker, then sends heartbeats and manifests until the process ends.
 pub(super) async fn work(client: Client) {
     let zone = match client.number.is_multiple_of(2) {
         true => "a",
@@ -79,7 +79,7 @@ pub(super) async fn work(client: Client) {
 }
 
 async fn register(context: Context, worker: WorkerRegistration) -> Option<NodeId> {
-    // A new cluster does not know zones in its first moments.
+    // A new cluster supports zones only after it has raised its feature level.
     if context.catalog().level == 0 {
         return None;
     }
@@ -87,7 +87,7 @@ async fn register(context: Context, worker: WorkerRegistration) -> Option<NodeId
     registered.ok().map(|(node, _)| node)
 }
 
-/// Tells one coordinator what is here, and does what it answers.
+/// Sends heartbeats to one coordinator, and applies the assignments that it returns.
 async fn tell(worker: Arc<Worker>, coordinator: u64) {
     loop {
         let beat = worker.beat();
@@ -113,7 +113,7 @@ fn heartbeat(context: Context, beat: WorkerHeartbeat) -> Option<Given> {
     })
 }
 
-/// Writes manifests, each sent until it is taken or refused.
+/// Commits manifests in a loop. Each is retried until it is accepted or rejected.
 async fn flush(worker: Arc<Worker>) {
     let mut dice = worker.client.dice();
     loop {
@@ -175,7 +175,7 @@ impl Worker {
         }
     }
 
-    /// Takes an answer unless a newer one was taken before.
+    /// Applies a heartbeat response, unless a newer one was already applied.
     fn follow(&self, given: Given) {
         let mut hands = self.hands.lock();
         if given.applied < hands.given.applied {
@@ -191,7 +191,8 @@ impl Worker {
         hands.given = given;
     }
 
-    /// A manifest of one of its shards; `None`: nothing is new.
+    /// A manifest for a random open shard that this worker owns; `None` if there is nothing to
+    /// flush.
     fn next_manifest(&self, dice: &mut StdRng) -> Option<CommitManifest> {
         let hands = self.hands.lock();
         let owned = hands.given.owned.iter();

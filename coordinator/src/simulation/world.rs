@@ -1,4 +1,5 @@
-//! One run: a cluster and its clients, faults, and then rest, in which all has to come right.
+//! One simulation run: a cluster and its clients go through a period of faults, and must then
+//! recover.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,30 +30,30 @@ use super::{
 };
 use crate::raft::Disk;
 
-/// Where folders are only memory, so that their fsyncs take no time; elsewhere they do.
+/// A memory-backed directory, where fsync is fast.
 const MEMORY: &str = "/dev/shm";
 
-/// When things begin to go wrong, and when that ends, milliseconds since the beginning.
+/// The start and the end of fault injection, in milliseconds since the start of the run.
 const FIRST_FAULT_MS: u64 = 1_000;
 const LAST_FAULT_MS: u64 = 10_000;
 
-/// Longest time that the cluster may need to come right.
+/// The timeout for each phase of the recovery.
 const PATIENCE_MS: u64 = 60_000;
 
 /// How often catalogs are compared as a whole.
 const COMPARED_MS: u64 = 100;
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Debug, PartialEq)]
 pub(super) struct Report {
     pub(super) figures: Figures,
-    /// Stands for everything that happened.
+    /// Hashes of the network traffic and of the log, for checking that a run is deterministic.
     pub(super) trace: (u64, u64),
-    /// The promise that was broken.
+    /// The invariant that was violated, if any.
     pub(super) violation: Option<Violation>,
 }
 
-/// A cluster of one thread.
+/// A simulated cluster, which runs on one thread.
 pub(super) struct World {
     pub(super) hosts: BTreeMap<u64, Host>,
     pub(super) net: Net,
@@ -62,12 +63,12 @@ pub(super) struct World {
     pub(super) dice: StdRng,
     /// Milliseconds since the beginning.
     pub(super) now: u64,
-    /// What will be put right, and when.
+    /// The scheduled ends of the current faults, with their times.
     pub(super) repairs: Vec<(u64, Repair)>,
     pub(super) figures: Figures,
     ledger: Ledger,
     founders: BTreeMap<u64, String>,
-    /// The coordinator that another one takes the place of, in some runs.
+    /// The coordinator that is replaced in this run, if any.
     replaced: Option<u64>,
     bug: Option<Bug>,
     seed: u64,
@@ -114,7 +115,7 @@ impl World {
         world
     }
 
-    /// Starts the process of a host, which is new, or has crashed.
+    /// Starts the process of a new or crashed host.
     pub(super) fn start(&mut self, number: u64) {
         let client = Client {
             number,
@@ -145,7 +146,7 @@ impl World {
         }
     }
 
-    /// The whole run.
+    /// Injects faults, waits for the cluster to recover, and checks the final state.
     fn live(&mut self) -> Result<(), Violation> {
         let mut next_fault = FIRST_FAULT_MS;
         while self.now < LAST_FAULT_MS {
@@ -160,14 +161,14 @@ impl World {
         self.history.end();
         self.until(Self::unsettled)?;
         self.figures.longest_recovery_ms = self.now - LAST_FAULT_MS;
-        // The last entries have come since catalogs were compared.
+        // Entries may have been applied since the last comparison of catalogs.
         for (number, desk) in self.net.desks() {
             self.ledger.judge_catalog(number, &desk.context.catalog())?;
         }
         self.ledger.judge_requests(&self.history.acknowledged())
     }
 
-    /// Goes on until nothing is lacking any more.
+    /// Steps until `lacking` returns `None`, or fails after a timeout.
     fn until(&mut self, lacking: fn(&Self) -> Option<String>) -> Result<(), Violation> {
         let latest = self.now + PATIENCE_MS;
         while let Some(lack) = lacking(self) {
@@ -179,7 +180,7 @@ impl World {
         Ok(())
     }
 
-    /// A few milliseconds pass everywhere.
+    /// Advances the network and all hosts by one step, and checks the invariants.
     fn step(&mut self) -> Result<(), Violation> {
         self.now += STEP_MS;
         self.repair();
@@ -201,13 +202,13 @@ impl World {
         self.history.violation().map_or(Ok(()), Err)
     }
 
-    /// Whether every writer was answered since the last fault.
+    /// A message if some writers have had no acknowledgement since the faults ended.
     fn unanswered(&self) -> Option<String> {
         let silent = WRITERS.count() - self.history.answered_lately();
         (silent > 0).then(|| format!("{silent} writers wait for an answer"))
     }
 
-    /// What is not yet as it is to be, once nobody changes anything any more.
+    /// Describes how the cluster has not converged yet after writes stopped; `None` if it has.
     fn unsettled(&self) -> Option<String> {
         let desks = self.net.desks();
         let leads = |(_, desk): &&(u64, Desk)| {
@@ -217,7 +218,7 @@ impl World {
         let Some((_, leader)) = desks.iter().find(leads) else {
             return Some("nobody leads".to_owned());
         };
-        // Silence is measured by the leader's own clock.
+        // Heartbeat timeouts must be measured on the leader's clock.
         let _clock = leader.runtime.enter();
         let leader = &leader.context;
         let catalog = leader.catalog();
@@ -270,7 +271,7 @@ impl World {
     }
 }
 
-/// Whether a shard has an owner, and as many holders as it is to have, no two of them in one zone.
+/// Whether a shard has an owner and the configured number of holders, each in a different zone.
 fn is_held_apart(catalog: &Catalog, now: &Assignment) -> bool {
     let workers = now.holders().filter_map(|holder| catalog.worker(holder));
     let zones: BTreeSet<&str> = workers.map(|worker| worker.zone.as_str()).collect();
@@ -278,7 +279,7 @@ fn is_held_apart(catalog: &Catalog, now: &Assignment) -> bool {
     now.owner.is_some() && now.holders().count() == holders && zones.len() == holders
 }
 
-/// All clients share a process.
+/// Runs the writers, the reader and the operator in one process.
 async fn serve_clients(client: Client, replaced: Option<u64>) {
     let numbered = |number| Client {
         number,

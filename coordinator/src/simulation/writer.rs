@@ -1,4 +1,4 @@
-//! Clients that write: one request after the other, each sent until it is acknowledged.
+//! Simulated writers. Each sends one request at a time, and retries it until it is acknowledged.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::{
     service::Context,
 };
 
-/// Writes until nobody changes anything any more.
+/// Writes until the run signals the end of writes.
 pub(super) async fn write(client: Client) {
     let name = format!("writer-{}", client.number);
     let (producer, epoch) = client.ask(move |context| open(context, name.clone())).await;
@@ -45,7 +45,7 @@ pub(super) async fn write(client: Client) {
 }
 
 async fn open(context: Context, name: String) -> Option<(ProducerId, u64)> {
-    // Under a name of its own: asked again, it is not another epoch.
+    // The request ID makes the call idempotent, so a retry does not start a new epoch.
     let request = RequestId(name.clone());
     let command = Command::OpenProducer { name };
     let opened = propose_accepted(&context.raft, command, Some(request)).await;
@@ -55,8 +55,8 @@ async fn open(context: Context, name: String) -> Option<(ProducerId, u64)> {
     }
 }
 
-/// What the sequencer does with a write, but for its rows: the catalog judges it, then it is
-/// proposed under the term in which it was judged.
+/// Imitates the sequencer for a write without rows: checks the catalog for a duplicate, then
+/// proposes the batch, bound to the term of that check.
 async fn take(context: Context, request: BatchRequest) -> Option<LogIndex> {
     let now = context.raft.leadership().borrow().clone();
     if !now.is_leader || now.first_index_of_term.is_none() {

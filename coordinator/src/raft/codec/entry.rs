@@ -45,7 +45,7 @@ fn frame(entry: &RaftEntry, kind: u8, content: &[u8]) -> Vec<u8> {
 /// Verifies and reads a frame. The command inside stays encoded.
 ///
 /// # Errors
-/// Damaged, or of a newer format.
+/// If the frame is corrupt or has a newer format.
 pub(crate) fn decode_entry(sealed: &[u8]) -> Result<RaftEntry> {
     let bytes = unseal(sealed)?;
     let Some((header, content)) = bytes.split_first_chunk::<HEADER_BYTES>() else {

@@ -1,17 +1,17 @@
-//! Why bytes are not what they should be.
+//! Errors from decoding Raft's stored and transmitted bytes.
 
 use tagma_core::{ErrorKind, catalog};
 
 /// Result of decoding.
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-/// Bytes that cannot be used.
+/// Why bytes cannot be decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// Not what was written.
+    /// The bytes are corrupt.
     #[error("corrupt data: {what}")]
     Damaged {
-        /// What does not hold.
+        /// The check that failed.
         what: String,
     },
     /// Written by a newer version.
@@ -26,7 +26,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// A fault in the bytes.
+    /// Creates an error for corrupt bytes.
     pub(crate) fn damaged(what: impl Into<String>) -> Self {
         Self::Damaged { what: what.into() }
     }

@@ -1,4 +1,4 @@
-//! Stored and sent forms of votes, log ids and memberships.
+//! The serialized forms of votes, log IDs and memberships, on disk and on the wire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,9 +10,9 @@ use crate::raft::types::{LogId, Membership, Peer, Vote, log_id};
 /// Term and index of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LogIdForm {
-    /// Term of its leader.
+    /// The term of the leader that created the entry.
     term: u64,
-    /// Position.
+    /// The entry's log index.
     index: u64,
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct VoteForm {
     term: u64,
     /// The candidate.
     node: u64,
-    /// Whether a quorum voted the same.
+    /// Whether a quorum has granted this vote.
     committed: bool,
 }
 
@@ -62,10 +62,10 @@ impl From<VoteForm> for Vote {
     }
 }
 
-/// Who votes and who listens.
+/// The voters and learners of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MembershipForm {
-    /// One set of voters; two while it changes.
+    /// One set of voters, or two during a membership change (joint consensus).
     voters: Vec<BTreeSet<u64>>,
     /// Address of every node.
     nodes: BTreeMap<u64, String>,
@@ -84,10 +84,10 @@ impl From<&Membership> for MembershipForm {
 }
 
 impl MembershipForm {
-    /// The membership.
+    /// Converts to openraft's membership type.
     ///
     /// # Errors
-    /// Damaged if it is none: a set without voters, a voter without address.
+    /// `Damaged` if the membership is invalid: a voter set is empty, or a voter has no address.
     pub(crate) fn into_membership(self) -> Result<Membership> {
         let nodes = self
             .nodes

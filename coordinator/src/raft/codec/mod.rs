@@ -1,7 +1,7 @@
-//! Bytes of everything that Raft stores and sends, independent of openraft's own layouts.
+//! The encoding of everything that Raft stores and sends, independent of openraft's own layouts.
 //!
-//! Owns the frames and their checksums. Must not do IO. Formats only grow: a field is added with a
-//! default, a frame changes by a new format byte.
+//! Owns the frames and their checksums. Must not do IO. Formats stay backward compatible: a new
+//! field has a default, and a changed frame gets a new format byte.
 
 mod entry;
 mod error;

@@ -4,61 +4,61 @@ use serde::{Deserialize, Serialize};
 
 use super::{LogIdForm, VoteForm};
 
-/// A candidate and its log.
+/// A candidate's request for a vote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteRequestForm {
     /// The candidate.
     pub(crate) vote: VoteForm,
-    /// End of its log.
+    /// The last entry of the candidate's log.
     pub(crate) last: Option<LogIdForm>,
-    /// Whether the leader gave up in its favour.
+    /// Whether the election is part of a leadership transfer to the candidate.
     #[serde(default)]
     pub(crate) transfer: bool,
 }
 
-/// The answer to a candidate.
+/// The response to a vote request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteReplyForm {
     /// The receiver's vote.
     pub(crate) vote: VoteForm,
-    /// Whether it is the candidate's.
+    /// Whether the receiver voted for the candidate.
     pub(crate) granted: bool,
     /// End of the receiver's log.
     pub(crate) last: Option<LogIdForm>,
 }
 
-/// What goes with entries; they travel beside it.
+/// The header of an `AppendEntries` request. The entries are sent in a separate field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AppendForm {
-    /// The leader.
+    /// The leader's vote, which identifies it and its term.
     pub(crate) vote: VoteForm,
-    /// The entry before the first.
+    /// The entry that precedes the first one sent.
     pub(crate) previous: Option<LogIdForm>,
-    /// What is committed.
+    /// The last entry that the leader has committed.
     pub(crate) committed: Option<LogIdForm>,
 }
 
-/// The answer to entries.
+/// The response to an `AppendEntries` request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum AppendReplyForm {
-    /// All stored.
+    /// All entries were stored.
     Stored,
-    /// Stored up to here.
+    /// Only the entries up to this one were stored.
     StoredTo(Option<LogIdForm>),
-    /// The entry before the first is another one here.
+    /// The receiver's log does not contain the request's `previous` entry.
     Conflict,
-    /// Another leader is newer.
+    /// The receiver has a newer vote than the sender.
     NewerVote(VoteForm),
 }
 
-/// A leader that gives up.
+/// A request to transfer the leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TransferForm {
     /// The leader.
     pub(crate) from: VoteForm,
-    /// Its successor.
+    /// The node that should take over.
     pub(crate) to: u64,
-    /// End of its log.
+    /// The last entry of the leader's log.
     pub(crate) last: Option<LogIdForm>,
 }
 

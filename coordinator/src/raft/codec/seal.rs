@@ -1,4 +1,4 @@
-//! A checksum at the end of bytes.
+//! Appends and verifies a trailing checksum. Bytes that end in one are called *sealed*.
 //!
 //! | bytes | meaning |
 //! | --- | --- |
@@ -7,7 +7,7 @@
 
 use super::{Error, Result};
 
-/// Bytes of the checksum.
+/// The length of the checksum.
 const CHECKSUM_BYTES: usize = 4;
 
 /// Appends the checksum.
@@ -20,7 +20,7 @@ pub(crate) fn seal(mut content: Vec<u8>) -> Vec<u8> {
 /// Verifies and removes the checksum.
 ///
 /// # Errors
-/// Damaged if it does not fit.
+/// `Damaged` if the checksum is missing or does not match.
 pub(crate) fn unseal(sealed: &[u8]) -> Result<&[u8]> {
     let Some((content, checksum)) = sealed.split_last_chunk::<CHECKSUM_BYTES>() else {
         return Err(Error::damaged(format!(

@@ -1,9 +1,9 @@
-//! The first bytes of the redb file: which of its last two commits counts.
+//! Checks the header of the redb file, which selects one of its last two commits.
 //!
-//! Owns one decision before redb opens the file. redb keeps two commit slots, each with a
-//! checksum, and one bit in a byte without checksum that says which is the primary; of a primary
-//! written with two-phase commit it trusts that bit alone. One flipped bit there would make it
-//! take the commit before the last: acknowledged entries would be gone without a word.
+//! The check runs before redb opens the file. redb keeps two commit slots, each with a checksum.
+//! One bit, in a byte without a checksum, marks the primary slot. If the primary was written with
+//! two-phase commit, redb trusts that bit alone, so a bit flip would select the previous commit and
+//! silently lose acknowledged entries.
 //!
 //! ```text
 //!   0   9  magic "redb" 1A 0A A9 0D 0A
@@ -48,17 +48,18 @@ const VERSION: u8 = 3;
 const TRANSACTION: usize = 104;
 const CHECKSUM: usize = 112;
 
-/// Bytes that all this is about.
+/// The length of the header, including both commit slots.
 pub(super) const HEADER_LENGTH: usize = SLOTS + 2 * SLOT_LENGTH;
 
-/// Lets redb choose between the slots of a closed file where the primary is not the newer one.
+/// Makes redb choose between the commit slots if the primary is older than the secondary.
 ///
 /// # Errors
-/// Where the file cannot be read or written. What is no redb file is left to redb.
+/// If the file cannot be read or written. A file that is not a redb file is left for redb to
+/// reject.
 pub(super) fn settle(path: &Path) -> Result<()> {
     let file = OpenOptions::new().read(true).write(true).open(path);
     let file = file.map_err(Error::io("open", path))?;
-    // An open file is its owner's, and between the phases of a commit now and then; redb will
+    // Another process has the file open, and may be between the two phases of a commit. redb will
     // refuse to open it a second time.
     if file.try_lock().is_err() {
         return Ok(());
@@ -79,7 +80,7 @@ pub(super) fn settle(path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The first bytes, if the file has as many.
+/// Reads the header; `None` if the file is too short.
 fn read_header(file: &File) -> io::Result<Option<[u8; HEADER_LENGTH]>> {
     let mut header = [0; HEADER_LENGTH];
     match file.read_exact_at(&mut header, 0) {
@@ -89,7 +90,8 @@ fn read_header(file: &File) -> io::Result<Option<[u8; HEADER_LENGTH]>> {
     }
 }
 
-/// The god byte that leaves the choice to redb, where the marked slot is intact and so is a newer.
+/// The god byte with its two-phase flag cleared, if both slots are intact and the secondary is
+/// newer than the primary. `None` if the byte needs no change.
 fn undecided(header: &[u8; HEADER_LENGTH]) -> Option<u8> {
     let god_byte = header[GOD_BYTE];
     if !header.starts_with(&MAGIC) || god_byte & TWO_PHASE == 0 {

@@ -22,17 +22,17 @@ const ENTRIES: TableDefinition<'static, u64, &'static [u8]> = TableDefinition::n
 const RECORD: TableDefinition<'static, u64, &'static [u8]> = TableDefinition::new("record");
 const RECORD_KEY: u64 = 0;
 
-/// Bytes of file content that redb keeps in memory.
+/// The size of redb's page cache.
 const CACHE_BYTES: usize = 32 * 1024 * 1024;
 
-/// Bytes of entries verified at once.
+/// The approximate size of a batch of entries when the whole log is verified or copied.
 const VERIFIED_BYTES: usize = 4 * 1024 * 1024;
 
-/// A change of the entries that goes with a change of the record.
+/// The change to the entries that is written in the same transaction as the record.
 pub(super) enum Change {
-    /// None.
+    /// The entries are unchanged: only the record is written.
     Record,
-    /// Adds at the end.
+    /// Appends these entries.
     Append(Vec<RaftEntry>),
     /// Removes these indexes.
     Remove(Range<u64>),
@@ -48,7 +48,7 @@ impl Database {
     /// Opens the file, or creates it with `initial` as its record.
     ///
     /// # Errors
-    /// Damaged, of somebody else, in use by another process, or not accessible.
+    /// If the file is corrupt, belongs to another node, is in use or is not accessible.
     pub(super) fn open(path: &Path, initial: &Record) -> Result<(Self, Record)> {
         if !path.exists() {
             create(path, initial)?;
@@ -72,7 +72,7 @@ impl Database {
         Ok((database, record))
     }
 
-    /// The record, if it fits the entries.
+    /// Reads the record, and checks it against the number of entries and the first index.
     fn checked_record(&self) -> Result<Record> {
         let read = self.begin_read()?;
         let record = self.record(&read)?;
@@ -98,7 +98,7 @@ impl Database {
     /// `bytes` bytes (at least one).
     ///
     /// # Errors
-    /// Damaged if one is missing, is not the one expected, or does not fit its checksum.
+    /// If an entry is missing, has the wrong index or fails its checksum.
     pub(super) fn entries(&self, range: Range<u64>, bytes: usize) -> Result<Vec<RaftEntry>> {
         let read = self.begin_read()?;
         let present = self.record(&read)?.present();
@@ -120,7 +120,7 @@ impl Database {
         Ok(entries)
     }
 
-    /// Reads every entry once.
+    /// Reads every entry to verify its checksum and index.
     pub(super) fn verify(&self) -> Result<()> {
         let mut next = 0;
         while let Some(last) = self.entries(next..u64::MAX, VERIFIED_BYTES)?.last() {
@@ -218,12 +218,12 @@ impl Database {
     }
 }
 
-/// Creates the file complete or not at all: a crash leaves only a staged one.
+/// Creates the file atomically: a crash leaves only a staged file.
 fn create(path: &Path, initial: &Record) -> Result<()> {
     files::publish(&create_staged(path, initial)?, path)
 }
 
-/// Creates a closed file without entries beside `path`, and returns its name.
+/// Creates a staged log without entries next to `path`, closes it and returns its path.
 fn create_staged(path: &Path, initial: &Record) -> Result<PathBuf> {
     let staged = path.with_extension(files::STAGED);
     files::remove(&staged)?;

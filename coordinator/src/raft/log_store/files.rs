@@ -1,4 +1,4 @@
-//! Durable creation of files: staged, fsynced, renamed, folder fsynced.
+//! Creates files durably: write a staged file, fsync it, rename it, and fsync the directory.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::raft::error::{Error, Result};
 
-/// Name of a file that is being written; such files are left-overs at start.
+/// The extension of a file that is still being written. One found at startup is from a crash.
 pub(super) const STAGED: &str = "staged";
 
 /// Creates a folder and its parents, durably.
@@ -16,8 +16,7 @@ pub(super) fn create_folder(path: &Path) -> Result<()> {
     path.parent().map_or(Ok(()), sync_folder)
 }
 
-/// Writes a whole file, durably. Where there is one of that name, it is replaced: a reader finds
-/// either of them whole.
+/// Writes a whole file durably. An existing file of that name is replaced atomically.
 pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<()> {
     let staged = path.with_extension(STAGED);
     let mut file = File::create(&staged).map_err(Error::io("create", &staged))?;
@@ -27,7 +26,7 @@ pub(super) fn write_new(path: &Path, content: &[u8]) -> Result<()> {
     publish(&staged, path)
 }
 
-/// Gives a complete, fsynced file its name, durably. After an error, nothing has been renamed.
+/// Durably renames a complete, fsynced file to `path`. After an error, nothing has been renamed.
 pub(super) fn publish(staged: &Path, path: &Path) -> Result<()> {
     let parent = path.parent().unwrap_or(path);
     let folder = File::open(parent).map_err(Error::io("open the directory", parent))?;
@@ -36,7 +35,7 @@ pub(super) fn publish(staged: &Path, path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Removes a file that nothing needs any more; its absence is fine.
+/// Removes a file. A missing file is not an error.
 pub(super) fn remove(path: &Path) -> Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -52,8 +51,8 @@ fn sync_folder(path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// After a failed fsync the kernel may take lost pages for written, so that nothing that this
-/// process believes about the file can be trusted: it ends.
+/// Aborts the process if an fsync failed. The kernel may then treat lost pages as written, so the
+/// file's contents can no longer be trusted.
 pub(super) fn sync_or_die(outcome: io::Result<()>, path: &Path) {
     if let Err(error) = outcome {
         tracing::error!(

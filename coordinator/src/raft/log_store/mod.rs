@@ -1,18 +1,18 @@
-//! Everything of Raft that lies on the disk: log, vote, progress, snapshots.
+//! Raft's state on disk: the log, the vote, the commit index and snapshots.
 //!
 //! The only folder of the coordinator that writes files. One redb file holds the log entries and
-//! one record with the rest; a snapshot is a file of its own. What is damaged is an error that
-//! names the file, never skipped.
+//! one metadata record; each snapshot is a separate file. Corrupt data is never skipped: it causes
+//! an error that names the file.
 //!
-//! Durability: each write is one transaction with two-phase commit, durable before it returns. One
-//! phase would let redb fall back, after a crash, to the transaction before a damaged last one:
-//! acknowledged entries would be gone without a word. The second phase is a second fsync.
+//! Durability: each write is one transaction with two-phase commit, durable before it returns. With
+//! one phase, redb could fall back to the previous transaction after a crash if the last one is
+//! corrupt, and silently lose acknowledged entries. The second phase costs a second fsync.
 //!
-//! Damage: redb verifies its page checksums only when told to, so the file is checked whole at
-//! every open (3 ms for 16 MiB, measured) and each entry has a checksum of its own, verified at
-//! every read. The record beside the entries says where they begin and end, so that none can go
-//! missing. Which of redb's last two commits counts stands in one bit without checksum: it is
-//! judged before redb opens the file.
+//! Corruption: redb verifies its page checksums only on request, so the whole file is checked at
+//! every open (3 ms for 16 MiB, measured), and each entry has its own checksum, verified at every
+//! read. The metadata record has the first and last index, so missing entries are detected. One bit
+//! without a checksum selects between redb's last two commits; `commit_slots` checks it before redb
+//! opens the file.
 
 mod commit_slots;
 mod database;

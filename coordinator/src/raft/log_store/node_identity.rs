@@ -1,7 +1,7 @@
-//! The seat: which coordinator a folder belongs to, kept beside log and snapshots.
+//! The node identity: a file that records which coordinator a data directory belongs to.
 //!
-//! Owns the rule that an empty folder has no number. A node that has lost its log has lost its
-//! vote, too: were it to vote again in the same term, two leaders could be elected.
+//! Owns the rule that an empty directory has no node ID. A node that has lost its log has also lost
+//! its vote. If it voted again in the same term, two leaders could be elected.
 //!
 //! The file `seat` is a sealed [`NodeIdentity`]; it is replaced as a whole.
 
@@ -18,39 +18,39 @@ use crate::raft::error::{Error, Result};
 /// Name of the file.
 const FILE: &str = "seat";
 
-/// Folder of the log. One that is there without a seat is of a version before there were any.
+/// The log's directory. A log without an identity file is from a version that had no such file.
 const LOG: &str = "log";
 
 /// Extension of a directory that belonged to a removed coordinator.
 const REMOVED: &str = "removed";
 
-/// What the folder of a coordinator says of it.
+/// The identity of a coordinator, as stored in its data directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeIdentity {
     /// The cluster's name.
     cluster_id: String,
-    /// The number in the settings that the folder was made with; 0: there was none.
+    /// The node ID in the settings when the directory was created; 0 if none was set.
     configured: u64,
-    /// Its number in the cluster, for ever; 0: it has none yet.
+    /// The permanent node ID in the cluster; 0 until one is assigned.
     node: u64,
-    /// Random number of the folder, never 0.
+    /// A random number that identifies this data directory; never 0.
     incarnation: u64,
-    /// Whether it is one of those that make the cluster.
+    /// Whether the node is an initial member, which bootstraps the cluster.
     founds: bool,
 }
 
 impl NodeIdentity {
-    /// Reads the seat of `folder`, or makes one without a number. `configured` is the number in the
-    /// settings, 0 for none.
+    /// Reads the identity in `folder`, or creates one without a node ID. `configured` is the node
+    /// ID in the settings, or 0 for none.
     ///
     /// # Errors
-    /// `Foreign` where it is another coordinator's or cluster's; `Unreadable`, `Io`.
+    /// `Foreign` if the directory belongs to another coordinator or cluster; `Unreadable`, `Io`.
     pub fn open(folder: &Path, cluster_id: &str, configured: u64) -> Result<Self> {
         let path = folder.join(FILE);
         if !path.exists() {
             let is_older = configured > 0 && folder.join(LOG).exists();
             if is_older {
-                // The log tells whose it is: a wrong setting must not be written down for ever.
+                // Opening the log checks its owner, so that a wrong setting is never persisted.
                 drop(LogStore::open(&folder.join(LOG), cluster_id, configured)?);
             }
             files::create_folder(folder)?;
@@ -77,22 +77,22 @@ impl NodeIdentity {
         Ok(seat)
     }
 
-    /// Its number in the cluster; `None`: it has none yet.
+    /// The node ID in the cluster; `None` until one is assigned.
     pub fn node(&self) -> Option<u64> {
         Some(self.node).filter(|node| *node > 0)
     }
 
-    /// Random number of the folder, never 0.
+    /// A random number that identifies this data directory; never 0.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
     }
 
-    /// Whether it is one of those that make the cluster.
+    /// Whether the node is an initial member, which bootstraps the cluster.
     pub fn founds(&self) -> bool {
         self.founds
     }
 
-    /// Takes a number, for ever.
+    /// Stores the node's permanent ID.
     ///
     /// # Errors
     /// `Io`.

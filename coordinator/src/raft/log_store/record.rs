@@ -1,6 +1,6 @@
-//! The one record beside the log entries: whose log it is, the vote, and where the log ends.
+//! The log's metadata record: the owning node, the vote, and the first and last index.
 //!
-//! Ends and entries change in one transaction, so that a log that lost entries is noticed.
+//! The record and the entries change in one transaction, so that lost entries are detected.
 
 use serde::{Deserialize, Serialize};
 use tagma_core::catalog;
@@ -8,7 +8,7 @@ use tagma_core::catalog;
 use crate::raft::codec::{self, LogIdForm, VoteForm, seal, unseal};
 use crate::raft::types::{LogId, Vote};
 
-/// The record.
+/// The metadata that is stored with the log entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     cluster_id: String,
@@ -17,7 +17,7 @@ pub(super) struct Record {
     committed: Option<LogIdForm>,
     purged: Option<LogIdForm>,
     last: Option<LogIdForm>,
-    /// Index of the first entry present, or to come.
+    /// The index of the first stored entry, or of the next entry if the log is empty.
     first: u64,
 }
 
@@ -35,17 +35,17 @@ impl Record {
         }
     }
 
-    /// Sealed bytes.
+    /// Encodes the record with a trailing checksum.
     pub(super) fn encode(&self) -> Vec<u8> {
         seal(catalog::codec::encode(self))
     }
 
-    /// Reads sealed bytes.
+    /// Verifies the checksum and decodes the record.
     pub(super) fn decode(sealed: &[u8]) -> codec::Result<Self> {
         Ok(catalog::codec::decode(unseal(sealed)?, "log record")?)
     }
 
-    /// Whose log this is, for messages.
+    /// The node and cluster that own this log, as text for error messages.
     pub(super) fn owner(&self) -> String {
         format!("node {} of cluster {}", self.node_id, self.cluster_id)
     }
@@ -89,10 +89,10 @@ impl Record {
         self.first = purged.index + 1;
     }
 
-    /// Adds one entry. The very first one may have any index.
+    /// Records an appended entry. The log's very first entry may have any index.
     ///
     /// # Errors
-    /// The index that should have come instead.
+    /// The expected index, if the entry is out of order.
     pub(super) fn push(&mut self, id: LogId) -> Result<(), u64> {
         match self.last() {
             None => self.first = id.index,
@@ -103,7 +103,7 @@ impl Record {
         Ok(())
     }
 
-    /// Ends the log at `last`, or empties it; a log that ends before stays as it is.
+    /// Truncates the log after `last`, or empties it for `None`. A shorter log is unchanged.
     pub(super) fn truncate(&mut self, last: Option<LogId>) {
         let last = last.or(self.purged());
         if self.last() > last {

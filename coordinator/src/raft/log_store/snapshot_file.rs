@@ -18,7 +18,7 @@ use crate::raft::types::{SnapshotMeta, StoredMembership};
 
 const MAGIC: [u8; 8] = *b"TAGMARS1";
 
-/// What a snapshot stands for.
+/// A snapshot's metadata: its cluster, last entry and membership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotHeader {
     /// The cluster that it belongs to.
@@ -42,7 +42,7 @@ impl SnapshotHeader {
         }
     }
 
-    /// openraft's view.
+    /// Converts the header to openraft's snapshot metadata.
     pub(crate) fn meta(&self) -> codec::Result<SnapshotMeta> {
         let membership = self.membership.clone().into_membership()?;
         Ok(SnapshotMeta {
@@ -74,10 +74,10 @@ impl SnapshotImage {
         Self::parse(seal(bytes).into())
     }
 
-    /// Verifies bytes.
+    /// Verifies the checksum and decodes the header. The catalog stays encoded.
     ///
     /// # Errors
-    /// Damaged, or of a newer format.
+    /// If the bytes are corrupt or have a newer format.
     pub(crate) fn parse(bytes: Bytes) -> codec::Result<Self> {
         let content = unseal(&bytes)?;
         let damaged = || codec::Error::damaged("wrong magic number or truncated snapshot header");
@@ -107,12 +107,12 @@ impl SnapshotImage {
         &self.bytes
     }
 
-    /// What it stands for.
+    /// The snapshot's header.
     pub(crate) fn header(&self) -> &SnapshotHeader {
         &self.header
     }
 
-    /// openraft's view of what it stands for.
+    /// The header as openraft's snapshot metadata.
     pub(crate) fn meta(&self) -> &SnapshotMeta {
         &self.meta
     }

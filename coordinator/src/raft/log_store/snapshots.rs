@@ -1,4 +1,5 @@
-//! The folder of snapshots: the newest one counts, older ones are removed once it is durable.
+//! The snapshot directory. Only the newest snapshot is used; older ones are removed once it is
+//! durable.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -64,7 +65,7 @@ impl Snapshots {
         blocking(move || shared.newest()).await
     }
 
-    /// Makes a snapshot the newest, durably, unless a newer one is there.
+    /// Stores a snapshot durably, then removes all snapshots but the newest.
     pub(crate) async fn keep(&self, image: SnapshotImage) -> Result<()> {
         let shared = self.shared.clone();
         blocking(move || shared.keep(&image)).await
@@ -102,7 +103,7 @@ impl Shared {
     }
 }
 
-/// Names sort as their snapshots do.
+/// A snapshot's file name. Names sort by log index, then by term.
 fn name(last: Option<LogId>) -> String {
     let (index, term) = last.map_or((0, 0), |id| (id.index, id.leader_id.term));
     format!("{index:020}-{term:020}.{EXTENSION}")

@@ -9,7 +9,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use super::store::LogStore;
 use crate::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
 
-/// Bytes of entries sent to a follower in one message, at most one entry more.
+/// The size limit for the entries of one message to a follower. One entry may go beyond it.
 const SENT_BYTES: usize = 4 * 1024 * 1024;
 
 impl RaftLogReader<TypeConfig> for LogStore {

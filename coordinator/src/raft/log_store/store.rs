@@ -1,7 +1,7 @@
 //! The log of one node: its file, and the record kept in memory.
 //!
-//! Owns the order of writes. Blocking work runs on the blocking pool, so that the consensus loop
-//! never waits for the disk with a thread.
+//! Owns the order of writes. Blocking work runs on the blocking pool, so that disk I/O never blocks
+//! a thread of the Raft runtime.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ pub(crate) struct LogStore {
 struct Shared {
     /// Locked exclusively only to replace the file.
     database: RwLock<Database>,
-    /// What readers see; replaced after each write.
+    /// The record that readers see; replaced after each write.
     record: Mutex<Record>,
     /// Held while a write is under way.
     writing: Mutex<()>,
@@ -40,7 +40,8 @@ impl LogStore {
     /// Opens the log in `folder`, or creates it there.
     ///
     /// # Errors
-    /// Foreign if it is another node's or cluster's, Corrupt kinds if it is damaged.
+    /// `Foreign` if the log belongs to another node or cluster; an error of kind `Corrupt` if it is
+    /// corrupt.
     pub(crate) fn open(folder: &Path, cluster_id: &str, node_id: u64) -> Result<Self> {
         files::create_folder(folder)?;
         let initial = Record::new(cluster_id, node_id);
@@ -65,30 +66,30 @@ impl LogStore {
         self.shared.record.lock().committed()
     }
 
-    /// Whether there never was an entry.
+    /// Whether the log has never had an entry.
     pub(crate) fn is_empty(&self) -> bool {
         self.ends() == (None, None)
     }
 
-    /// The last removed and the last present entry.
+    /// The last purged entry and the last entry of the log.
     pub(super) fn ends(&self) -> (Option<LogId>, Option<LogId>) {
         let record = self.shared.record.lock();
         (record.purged(), record.last())
     }
 
-    /// Notes what is committed. It reaches the disk with the next write or [`LogStore::flush`]:
-    /// after a crash a node knows a little less of what is committed, which the leader, or its own
-    /// election, tells it again.
+    /// Records the commit index in memory. It reaches the disk with the next write or
+    /// [`LogStore::flush`]. After a crash the stored index may be slightly old; the node learns the
+    /// current one from the leader or through its own election.
     pub(super) fn note_committed(&self, committed: Option<LogId>) {
         self.shared.record.lock().set_committed(committed);
     }
 
-    /// Makes everything noted durable.
+    /// Makes the in-memory record, with its commit index, durable.
     pub(crate) async fn flush(&self) -> Result<()> {
         self.write(|_| Ok(Change::Record)).await
     }
 
-    /// Notes a vote, durably.
+    /// Stores a vote durably.
     pub(crate) async fn save_vote(&self, vote: Vote) -> Result<()> {
         if known_bug("bug.forgets_votes") {
             self.shared.record.lock().set_vote(vote);
@@ -161,13 +162,14 @@ impl LogStore {
         blocking(move || shared.database.read().entries(range, bytes)).await
     }
 
-    /// Reads every entry once, so that damage is found at start.
+    /// Reads every entry once, so that corruption is found at startup.
     pub(crate) async fn verify(&self) -> Result<()> {
         let shared = self.shared.clone();
         blocking(move || shared.database.read().verify()).await
     }
 
-    /// One durable write: `edit` changes a copy of the record and says what goes with it.
+    /// One durable write: `edit` changes a copy of the record and returns the change to the
+    /// entries.
     async fn write<F>(&self, edit: F) -> Result<()>
     where
         F: FnOnce(&mut Record) -> Result<Change> + Send + 'static,
@@ -190,7 +192,7 @@ impl Shared {
     }
 }
 
-/// Runs blocking work; a panic in it is an error of the consensus.
+/// Runs blocking work, and returns a panic in it as `Error::Stopped`.
 pub(super) async fn blocking<T, F>(work: F) -> Result<T>
 where
     T: Send + 'static,

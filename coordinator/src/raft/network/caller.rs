@@ -1,4 +1,4 @@
-//! openraft's network over a [`Transport`]: encodes, bounds the time, classifies errors.
+//! openraft's network over a [`Transport`]: encodes requests, applies timeouts, classifies errors.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -27,8 +27,9 @@ use super::unreachable_peers::UnreachablePeers;
 use crate::raft::log_store::SnapshotImage;
 use crate::raft::types::{Peer, Snapshot, TypeConfig, Vote};
 
-/// Time for a message with entries: the receiver answers once they are on its disk. openraft's own
-/// figure is a heartbeat, which a busy disk exceeds; who has gone is noticed by heartbeats.
+/// The timeout for a message with entries, which the receiver acknowledges once they are on disk.
+/// openraft's default is one heartbeat interval, which a busy disk exceeds. Heartbeats still detect
+/// a dead node.
 const APPEND_TIME: Duration = Duration::from_secs(5);
 
 /// Bytes of one part of a snapshot.
@@ -46,8 +47,8 @@ pub(crate) struct Callers<T> {
 }
 
 impl<T: Transport> Callers<T> {
-    /// Calls from `node_id` within `cluster_id`; notes in `told` what others say of themselves,
-    /// and in `silences` whose calls fail.
+    /// Creates callers for `node_id` in `cluster_id`. They record the status that peers report in
+    /// `told`, and failing calls in `silences`.
     pub(crate) fn new(
         cluster_id: &str,
         node_id: u64,
@@ -115,7 +116,7 @@ impl<T: Transport> Caller<T> {
         })
     }
 
-    /// Waits for an answer at most `timeout`.
+    /// Awaits `call` for at most `timeout`, and logs when the peer stops or resumes responding.
     async fn within<R>(
         &self,
         action: RPCTypes,
@@ -142,7 +143,8 @@ impl<T: Transport> Caller<T> {
         outcome
     }
 
-    /// A node that cannot be reached, or refuses us, is asked again only after a while.
+    /// Classifies a failed call. openraft backs off only after `Unreachable`, which is returned if
+    /// the peer is down or rejects this node.
     fn failed(&self, status: &Status) -> RPCError<TypeConfig> {
         let what = format!(
             "node {} at {}: {:?}: {}",
@@ -175,7 +177,8 @@ impl<T: Transport> Caller<T> {
         convert::read_vote_reply(&reply.payload).map_err(|status| self.failed(&status))
     }
 
-    /// The snapshot in parts; the first one says what it is.
+    /// Splits the snapshot into messages. The first also has the route, the vote and the total
+    /// size.
     fn parts(&self, vote: Vote, bytes: Bytes) -> Vec<pb::InstallSnapshotRequest> {
         let total_bytes = bytes.len() as u64;
         let starts = (0..bytes.len()).step_by(PART_BYTES);

@@ -1,4 +1,4 @@
-//! openraft's requests and answers ↔ protos.
+//! Converts between openraft's requests and responses and the payloads of the protos.
 
 use bytes::Bytes;
 use openraft::raft::{
@@ -21,7 +21,7 @@ fn encode<T: Serialize>(form: &T) -> Bytes {
     catalog::codec::encode(form).into()
 }
 
-/// Decodes a payload; one that cannot be is refused, not guessed.
+/// Decodes a payload, or fails with `DATA_LOSS`.
 fn decode<T: DeserializeOwned>(payload: &[u8], what: &'static str) -> Result<T, Status> {
     catalog::codec::decode(payload, what).map_err(|error| Status::data_loss(chain(&error)))
 }

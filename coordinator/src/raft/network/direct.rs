@@ -1,4 +1,4 @@
-//! Direct calls between nodes of one process, with cuts, for tests.
+//! An in-process transport for tests, which can partition nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,17 +27,17 @@ impl Switch {
         }
     }
 
-    /// A node can be called from now on.
+    /// Makes a node reachable.
     pub(crate) fn plug(&self, node: u64, receiver: Receiver) {
         self.nodes.lock().insert(node, receiver);
     }
 
-    /// A node is gone.
+    /// Removes a node, so that calls to it fail.
     pub(crate) fn unplug(&self, node: u64) {
         self.nodes.lock().remove(&node);
     }
 
-    /// Nothing reaches a node or comes from it.
+    /// Partitions a node: calls to and from it fail.
     pub(crate) fn cut(&self, node: u64) {
         self.cut.lock().insert(node);
     }

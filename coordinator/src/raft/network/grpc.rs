@@ -1,4 +1,4 @@
-//! Calls over gRPC. Connections are made when first needed, kept, and made anew when they break.
+//! The gRPC transport. Connections are opened on first use, reused, and reopened when they break.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

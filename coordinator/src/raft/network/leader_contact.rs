@@ -1,4 +1,4 @@
-//! When a leader was last heard.
+//! The time of this node's last contact with a leader.
 
 use std::time::{Duration, Instant};
 
@@ -11,13 +11,13 @@ pub(crate) struct LeaderHeard {
 }
 
 impl LeaderHeard {
-    /// A leader spoke at `at`.
+    /// Records that a leader's message arrived at `at`.
     pub(crate) fn heard(&self, at: Instant) {
         let mut last = self.last.lock();
         *last = Some(last.map_or(at, |last| last.max(at)));
     }
 
-    /// For how long none has been heard at `now`; `None`: never.
+    /// The time from a leader's last message until `now`; `None` if there has been none.
     pub(crate) fn silence(&self, now: Instant) -> Option<Duration> {
         let last = *self.last.lock();
         last.map(|last| now.saturating_duration_since(last))

@@ -1,8 +1,8 @@
 //! The calls between coordinators.
 //!
-//! `Caller` is openraft's network over any `Transport`, `Receiver` answers. Transports: gRPC; in
-//! tests direct calls within the process, and the lines of a simulation. Must not know what an
-//! entry means.
+//! `Caller` implements openraft's network over any `Transport`, and `Receiver` handles incoming
+//! calls. The transport is gRPC; tests also use in-process calls and a simulated network. Must not
+//! interpret entries.
 
 #![allow(
     clippy::result_large_err,

@@ -1,4 +1,4 @@
-//! What other coordinators tell about themselves with each answer to the leader.
+//! The status that coordinators report in their responses to the leader.
 
 use std::collections::BTreeMap;
 
@@ -6,18 +6,18 @@ use parking_lot::Mutex;
 use tagma_core::LogIndex;
 use tagma_store::NodeHealth;
 
-/// What a coordinator tells about itself.
+/// What a coordinator reports about itself.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Introduction {
-    /// The newest feature level that it knows.
+    /// The newest feature level that it supports.
     pub feature_level: u32,
-    /// Random number of the folder that its log lies in; 0: it is not told.
+    /// The random number that identifies its data directory; 0 if not reported.
     pub incarnation: u64,
     /// Its files hold no bytes of entries up to this index; see [`crate::raft::RaftNode::scrub`].
     pub scrubbed: LogIndex,
 }
 
-/// What was told last, by the number of the node.
+/// The latest status of each node, by node ID.
 #[derive(Debug, Default)]
 pub(crate) struct PeerStatus {
     nodes: Mutex<BTreeMap<u64, Introduction>>,
@@ -35,12 +35,12 @@ impl PeerStatus {
         self.health.lock().get(&node).cloned().unwrap_or_default()
     }
 
-    /// A node has answered.
+    /// Records the status that a node reported.
     pub(crate) fn note(&self, node: u64, introduction: Introduction) {
         self.nodes.lock().insert(node, introduction);
     }
 
-    /// What a node has told; `None`: nothing since this process started.
+    /// A node's latest status; `None` if it has reported none since this process started.
     pub(crate) fn by(&self, node: u64) -> Option<Introduction> {
         self.nodes.lock().get(&node).copied()
     }

@@ -7,9 +7,9 @@ use tagma_proto::pb::raft::v1 as pb;
 use super::transport::{Lane, Route, Transport};
 use crate::raft::error::{Error, Result};
 
-/// Other nodes, whatever the transport.
+/// Calls to other nodes, independent of the transport.
 pub(crate) trait Peers: Send + Sync {
-    /// Asks a node, believed to lead, for a read index.
+    /// Requests a read index from the node that is believed to be the leader.
     fn read_index(&self, node: u64, address: String) -> BoxFuture<'_, Result<LogIndex>>;
 }
 

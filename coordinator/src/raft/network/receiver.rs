@@ -1,4 +1,4 @@
-//! Answers other coordinators.
+//! Handles Raft calls from other coordinators.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -19,10 +19,10 @@ use crate::raft::blocking::run_blocking;
 use crate::raft::log_store::SnapshotImage;
 use crate::raft::types::{Raft, Snapshot, TypeConfig};
 
-/// Bytes of the greatest snapshot that is taken.
+/// The maximum size of a received snapshot.
 const SNAPSHOT_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 
-/// Bytes reserved at once for a snapshot, whatever the sender says of its size.
+/// The most memory that is preallocated for a snapshot, whatever size the sender declares.
 const RESERVED_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// The receiving side of one node; clones share it.
@@ -37,8 +37,8 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    /// Answers for a node of `cluster_id`, which tells `own` of itself; notes in `heard` when the
-    /// leader speaks.
+    /// Creates the receiver of a node of `cluster_id`. It reports `own` to the leader, and records
+    /// the time of the leader's messages in `heard`.
     pub(crate) fn new(
         cluster_id: &str,
         node_id: u64,
@@ -57,7 +57,7 @@ impl Receiver {
         }
     }
 
-    /// Refuses what is meant for another cluster or node.
+    /// Rejects a request that is addressed to another cluster or node.
     fn check(&self, route: Option<&pb::Route>) -> Result<(), Status> {
         let route = route.ok_or_else(|| Status::invalid_argument("the request has no route"))?;
         if route.cluster_id == self.cluster_id && route.to_node == self.node_id {
@@ -130,7 +130,7 @@ impl Receiver {
         })
     }
 
-    /// Verifies a snapshot aside: it may be large.
+    /// Verifies a snapshot on the blocking pool, because it may be large.
     async fn image(&self, bytes: Vec<u8>) -> Result<SnapshotImage, Status> {
         let parsing = run_blocking(move || SnapshotImage::parse(bytes.into()));
         let parsed = parsing
@@ -176,7 +176,7 @@ impl Receiver {
     }
 }
 
-/// Puts the parts together.
+/// Concatenates the parts of a snapshot, and checks the total size.
 async fn collect(
     first: pb::InstallSnapshotRequest,
     mut rest: impl Stream<Item = Result<pb::InstallSnapshotRequest, Status>> + Unpin,

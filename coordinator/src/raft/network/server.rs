@@ -70,7 +70,7 @@ impl RaftService for RaftCalls {
     }
 }
 
-/// Serves one node alone, for tests; the coordinator adds the service to its own server.
+/// Serves only the Raft service, for tests. A real coordinator adds it to its own server.
 #[cfg(test)]
 pub(crate) async fn serve(
     service: RaftServer,

@@ -1,4 +1,4 @@
-//! Calls between the nodes of a simulation: they take their time, and may get lost.
+//! The transport of a simulation, in which calls are delayed and may be lost.
 
 use std::future::Future;
 
@@ -23,7 +23,7 @@ impl Line {
         Self { from, net }
     }
 
-    /// Lets another node work on a request, on its own runtime.
+    /// Sends a request over the simulated network, and runs `work` on the target node's runtime.
     async fn ask<R, F>(
         &self,
         to: &Route,

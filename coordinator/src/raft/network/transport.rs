@@ -6,21 +6,21 @@ use futures::Stream;
 use tagma_proto::pb::raft::v1 as pb;
 use tonic::Status;
 
-/// Which of the connections to a node: they do not wait for one another.
+/// One of the separate connections to a node. Traffic on one does not delay the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
     /// Votes and entries.
     Log,
     /// Heartbeats: a queue of entries must not delay them.
     Heartbeat,
-    /// Snapshots: large.
+    /// Snapshots, which are large.
     Snapshot,
 }
 
 /// A node to call.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Route {
-    /// Its number.
+    /// The node ID.
     pub(crate) node: u64,
     /// Its address.
     pub(crate) address: String,
@@ -28,7 +28,7 @@ pub(crate) struct Route {
     pub(crate) lane: Lane,
 }
 
-/// Sends calls. Time-outs are the caller's.
+/// Sends Raft calls to other nodes. The caller applies timeouts.
 pub(crate) trait Transport: Clone + Send + Sync + 'static {
     /// Asks for a vote.
     fn vote(
@@ -51,7 +51,7 @@ pub(crate) trait Transport: Clone + Send + Sync + 'static {
         parts: impl Stream<Item = pb::InstallSnapshotRequest> + Send + 'static,
     ) -> impl Future<Output = Result<pb::InstallSnapshotResponse, Status>> + Send;
 
-    /// Gives up leadership.
+    /// Sends a request to transfer the leadership.
     fn transfer_leader(
         &self,
         to: &Route,

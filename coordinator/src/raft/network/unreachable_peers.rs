@@ -1,4 +1,4 @@
-//! Which coordinators do not answer, so that the log says it once and not for every call.
+//! Tracks unreachable coordinators, so that an outage is logged once and not for every call.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,10 +6,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// For how long calls fail before that is worth a word: single heartbeats are late on any machine.
+/// How long calls must fail before a warning is logged. Single heartbeats are late on any machine.
 const NOTICED_AFTER: Duration = Duration::from_secs(1);
 
-/// Nodes whose last call has failed, by number.
+/// The nodes whose last call failed, by node ID.
 #[derive(Debug, Default)]
 pub(crate) struct UnreachablePeers {
     nodes: Mutex<BTreeMap<u64, Silence>>,
@@ -22,7 +22,7 @@ struct Silence {
 }
 
 impl UnreachablePeers {
-    /// A call has failed; whether it is the one to tell of.
+    /// Records a failed call. Returns `true` once per outage, when it should be logged.
     pub(super) fn is_news(&self, node: u64, now: Instant) -> bool {
         let mut nodes = self.nodes.lock();
         let silence = nodes.entry(node).or_insert(Silence {
@@ -34,7 +34,7 @@ impl UnreachablePeers {
         is_news
     }
 
-    /// A call was answered; whether that ends a silence that was told.
+    /// Records a successful call. Returns whether it ends an outage that was logged.
     pub(super) fn end(&self, node: u64) -> bool {
         let ended = self.nodes.lock().remove(&node);
         ended.is_some_and(|silence| silence.is_reported)

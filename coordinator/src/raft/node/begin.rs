@@ -1,7 +1,7 @@
-//! The first start of a node whose cluster goes on from a state instead of from nothing.
+//! The first start of a node in a cluster that is restored from an existing catalog.
 //!
-//! Owns the snapshot that this state becomes: every voter makes the same one, as if all had applied
-//! the same log up to there, and then they elect a leader in a later term.
+//! The catalog becomes the node's first snapshot. Every voter builds the same one, as if all had
+//! applied the same log up to that index. They then elect a leader in a later term.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +12,11 @@ use crate::raft::log_store::{LogStore, SnapshotHeader, SnapshotImage, Snapshots}
 use crate::raft::settings::RaftSettings;
 use crate::raft::types::{Membership, Peer, SnapshotMeta, StoredMembership, Vote, log_id};
 
-/// Gives the node the state of its settings, where it has neither log nor snapshot.
+/// Stores `settings.beginning`, if set, as a snapshot, unless the node has a log. The caller checks
+/// that the node has no snapshot yet.
 ///
 /// # Errors
-/// `Settings` for members that are none; those of the files: the next start begins anew.
+/// `Settings` if the member list is invalid. After a file error, the next start tries again.
 pub(super) async fn begin(
     settings: &RaftSettings,
     log: &LogStore,
@@ -36,7 +37,7 @@ pub(super) async fn begin(
     };
     let image = encoding.await.map_err(|error| failed(&error))?;
     let image = image.map_err(|error| failed(&error))?;
-    // First: without it the node could be elected in a term whose entries are in the state.
+    // Save the vote first, or the node could be elected in a term that the snapshot already covers.
     log.save_vote(Vote::new(last.leader_id.term, settings.node_id))
         .await?;
     snapshots.keep(image).await?;

@@ -1,4 +1,4 @@
-//! Signs of life between coordinators: how long ago a leader was heard of.
+//! The time since this node last had contact with a live leader.
 
 use std::time::{Duration, Instant};
 
@@ -8,9 +8,9 @@ use openraft::async_runtime::WatchReceiver;
 use super::handle::RaftNode;
 
 impl RaftNode {
-    /// For how long this node has heard of no live leader; `None`: it never has. A follower
-    /// counts from the leader's last message; a leader from the call that a quorum answered last,
-    /// and not at all where it is the only voter.
+    /// The time since the last contact with a live leader; `None` if there has been none. A
+    /// follower measures from the leader's last message, and a leader from the last call that a
+    /// quorum acknowledged. It is zero for a leader that is the only voter.
     pub fn leader_silence(&self) -> Option<Duration> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();

@@ -1,4 +1,4 @@
-//! The handle itself.
+//! `RaftNode`, the handle on a running Raft node: its state, bootstrap and shutdown.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -24,11 +24,10 @@ use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Feed, Published};
 use crate::raft::types::{Peer, Raft};
 
-/// Time for another node to take over: where the chosen one does not, the others hold an election.
+/// How long to wait for a leadership transfer. If it fails, the other nodes hold an election.
 const HAND_OVER_TIME: Duration = Duration::from_secs(5);
 
-/// A running node; clones share it. When the last one is dropped it stops without ceremony, as in
-/// a crash.
+/// A running node; clones share it. Dropping the last clone stops it abruptly, as in a crash.
 #[derive(Clone)]
 pub struct RaftNode {
     inner: Arc<Inner>,
@@ -50,9 +49,9 @@ pub(super) struct Inner {
     pub(super) own: Arc<Mutex<Introduction>>,
     pub(super) told: Arc<PeerStatus>,
     pub(super) silences: Arc<UnreachablePeers>,
-    /// Why this node takes no part any more, once it knows.
+    /// Why this node was removed from the cluster; set when it learns of the removal.
     pub(super) retired: OnceLock<String>,
-    /// Let go when the node stops, so that the file can be opened again.
+    /// Released when the node stops, so that the file can be opened again.
     pub(super) log: Mutex<Option<LogStore>>,
     pub(super) runtime: RaftRuntime,
 }
@@ -79,8 +78,8 @@ impl RaftNode {
         self.term.is_some() && self.term != self.inner.leadership.borrow().led_term()
     }
 
-    /// Makes the configured voters a cluster if this node has never been part of one. Every voter
-    /// may call it, in any order, with the same members; later calls change nothing.
+    /// Initializes the cluster with the configured voters if this node has never been part of one.
+    /// Every voter may call it, in any order, with the same members; later calls change nothing.
     ///
     /// # Errors
     /// `Settings` if this node is not among the members, `Stopped`.
@@ -126,7 +125,7 @@ impl RaftNode {
         self.inner.published.subscribe()
     }
 
-    /// Who leads.
+    /// Watches the leader and the term, as this node knows them.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.inner.leadership.clone()
     }
@@ -167,7 +166,7 @@ impl RaftNode {
         self.told().health(node)
     }
 
-    /// What this node tells about itself.
+    /// The status that this node reports to the leader.
     pub(super) fn introduction(&self) -> Introduction {
         *self.inner.own.lock()
     }
@@ -182,11 +181,11 @@ impl RaftNode {
         self.inner.log.lock().clone()
     }
 
-    /// Notes which feature level a coordinator knows that has told nothing as a member yet.
+    /// Records the feature level of a coordinator, unless it has already reported one as a member.
     pub fn introduce(&self, node: u64, feature_level: u32) {
         let introduction = Introduction {
             feature_level,
-            // Which folder is the member's is still to be decided.
+            // The member is not bound to a data directory yet.
             incarnation: 0,
             scrubbed: LogIndex::ZERO,
         };
@@ -207,13 +206,13 @@ impl RaftNode {
         self.inner.silences.duration(node, now)
     }
 
-    /// This node has been removed from the cluster; `reason` is for people.
+    /// Marks this node as removed from the cluster. `reason` is a message for the operator.
     pub fn retire(&self, reason: String) {
         // The first reason is as good as a later one.
         let _known = self.inner.retired.set(reason);
     }
 
-    /// Why this node takes no part any more; `None`: it does, as far as it knows.
+    /// Why this node was removed from the cluster; `None` if it knows of no removal.
     pub fn retired(&self) -> Option<&str> {
         self.inner.retired.get().map(String::as_str)
     }
@@ -259,9 +258,9 @@ impl RaftNode {
         flushed
     }
 
-    /// Lets another voter take over: the healthiest one that answers, by longest log. Returns
-    /// once somebody else leads, or after a while; at once where this node does not lead or none
-    /// answers. From the call on it takes no proposals.
+    /// Transfers the leadership to the healthiest responsive voter, preferring the longest log.
+    /// Returns when another node leads or after a timeout, and immediately if this node is not the
+    /// leader or no voter responds. Once the transfer starts, this node accepts no proposals.
     pub async fn hand_over(&self) {
         let Some(successor) = self.successor() else {
             return;
@@ -280,7 +279,7 @@ impl RaftNode {
         }
     }
 
-    /// Who should take over; `None` if this node does not lead or nobody answers it.
+    /// The voter that should take over; `None` if this node is not the leader or no voter responds.
     pub fn successor(&self) -> Option<u64> {
         if !self.leadership().borrow().is_leader {
             return None;

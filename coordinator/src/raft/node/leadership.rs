@@ -1,4 +1,4 @@
-//! Who leads, as a value that changes.
+//! The current leader and term, published through a watch channel.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use tokio::sync::watch;
 use crate::raft::state_machine::{Position, Published};
 use crate::raft::types::{Raft, TypeConfig};
 
-/// Who leads, as far as this node knows.
+/// The leader and the term, as far as this node knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Leadership {
-    /// The leader's number and address.
+    /// The leader's node ID and address.
     pub leader: Option<(u64, String)>,
     /// The current term.
     pub term: Term,
@@ -66,7 +66,7 @@ impl Leadership {
     }
 }
 
-/// Follows the consensus and the state machine until the consensus ends.
+/// Updates `leadership` from Raft's metrics and the applied position until Raft stops.
 pub(super) async fn follow(
     raft: Raft,
     published: Arc<Published>,

@@ -1,4 +1,4 @@
-//! Who takes part: told from the consensus' own figures, changed one step at a time.
+//! Cluster membership: read from Raft's metrics, and changed one step at a time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,39 +17,39 @@ use crate::raft::error::{Error, Result};
 use crate::raft::network::Introduction;
 use crate::raft::types::{Peer, TypeConfig};
 
-/// Silence after which a coordinator counts as gone.
+/// How long a coordinator may fail to respond before it counts as dead.
 const ALIVE: Duration = Duration::from_secs(2);
 
-/// Entries that a log may be behind the leader's and still count as caught up: under load the last
-/// ones are always on their way.
+/// How many entries a log may lag the leader's and still count as caught up. Under load, the newest
+/// entries are always in flight.
 const LAG_ENTRIES: u64 = 100;
 
-/// A coordinator that takes part. Only the leader knows how far others are and what they told.
+/// A member of the cluster. Only the leader knows the progress and status of other members.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberState {
-    /// Its number.
+    /// The node ID.
     pub node: u64,
     /// Where others reach it.
     pub address: String,
     /// Whether it has a vote; else it is a learner.
     pub votes: bool,
-    /// End of its log, as far as it is known to agree with the leader's.
+    /// The last index at which its log is known to match the leader's.
     pub last: Option<LogIndex>,
-    /// For how long it has not answered.
+    /// The time since its last response.
     pub silence: Option<Duration>,
-    /// What it told about itself.
+    /// The status that it last reported.
     pub introduction: Option<Introduction>,
 }
 
 impl MemberState {
-    /// Whether it has answered lately.
+    /// Whether it has responded recently.
     pub fn is_alive(&self) -> bool {
         self.silence.is_some_and(|silence| silence < ALIVE)
     }
 }
 
 impl RaftNode {
-    /// Voters and learners, by number; empty before this node knows a cluster.
+    /// The voters and learners, ordered by node ID; empty until this node is in a cluster.
     pub fn members(&self) -> Vec<MemberState> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
@@ -79,7 +79,7 @@ impl RaftNode {
         members.collect()
     }
 
-    /// Who takes part, as the leader sees it.
+    /// The members and their progress, as the leader sees them.
     pub fn membership(&self) -> Membership {
         let members = self.members();
         let own = self.settings().node_id;
@@ -112,7 +112,8 @@ impl RaftNode {
         current.chain(committed).map(|(id, _)| *id).collect()
     }
 
-    /// Who does not know the kinds of entries of a level, and what they told.
+    /// The members that are not known to support feature level `level`, each with the level that it
+    /// reported, if any.
     pub(super) fn behind(&self, level: u32) -> Vec<(u64, Option<u32>)> {
         let members = self.members().into_iter().map(|member| {
             let told = member.introduction;
@@ -123,11 +124,11 @@ impl RaftNode {
             .collect()
     }
 
-    /// Sends the log to one more coordinator, which has no vote; one that is there already stays
-    /// as it is.
+    /// Adds a coordinator as a learner, which receives the log but does not vote. An existing
+    /// member is unchanged.
     ///
     /// # Errors
-    /// `NotLeader`, `Membership`; `NoQuorum`: it may still come about.
+    /// `NotLeader`, `Membership`; `NoQuorum`, after which the change may still take effect.
     pub async fn add_learner(&self, node: u64, address: String) -> Result<()> {
         let change = ChangeMembers::AddNodes([(node, Peer { address })].into());
         let adding = self.change_members(change, true);
@@ -135,18 +136,18 @@ impl RaftNode {
         within(time, "adding a coordinator", adding).await
     }
 
-    /// Lets exactly these vote, through a joint membership. Each has to take part already; who
-    /// loses the vote takes no part any more.
+    /// Makes exactly these nodes the voters, through joint consensus. Each must already be a
+    /// member. A voter that is not among them is removed from the cluster.
     ///
     /// # Errors
-    /// As [`RaftNode::add_learner`]; what is half done is finished by the same call again.
+    /// As [`RaftNode::add_learner`]. Repeating the call completes a partial change.
     pub async fn set_voters(&self, voters: BTreeSet<u64>) -> Result<()> {
         let changing = self.change_members(voters.into(), false);
         let time = self.settings().propose_timeout;
         within(time, "changing the voters", changing).await
     }
 
-    /// Sends the log to these learners no more.
+    /// Removes these learners from the cluster.
     ///
     /// # Errors
     /// As [`RaftNode::add_learner`].

@@ -1,4 +1,5 @@
-//! Proposals: into the log, in order, with an outcome that is known, refused, or unknown.
+//! Proposes entries to the log, in order. A proposal is applied, rejected, or has an unknown
+//! outcome.
 
 use openraft::errors::{ClientWriteError, ForwardReason, ForwardToLeader};
 use openraft::impls::ProgressResponder;
@@ -17,9 +18,9 @@ use crate::raft::types::{EntryBytes, TypeConfig};
 /// An entry that is committed and applied on the leader.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Applied {
-    /// Its position.
+    /// The entry's log index.
     pub index: LogIndex,
-    /// What it led to; a refusal by the catalog is an outcome too.
+    /// The result of applying it, which may be a rejection by the catalog.
     pub outcome: Outcome,
 }
 
@@ -39,7 +40,7 @@ pub enum ProposeError {
         /// The leader's address, if known.
         leader: Option<String>,
     },
-    /// The leadership that the proposal was bound to is over.
+    /// The proposal was bound to a term that this node no longer leads.
     #[error("this node is no longer the leader of term {bound_to}")]
     TermChanged {
         /// The term it was bound to.
@@ -47,21 +48,21 @@ pub enum ProposeError {
         /// The leader's address, if known.
         leader: Option<String>,
     },
-    /// This node leads, but has not heard of a quorum lately.
+    /// This node is the leader, but no quorum has responded to it recently.
     #[error("the leader cannot reach a quorum")]
     NoQuorum,
-    /// The queue of proposals did not move in time.
+    /// The proposal could not be queued before the timeout.
     #[error("too many proposals are waiting")]
     Busy,
-    /// A coordinator may not know this kind of entry, and would stop at it.
+    /// A coordinator may not support this kind of entry, and would stop when applying it.
     #[error(
         "this operation requires feature level {needed} on every coordinator: {remedy}",
         remedy = remedy(behind)
     )]
     Level {
-        /// The level that the kind of entry takes.
+        /// The feature level that the entry requires.
         needed: u32,
-        /// Who has told a lower one (coordinator, level), or none yet.
+        /// The coordinators that reported a lower level or none yet, as (node ID, level).
         behind: Vec<(u64, Option<u32>)>,
     },
     /// The operator holds the feature level below that of this kind of entry.
@@ -88,7 +89,7 @@ pub enum ProposeError {
 }
 
 impl ProposeError {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::TooLarge { .. } => ErrorKind::Invalid,
@@ -103,7 +104,7 @@ impl ProposeError {
     }
 }
 
-/// What to do about coordinators that do not know a kind of entry.
+/// Advice for the operator about the coordinators that lack a feature level.
 fn remedy(behind: &[(u64, Option<u32>)]) -> String {
     if behind.is_empty() {
         return "all coordinators support it, retry shortly".to_owned();
@@ -115,7 +116,7 @@ fn remedy(behind: &[(u64, Option<u32>)]) -> String {
     remedies.collect::<Vec<String>>().join("; ")
 }
 
-/// A proposal on its way.
+/// A queued proposal whose outcome is pending.
 #[derive(Debug)]
 #[must_use = "without its outcome, nothing is known of the proposal"]
 pub struct Submitted {
@@ -125,10 +126,10 @@ pub struct Submitted {
 }
 
 impl Submitted {
-    /// Waits until the entry is applied on this node, or refused, or the time is over.
+    /// Waits until the entry is applied on this node or rejected, or the proposal times out.
     ///
     /// # Errors
-    /// See [`ProposeError`]. Dropping the future does not take the proposal back.
+    /// See [`ProposeError`]. Dropping the future does not cancel the proposal.
     pub async fn outcome(self) -> Result<Applied, ProposeError> {
         let unknown = |reason: &str| ProposeError::Unknown {
             reason: reason.into(),
@@ -194,7 +195,8 @@ impl RaftNode {
         self.settings().holds_feature_level && is_level_of_earlier_release(self.catalog().level)
     }
 
-    /// Refuses what a coordinator may not know: before anything else is done for it.
+    /// Rejects a command that needs a higher feature level than the cluster's. Call it before doing
+    /// any other work for the command.
     ///
     /// # Errors
     /// `Level`.

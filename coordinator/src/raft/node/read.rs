@@ -14,9 +14,9 @@ use crate::raft::error::{Error, Result};
 use crate::raft::types::TypeConfig;
 
 impl RaftNode {
-    /// Confirms with a quorum who leads, and returns once everything acknowledged before the call
-    /// is applied here. A follower asks the leader. Never relies on clocks or leases: a node that
-    /// was stopped for a while does not answer from its past.
+    /// Confirms the leader with a quorum, and returns once everything acknowledged before the call
+    /// is applied here. A follower asks the leader. This never relies on clocks or leases, so a
+    /// node that was paused cannot serve stale data.
     ///
     /// # Errors
     /// `NotLeader` if no leader is known, `NoQuorum` if none was confirmed in time.
@@ -74,7 +74,7 @@ impl RaftNode {
     }
 }
 
-/// Gives `work` so much time.
+/// Runs `work` with a timeout, which is reported as `Error::NoQuorum`.
 pub(super) async fn within<T>(
     time: Duration,
     what: &str,

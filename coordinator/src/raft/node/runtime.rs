@@ -1,4 +1,4 @@
-//! The runtime of the consensus: threads that nothing else runs on.
+//! The dedicated tokio runtime on which Raft runs.
 
 use std::io;
 use std::time::Duration;
@@ -6,10 +6,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// Threads: the consensus loop, and the state machine beside it.
+/// One thread for Raft's main loop and one for the state machine.
 const WORKERS: usize = 2;
 
-/// Time for disk writes under way when the runtime ends.
+/// How long shutdown waits for disk writes in progress.
 const LAST_WRITES: Duration = Duration::from_secs(10);
 
 /// A running runtime. It ends when this is dropped, without waiting.
@@ -32,7 +32,7 @@ impl RaftRuntime {
         })
     }
 
-    /// The runtime that calls: a simulated node shares that of its host.
+    /// Uses the caller's runtime: a simulated node shares the runtime of its host.
     #[cfg(test)]
     pub(super) fn of_the_host() -> Self {
         Self {
@@ -41,7 +41,7 @@ impl RaftRuntime {
         }
     }
 
-    /// Where to spawn.
+    /// The handle for spawning tasks on this runtime.
     pub(super) fn handle(&self) -> &Handle {
         &self.handle
     }

@@ -20,7 +20,7 @@ impl RaftNode {
     /// in memory only, so a restarted node rewrites its file once more.
     ///
     /// # Errors
-    /// `Stopped`, and those of the files.
+    /// `Stopped`, or an error from rewriting the log file.
     pub async fn scrub(&self, through: LogIndex) -> Result<bool> {
         if self.scrubbed() >= through {
             return Ok(true);

@@ -1,5 +1,5 @@
-//! A node of a simulation: the same consensus, over a simulated disk and simulated lines, on the
-//! runtime of its host. Its snapshots are files.
+//! Starts a node in a simulation: the real Raft code with a simulated disk and network, on the
+//! runtime of its host. Its snapshots are real files.
 
 use tagma_core::error::chain;
 
@@ -15,7 +15,7 @@ use crate::raft::types::Raft;
 use crate::simulation::Net;
 
 impl RaftNode {
-    /// Starts it. When the runtime is dropped it is gone, as in a crash.
+    /// Starts a simulated node. Dropping the host's runtime stops it as in a crash.
     pub(crate) async fn start_simulated(
         settings: RaftSettings,
         net: Net,

@@ -1,4 +1,4 @@
-//! Starting a node: files first, verified, then the consensus over them.
+//! Starts a node: opens and verifies its files, then starts Raft on them.
 
 use std::sync::{Arc, OnceLock};
 
@@ -19,14 +19,14 @@ use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Published, StateMachine};
 use crate::raft::types::Raft;
 
-/// Folder of the log, below the node's.
+/// The log's subdirectory in the node's directory.
 pub(super) const LOG: &str = "log";
-/// Folder of the snapshots, below the node's.
+/// The snapshots' subdirectory in the node's directory.
 pub(super) const SNAPSHOTS: &str = "snapshots";
 
 impl RaftNode {
-    /// Starts a node that calls others over gRPC. It takes part once others reach its
-    /// [`RaftNode::service`], and knows a cluster after [`RaftNode::bootstrap`] of any member.
+    /// Starts a node that calls others over gRPC. It participates once others can reach its
+    /// [`RaftNode::service`]. The cluster forms when any member calls [`RaftNode::bootstrap`].
     ///
     /// # Errors
     /// `Settings`; `Damaged`, `Unreadable`, `Foreign`, `Log`, `Io` for what is on the disk.
@@ -35,8 +35,7 @@ impl RaftNode {
         Self::start_over(settings, transport).await
     }
 
-    /// Whether there is a state in the folder of these settings, so that the node needs none to
-    /// begin with.
+    /// Whether the node's directory has a snapshot, so that `settings.beginning` is not needed.
     pub fn has_state(settings: &RaftSettings) -> bool {
         Snapshots::are_in(&settings.folder.join(SNAPSHOTS))
     }
@@ -62,7 +61,7 @@ impl RaftNode {
     }
 }
 
-/// What a node has beside its consensus.
+/// The parts of a node that are created before its Raft instance.
 pub(super) struct Parts<T> {
     settings: RaftSettings,
     transport: T,
@@ -86,7 +85,7 @@ impl<T: Transport> Parts<T> {
         self.settings.node_id
     }
 
-    /// The consensus' way to other nodes.
+    /// Creates the network through which Raft calls other nodes.
     pub(super) fn callers(&self) -> Callers<T> {
         let (cluster_id, node_id) = (&self.settings.cluster_id, self.node_id());
         Callers::new(
@@ -98,12 +97,12 @@ impl<T: Transport> Parts<T> {
         )
     }
 
-    /// What the consensus applies entries to.
+    /// Creates the state machine to which Raft applies entries.
     pub(super) fn machine(&self, snapshots: Snapshots) -> StateMachine {
         StateMachine::new(snapshots, self.published.clone())
     }
 
-    /// The handle on a consensus that runs with these parts, on `runtime`, over `log`.
+    /// Builds the node's handle from these parts and the running `raft`.
     pub(super) fn node(self, raft: Raft, runtime: RaftRuntime, log: Option<LogStore>) -> RaftNode {
         let (sender, leadership) = watch::channel(Leadership::default());
         let addresses = self.settings.members.clone();
@@ -139,7 +138,7 @@ impl<T: Transport> Parts<T> {
     }
 }
 
-/// Opens and verifies the files, so that damage is reported as such.
+/// Opens and verifies the files before Raft starts, so that corruption is reported as such.
 async fn open(settings: &RaftSettings, runtime: &RaftRuntime) -> Result<(LogStore, Snapshots)> {
     let settings = settings.clone();
     let opening = async move {

@@ -1,7 +1,8 @@
-//! Keeps a node that may be on an old disk from leading.
+//! Prevents a node whose disk may have been rolled back from acting as the leader.
 //!
-//! Raft assumes that a disk never goes back. So a node is no candidate while its log is shorter
-//! than the archive, and a leader reads and proposes nothing until its term is approved.
+//! Raft assumes that a disk is never rolled back. So a node does not stand for election while its
+//! log is shorter than the archive, and a leader reads and proposes nothing until its term is
+//! approved.
 
 use openraft::async_runtime::WatchReceiver;
 use tagma_core::{LogIndex, Term};

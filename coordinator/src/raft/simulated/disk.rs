@@ -1,7 +1,7 @@
 //! The disk of a simulated node: the log, which outlives crashes.
 //!
-//! Owns what a crash leaves. As in the log file, a write is there whole or not at all, and it is
-//! there for good once the consensus is told so. Entries lie here as they lie in the log file.
+//! Determines what survives a crash. As in the real log file, a write is atomic, and is durable
+//! once it is acknowledged to Raft. Entries have the same encoding as in the log file.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -22,7 +22,7 @@ use tokio::time::sleep;
 use crate::raft::codec::{decode_entry, encode_entry};
 use crate::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
 
-/// Writes between two fsyncs where a known bug leaves them out.
+/// The number of writes between two fsyncs when the bug that skips fsyncs is injected.
 const UNSYNCED_WRITES: u64 = 50;
 
 /// The disk of one node; clones share it.
@@ -33,7 +33,7 @@ pub(crate) struct Disk {
 
 struct Shared {
     files: Files,
-    /// What a crash leaves where a known bug leaves out fsyncs; `None`: everything.
+    /// The state at the last fsync, which a crash restores; `None` if every write is synced.
     synced: Option<Files>,
     writes: u64,
     dice: StdRng,
@@ -42,7 +42,7 @@ struct Shared {
 #[derive(Clone, Default)]
 struct Files {
     vote: Option<Vote>,
-    /// What is noted of commits reaches the disk with the next write.
+    /// The commit index in memory, which reaches the disk with the next write.
     noted: Option<LogId>,
     committed: Option<LogId>,
     purged: Option<LogId>,
@@ -51,7 +51,7 @@ struct Files {
 }
 
 impl Disk {
-    /// An empty one, whose delays are drawn from `seed`. A known bug: it `skips_fsync`.
+    /// Creates an empty disk whose delays derive from `seed`. `skips_fsync` injects a known bug.
     pub(crate) fn new(seed: u64, skips_fsync: bool) -> Self {
         let shared = Shared {
             files: Files::default(),
@@ -64,12 +64,12 @@ impl Disk {
         }
     }
 
-    /// The log for a start of the node.
+    /// The log store for one start of the node.
     pub(crate) fn log(&self) -> Log {
         Log { disk: self.clone() }
     }
 
-    /// The node has crashed.
+    /// Simulates a crash: discards everything that was not synced.
     pub(crate) fn crash(&self) {
         let mut shared = self.shared.lock();
         if let Some(synced) = shared.synced.clone() {
@@ -83,13 +83,13 @@ impl Disk {
         self.shared.lock().files.entries.get(&index).cloned()
     }
 
-    /// One write: most take no time to speak of.
+    /// Performs one write with a random delay, which is usually a few milliseconds at most.
     async fn write(&self, edit: impl FnOnce(&mut Files) + Send) {
         let pause = match self.shared.lock().dice.random_range(0..200) {
             0 => 200,
             drawn => drawn % 3,
         };
-        // A crash may come before the write, and between the write and its answer.
+        // A crash may occur before the write, or between the write and its acknowledgement.
         sleep(Duration::from_millis(pause)).await;
         self.shared.lock().write(edit);
         sleep(Duration::from_millis(pause)).await;
@@ -109,7 +109,8 @@ impl Shared {
     }
 }
 
-/// Term and content of a frame; `None`: it says nothing to the catalog.
+/// Decodes a frame into its term and catalog entry, which is `None` for a blank or membership
+/// entry.
 pub(crate) fn read_frame(frame: &[u8]) -> (Term, Option<Entry>) {
     let entry = decode_entry(frame).expect("it was written so");
     let content = match &entry.payload {

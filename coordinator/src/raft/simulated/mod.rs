@@ -1,5 +1,5 @@
-//! What a simulated node has in the place of the machine: a disk that outlives its crashes, and a
-//! runtime whose draws and order can be repeated.
+//! The environment of a simulated node: a disk that survives crashes, and a runtime with
+//! deterministic random numbers and wake-up order.
 
 mod disk;
 mod runtime;

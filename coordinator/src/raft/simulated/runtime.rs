@@ -1,5 +1,5 @@
-//! openraft's runtime in tests: tokio, but for what would differ from run to run. A simulation
-//! draws the times of elections, and tasks wake in the order in which they began to wait.
+//! openraft's runtime in tests: tokio, made deterministic. In a simulation, election timeouts
+//! derive from the seed, and tasks wake in the order in which they began to wait.
 
 use std::future::Future;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::simulation::next_seed;
 /// Gives random numbers from a seed.
 type Seeded = DeterministicRng<TokioRuntime>;
 
-/// The runtime.
+/// Tokio's runtime with seeded random numbers and an ordered watch channel.
 #[derive(Debug)]
 pub(crate) struct SeededRuntime(TokioRuntime);
 

@@ -9,13 +9,13 @@ use openraft_rt::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender
 use openraft_rt::{OptionalSend, OptionalSync};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
-/// The kind of channel.
+/// openraft's `Watch` implementation for this channel.
 pub(crate) struct InOrder;
 
-/// Sends values.
+/// The sending half of the channel.
 pub(crate) struct Sender<T>(Arc<Shared<T>>);
 
-/// Receives them.
+/// The receiving half of the channel.
 pub(crate) struct Receiver<T> {
     shared: Arc<Shared<T>>,
     /// The last version that was marked as seen.
@@ -36,7 +36,7 @@ struct State {
 }
 
 impl<T> Shared<T> {
-    /// There is another value.
+    /// Marks the value as changed, and wakes the receivers.
     fn announce(&self) {
         self.state.lock().version += 1;
         self.wake();
@@ -68,7 +68,7 @@ impl Watch for InOrder {
 }
 
 impl<T> Receiver<T> {
-    /// One that has seen what is there.
+    /// Creates a receiver for which the current value counts as seen.
     fn new(shared: &Arc<Shared<T>>) -> Self {
         let mut state = shared.state.lock();
         state.receivers += 1;

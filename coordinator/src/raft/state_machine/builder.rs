@@ -1,4 +1,4 @@
-//! Makes a snapshot from an O(1) clone of the catalog, aside from the consensus.
+//! Builds a snapshot from an O(1) clone of the catalog, without blocking Raft.
 
 use std::io;
 

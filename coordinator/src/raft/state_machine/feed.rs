@@ -9,23 +9,23 @@ use tagma_core::catalog::{Entry, Outcome};
 use tagma_core::{LogIndex, Term};
 use tokio::sync::broadcast::{self, error::RecvError};
 
-/// Entries that a slow subscriber may be behind before it misses some.
+/// How many entries a slow subscriber may lag before it misses some.
 pub(super) const CAPACITY: usize = 1_024;
 
-/// An entry and what it led to.
+/// An applied entry and its outcome.
 #[derive(Debug, Clone)]
 pub struct AppliedEntry {
-    /// Its position. Positions rise; those of blank and membership entries do not occur.
+    /// The entry's log index. Indexes increase; blank and membership entries are skipped.
     pub index: LogIndex,
     /// Its term.
     pub term: Term,
     /// The entry.
     pub entry: Arc<Entry>,
-    /// What it led to.
+    /// The result of applying the entry.
     pub outcome: Arc<Outcome>,
 }
 
-/// What a subscriber is told.
+/// An event that a subscriber receives.
 #[derive(Debug, Clone)]
 pub enum FeedEvent {
     /// The next entry. The catalog already contains it.
@@ -50,7 +50,8 @@ impl Feed {
         match self.receiver.recv().await {
             Ok(event) => Some(event),
             Err(RecvError::Lagged(_)) => {
-                // From here on, so that nothing older follows what the subscriber reads now.
+                // Skip the buffered events, which are older than the catalog that the subscriber
+                // reads next.
                 self.receiver = self.receiver.resubscribe();
                 Some(FeedEvent::Missed)
             }

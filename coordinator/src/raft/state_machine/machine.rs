@@ -83,7 +83,8 @@ impl StateMachine {
         Ok(())
     }
 
-    /// An entry that says nothing to the catalog. The one at 0 comes before the first index.
+    /// Advances the catalog past a blank or membership entry. Entry 0 precedes the catalog's first
+    /// index, and is skipped.
     fn pass(&mut self, id: LogId) -> Option<Outcome> {
         if id.index > 0 {
             self.catalog
@@ -189,7 +190,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 }
 
-/// Decodes aside: a large catalog must not hold up heartbeats.
+/// Decodes on the blocking pool, so that a large catalog does not delay heartbeats.
 async fn decode(image: SnapshotImage) -> io::Result<(Catalog, SnapshotImage)> {
     let decoding = run_blocking(move || Ok((image.catalog()?, image)));
     let decoded: crate::raft::codec::Result<_> = decoding.await?;

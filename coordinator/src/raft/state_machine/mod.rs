@@ -1,6 +1,8 @@
-//! The catalog behind the log: applies committed entries, publishes what came out, makes snapshots.
+//! Raft's state machine: applies committed entries to the catalog, publishes the results and builds
+//! snapshots.
 //!
-//! Owns the live catalog. Must not do IO while applying; snapshots are encoded and written aside.
+//! Owns the live catalog. Must not do IO while applying; snapshots are encoded and written on the
+//! blocking pool.
 
 mod builder;
 mod feed;

@@ -43,17 +43,17 @@ impl Published {
         self.catalog.load_full()
     }
 
-    /// The position, as it moves.
+    /// Watches the applied position.
     pub(crate) fn position(&self) -> watch::Receiver<Position> {
         self.position.subscribe()
     }
 
-    /// The applied index, as it moves.
+    /// Watches the applied index.
     pub(crate) fn applied(&self) -> watch::Receiver<LogIndex> {
         self.applied.subscribe()
     }
 
-    /// Everything applied from now on.
+    /// Subscribes to the entries that are applied from now on.
     pub(crate) fn subscribe(&self) -> Feed {
         Feed::new(self.feed.subscribe())
     }
@@ -67,13 +67,13 @@ impl Published {
     ) {
         self.catalog.store(Arc::new(catalog.clone()));
         for entry in entries {
-            // Nobody may be listening.
+            // Sending fails if there are no subscribers, which is fine.
             let _ = self.feed.send(FeedEvent::Applied(entry));
         }
         self.moved(position);
     }
 
-    /// Publishes a state that came as a whole.
+    /// Publishes a catalog that was installed from a snapshot.
     pub(super) fn replace(&self, catalog: &Catalog, position: Position) {
         self.catalog.store(Arc::new(catalog.clone()));
         let _ = self.feed.send(FeedEvent::Missed);
