@@ -1,18 +1,18 @@
-//! Trees that came without text.
+//! Validates expression trees that did not come from the parser.
 
 use super::{measure::TreeError, print::print, tree::Expr};
 use crate::limits::SEGMENT_TEXT_BYTES_MAX;
 
 impl Expr {
-    /// What the parser would have given for the tree's text: normal and within the limits, those
-    /// of the text included, so that its text can be saved, shown and sent in its place.
+    /// Normalizes the tree and checks it against the parser's limits, including the limit on text
+    /// size, so that its printed form can be saved, shown and sent instead of the tree.
     ///
     /// # Errors
     /// [`TreeError`].
     pub fn admitted(self) -> Result<Self, TreeError> {
         self.check()?;
         let normal = self.normalize();
-        // A three-valued NOT that is a leaf becomes a comparison: a node more.
+        // Normalizing can add a node: a leaf that is a three-valued NOT becomes a comparison.
         normal.check()?;
         let bytes = print(&normal).len();
         match bytes <= SEGMENT_TEXT_BYTES_MAX {

@@ -1,4 +1,4 @@
-//! Parts of a segment: steps of the waterfall, leaves of an explanation, what is named in it.
+//! Inspects an expression: its conjuncts, its leaves, and the objects and features it uses.
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
@@ -13,7 +13,7 @@ use crate::{business_event::MetricRef, schema::Name, sql_summary::TimeUse};
 pub(super) static EVENT: LazyLock<Name> =
     LazyLock::new(|| Name::new("event").expect("a valid name"));
 
-/// The conjuncts of the top-level AND in written order; of anything else the expression itself.
+/// The operands of a top-level AND in written order, or else just the expression itself.
 pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
     match expr {
         Expr::And(items) => items.iter().collect(),
@@ -21,9 +21,9 @@ pub fn conjuncts(expr: &Expr) -> Vec<&Expr> {
     }
 }
 
-/// Every leaf, `segment('…')`, `list('…')`, `top(…)`, `sample(…)` and `bucket(…)` in written order,
-/// each a set of its own that can be printed and bound alone. What stands in them is not opened;
-/// `TRUE` and `FALSE` are left out.
+/// Every leaf, `segment('…')`, `list('…')`, `top(…)`, `sample(…)` and `bucket(…)` in written order.
+/// Each is a set that can be printed and bound alone. Their arguments are not searched, and `TRUE`
+/// and `FALSE` are omitted.
 pub fn leaves(expr: &Expr) -> Vec<&Expr> {
     let mut found = Vec::new();
     let mut open = vec![expr];
@@ -43,13 +43,13 @@ pub fn leaves(expr: &Expr) -> Vec<&Expr> {
     found
 }
 
-/// The saved segments that the expression names itself, in written order.
+/// The saved segments that the expression references directly, in written order.
 pub fn references(expr: &Expr) -> Vec<&Name> {
     let segment = |set: &'_ Expr| matches!(set, Expr::Segment(_));
     named(expr, segment)
 }
 
-/// The kept lists that the expression names itself, in written order.
+/// The static lists that the expression references directly, in written order.
 pub fn lists(expr: &Expr) -> Vec<&Name> {
     let list = |set: &'_ Expr| matches!(set, Expr::List(_));
     named(expr, list)
@@ -72,7 +72,7 @@ fn named(expr: &Expr, is_wanted: fn(&Expr) -> bool) -> Vec<&Name> {
 }
 
 impl Expr {
-    /// The tags that the expression reads itself, by name.
+    /// The tags that the expression reads directly, not through nested segments.
     pub fn tags(&self) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();
         self.each_value(&mut |value| {
@@ -149,7 +149,7 @@ impl Expr {
         found
     }
 
-    /// The tables whose rows the expression asks about itself, by name.
+    /// The tables that the expression's subqueries read, without expanding nested segments.
     pub fn tables(&self) -> BTreeSet<&Name> {
         let mut found = BTreeSet::new();
         self.each_value(&mut |value| {
@@ -167,7 +167,7 @@ impl Expr {
         found
     }
 
-    /// The metrics that the expression names itself, such as `purchase.orders`.
+    /// The metrics that the expression references directly, such as `purchase.orders`.
     pub fn metrics(&self) -> BTreeSet<MetricRef> {
         let mut found = BTreeSet::new();
         self.each_value(&mut |value| {

@@ -14,17 +14,17 @@ pub struct SegmentDefinition {
     pub name: Name,
     /// The expression as its author wrote it.
     pub text: String,
-    /// The tree of the text.
+    /// The parsed expression.
     pub expr: Expr,
     /// Display name by language code (`zh`, `en`).
     pub display: BTreeMap<String, String>,
-    /// Who answers for it.
+    /// Who is responsible for it, as free text.
     pub owner: Option<String>,
-    /// What it says, in a sentence.
+    /// A short description.
     pub description: Option<String>,
     /// Zone of its calendar; `None` is the cluster's.
     pub timezone: Option<String>,
-    /// Whether its changes are told: who enters, who leaves.
+    /// Whether the people who enter and leave it are tracked and reported.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub standing: bool,
 }

@@ -1,9 +1,9 @@
-//! LIKE: `%` any run, `_` one Unicode scalar value, `\` takes the next as it is.
+//! LIKE patterns: `%` matches any string, `_` one Unicode scalar value, and `\` escapes.
 
-/// A compiled pattern. Matching never backtracks over a `%` that was placed.
+/// A compiled pattern. Matching never backtracks past a `%` that has already matched.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LikePattern {
-    /// What stands between the `%` signs, at least one part; empty ones only at the ends.
+    /// The parts between `%` signs. There is at least one, and only the first or last is empty.
     parts: Vec<Vec<Symbol>>,
 }
 
@@ -21,7 +21,7 @@ impl LikePattern {
         while let Some(letter) = letters.next() {
             let symbol = match letter {
                 '%' => {
-                    // A run of `%` is one.
+                    // Consecutive `%` signs count as one.
                     if parts.len() == 1 || parts.last().is_some_and(|part| !part.is_empty()) {
                         parts.push(Vec::new());
                     }
@@ -38,7 +38,7 @@ impl LikePattern {
         Self { parts }
     }
 
-    /// The text that the pattern spells, if it has no wildcard.
+    /// The only string that the pattern matches, if it has no wildcard.
     pub fn literal(&self) -> Option<String> {
         let [only] = self.parts.as_slice() else {
             return None;
@@ -50,7 +50,7 @@ impl LikePattern {
         only.iter().map(exact).collect()
     }
 
-    /// Whether the whole text fits: at most (length of text × length of pattern) steps.
+    /// Whether the whole text matches. Takes at most text length × pattern length steps.
     pub fn matches(&self, text: &str) -> bool {
         let (Some(first), Some(last)) = (self.parts.first(), self.parts.last()) else {
             return text.is_empty();
@@ -71,7 +71,7 @@ impl LikePattern {
     }
 }
 
-/// What follows the part at the start of the text.
+/// The rest of `text` after `part`, if `part` matches at its start.
 fn after<'a>(part: &[Symbol], text: &'a str) -> Option<&'a str> {
     let mut letters = text.chars();
     for symbol in part {
@@ -83,7 +83,7 @@ fn after<'a>(part: &[Symbol], text: &'a str) -> Option<&'a str> {
     Some(letters.as_str())
 }
 
-/// What follows the part's leftmost place in the text.
+/// The rest of `text` after the leftmost match of `part`.
 fn find<'a>(part: &[Symbol], text: &'a str) -> Option<&'a str> {
     let mut rest = text;
     loop {
@@ -171,7 +171,7 @@ mod tests {
         assert_eq!(LikePattern::new("").literal().as_deref(), Some(""));
     }
 
-    /// Against the textbook recursion, over every short text and pattern.
+    /// Compares with the textbook recursive matcher, on every short text and pattern.
     #[test]
     fn all_short_texts_and_patterns_agree_with_the_definition() {
         fn oracle(text: &[char], pattern: &[char]) -> bool {

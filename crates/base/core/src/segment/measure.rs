@@ -30,7 +30,7 @@ pub enum TreeError {
          values with a tag"
     )]
     Nodes {
-        /// As counted.
+        /// The tree's node count.
         nodes: usize,
     },
     /// Nested too deeply.
@@ -39,22 +39,22 @@ pub enum TreeError {
          subexpressions as segments"
     )]
     Depth {
-        /// As counted.
+        /// The tree's depth.
         depth: usize,
     },
     /// Its text is too long.
     #[error("the expression text has {bytes} bytes, the limit is {SEGMENT_TEXT_BYTES_MAX}")]
     Bytes {
-        /// Of the text.
+        /// The size of the text.
         bytes: usize,
     },
-    /// Something that no text spells: a literal out of range, an empty list.
+    /// A tree that the parser cannot produce, such as one with an out-of-range literal.
     #[error("the expression is malformed: {0}")]
     Malformed(&'static str),
 }
 
 impl TreeError {
-    /// The error for translation.
+    /// The error as a code with parameters, which clients can translate.
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Nodes { .. } => {
@@ -66,7 +66,7 @@ impl TreeError {
         }
     }
 
-    /// Always the tree's fault.
+    /// Always `Invalid`: the tree is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
@@ -77,12 +77,12 @@ enum Item<'a> {
     Scalar(&'a Scalar, Place),
 }
 
-/// Where a value stands.
+/// The context in which a value appears.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// It is one of a person.
+    /// Outside subqueries, where it is evaluated per person.
     Leaf,
-    /// It is one of a row.
+    /// Inside a subquery, where it is evaluated per row.
     Subquery,
     /// It is a step or the exclusion of a funnel, where `EXISTS` selects rows of another table.
     FunnelStep,
@@ -189,7 +189,7 @@ impl Expr {
 }
 
 impl Scalar {
-    /// Whether what stands in it speaks of the person's rows.
+    /// Whether its operands are evaluated on the person's rows.
     fn asks_about_rows(&self) -> bool {
         matches!(
             self,
@@ -288,7 +288,7 @@ fn misplaced(scalar: &Scalar, place: Place) -> Option<&'static str> {
     }
 }
 
-/// What is wrong with how people are chosen, anywhere in the set.
+/// The first invalid argument of a `top`, `sample` or `bucket` anywhere in the expression.
 fn choice_problem(expr: &Expr) -> Option<&'static str> {
     let mut open = vec![expr];
     while let Some(expr) = open.pop() {

@@ -1,8 +1,8 @@
-//! The segment language: one tree with three faces (text, proto, console), and its bound form.
+//! The segment language: the tree shared by text, proto and console, and its bound form.
 //!
 //! Text ⇄ [`Expr`] ([`parse`], [`print()`]) → [`Plan`] ([`bind`]: names resolved, literals typed,
 //! nested segments expanded, simplified) → evaluated by the engine chunk by chunk, or for one
-//! person by [`scalar`]. What every operator means stands in `docs/reference/segments.md`.
+//! person by [`scalar`]. `docs/reference/segments.md` defines every operator.
 
 mod admit;
 mod bind;

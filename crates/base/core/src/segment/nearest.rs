@@ -1,10 +1,10 @@
 //! The nearest known name, for error messages.
 
-/// Names longer than this are not compared: a typing error is not what is wrong with them.
+/// Longer names get no suggestion, since a typo is unlikely to be their problem.
 const LONGEST: usize = 64;
 
-/// The known name with the fewest edits from `name` (at most a third of its length, at least one),
-/// without regard to case; the first of equals.
+/// The known name with the smallest edit distance from `name`, ignoring case. Up to a third of its
+/// length in edits is allowed, and at least one. The first candidate wins a tie.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     nearest_of(name, &mut known.into_iter())
 }

@@ -1,7 +1,8 @@
-//! The one spelling of a tree: what the parser gives back for its text.
+//! The normal form of a tree, which is what the parser returns for the tree's text.
 //!
-//! Chains are flat, `x = a OR x = b` is `x IN (a, b)`, and what no text spells (an empty list, a
-//! three-valued connective that is itself a leaf) has become the equal that one does.
+//! AND and OR chains are flattened, and `x = a OR x = b` becomes `x IN (a, b)`. Forms without a
+//! text syntax (an empty list, a three-valued AND, OR or NOT as a leaf) become equivalents with
+//! one.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ impl Expr {
         self.clone().normalize()
     }
 
-    /// The normal form: the same set for every person, and a fixed point of this function.
+    /// The normal form. It selects the same people, and normalizing it again changes nothing.
     pub fn normalize(self) -> Self {
         match self {
             Self::All | Self::Nothing | Self::Segment(_) | Self::List(_) | Self::Bucket { .. } => {
@@ -69,7 +70,7 @@ fn is_null(scalar: &Scalar) -> bool {
     matches!(scalar, Scalar::Literal(Literal::Null))
 }
 
-/// A normal scalar as a set. TRUE of all is the intersection, TRUE of any the union.
+/// Converts a normalized condition to a set: AND becomes an intersection, and OR a union.
 fn leaf(scalar: Scalar) -> Expr {
     match scalar {
         Scalar::Literal(Literal::Bool(true)) => Expr::All,
@@ -82,7 +83,7 @@ fn leaf(scalar: Scalar) -> Expr {
             let leaves = items.into_iter().map(leaf).collect();
             Expr::Or(leaves).normalize()
         }
-        // NOT x is TRUE where x is FALSE, which is less than the complement of x.
+        // NOT x is TRUE only where x is FALSE, whereas the complement of x also includes NULL.
         Scalar::Not(inner) if is_null(&inner) => Expr::Leaf(*inner),
         Scalar::Not(inner) => Expr::Leaf(Scalar::Compare {
             op: CompareOp::Eq,
@@ -129,7 +130,7 @@ impl Scalar {
         }
     }
 
-    /// The same operation over changed operands.
+    /// Applies `change` to each operand.
     fn with_children(mut self, change: fn(Self) -> Self) -> Self {
         self.each_child_mut(&mut |child| {
             let taken = std::mem::replace(child, Self::Now);
@@ -207,7 +208,7 @@ impl Scalar {
     }
 }
 
-/// Puts the items of inner chains in their place.
+/// Replaces each nested chain with its items.
 fn flattened<T>(items: impl Iterator<Item = T>, open: fn(T) -> Result<Vec<T>, T>) -> Vec<T> {
     let mut flat = Vec::new();
     for item in items {
@@ -227,7 +228,7 @@ fn single<T>(mut items: Vec<T>, empty: T, chain: fn(Vec<T>) -> T) -> T {
     }
 }
 
-/// Tests of one value against literals, two or more of them, become one IN at the first's place.
+/// Merges equality and IN tests of the same value into one IN, at the position of the first.
 fn fold_equals<T>(
     items: Vec<T>,
     scalar_of: fn(&T) -> Option<&Scalar>,
@@ -264,7 +265,7 @@ fn fold_equals<T>(
     result
 }
 
-/// For each item the number of its group; `None` for items that fold with nothing.
+/// Each item's group number, or `None` if no other item tests the same value.
 fn equal_groups<T>(items: &[T], scalar_of: fn(&T) -> Option<&Scalar>) -> Vec<Option<usize>> {
     let mut numbers: BTreeMap<&Scalar, usize> = BTreeMap::new();
     let mut sizes: Vec<usize> = Vec::new();

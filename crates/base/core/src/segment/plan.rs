@@ -1,4 +1,4 @@
-//! The bound form of a segment: every name resolved, every type known; what workers evaluate.
+//! The bound form of a segment, which workers evaluate: all names are resolved and types known.
 //!
 //! A plan is a function of (tree, definitions at the index, `as_of`): `now()` and `today()` are
 //! literals in it, zones are named where a calendar is needed, nested segments are expanded.
@@ -24,9 +24,9 @@ pub struct Plan {
     pub root: Predicate,
     /// Tags that the plan reads; [`NodeKind::Tag`] indexes into it.
     pub tags: Vec<TagSlot>,
-    /// What the plan asks of people's rows; [`NodeKind::Rows`] indexes into its queries.
+    /// The plan's row subqueries; [`NodeKind::Rows`] indexes into its queries.
     pub rows: RowPlan,
-    /// What `now()` meant.
+    /// The value of `now()`.
     pub as_of: AsOf,
 }
 
@@ -37,7 +37,7 @@ pub struct TagSlot {
     pub name: Name,
     /// Its kind at that version.
     pub kind: TagKind,
-    /// The version; `None`: never published, nobody has a value.
+    /// The version; `None` if the tag was never published, so that no person has a value.
     pub version: Option<TagVersion>,
 }
 
@@ -46,37 +46,37 @@ pub struct TagSlot {
 pub enum Predicate {
     /// The population.
     All,
-    /// Nobody.
+    /// The empty set.
     Nothing,
-    /// ∩ of at least two.
+    /// The intersection of at least two sets.
     And(Vec<Predicate>),
-    /// ∪ of at least two.
+    /// The union of at least two sets.
     Or(Vec<Predicate>),
-    /// population ∖.
+    /// The complement within the population.
     Not(Box<Predicate>),
     /// People for whom the boolean node is TRUE.
     Leaf(Node),
-    /// People whose OneID is smaller.
+    /// People whose OneID is less than this number.
     Below(i64),
-    /// People whose [`super::lot`] in the draw with that seed lies from `first` to `last`.
+    /// People whose sampling hash ([`super::lot`]) is between `first` and `last`, inclusive.
     Lots {
-        /// Of the draw.
+        /// The seed of the hash.
         seed: u32,
-        /// The least lot.
+        /// The minimum hash.
         first: u64,
-        /// The greatest lot.
+        /// The maximum hash.
         last: u64,
     },
-    /// These people, whether they live or not.
+    /// An explicit list of OneIDs, which may include people who no longer exist.
     People(PeopleList),
-    /// People whom the worker was told under this name before the question; it puts
-    /// [`Predicate::People`] in its place.
+    /// People who were sent to the worker under this name before the query. The worker replaces
+    /// this with [`Predicate::People`].
     Held(String),
-    /// Whoever the entries of a kept list mean, which takes the identity map to know: no shard
-    /// evaluates it before [`Predicate::with_list`] has put people in its place.
+    /// The people of a static list. Resolving its entries needs the identity map, so
+    /// [`Predicate::with_list`] must replace this before a shard evaluates the plan.
     Listed(Name),
-    /// The first people of a set, which takes all shards to know: no shard evaluates it before a
-    /// [`super::Decision`] has put others in its place.
+    /// The first people of a set in some order. That depends on all shards, so the result of a
+    /// [`super::Decision`] must replace this before a shard evaluates the plan.
     Selected(Box<Selection>),
 }
 
@@ -85,7 +85,7 @@ pub enum Predicate {
 pub struct Node {
     /// Its type; `Null` only for a bare NULL.
     pub value_type: ValueType,
-    /// What it is.
+    /// The operation.
     pub kind: NodeKind,
 }
 
@@ -95,9 +95,9 @@ pub struct Node {
 pub enum NodeKind {
     /// Value of `Plan::tags[slot]`.
     Tag(usize),
-    /// Answer of `RowPlan::queries[number]`.
+    /// Result of `RowPlan::queries[number]`.
     Rows(usize),
-    /// Value of `RowSource::columns[place]`; stands only in questions about rows.
+    /// Value of `RowSource::columns[place]`; appears only in row subqueries.
     Column(usize),
     /// A constant.
     Literal(Value),
@@ -110,18 +110,18 @@ pub enum NodeKind {
         /// Right side.
         right: Box<Node>,
     },
-    /// SQL's IN; the list is of the value's family and may hold NULL.
+    /// SQL's IN. The list has the value's type family and may contain NULL.
     In {
-        /// What is looked for.
+        /// The tested value.
         value: Box<Node>,
-        /// Sorted, without doubles.
+        /// Sorted, without duplicates.
         list: Vec<Value>,
         /// `NOT IN`.
         negated: bool,
     },
     /// SQL's BETWEEN.
     Between {
-        /// What is compared.
+        /// The tested value.
         value: Box<Node>,
         /// Lower end, included.
         low: Box<Node>,
@@ -139,20 +139,20 @@ pub enum NodeKind {
         /// `NOT LIKE`.
         negated: bool,
     },
-    /// Never NULL itself.
+    /// SQL's IS NULL, which never returns NULL.
     IsNull {
-        /// What is asked about.
+        /// The tested value.
         value: Box<Node>,
         /// `IS NOT NULL`.
         negated: bool,
     },
-    /// Three-valued.
+    /// Three-valued AND.
     And(Vec<Node>),
-    /// Three-valued.
+    /// Three-valued OR.
     Or(Vec<Node>),
-    /// Three-valued.
+    /// Three-valued NOT.
     Not(Box<Node>),
-    /// Exact; more than 38 digits is an error; `/` gives scale 9, truncated, NULL for a divisor 0.
+    /// Exact arithmetic. Over 38 digits is an error; `/` truncates to scale 9, and `x / 0` is NULL.
     Arithmetic {
         /// The operator.
         op: ArithmeticOp,
@@ -161,16 +161,16 @@ pub enum NodeKind {
         /// Right side.
         right: Box<Node>,
     },
-    /// Calendar step in `zone`; outside years 1 to 9999 is an error.
+    /// Adds an interval in `zone`. A result outside years 1 to 9999 is an error.
     Shift {
-        /// Date or timestamp. A date with a sub-day step was made a timestamp by the binder.
+        /// Date or timestamp. The binder converts a date if the interval has a time component.
         value: Box<Node>,
-        /// How far.
+        /// The interval to add.
         by: Interval,
         /// IANA name.
         zone: String,
     },
-    /// Start of the local unit.
+    /// Truncates to the start of a unit in local time.
     DateTrunc {
         /// The unit.
         unit: DateUnit,
@@ -201,23 +201,23 @@ pub enum NodeKind {
     Prefix {
         /// The text.
         value: Box<Node>,
-        /// The start.
+        /// The prefix.
         start: String,
     },
     /// Literal substring test.
     Contains {
         /// The text.
         value: Box<Node>,
-        /// The part.
+        /// The substring.
         part: String,
     },
-    /// Whether a set holds one, or all, of the texts; NULL without a value.
+    /// Whether a set contains any, or all, of the strings; NULL if the set is NULL.
     Has {
         /// The set.
         value: Box<Node>,
-        /// Sorted, without doubles, at least one.
+        /// Sorted, without duplicates, and not empty.
         texts: Vec<String>,
-        /// All of them, not one.
+        /// Whether all of the strings are required, instead of any.
         all: bool,
     },
     /// First branch whose condition is TRUE.
@@ -227,7 +227,7 @@ pub enum NodeKind {
         /// ELSE.
         otherwise: Option<Box<Node>>,
     },
-    /// First that is not NULL.
+    /// The first operand that is not NULL.
     Coalesce(Vec<Node>),
     /// A number derived from the local date or time.
     CalendarField {
@@ -280,7 +280,7 @@ impl Node {
         }
     }
 
-    /// The questions about rows that the value depends on, ascending.
+    /// The numbers of the row subqueries that the value depends on, ascending.
     pub fn row_queries(&self) -> Vec<usize> {
         let mut found = Vec::new();
         let mut open = vec![self];

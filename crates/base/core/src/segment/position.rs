@@ -1,22 +1,22 @@
-//! Places in a segment's text.
+//! Positions in a segment's text.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A place in a text.
+/// A position in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// From 1; lines end with `\n`.
     pub line: u32,
     /// From 1, in Unicode scalar values.
     pub column: u32,
-    /// Bytes before the place.
+    /// The byte offset from the start of the text.
     pub offset: usize,
 }
 
 impl Position {
-    /// The place after `offset` bytes; past the end it is the end, inside a character its start.
+    /// The position at byte `offset`, clamped to the text and rounded down to a character boundary.
     pub fn of(text: &str, offset: usize) -> Self {
         let mut end = offset.min(text.len());
         while !text.is_char_boundary(end) {

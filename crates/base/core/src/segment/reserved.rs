@@ -1,6 +1,6 @@
 //! Words that cannot be names without quotes, and the functions that exist.
 
-/// Words with a meaning of their own: as names they are written in double quotes.
+/// Keywords, which must be double-quoted to be used as names.
 const WORDS: [&str; 24] = [
     "and",
     "or",
@@ -28,7 +28,7 @@ const WORDS: [&str; 24] = [
     "with",
 ];
 
-/// Words of other dialects that mean `now()` or `today()`, with what to write.
+/// Other dialects' keywords for the current time, each with its replacement.
 const CLOCKS: [(&str, &str); 5] = [
     ("current_date", "today()"),
     ("current_timestamp", "now()"),
@@ -110,7 +110,7 @@ pub(super) fn is_clause(word: &str) -> bool {
     CLAUSES.contains(&word)
 }
 
-/// What to write instead of another dialect's clock.
+/// The replacement for another dialect's current-time keyword, such as `current_date`.
 pub(super) fn clock(word: &str) -> Option<&'static str> {
     let found = CLOCKS.iter().find(|(name, _)| *name == word);
     found.map(|(_, instead)| *instead)

@@ -1,6 +1,6 @@
-//! What a plan asks of the rows of people, bound: columns found, values typed.
+//! The bound row subqueries of a plan, with columns resolved and values typed.
 //!
-//! Questions over one table share a [`RowSource`], so that its rows are read once.
+//! Subqueries over one table share a [`RowSource`], so that its rows are read once.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,12 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// The questions of a plan about rows.
+/// The row subqueries of a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowPlan {
-    /// What is read.
+    /// The tables and columns to read.
     pub sources: Vec<RowSource>,
-    /// What is asked; `NodeKind::Rows` indexes into it.
+    /// The subqueries; `NodeKind::Rows` indexes into this list.
     pub queries: Vec<RowQuery>,
     /// The business events that were expanded, except those that only a row scope reads.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -32,12 +32,12 @@ pub struct RowPlan {
     pub amounts: Vec<AmountRead>,
 }
 
-/// The rows of a table, each with its partner in a reference table if there is a JOIN.
+/// The rows of a table, each with its matching reference table row if there is a JOIN.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowSource {
     /// The table as it is at the index; `timezone` is set.
     pub table: TableSchema,
-    /// The partner.
+    /// The reference table of the inner JOIN.
     pub join: Option<JoinedTable>,
     /// Columns that are read; `NodeKind::Column` indexes into it.
     pub columns: Vec<RowColumn>,
@@ -49,7 +49,7 @@ pub struct RowSource {
     pub time: Option<Name>,
 }
 
-/// A reference table, by its whole key.
+/// A reference table, joined on its full key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinedTable {
     /// The table as it is at the index.
@@ -66,9 +66,9 @@ pub struct JoinedTable {
 /// A column that is read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowColumn {
-    /// Whether it is one of a reference table.
+    /// Whether the column belongs to a reference table.
     pub joined: bool,
-    /// As it is stored.
+    /// The stored column's name.
     pub name: Name,
     /// Its type at the index. Floats are read as decimals with nine digits after the point.
     pub column_type: ColumnType,
@@ -77,21 +77,20 @@ pub struct RowColumn {
     pub lookup: Option<usize>,
 }
 
-/// One question about the rows of each person.
+/// One subquery, evaluated over the rows of each person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowQuery {
     /// Position of the source.
     pub source: usize,
-    /// The question as text.
+    /// The subquery as text.
     pub text: String,
-    /// Conditions that have no error for any row: what is left of the rows is what all of them are
-    /// TRUE for.
+    /// Conditions that cannot fail on any row. A row is kept only if all of them are TRUE.
     pub tests: Vec<Node>,
-    /// Conditions that may have one: asked about the rows that the tests leave.
+    /// Conditions that can fail with an error, evaluated only on rows that pass `tests`.
     pub checks: Vec<Node>,
-    /// What becomes of the rows that satisfy all of them.
+    /// What is computed from the rows that satisfy all conditions.
     pub figure: RowFigure,
-    /// Type of the answer.
+    /// The type of the result.
     pub value_type: ValueType,
     /// The earlier query to whose result its rows are added. The queries of one result are
     /// consecutive, and their figures have the same kind and type.
@@ -114,29 +113,29 @@ pub struct OccurrenceKey {
 /// A condition on a row: TRUE where all of its parts are.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCondition {
-    /// Parts that have no error for any row.
+    /// Parts that cannot fail on any row.
     pub tests: Vec<Node>,
-    /// Parts that may have one: asked about the rows that the tests leave.
+    /// Parts that can fail with an error, evaluated only on rows that pass `tests`.
     pub checks: Vec<Node>,
 }
 
-/// What the rows of a person become.
+/// What a subquery computes from a person's rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RowFigure {
-    /// Whether there is one.
+    /// Whether there is at least one row.
     Exists,
     /// An aggregate; without an argument the number of rows.
     Aggregate(Aggregate, Option<Node>),
-    /// Whether they hold the pattern, in order of time and arrival; rows that satisfy none of the
-    /// conditions are not seen.
+    /// Whether the rows, in order of time and arrival, match the pattern. Rows that satisfy none of
+    /// the conditions are ignored.
     Sequence(SequencePattern, Vec<RowCondition>),
-    /// How many steps they come.
+    /// The number of funnel steps that the person completes.
     FunnelStep {
-        /// What a chain must satisfy beside the steps.
+        /// The funnel's window, gap and modes.
         rule: FunnelRule,
-        /// In order.
+        /// The condition of each step, in order.
         steps: Vec<RowCondition>,
-        /// Rows that part two steps.
+        /// Rows that break the funnel if they occur between two steps.
         exclusion: Option<RowCondition>,
     },
     /// The label of the step at an offset from the start of a path.
@@ -146,12 +145,12 @@ pub enum RowFigure {
 }
 
 /// The conditions that a funnel across tables has on one table. The parts of a funnel are
-/// consecutive queries, in the order in which rows with the same time are taken.
+/// consecutive queries, in the order in which rows with the same time are processed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FunnelPart {
-    /// The number of the first part's query, whose answer is the funnel's.
+    /// The number of the first part's query, which has the funnel's result.
     pub first: usize,
-    /// What a chain must satisfy beside the steps.
+    /// The funnel's window, gap and modes.
     pub rule: FunnelRule,
     /// The number of steps of the whole funnel.
     pub steps: usize,
@@ -232,7 +231,7 @@ impl RowSource {
 }
 
 impl RowQuery {
-    /// The answer for people of whom no row counts.
+    /// The result for a person without matching rows.
     pub fn answer_without_rows(&self) -> Value {
         match (&self.figure, self.value_type) {
             (RowFigure::Exists | RowFigure::Sequence(..), _) => Value::Bool(false),

@@ -1,7 +1,7 @@
-//! Subqueries as written: one value out of the rows of one person.
+//! Unbound subqueries, each of which computes one value from one person's rows.
 //!
-//! Names in them are columns of their tables, never tags. They speak of the person without saying
-//! so: nothing in them names a OneID.
+//! Names in them are columns of their tables, never tags. They are implicitly restricted to the
+//! person, so they never mention a OneID.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,27 +24,27 @@ pub struct Subquery {
 pub enum Aggregate {
     /// `count(*)`: rows; `count(x)`: rows where x is not NULL.
     Count,
-    /// `count(DISTINCT x)`: different values.
+    /// `count(DISTINCT x)`: the number of distinct values.
     CountDistinct,
     /// The exact sum.
     Sum,
-    /// The smallest.
+    /// The minimum.
     Min,
-    /// The greatest.
+    /// The maximum.
     Max,
     /// The exact sum over the count, truncated at the sum's scale + 4, at least 6.
     Avg,
-    /// Of the earliest row by (time, arrival) that has one.
+    /// The non-NULL value of the earliest row, by time and then arrival.
     First,
-    /// Of the latest row by (time, arrival) that has one.
+    /// The non-NULL value of the latest row, by time and then arrival.
     Last,
-    /// `metric([event.]name)` over a business event. The name is held like a column's. Binding
-    /// replaces it with other aggregates.
+    /// `metric([event.]name)` over a business event. The name is stored as a column reference.
+    /// Binding replaces it with other aggregates.
     Metric,
 }
 
 impl Aggregate {
-    /// Every aggregate with the name that it is called by.
+    /// The aggregates by function name.
     pub(super) const NAMES: [(&str, Self); 8] = [
         ("count", Self::Count),
         ("sum", Self::Sum),
@@ -56,13 +56,13 @@ impl Aggregate {
         ("metric", Self::Metric),
     ];
 
-    /// As it is written; `count` also for `count(DISTINCT …)`.
+    /// The function name; `count` also for `count(DISTINCT …)`.
     pub fn name(self) -> &'static str {
         let found = Self::NAMES.iter().find(|(_, known)| *known == self);
         found.map_or("count", |(name, _)| name)
     }
 
-    /// Whether it asks which row was earlier.
+    /// Whether it depends on the time order of the rows.
     pub fn needs_time(self) -> bool {
         matches!(self, Self::First | Self::Last)
     }
@@ -73,13 +73,13 @@ impl Aggregate {
 pub struct Rows {
     /// A table whose rows are those of people, or a business event.
     pub table: Name,
-    /// What is known of each row besides.
+    /// The reference table joined to each row, if any.
     pub join: Option<Join>,
-    /// Rows for which it is TRUE count.
+    /// The WHERE condition: only rows for which it is TRUE are used.
     pub filter: Option<Scalar>,
 }
 
-/// `JOIN reference ON key`: rows without a partner do not count.
+/// `JOIN reference ON key`, an inner join: rows without a match are dropped.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Join {
     /// A reference table.
@@ -95,8 +95,8 @@ pub struct Join {
 /// `[table.]column`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ColumnRef {
-    /// The table, where it is said.
+    /// The table qualifier, if written.
     pub table: Option<Name>,
-    /// The column, or `ts`, `event`: the declared time and event.
+    /// The column's name, or the alias `ts` or `event` for the declared time or event column.
     pub name: Name,
 }

@@ -1,29 +1,30 @@
-//! Tags replaced by what gives them their values: a segment as it is once they are run.
+//! Replaces tags with their definitions, to preview a segment as it will be after the tags run.
 
 use super::tree::{Expr, Literal, Scalar};
 use crate::{limits::SEGMENT_NODES_MAX, schema::Name, value::Value};
 
-/// What stands for a tag.
+/// A substitute for a tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StandIn {
-    /// A value of each person.
+    /// An expression that computes each person's value.
     Value(Scalar),
-    /// Sets in order: a person has the value of the first one that holds her.
+    /// Ordered sets: a person gets the value of the first set that contains them.
     FirstOf {
         /// Sets with their values.
         sets: Vec<(Expr, Value)>,
-        /// Whether those who are in none keep the value that the tag has, and not lose it.
+        /// Whether people in none of the sets keep the tag's current value, instead of getting
+        /// NULL.
         keeps: bool,
     },
 }
 
-/// Says what stands for a tag, by its name as it is written; `None`: the tag itself.
+/// Returns the substitute for a tag name as written, or `None` to keep the tag.
 type StandIns<'a> = &'a dyn Fn(&Name) -> Option<StandIn>;
 
 impl Expr {
-    /// The same set, had the tags the values of what stands for them. What ranks people in `top()`
-    /// has one value for each, so that sets cannot stand there: such a tag stays. So do all whose
-    /// sets would make too much of the expression ([`Self::is_too_large_with`]).
+    /// The expression with tags replaced by their substitutes. The metric of `top()` must be one
+    /// value, so a tag there is not replaced by sets. No tag is replaced by sets if the result
+    /// would be too large ([`Self::is_too_large_with`]).
     #[must_use]
     pub fn with_stand_ins(&self, of: StandIns<'_>) -> Self {
         let values = |tag: &Name| of(tag).filter(|one| matches!(one, StandIn::Value(_)));
@@ -33,8 +34,8 @@ impl Expr {
         }
     }
 
-    /// Whether sets in the place of tags would make more of it than an expression may be: where
-    /// several tags stand in one leaf, their cases multiply.
+    /// Whether substituting sets for tags would exceed the node limit. The cases multiply when one
+    /// leaf has several such tags.
     pub fn is_too_large_with(&self, of: StandIns<'_>) -> bool {
         let (mut nodes, mut open) = (0_usize, vec![self]);
         while let Some(expr) = open.pop() {
@@ -78,10 +79,10 @@ impl Expr {
     }
 }
 
-/// Nodes of what [`leaf`] makes of a value, before that is simplified.
+/// The number of nodes that [`leaf`] produces for a value, before simplification.
 fn nodes_of_leaf(value: &Scalar, of: StandIns<'_>) -> usize {
     let cases = value.tags().into_iter().filter_map(|tag| match of(tag)? {
-        // Those who are in no set are a case, too.
+        // The people in none of the sets are one more case.
         StandIn::FirstOf { sets, .. } => Some(sets.len() + 1),
         StandIn::Value(_) => None,
     });
@@ -91,7 +92,7 @@ fn nodes_of_leaf(value: &Scalar, of: StandIns<'_>) -> usize {
     })
 }
 
-/// A leaf, part by part: within each set of a tag its value is a constant. Tags in `done` stay.
+/// Splits a leaf into one case per set of a tag, in which the tag is constant. Skips `done` tags.
 fn leaf(value: Scalar, of: StandIns<'_>, done: &[Name]) -> Expr {
     let by_sets = |tag: &Name| match of(tag)? {
         StandIn::FirstOf { sets, keeps } => Some((tag.clone(), sets, keeps)),
@@ -135,12 +136,12 @@ fn with_values(mut value: Scalar, of: StandIns<'_>) -> Scalar {
     value
 }
 
-/// A value of the people who all have the same one of a tag.
+/// Replaces `tag` with `constant` in `value`.
 fn with_constant(mut value: Scalar, tag: &Name, constant: &Value) -> Scalar {
     let is_tag = |value: &Scalar| matches!(value, Scalar::Tag(name) if name == tag);
     match &value {
         own if is_tag(own) => return Scalar::Literal(literal(constant)),
-        // No literal spells a set.
+        // Sets have no literal form, so tests on the tag are evaluated here.
         Scalar::IsNull { value, negated } if is_tag(value) => {
             let is_null = *constant == Value::Null;
             return Scalar::Literal(Literal::Bool(is_null != *negated));

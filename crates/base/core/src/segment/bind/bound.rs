@@ -1,4 +1,4 @@
-//! The way in: one expression, or several over one list of tags.
+//! The binder's entry points: bind one expression, or several that share one list of tags.
 
 use std::collections::BTreeSet;
 
@@ -15,18 +15,18 @@ use crate::{
     time,
 };
 
-/// Several sets over one list of tags: the steps of a waterfall, the leaves of an explanation.
+/// Several bound sets that share one list of tags, such as the steps of a waterfall.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Bound {
     /// One set for each expression, in order.
     pub predicates: Vec<Predicate>,
     /// Tags that the sets read; `NodeKind::Tag` indexes into it.
     pub tags: Vec<TagSlot>,
-    /// What the sets ask of people's rows; `NodeKind::Rows` indexes into its queries.
+    /// The sets' row subqueries; `NodeKind::Rows` indexes into its queries.
     pub rows: RowPlan,
-    /// What `now()` meant.
+    /// The value of `now()`.
     pub as_of: AsOf,
-    /// What is probably not meant.
+    /// Warnings about likely mistakes in the expressions.
     pub warnings: Vec<Warning>,
     /// The caller's row scope. It is not yet intersected with `predicates`.
     pub within: Option<Predicate>,
@@ -45,7 +45,7 @@ pub struct RowScope<'a> {
 }
 
 impl Bound {
-    /// Other sets over the same tags and rows.
+    /// A copy with other predicates and no warnings, over the same tags and rows.
     #[must_use]
     pub fn asking(&self, predicates: Vec<Predicate>) -> Self {
         Self {
@@ -58,7 +58,7 @@ impl Bound {
         }
     }
 
-    /// The plan of one of the sets; `None` for a number that is too great.
+    /// The plan of the set at `index`; `None` if the index is out of range.
     pub fn plan(&self, index: usize) -> Option<Plan> {
         Some(Plan {
             root: self.predicates.get(index)?.clone(),
@@ -102,7 +102,7 @@ pub(crate) fn meaning_changes(
     Ok(binder.changes)
 }
 
-/// Binds several expressions against one list of tags. Limits hold for each of them.
+/// Binds several expressions against one list of tags. The limits apply to each separately.
 ///
 /// # Errors
 /// [`BindError`].
@@ -116,9 +116,9 @@ pub fn bind_many(
     bind_each(&exprs, as_of, zone)
 }
 
-/// Binds several expressions, each by the names of a scope of its own, against one list of tags:
-/// a segment as it is and as it will be. A tag that several scopes know must be the same in all; a
-/// table may differ.
+/// Binds several expressions against one list of tags, each with its own scope, such as a segment
+/// before and after a change. A tag must be the same in all scopes that have it; a table may
+/// differ.
 ///
 /// # Errors
 /// [`BindError`].
@@ -133,7 +133,7 @@ pub fn bind_each(
 /// As [`bind_each`], with a row scope bound against the same list of tags.
 ///
 /// # Errors
-/// [`BindError`]. That of a row scope does not say what is wrong with it.
+/// [`BindError`]. An error in the row scope has no details, which could disclose its definition.
 pub fn bind_within(
     exprs: &[(&Expr, &dyn Scope)],
     row_scope: Option<&RowScope<'_>>,

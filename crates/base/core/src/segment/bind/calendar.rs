@@ -1,4 +1,4 @@
-//! Dates and timestamps: steps, units, parts, days between, and the lift from one to the other.
+//! Binds date and time operations: shifts, truncation, date parts and day differences.
 
 use super::{
     error::BindError,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// A date as its local midnight; anything else as it is.
+    /// Converts a date to the timestamp of its local midnight. Other types are unchanged.
     pub(super) fn lifted(&self, node: Node) -> Node {
         if node.value_type != ValueType::Date {
             return node;
@@ -29,7 +29,7 @@ impl Binder<'_> {
         folded(ValueType::Timestamp, kind)
     }
 
-    /// A value that must be a date or a timestamp.
+    /// Binds a value that must be a date or a timestamp.
     fn time(&mut self, scalar: &Scalar, part: &Scalar) -> Result<Node, BindError> {
         let node = match scalar {
             Scalar::Literal(Literal::Text(text)) => self.moment(text, part)?,
@@ -130,7 +130,7 @@ impl Binder<'_> {
     }
 }
 
-/// A step from NULL is a NULL timestamp.
+/// The result type of a time operation: an untyped NULL operand gives a timestamp.
 fn timely(value_type: ValueType) -> ValueType {
     match value_type {
         ValueType::Null => ValueType::Timestamp,

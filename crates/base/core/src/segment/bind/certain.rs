@@ -1,6 +1,6 @@
-//! Which conditions on a row can have no error.
+//! Finds the row conditions that can never fail with an evaluation error.
 //!
-//! They are asked first, about every row, in whatever order: so storage may skip rows by them
+//! These are evaluated first, on every row and in any order, so storage can use them to skip rows
 //! without hiding an error.
 
 use crate::{
@@ -12,14 +12,14 @@ use crate::{
 };
 
 impl crate::segment::RowSource {
-    /// Whether `node`, an expression over this source, has no error for any row.
+    /// Whether `node`, an expression over this source, evaluates without error on every row.
     pub fn is_certain(&self, node: &Node) -> bool {
         is_certain(node, &self.columns)
     }
 }
 
-/// Whether the value exists for every row: columns, constants, and what compares or tests them.
-/// What computes may fail, and so may reading a float as a decimal.
+/// Whether `node` cannot fail on any row: it consists of columns, constants, comparisons and tests.
+/// Arithmetic can fail, and so can reading a float as a decimal.
 pub(super) fn is_certain(node: &Node, columns: &[RowColumn]) -> bool {
     let is_plain = match &node.kind {
         NodeKind::Column(place) => {

@@ -1,4 +1,4 @@
-//! `top` and `sample`: the first people of a set, which no shard knows alone.
+//! Binds `top` and `sample`, whose members depend on the data of all shards.
 
 use super::{
     error::BindError,
@@ -15,7 +15,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// The people with the greatest value.
+    /// Binds `top()`: the people with the highest values of `metric`.
     pub(super) fn top(
         &mut self,
         metric: &Scalar,
@@ -33,7 +33,7 @@ impl Binder<'_> {
         }
     }
 
-    /// The people who come first.
+    /// Selects the first `amount` people of `within` in the order `by`.
     pub(super) fn first(
         &mut self,
         by: Order,

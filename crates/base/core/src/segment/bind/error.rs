@@ -1,4 +1,4 @@
-//! Why a tree has no plan.
+//! Errors of binding an expression tree to a plan.
 
 use super::place;
 use crate::{
@@ -14,13 +14,13 @@ use crate::{
     time::TimeError,
 };
 
-/// Characters of an expression that a message quotes.
+/// Maximum number of characters of an expression that a message quotes.
 const SHOWN: usize = 120;
 
 /// Errors of binding.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BindError {
-    /// The tree itself cannot be used.
+    /// The tree is malformed or exceeds a limit.
     #[error("invalid segment")]
     Tree(#[source] TreeError),
     /// The zone does not exist.
@@ -38,12 +38,12 @@ pub enum BindError {
     /// No such tag.
     #[error("tag `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownTag {
-        /// As written, folded.
+        /// The requested name, in lower case.
         name: Name,
         /// The nearest known name.
         nearest: Option<String>,
     },
-    /// The tag has no such version any more, or not yet.
+    /// The tag version has expired or was never published.
     #[error(
         "version {version} of tag `{name}` has expired or was never published: `tagma tag history` \
          lists the retained versions"
@@ -57,7 +57,7 @@ pub enum BindError {
     /// No such segment.
     #[error("segment `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownSegment {
-        /// As written, folded.
+        /// The requested name, in lower case.
         name: Name,
         /// The nearest known name.
         nearest: Option<String>,
@@ -65,7 +65,7 @@ pub enum BindError {
     /// No such list.
     #[error("list `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownList {
-        /// As written, folded.
+        /// The requested name, in lower case.
         name: Name,
         /// The nearest known name.
         nearest: Option<String>,
@@ -73,7 +73,7 @@ pub enum BindError {
     /// No such table.
     #[error("table `{name}` does not exist{}", hint(nearest.as_deref()))]
     UnknownTable {
-        /// As written, folded.
+        /// The requested name, in lower case.
         name: Name,
         /// The nearest known name.
         nearest: Option<String>,
@@ -84,9 +84,9 @@ pub enum BindError {
         column_hint(nearest.as_deref(), *is_tag)
     )]
     UnknownColumn {
-        /// As written, folded.
+        /// The requested name, in lower case.
         name: Name,
-        /// The tables that it was looked for in.
+        /// The tables that were searched.
         tables: String,
         /// The nearest known name.
         nearest: Option<String>,
@@ -96,7 +96,7 @@ pub enum BindError {
     /// A segment that contains itself.
     #[error("segment `{}` refers to itself: {}", first(names), arrows(names))]
     Cycle {
-        /// The way around, the same name first and last.
+        /// The segments of the cycle, starting and ending with the same name.
         names: Vec<Name>,
     },
     /// With its nested segments the expression is too large.
@@ -135,22 +135,22 @@ pub enum BindError {
     /// A business event or a metric cannot be used.
     #[error("{0}")]
     Definition(Message),
-    /// Types that do not fit.
+    /// A type mismatch.
     #[error("{problem} in `{}`{}", shown(fragment), after(hint.as_deref()))]
     Type {
         /// The part of the expression, printed.
         fragment: String,
-        /// What does not fit.
+        /// A description of the mismatch.
         problem: String,
-        /// What to do.
+        /// How to fix it.
         hint: Option<String>,
     },
-    /// A literal that is no date or timestamp.
+    /// A literal that is not a valid date or timestamp.
     #[error("invalid literal in `{}`", shown(fragment))]
     Literal {
         /// The part of the expression, printed.
         fragment: String,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: TimeError,
     },
@@ -163,7 +163,7 @@ impl ToMessage for BindError {
 }
 
 impl BindError {
-    /// The same error, where a tag has the name of the column.
+    /// For an unknown column, records whether a tag has that name, for the hint.
     pub(super) fn or_tag(mut self, has_tag: impl FnOnce() -> bool) -> Self {
         if let Self::UnknownColumn { is_tag, .. } = &mut self {
             *is_tag = has_tag();
@@ -171,12 +171,12 @@ impl BindError {
         self
     }
 
-    /// Always the expression's fault.
+    /// Always `Invalid`: the expression is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
 
-    /// The error for translation.
+    /// The error as a code with parameters, which clients can translate.
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::Tree(error) => error.diagnostic(),
@@ -229,7 +229,7 @@ impl BindError {
         }
     }
 
-    /// Where in the text that was parsed the error lies, as far as it can be found again.
+    /// The error's position in the expression's source text, if a search of the text finds it.
     pub fn position(&self, text: &str) -> Option<Position> {
         match self {
             Self::UnknownTag { name, .. }

@@ -1,4 +1,4 @@
-//! Families of types: what may meet what.
+//! Type families, which determine the types that can be compared or combined.
 
 use crate::{
     schema::TagKind,
@@ -13,9 +13,9 @@ pub(super) enum Family {
     Number,
     Text,
     Time,
-    /// Compares with nothing: asked by has_any, has_all and IS NULL only.
+    /// Not comparable: supports only `has_any`, `has_all` and IS NULL.
     Set,
-    /// A bare NULL meets everything.
+    /// An untyped NULL, which is compatible with every type.
     Null,
 }
 
@@ -30,8 +30,8 @@ pub(super) fn family(value_type: ValueType) -> Family {
     }
 }
 
-/// The type that holds both: of numbers the greater scale, of times the timestamp.
-/// `None` where they are of two families.
+/// The type that can represent both: the larger scale for numbers, a timestamp for a date and a
+/// timestamp. `None` if their families differ.
 pub(super) fn common(left: ValueType, right: ValueType) -> Option<ValueType> {
     use ValueType::{Date, Decimal, Int, Null, Timestamp};
     Some(match (left, right) {
@@ -44,7 +44,7 @@ pub(super) fn common(left: ValueType, right: ValueType) -> Option<ValueType> {
     })
 }
 
-/// Whether the node can answer a category's value as it is: those have no order.
+/// Whether the node can return a category tag's value unchanged. Categories have no order.
 pub(super) fn is_category(node: &Node, slots: &[TagSlot]) -> bool {
     match &node.kind {
         NodeKind::Tag(slot) => slots

@@ -1,4 +1,4 @@
-//! Constants: an operation over literals becomes its result.
+//! Constant folding: replaces an operation on literals with its result.
 
 use crate::{
     segment::{
@@ -8,8 +8,8 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// A node of that type; its result where all operands are literals and it can be computed. What
-/// cannot be computed stays, and is an error only if it is evaluated.
+/// Builds a node, folded to a literal if all its operands are literals. An operation that fails
+/// stays unfolded, so it is an error only if it is evaluated.
 pub(super) fn folded(value_type: ValueType, kind: NodeKind) -> Node {
     let node = Node { value_type, kind };
     if !is_constant(&node) {
@@ -21,7 +21,7 @@ pub(super) fn folded(value_type: ValueType, kind: NodeKind) -> Node {
     }
 }
 
-/// A constant; NULL keeps the type of its place.
+/// A literal node. It has `value_type` even if the value is NULL.
 pub(super) fn literal(value_type: ValueType, value: Value) -> Node {
     Node {
         value_type,

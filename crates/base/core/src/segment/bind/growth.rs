@@ -1,7 +1,7 @@
-//! `growth(current, base)`: compared without dividing, so that nothing is rounded.
+//! Binds `growth(current, base)`. Comparisons multiply instead of dividing, to avoid rounding.
 //!
-//! Its operands stand in the plan several times. Each is bound once, and what the copies take is
-//! counted before they are made: growth of growth doubles at every level.
+//! The operands appear several times in the plan. Each is bound once, and the size of the copies is
+//! checked before they are made, because nested `growth` calls double it at every level.
 
 use super::{error::BindError, fold::folded, fold::literal, set::Binder};
 use crate::{
@@ -15,13 +15,13 @@ use crate::{
 
 const FORM: &str = "compare it directly with a number: growth(…) >= 1.2";
 
-/// A side of a comparison with growth.
+/// One operand of a comparison that involves `growth()`.
 enum Side {
     Growth(Growth),
     Number(Node),
 }
 
-/// The parts of a growth.
+/// The bound arguments of a `growth()` call.
 struct Growth {
     current: Node,
     base: Node,
@@ -29,7 +29,7 @@ struct Growth {
 }
 
 impl Binder<'_> {
-    /// The quotient, NULL without a base above 0.
+    /// Binds `growth()` as a number: `current / base`, or NULL unless the base is positive.
     pub(super) fn growth(&mut self, scalar: &Scalar) -> Result<Node, BindError> {
         let Side::Growth(growth) = self.side(scalar, scalar)? else {
             return Err(Self::misfit(scalar, "expected a growth() call", ""));
@@ -138,7 +138,7 @@ impl Binder<'_> {
         }
     }
 
-    /// `current op factor × base` where there is a base.
+    /// The condition `current op factor × base`, which applies if the base is positive.
     fn grown(
         &mut self,
         growth: &Growth,
@@ -152,7 +152,7 @@ impl Binder<'_> {
         let compared = comparison(op, current.clone(), wanted);
         let mut branches = vec![(positive(base.clone()), compared)];
         if growth.infinite {
-            // Greater than every number; NULL stays what compares with nothing.
+            // Infinite growth exceeds every number, but a NULL factor still gives NULL.
             let holds = matches!(op, CompareOp::Gt | CompareOp::GtEq | CompareOp::NotEq);
             let own = if holds {
                 CompareOp::Eq
@@ -169,7 +169,7 @@ impl Binder<'_> {
         Ok(folded(ValueType::Bool, kind))
     }
 
-    /// Counts values that are about to be written into the plan once more.
+    /// Charges a further copy of `values` to the plan's size limit, and fails if it is exceeded.
     pub(super) fn repeat(&mut self, values: &[&Node], part: &Scalar) -> Result<(), BindError> {
         self.repeated_bytes += values.iter().map(|value| bytes(value)).sum::<usize>();
         if self.repeated_bytes <= SEGMENT_REPEATED_BYTES_MAX {
@@ -181,7 +181,7 @@ impl Binder<'_> {
     }
 }
 
-/// Bytes that a value takes in a plan, about.
+/// The approximate size of a value in a plan, in bytes.
 fn bytes(value: &Node) -> usize {
     let of_constant = |value: &Value| match value {
         Value::Text(text) => size_of::<Value>() + text.len(),

@@ -1,4 +1,4 @@
-//! IN: the list takes the type of the value.
+//! Binds IN. The list's items are converted to the type of the tested value.
 
 use super::{
     error::BindError,
@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// `value [NOT] IN (list)`; `part` is the whole.
+    /// Binds `value [NOT] IN (list)`. `part` is the whole expression, for errors.
     pub(super) fn in_list(
         &mut self,
         value: &Scalar,
@@ -64,7 +64,7 @@ impl Binder<'_> {
         Ok(folded(ValueType::Bool, kind))
     }
 
-    /// The type that the value and all of the list but its texts have in common.
+    /// The common type of the value and the list's items, ignoring string literals.
     fn list_type(
         &self,
         value_type: ValueType,
@@ -87,8 +87,8 @@ impl Binder<'_> {
     }
 }
 
-/// The numbers in the value's own type. One that the type cannot hold equals no value of it and is
-/// left out, unless the list would be empty.
+/// Converts the numbers to `value_type`. A number that the type cannot represent can never match,
+/// so it is dropped, unless that would empty the list.
 fn numbers(items: Vec<Value>, value_type: ValueType) -> Vec<Value> {
     let typed: Vec<Value> = items
         .iter()

@@ -1,4 +1,4 @@
-//! Literals get their type from what they meet.
+//! Binds literals, whose type can depend on the other operands.
 
 use super::{error::BindError, fold::literal, set::Binder};
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// A literal that meets something of type `wanted`; `part` is what an error shows.
+    /// Binds a literal where type `wanted` is expected. Errors quote `part`.
     pub(super) fn literal(
         &self,
         constant: &Literal,
@@ -75,7 +75,7 @@ impl Binder<'_> {
         Ok(Value::Timestamp(micros))
     }
 
-    /// A text where a date or timestamp belongs: a bare date is a date, all else a timestamp.
+    /// Parses a string as a date if it is only a date, and otherwise as a timestamp.
     pub(super) fn moment(&self, text: &str, part: &Scalar) -> Result<Node, BindError> {
         let value = match parse_date(text) {
             Ok(days) => Value::Date(days),

@@ -1,6 +1,6 @@
 //! Tree → plan: names resolved, literals typed, saved segments expanded, sets simplified.
 //!
-//! A plan depends on nothing but the tree, what the [`Scope`] answers, `as_of` and the zone.
+//! A plan depends only on the tree, the definitions in the [`Scope`], `as_of` and the time zone.
 
 mod bound;
 mod branches;

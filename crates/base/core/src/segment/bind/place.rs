@@ -1,4 +1,4 @@
-//! Finds a part of an expression again in the text that it was parsed from.
+//! Locates a part of an expression in its source text, for error positions.
 
 use sqlparser::tokenizer::Token;
 
@@ -12,7 +12,7 @@ pub(super) fn of_name(text: &str, name: &str) -> Option<Position> {
     })
 }
 
-/// The first text literal that folds to `wanted`.
+/// The first string literal that equals `wanted` when lower-cased.
 pub(super) fn of_text(text: &str, wanted: &str) -> Option<Position> {
     find(text, |token| match token {
         Token::SingleQuotedString(literal) => literal.to_lowercase() == wanted,
@@ -20,7 +20,7 @@ pub(super) fn of_text(text: &str, wanted: &str) -> Option<Position> {
     })
 }
 
-/// The first place where the fragment's tokens stand in a row.
+/// The first position at which the fragment's tokens appear consecutively.
 pub(super) fn of_fragment(text: &str, fragment: &str) -> Option<Position> {
     let places = tokens(text).ok()?;
     let have: Vec<String> = places.iter().map(|(token, _)| spelled(token)).collect();
@@ -42,7 +42,7 @@ fn find(text: &str, wanted: impl Fn(&Token) -> bool) -> Option<Position> {
     Some(Position::of(text, *offset))
 }
 
-/// The token without what printing may change: case and quotes of words.
+/// The token's text, normalized for what printing may change: the case and quotes of words.
 fn spelled(token: &Token) -> String {
     match token {
         Token::Word(word) => word.value.to_lowercase(),

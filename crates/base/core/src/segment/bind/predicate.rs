@@ -1,4 +1,4 @@
-//! Operations that answer a bool: comparisons, lists, patterns, three-valued logic.
+//! Binds boolean operations: comparisons, IN lists, patterns and three-valued logic.
 
 use super::{
     error::BindError,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// Operations that answer a bool.
+    /// Binds an operation that returns a boolean.
     pub(super) fn predicate(&mut self, scalar: &Scalar) -> Result<NodeKind, BindError> {
         if let Some(kind) = self.growth_predicate(scalar)? {
             return Ok(kind);
@@ -69,7 +69,7 @@ impl Binder<'_> {
         }
     }
 
-    /// `has_any` and `has_all`; `part` is the whole.
+    /// Binds `has_any` or `has_all`. `part` is the whole call, for errors.
     fn has(
         &mut self,
         value: &Scalar,

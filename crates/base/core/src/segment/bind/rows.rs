@@ -1,4 +1,4 @@
-//! Questions about rows: tables and columns found, conditions and aggregates typed.
+//! Binds row subqueries: resolves tables and columns, and types conditions and aggregates.
 
 use std::{borrow::Cow, collections::BTreeMap, rc::Rc};
 
@@ -25,21 +25,21 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// The names by which the declared time and event are read too.
+/// Aliases of a table's declared time and event columns.
 const ALIASES: [&str; 2] = ["ts", "event"];
 
-/// What has been asked about rows so far.
+/// The row subqueries bound so far, and the context for resolving column names.
 #[derive(Debug, Default)]
 pub(super) struct RowBinding {
     pub(super) plan: RowPlan,
-    /// The source whose columns are being named.
+    /// The source against which column names are currently resolved.
     pub(super) open: Option<usize>,
-    /// The branch of a business event whose columns are being named.
+    /// The business event branch against which column names are currently resolved.
     pub(super) branch: Option<Rc<EventBranch>>,
     /// The queries of each result over business events, with its number. Their text does not
     /// identify them, because scopes can define an event differently.
     over_events: Vec<(Vec<RowQuery>, usize)>,
-    /// Questions by source, text and zone.
+    /// Query numbers by source, text and zone, so that equal subqueries are computed once.
     known: BTreeMap<(usize, String, &'static str), usize>,
 }
 
@@ -109,7 +109,7 @@ impl RowBinding {
 }
 
 impl Binder<'_> {
-    /// A subquery, or a column in one.
+    /// Binds a subquery, or a column reference inside one.
     pub(super) fn of_rows(&mut self, scalar: &Scalar) -> Result<Node, BindError> {
         let rows = match scalar {
             Scalar::Column(column) => return self.column(column, scalar),
@@ -239,7 +239,7 @@ impl Binder<'_> {
         Ok((RowFigure::Aggregate(aggregate, Some(node)), value_type))
     }
 
-    /// The source of such rows, found or made.
+    /// The position of the source for `rows`, which is added to the plan if needed.
     pub(super) fn source(&mut self, rows: &Rows, part: &Scalar) -> Result<usize, BindError> {
         let table = self.table(&rows.table)?;
         if !table.kind.is_of_people() {
@@ -392,7 +392,7 @@ impl Binder<'_> {
             value_type,
             kind: NodeKind::Column(place),
         };
-        // `ts` is an instant also where the declared time is a date: its midnight.
+        // `ts` is always a timestamp: if the declared time is a date, it is that day's midnight.
         Ok(match (is_alias, value_type) {
             (true, ValueType::Date) => Node {
                 value_type: ValueType::Timestamp,
@@ -414,7 +414,7 @@ fn place_of(source: &mut RowSource, read: RowColumn) -> usize {
     })
 }
 
-/// The one column that a name means, with its table.
+/// Resolves a column reference to exactly one column and its table.
 fn meant<'t>(
     tables: &[&'t TableSchema],
     column: &ColumnRef,
@@ -446,7 +446,7 @@ fn meant<'t>(
     }
 }
 
-/// The conditions that all must hold, TRUE left out.
+/// Flattens nested ANDs into `into`, omitting TRUE.
 fn conjuncts(node: Node, into: &mut Vec<Node>) {
     match node.kind {
         NodeKind::And(parts) => parts.into_iter().for_each(|part| conjuncts(part, into)),
@@ -455,7 +455,7 @@ fn conjuncts(node: Node, into: &mut Vec<Node>) {
     }
 }
 
-/// The column of that name, or what `ts` and `event` stand for.
+/// The column of that name, or else the declared column for the alias `ts` or `event`.
 fn stored<'t>(table: &'t TableSchema, name: &Name) -> Option<&'t Column> {
     let declared = match name.as_str() {
         "ts" => table.time.as_ref(),

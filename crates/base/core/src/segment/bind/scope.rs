@@ -1,4 +1,4 @@
-//! What the binder asks: which tags, segments, lists and tables exist at the index.
+//! The binder's view of the catalog: the tags, segments, lists and tables at one log index.
 
 use crate::{
     business_event::{BusinessEvent, Metric},
@@ -22,9 +22,9 @@ pub struct SavedSegment {
     pub zone: Option<String>,
 }
 
-/// Names at one index. Names are asked for folded to lower case.
+/// Looks up definitions at one log index. The binder passes names in lower case.
 pub trait Scope {
-    /// The tag of that name, else the one whose display name it uniquely is.
+    /// The tag with that name, or else the only tag with that display name.
     fn tag(&self, name: &str) -> Option<TagSlot>;
     /// A version of the tag whose newest version is `newest`. The default suits scopes that only
     /// check types; a scope whose plans are evaluated must override it.
@@ -37,7 +37,7 @@ pub trait Scope {
     fn segment(&self, name: &str) -> Option<SavedSegment>;
     /// All segment names, for hints.
     fn segment_names(&self) -> Vec<String>;
-    /// The names of all kept lists.
+    /// The names of all static lists.
     fn list_names(&self) -> Vec<String>;
     /// The table of that name. Without a `timezone` its dates are local to the zone that the
     /// outermost expression was bound with; a scope that knows the cluster's fills it in.
@@ -48,11 +48,11 @@ pub trait Scope {
     fn cluster_zone(&self) -> Option<&str> {
         None
     }
-    /// The feature level, which selects the meanings: see [`crate::meanings`].
+    /// The feature level, which selects the semantics: see [`crate::meanings`].
     fn level(&self) -> u32 {
         FEATURE_LEVEL
     }
-    /// The same names with the meanings of `level`.
+    /// This scope with the semantics of feature level `level`.
     fn at_level(&self, level: u32) -> AtLevel<'_>
     where
         Self: Sized,

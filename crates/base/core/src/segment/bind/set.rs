@@ -1,4 +1,4 @@
-//! Sets: connectives, nested segments, leaves.
+//! Binds sets: AND, OR, NOT, nested segments and leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,11 +34,11 @@ pub(super) struct Binder<'a> {
     /// The zone of the segment that is being bound.
     pub(super) zone: Zone,
     pub(super) outermost: Zone,
-    /// Questions about rows.
+    /// The row subqueries bound so far.
     pub(super) rows: RowBinding,
     /// Warnings so far, without duplicates.
     pub(super) warnings: Vec<Warning>,
-    /// The meanings so far that depend on the level, without those of nested segments.
+    /// The level-dependent semantics used so far, excluding those in nested segments.
     pub(super) changes: BTreeSet<MeaningChange>,
     slots: Vec<TagSlot>,
     /// Positions in `slots`, by tag and by its version unless that is the newest.
@@ -48,7 +48,7 @@ pub(super) struct Binder<'a> {
     nested_bytes: usize,
     /// Uses of `top` and `sample` so far.
     pub(super) selections: usize,
-    /// Bytes of values that stand in the plan once more than they are written.
+    /// Bytes added to the plan by copying operands, as `growth()` does.
     pub(super) repeated_bytes: usize,
     /// Segments that are being expanded, outermost first.
     open: Vec<Name>,
@@ -88,7 +88,7 @@ impl<'a> Binder<'a> {
         &self.slots
     }
 
-    /// Whether the level has a meaning on which the result depends.
+    /// Records that the result depends on `change`, and returns whether the level enables it.
     pub(super) fn follows(&mut self, change: MeaningChange) -> bool {
         if self.open.is_empty() {
             self.changes.insert(change);
@@ -96,7 +96,7 @@ impl<'a> Binder<'a> {
         has_new_meanings(self.scope.level())
     }
 
-    /// Binds one of the expressions; limits are counted anew.
+    /// Binds a top-level expression, resetting the counters for the limits.
     pub(super) fn root(&mut self, expr: &Expr) -> Result<Predicate, BindError> {
         let measure = expr.check().map_err(BindError::Tree)?;
         self.nodes = measure.nodes;
@@ -262,7 +262,7 @@ impl<'a> Binder<'a> {
         }
     }
 
-    /// An error about a part of the expression.
+    /// A type error that quotes `part` of the expression.
     pub(super) fn misfit(part: &Scalar, problem: impl Into<String>, hint: &str) -> BindError {
         BindError::Type {
             fragment: part.to_string(),

@@ -1,7 +1,7 @@
-//! Simplification of sets, by set rules only: what stands in a leaf is never touched.
+//! Simplifies sets with set algebra only. The contents of a leaf are never changed.
 //!
-//! `NOT a = b` is a complement, which holds people without a value; no rule may turn it into
-//! `a <> b`.
+//! `NOT a = b` is a set complement, which includes people without a value, so no rule may turn it
+//! into `a <> b`.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::{
     value::Value,
 };
 
-/// A leaf; constants are everybody or nobody.
+/// A leaf as a set. Constant TRUE becomes all people, and any other constant the empty set.
 pub(super) fn leaf(node: Node) -> Predicate {
     match &node.kind {
         NodeKind::Literal(Value::Bool(true)) => Predicate::All,
@@ -54,7 +54,7 @@ pub(super) fn or(items: Vec<Predicate>) -> Predicate {
     joined(flat, Predicate::Nothing, Predicate::Or)
 }
 
-/// Each set once, at its first place.
+/// Combines `items` with `chain`, keeping only the first of any duplicates.
 fn joined(
     items: Vec<Predicate>,
     empty: Predicate,

@@ -1,4 +1,4 @@
-//! Questions about the order of rows: their tables have a time, their conditions are typed.
+//! Binds `sequence`, `funnel_step` and `path_step`, which require a table with a time column.
 
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
@@ -131,7 +131,7 @@ impl Binder<'_> {
     }
 }
 
-/// How a stored table gets a time column.
+/// The hint that explains how to give a stored table a time column.
 pub(super) fn time_column_hint(table: &Name) -> String {
     format!("set one with `tagma table convert {table} --time COLUMN`")
 }

@@ -1,4 +1,4 @@
-//! Values and conditions: every node gets its type.
+//! Binds values and conditions, assigning a type to every node.
 
 use super::{
     error::BindError,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Binder<'_> {
-    /// A boolean, or NULL.
+    /// Binds a condition, which must be a boolean or NULL.
     pub(super) fn condition(&mut self, scalar: &Scalar) -> Result<Node, BindError> {
         let node = self.value(scalar, Some(ValueType::Bool))?;
         match family(node.value_type) {
@@ -30,7 +30,7 @@ impl Binder<'_> {
         }
     }
 
-    /// One value: anything but a set. `wanted` is the type of what it meets, for text literals.
+    /// Binds a value of any type but a set. `wanted` is the expected type, for string literals.
     pub(super) fn value(
         &mut self,
         scalar: &Scalar,
@@ -45,7 +45,7 @@ impl Binder<'_> {
         Err(Self::misfit(scalar, problem, &hint))
     }
 
-    /// Any value, a set too.
+    /// Binds a value of any type, including a set.
     pub(super) fn any_value(
         &mut self,
         scalar: &Scalar,
@@ -101,7 +101,7 @@ impl Binder<'_> {
         }
     }
 
-    /// As [`Self::meeting`], with dates lifted where a timestamp is among them.
+    /// As [`Self::meeting`], but converts dates to timestamps if the common type is a timestamp.
     fn unified(
         &mut self,
         operands: &[&Scalar],
@@ -115,8 +115,8 @@ impl Binder<'_> {
         Ok((nodes, whole))
     }
 
-    /// Binds operands that meet each other, and finds their common type. Text literals take the
-    /// type of the others.
+    /// Binds operands that must be compatible, and finds their common type. String literals take
+    /// the type of the other operands.
     pub(super) fn meeting(
         &mut self,
         operands: &[&Scalar],
@@ -194,7 +194,7 @@ impl Binder<'_> {
         Self::computed(op, left, right, part)
     }
 
-    /// `left op right` over numbers; `part` is what an error shows.
+    /// The numeric operation `left op right`. Errors quote `part`.
     pub(super) fn computed(
         op: ArithmeticOp,
         left: Node,
@@ -239,7 +239,7 @@ impl Binder<'_> {
     }
 }
 
-/// Whether a value has no type before it meets something: a text literal, or a choice among such.
+/// Whether the type comes from context: a string or NULL literal, or a CASE or COALESCE of those.
 fn takes_type(scalar: &Scalar) -> bool {
     match scalar {
         Scalar::Literal(Literal::Text(_) | Literal::Null) => true,

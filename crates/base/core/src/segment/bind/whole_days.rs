@@ -20,13 +20,13 @@ use crate::{
 /// One side of a comparison.
 #[derive(Clone)]
 pub(super) struct Operand {
-    /// Among timestamps, a date is its midnight.
+    /// The bound value. A date that is compared with timestamps is converted to its midnight.
     pub(super) node: Node,
     is_date: bool,
 }
 
 impl Binder<'_> {
-    /// `node` is `written` as it was bound, before it met a timestamp.
+    /// Prepares `node`, the bound form of `written`, for a comparison of common type `met`.
     pub(super) fn operand(&self, written: &Scalar, node: Node, met: ValueType) -> Operand {
         let is_date = match written {
             Scalar::Literal(Literal::Text(text)) if met == ValueType::Timestamp => {
@@ -52,7 +52,7 @@ impl Binder<'_> {
         compare(op, left.node, right.node)
     }
 
-    /// `value [NOT] BETWEEN low AND high`; `part` is the whole.
+    /// Binds `value [NOT] BETWEEN low AND high`. `part` is the whole expression, for errors.
     pub(super) fn range(
         &mut self,
         [value, low, mut high]: [Operand; 3],
@@ -76,7 +76,7 @@ impl Binder<'_> {
         Ok(negated_if(negated, both))
     }
 
-    /// `value [NOT] IN (items)` as a test for each item, if any of them is about a whole day.
+    /// `value [NOT] IN (items)` as one test per item, if any item needs a whole-day comparison.
     pub(super) fn in_days(
         &mut self,
         value: &Operand,
@@ -118,7 +118,7 @@ impl Binder<'_> {
         }
     }
 
-    /// `time op` the day that starts at `midnight`.
+    /// Compares `time` with the whole day that starts at `midnight`.
     fn with_whole_day(&self, op: CompareOp, time: Node, midnight: Node) -> NodeKind {
         match (op, self.end_of_day(&midnight)) {
             (CompareOp::Eq | CompareOp::NotEq, Some(end)) => {

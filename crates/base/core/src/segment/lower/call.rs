@@ -40,7 +40,7 @@ pub(super) fn kept_name(at: usize, form: &str, arguments: &[Ast]) -> Parsed<Name
     Name::new(text).map_err(|error| Problem::new(error.to_string()).at(argument.at))
 }
 
-/// A call of a function that answers a value.
+/// Lowers a call of a function that returns a value.
 pub(super) fn call(at: usize, name: &str, arguments: &[Ast]) -> Parsed<Scalar> {
     match name {
         "now" => {
@@ -125,7 +125,7 @@ fn growth(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
     })
 }
 
-/// Whether growth from nothing is infinite.
+/// Parses `on_zero`: whether growth from a base of zero counts as infinite.
 fn on_zero(form: &str, at: usize, name: &str, value: &Ast) -> Parsed<bool> {
     if name != "on_zero" {
         let shown: String = name.chars().take(40).collect();

@@ -1,4 +1,4 @@
-//! `top`, `sample` and `bucket`: people by rank and by lot.
+//! Lowers `top`, `sample` and `bucket`, which select people by rank or by sampling hash.
 
 use super::{call::take, literal::literal, options::Options, scalar::scalar, set::lower};
 use crate::{
@@ -97,7 +97,7 @@ impl Options<'_> {
     }
 }
 
-/// A whole number of the type's range.
+/// Parses a non-negative integer literal that fits in `T`.
 fn whole<T: TryFrom<i128>>(ast: &Ast, what: &str) -> Parsed<T> {
     let number = match literal(ast)? {
         Some(Literal::Int(number)) => T::try_from(number).ok(),
@@ -126,7 +126,7 @@ fn percent(ast: &Ast) -> Parsed<Amount> {
         );
         return Err(Problem::new(problem).at(ast.at));
     };
-    // What is out of range stays so.
+    // Clamping keeps an out-of-range value out of range, so validation still rejects it.
     let units = u32::try_from(units.max(0)).unwrap_or(u32::MAX);
     Ok(Amount::Percent(units))
 }

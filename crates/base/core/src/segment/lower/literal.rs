@@ -1,4 +1,4 @@
-//! Numbers, dates and timestamps as spelled.
+//! Lowers number, date and timestamp literals.
 
 use crate::{
     number::Decimal,
@@ -9,7 +9,7 @@ use crate::{
     time::{TimestampText, parse_date, parse_timestamp},
 };
 
-/// The literal that a node spells, if it spells one.
+/// The node as a literal, or `None` if it is not one.
 pub(super) fn literal(ast: &Ast) -> Parsed<Option<Literal>> {
     let found = match &ast.kind {
         AstKind::Null => Literal::Null,

@@ -1,20 +1,20 @@
-//! Arguments that have names: `n => 1000`.
+//! Named function arguments, such as `n => 1000`.
 
 use crate::segment::{
     nearest,
     parse::{Ast, AstKind, Parsed, Problem},
 };
 
-/// Arguments that have names.
+/// The named arguments of one call.
 pub(super) struct Options<'a> {
-    /// Of the call.
+    /// The byte offset of the call.
     pub(super) at: usize,
     pub(super) form: &'static str,
     given: Vec<(&'a str, &'a Ast)>,
 }
 
 impl<'a> Options<'a> {
-    /// The arguments, each of them known and given once.
+    /// Collects the arguments, rejecting unknown and duplicate names.
     pub(super) fn read(
         at: usize,
         (form, known): (&'static str, &[&str]),

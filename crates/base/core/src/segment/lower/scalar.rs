@@ -1,4 +1,4 @@
-//! Values and leaves: everything three-valued.
+//! Lowers values and leaf conditions, which use three-valued logic.
 
 use super::{
     call::call,
@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// The value of a syntax tree.
+/// Lowers a syntax tree to a value.
 pub(super) fn scalar(ast: &Ast) -> Parsed<Scalar> {
     if let Some(literal) = literal(ast)? {
         return Ok(Scalar::Literal(literal));
@@ -74,7 +74,7 @@ pub(super) fn scalar(ast: &Ast) -> Parsed<Scalar> {
             let problem = Problem::new(format!("named argument `{shown}` is not allowed here"));
             Err(problem.at(ast.at))
         }
-        // Literals were answered above.
+        // Literals were handled above.
         _ => Err(Problem::new("expected a value").at(ast.at)),
     }
 }

@@ -1,4 +1,4 @@
-//! Sets: what stands above leaves.
+//! Lowers the set operations above the leaves.
 
 use super::{call::kept_name, choice::choice, scalar::scalar};
 use crate::segment::{
@@ -6,7 +6,7 @@ use crate::segment::{
     tree::Expr,
 };
 
-/// The tree of a syntax tree; not normalised yet.
+/// Lowers a syntax tree to an expression, which is not yet normalized.
 pub(in crate::segment) fn lower(ast: &Ast) -> Parsed<Expr> {
     match &ast.kind {
         AstKind::Bool(true) => Ok(Expr::All),

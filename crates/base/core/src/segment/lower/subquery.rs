@@ -1,4 +1,4 @@
-//! Subqueries: names in them are columns.
+//! Lowers subqueries, in which names refer to columns instead of tags.
 
 use super::scalar::scalar;
 use crate::{
@@ -40,7 +40,7 @@ fn rows(source: &Source) -> Parsed<Rows> {
     })
 }
 
-/// A value of a row.
+/// Lowers an expression over one row, treating its names as columns.
 pub(in crate::segment) fn of_row(ast: &Ast) -> Parsed<Scalar> {
     let mut value = scalar(ast)?;
     names_are_columns(&mut value);

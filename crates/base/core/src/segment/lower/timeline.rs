@@ -35,7 +35,7 @@ pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
     let options = Options::read(at, (SEQUENCE, &["where"]), named)?;
     let conditions = rows(at, SEQUENCE, conditions)?;
     let found = SequencePattern::parse(text(SEQUENCE, pattern)?);
-    // The place in the pattern lies behind the quote.
+    // The error's offset is relative to the pattern, which starts after the opening quote.
     let found =
         found.map_err(|error| Problem::new(error.problem).at(pattern.at + 1 + error.offset))?;
     if found.conditions() > conditions.len() {
@@ -120,7 +120,7 @@ fn switch(options: &Options<'_>, name: &str, off: &str, on: &str) -> Parsed<bool
     Ok(value == on)
 }
 
-/// Arguments without a name, and from the first one that has one on.
+/// Splits the arguments at the first named one.
 fn parted(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
     let is_named = |ast: &Ast| matches!(ast.kind, AstKind::Named(..));
     let named = arguments.iter().position(is_named);
@@ -134,7 +134,7 @@ fn table_name(ast: &Ast) -> Parsed<Name> {
     Name::new(name).map_err(|error| Problem::new(error.to_string()).at(ast.at))
 }
 
-/// Conditions on a row.
+/// Lowers 1 to `CONDITIONS_MAX` row conditions.
 fn rows(at: usize, form: &str, conditions: &[Ast]) -> Parsed<Vec<Scalar>> {
     match conditions.len() {
         0 => Err(incomplete(at, form)),

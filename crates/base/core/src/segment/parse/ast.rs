@@ -1,4 +1,4 @@
-//! Text as it was written: before it is decided which connective is set-level.
+//! The syntax tree, in which set operations and three-valued logic are not yet distinguished.
 
 use super::error::{Parsed, Problem};
 use crate::{
@@ -10,10 +10,10 @@ use crate::{
     },
 };
 
-/// Slack over the tree's limit: literals of functions are nodes here and not there.
+/// Slightly above the tree's limit, since literal function arguments are nodes only here.
 const DEPTH_MAX: usize = SEGMENT_DEPTH_MAX + 2;
 
-/// A node, with its place and its depth (bounded, so that walking and dropping are safe).
+/// A syntax node with its position and depth. Bounded depth makes recursion and dropping safe.
 #[derive(Debug)]
 pub(in crate::segment) struct Ast {
     pub(in crate::segment) kind: AstKind,
@@ -84,7 +84,7 @@ pub(in crate::segment) struct Source {
 }
 
 impl Ast {
-    /// Puts a node over its children.
+    /// Creates a node, and fails if it is nested too deeply.
     pub(super) fn new(at: usize, kind: AstKind) -> Parsed<Self> {
         let depth = 1 + kind.depth_below();
         if depth > DEPTH_MAX {
@@ -94,7 +94,7 @@ impl Ast {
     }
 }
 
-/// The error for nesting, here and in the grammar.
+/// The error for excessive nesting, which the grammar also uses.
 pub(super) fn too_deep() -> Problem {
     Problem::new(format!(
         "the expression is nested deeper than {SEGMENT_DEPTH_MAX} levels"
@@ -108,7 +108,7 @@ impl AstKind {
         match self {
             Self::Name(_) | Self::Number(_) | Self::Text(_) | Self::Bool(_) | Self::Null => 0,
             Self::Moment(..) | Self::Interval(_) | Self::Qualified(..) => 0,
-            // A name is no level.
+            // An argument's name adds no level.
             Self::Named(_, value) => value.depth - 1,
             Self::Select(aggregated, source) => {
                 let argument = aggregated.as_ref().and_then(|a| a.argument.as_ref());

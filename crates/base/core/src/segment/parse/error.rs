@@ -1,4 +1,4 @@
-//! What is wrong with a segment's text, where, and what to do.
+//! Syntax errors in a segment's text, with their position and a hint.
 
 use std::fmt;
 
@@ -10,11 +10,11 @@ const NEAR: usize = 24;
 /// An error in a segment's text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ParseError {
-    /// Where.
+    /// The position of the error.
     pub position: Position,
     /// What is wrong.
     pub problem: String,
-    /// The text from there, cut; empty at the end of the text.
+    /// A short excerpt that starts at the position; empty at the end of the text.
     pub near: String,
     /// What to do, where that is not obvious.
     pub hint: Option<String>,
@@ -39,7 +39,7 @@ impl ParseError {
         }
     }
 
-    /// The error for translation.
+    /// The error as a code with parameters, which clients can translate.
     pub fn diagnostic(&self) -> Diagnostic {
         let diagnostic = Diagnostic {
             offset_bytes: Some(self.position.offset),
@@ -53,7 +53,7 @@ impl ParseError {
             .with_optional("hint", self.hint.as_ref())
     }
 
-    /// Always the text's fault.
+    /// Always `Invalid`: the text is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
@@ -76,7 +76,7 @@ impl fmt::Display for ParseError {
 
 impl std::error::Error for ParseError {}
 
-/// A problem that does not know its place in the text yet.
+/// A syntax error without a position yet.
 #[derive(Debug)]
 pub(in crate::segment) struct Problem {
     what: String,
@@ -96,7 +96,7 @@ impl Problem {
         self
     }
 
-    /// With this hint where it has none.
+    /// Sets the hint unless there is one already.
     pub(super) fn or_hint(mut self, hint: &str) -> Self {
         self.hint.get_or_insert_with(|| hint.to_owned());
         self

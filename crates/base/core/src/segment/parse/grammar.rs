@@ -11,10 +11,10 @@ use super::{
 };
 use crate::{limits::SEGMENT_DEPTH_MAX, segment::tree::ArithmeticOp};
 
-/// A level of a tree can cost two levels of text: `NOT (…)`.
+/// One tree level can need two nesting levels in the text, as in `NOT (…)`.
 const NESTING_MAX: usize = 2 * SEGMENT_DEPTH_MAX + 8;
 
-/// A reader over the tokens.
+/// The recursive descent parser's state.
 pub(super) struct Grammar {
     tokens: Vec<(Token, usize)>,
     next: usize,
@@ -211,7 +211,7 @@ impl Grammar {
         Err(self.unexpected(&wanted.to_ascii_uppercase()))
     }
 
-    /// The error for the next token where something else belongs.
+    /// The error for finding the next token instead of `wanted`.
     pub(super) fn unexpected(&self, wanted: &str) -> Box<super::error::Placed> {
         let problem = match self.peek() {
             None => Problem::new(format!("expected {wanted}, but the expression ends")),

@@ -23,7 +23,7 @@ const UNITS: [(&str, i32, i32, i64); 10] = [
 ];
 
 impl Grammar {
-    /// What follows the word INTERVAL.
+    /// Parses what follows the keyword INTERVAL.
     pub(super) fn interval(&mut self, at: usize) -> Parsed<Interval> {
         let negative = self.take(&Token::Minus);
         let (amount, quoted) = match self.peek() {
@@ -49,7 +49,7 @@ impl Grammar {
     }
 }
 
-/// The interval the other way round; `None` where a part has no opposite.
+/// The negated interval; `None` if a component overflows.
 pub(in crate::segment) fn negate(interval: Interval) -> Option<Interval> {
     Some(Interval {
         months: interval.months.checked_neg()?,
@@ -69,7 +69,7 @@ fn find_unit(word: &str) -> Option<(i32, i32, i64)> {
     found.map(|(_, months, days, micros)| (*months, *days, *micros))
 }
 
-/// Pairs of a whole number and a unit.
+/// Parses pairs of an integer and a unit.
 fn read(text: &str) -> Result<Interval, Problem> {
     let mut words = text.split_whitespace();
     let mut total = Interval::default();

@@ -1,10 +1,9 @@
 //! Segment text → tree.
 //!
-//! The text is cut into tokens by sqlparser (Generic dialect), so that words, quotes and comments
-//! are those of the SQL that tags are written in. The grammar over the tokens is our own: a
-//! general SQL parser tries alternatives, which is exponential in the nesting of hostile text, and
-//! builds chains as deep trees. Here nothing is tried twice, nesting is counted before it is
-//! entered, and chains are lists.
+//! sqlparser (Generic dialect) tokenizes the text, so words, quotes and comments follow the SQL
+//! that tags are written in. The grammar is our own, because a general SQL parser backtracks, which
+//! takes exponential time on hostile nesting, and builds chains as deep trees. This parser never
+//! backtracks, checks the depth before it recurses, and stores chains as lists.
 
 mod ast;
 mod error;

@@ -54,7 +54,7 @@ impl Grammar {
         Ok(inner)
     }
 
-    /// Everything that begins with a word.
+    /// Parses a primary that begins with a keyword or a name.
     fn named(&mut self, at: usize) -> Parsed<Ast> {
         let Some(word) = self.word() else {
             return self.quoted(at);
@@ -118,7 +118,7 @@ impl Grammar {
         self.no_value()
     }
 
-    /// `"name"` or an unquoted one.
+    /// Parses a quoted or unquoted name.
     fn name(&mut self, at: usize) -> Parsed<Ast> {
         let Some(Token::Word(word)) = self.peek() else {
             return Err(self.unexpected("a name"));

@@ -1,6 +1,6 @@
 //! Subqueries: `(SELECT aggregate FROM …)` and `EXISTS (SELECT … FROM …)`.
 //!
-//! A clause that SQL has and the language has not is refused by name, with what to write instead.
+//! An unsupported SQL clause is rejected with an error that names it and suggests an alternative.
 
 use sqlparser::tokenizer::Token;
 
@@ -21,7 +21,7 @@ use crate::{
 const FORMS: &str =
     "count(*), count(x), count(DISTINCT x), sum(x), min(x), max(x), avg(x), first(x) or last(x)";
 
-/// A side of a condition of JOIN.
+/// One side of an equality in a JOIN condition.
 struct Side {
     at: usize,
     table: Option<Name>,
@@ -34,7 +34,7 @@ impl Grammar {
         self.at_word("select") || self.at_word("with")
     }
 
-    /// A subquery from SELECT on, its closing parenthesis included.
+    /// Parses a subquery from SELECT through its closing parenthesis.
     pub(super) fn scalar_subquery(&mut self, at: usize) -> Parsed<Ast> {
         self.begin_rows()?;
         let aggregated = self.aggregated()?;
@@ -42,7 +42,7 @@ impl Grammar {
         Ast::new(at, AstKind::Select(Some(aggregated), Box::new(source)))
     }
 
-    /// What follows `EXISTS (`, the closing parenthesis included. What is selected does not matter.
+    /// Parses what follows `EXISTS (`, through the closing parenthesis. The select list is ignored.
     pub(super) fn exists(&mut self, at: usize) -> Parsed<Ast> {
         self.begin_rows()?;
         self.take_word("distinct");
@@ -120,7 +120,7 @@ impl Grammar {
         })
     }
 
-    /// From FROM on, the closing parenthesis included; names are tags again behind it.
+    /// Parses from FROM through the closing parenthesis, after which names refer to tags again.
     fn source(&mut self) -> Parsed<Source> {
         if !self.at_word("from") {
             let unexpected = self.unexpected("FROM");
@@ -146,7 +146,7 @@ impl Grammar {
         })
     }
 
-    /// A table's name; what follows it is no other name for it.
+    /// Parses a table name, and rejects an alias after it.
     fn table(&mut self) -> Parsed<Name> {
         let table = self.plain_name("a table")?;
         let renamed = match self.peek() {
@@ -161,7 +161,7 @@ impl Grammar {
         Ok(table)
     }
 
-    /// One name, quoted or no word of a clause.
+    /// Parses a name that is quoted or is not a clause keyword.
     fn plain_name(&mut self, what: &str) -> Parsed<Name> {
         let at = self.offset();
         let is_clause = self.word().is_some_and(|word| is_clause(&word));
@@ -226,7 +226,7 @@ impl Grammar {
         })
     }
 
-    /// What follows `table.`
+    /// Parses the column name after `table.`
     pub(super) fn qualified(&mut self, at: usize, table: &str) -> Parsed<Ast> {
         let table = Name::new(table).map_err(|error| Problem::new(error.to_string()).at(at))?;
         let Some(Token::Word(word)) = self.peek() else {
@@ -256,7 +256,7 @@ fn no_aggregate(called: Option<&str>) -> Problem {
     }
 }
 
-/// Columns of both tables, that of the table of people first.
+/// Orders the sides of a JOIN equality as (column of `table`, column of `reference`).
 fn pair(left: Side, right: Side, table: &Name, reference: &Name) -> Parsed<(Name, Name)> {
     for side in [&left, &right] {
         let named = side.table.as_ref();
@@ -279,7 +279,7 @@ fn pair(left: Side, right: Side, table: &Name, reference: &Name) -> Parsed<(Name
     }
 }
 
-/// What to write instead of a clause that a subquery has not.
+/// The error, with an alternative, for a clause that subqueries do not support.
 fn missing_clause(word: &str) -> Option<Problem> {
     let hint = match word {
         "group" | "having" => {
@@ -302,7 +302,7 @@ fn missing_clause(word: &str) -> Option<Problem> {
 }
 
 impl Placed {
-    /// The same with this hint, where it has none.
+    /// Sets the hint unless there is one already.
     fn or_hint(mut self: Box<Self>, hint: &str) -> Box<Self> {
         self.problem = self.problem.or_hint(hint);
         self

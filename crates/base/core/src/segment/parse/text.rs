@@ -1,4 +1,4 @@
-//! The way in: limits before, between and after the stages.
+//! The parser's entry points, which run its stages and check the size limits.
 
 use super::{
     error::{ParseError, Parsed, Problem},
@@ -16,7 +16,7 @@ use crate::{
 /// Reads a segment expression. The tree is normalised and within the limits.
 ///
 /// # Errors
-/// [`ParseError`] with the place in the text, and what to do.
+/// [`ParseError`], with the position in the text and a hint.
 pub fn parse(text: &str) -> Result<Expr, ParseError> {
     let placed = match parse_placed(text) {
         Ok(expr) => return Ok(expr),

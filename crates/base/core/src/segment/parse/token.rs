@@ -7,7 +7,7 @@ use sqlparser::{
 
 use super::error::{Parsed, Problem};
 
-/// Tokens that matter, each with the byte offset of its start.
+/// The tokens other than whitespace and comments, each with the byte offset of its start.
 pub(in crate::segment) fn tokens(text: &str) -> Parsed<Vec<(Token, usize)>> {
     let mut raw = Vec::new();
     let done = Tokenizer::new(&GenericDialect {}, text).tokenize_with_location_into_buf(&mut raw);
@@ -26,14 +26,14 @@ pub(in crate::segment) fn tokens(text: &str) -> Parsed<Vec<(Token, usize)>> {
     Ok(kept)
 }
 
-/// The tokenizer's message as the start of a sentence of ours.
+/// Restyles the tokenizer's message: a lower-case first letter and no final period.
 fn lexical(message: &str) -> String {
     let mut letters = message.trim_end_matches('.').chars();
     let first = letters.next().map(|c| c.to_ascii_lowercase());
     first.into_iter().chain(letters).collect()
 }
 
-/// Turns (line, column) into byte offsets; one pass over the text for places in ascending order.
+/// Converts ascending (line, column) locations to byte offsets, in one pass over the text.
 struct Places<'a> {
     text: &'a str,
     line: u64,
@@ -51,7 +51,7 @@ impl<'a> Places<'a> {
         }
     }
 
-    /// Places behind the last one answer the last one: they come only from hint comments.
+    /// A location before the previous one gets the previous offset. Only hint comments cause that.
     fn offset(&mut self, place: Location) -> usize {
         while (self.line, self.column) < (place.line, place.column) {
             let Some(letter) = self.text[self.offset..].chars().next() else {

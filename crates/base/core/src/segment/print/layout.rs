@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-/// How tightly an expression holds together; a looser one in a tighter place gets parentheses.
+/// Operator precedence, lowest first. An operand below its context's level gets parentheses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
     Or,

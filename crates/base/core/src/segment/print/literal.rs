@@ -23,7 +23,7 @@ pub(super) fn write_literal(out: &mut String, literal: &Literal) -> fmt::Result 
     }
 }
 
-/// With a point also at scale 0 (`5.`): the point is what makes it a decimal.
+/// Writes the point even at scale 0 (`5.`), so that the number parses back as a decimal.
 fn write_decimal(out: &mut String, unscaled: i128, scale: u8) -> fmt::Result {
     let sign = if unscaled < 0 { "-" } else { "" };
     let scale = usize::from(scale);
@@ -43,10 +43,10 @@ pub(super) fn write_text(out: &mut String, text: &str) -> fmt::Result {
     out.write_char('\'')
 }
 
-/// ` + INTERVAL '…'`, or ` - INTERVAL '…'` where every part is negative.
+/// Writes ` + INTERVAL '…'`, or ` - INTERVAL '…'` if all non-zero parts are negative.
 pub(super) fn write_shift(out: &mut String, by: Interval) -> fmt::Result {
     let parts = [i64::from(by.months), i64::from(by.days), by.micros];
-    // The least Int64 has no opposite: it stays negative.
+    // A minimum integer cannot be negated, so such an interval keeps its signs.
     let turned = parts.iter().all(|part| *part <= 0)
         && parts.iter().any(|part| *part < 0)
         && by.months != i32::MIN
@@ -75,7 +75,7 @@ pub(super) fn write_shift(out: &mut String, by: Interval) -> fmt::Result {
     out.write_char('\'')
 }
 
-/// The greatest unit that measures the microseconds exactly.
+/// The amount in the largest unit that divides `micros` exactly, and that unit.
 fn clock_unit(micros: i64) -> (i64, &'static str) {
     let units = [
         (3_600_000_000, "hour"),

@@ -1,7 +1,7 @@
 //! Tree → text: the text that `parse` turns into the same tree.
 //!
-//! Depth must be within the limits (`Expr::check`), which every tree that can be built, compared
-//! and dropped safely is.
+//! Printing is recursive, so the depth must be within the limits (`Expr::check`). Comparing and
+//! dropping a tree have the same requirement.
 
 mod layout;
 mod literal;

@@ -32,7 +32,7 @@ pub(super) fn write_exists(out: &mut String, rows: &Rows) -> fmt::Result {
     write_rows(out, rows)
 }
 
-/// From FROM on, with the closing parenthesis.
+/// Writes from FROM through the closing parenthesis.
 fn write_rows(out: &mut String, rows: &Rows) -> fmt::Result {
     out.write_str(" FROM ")?;
     write_name(out, &rows.table)?;
@@ -66,7 +66,7 @@ fn write_qualified(out: &mut String, table: &Name, column: &Name) -> fmt::Result
     write_name(out, column)
 }
 
-/// As outside, and quoted where a word would begin a clause.
+/// Writes a name inside a subquery, where clause keywords need quotes too.
 pub(super) fn write_name(out: &mut String, name: &Name) -> fmt::Result {
     let text = name.as_str();
     let plain = |c: char| c.is_alphabetic() || c.is_ascii_digit() || c == '_';

@@ -138,7 +138,7 @@ fn write_logic(out: &mut String, scalar: &Scalar) -> fmt::Result {
     }
 }
 
-/// Left operands may be of the same level, right ones must be tighter: chains lean left.
+/// Operators are left-associative, so a right operand of equal precedence gets parentheses.
 fn write_arithmetic(
     out: &mut String,
     op: ArithmeticOp,

@@ -60,7 +60,7 @@ fn write_named(out: &mut String, function: &str, name: &Name) -> fmt::Result {
     out.write_char(')')
 }
 
-/// The last argument and the end of a call; everybody is not written.
+/// Writes the `within` argument, unless it is all people, and the closing parenthesis.
 fn write_within(out: &mut String, within: &Expr) -> fmt::Result {
     if *within != Expr::All {
         out.write_str(", within => ")?;

@@ -1,4 +1,4 @@
-//! The way in: a tree, or a value of it, on one line.
+//! The printer's entry points: an expression or a value as one line of text.
 
 use std::fmt;
 

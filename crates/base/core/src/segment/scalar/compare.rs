@@ -10,7 +10,7 @@ use crate::{segment::tree::CompareOp, value::Value};
 /// Numbers compare exactly across scales, text as UTF-8 bytes, FALSE before TRUE.
 ///
 /// # Errors
-/// [`EvalError::Malformed`] for two families.
+/// [`EvalError::Malformed`] if the values belong to different type families.
 pub fn compare_values(left: &Value, right: &Value) -> Result<Option<Ordering>, EvalError> {
     let order = match (left, right) {
         (Value::Null, _) | (_, Value::Null) => return Ok(None),
@@ -32,8 +32,7 @@ pub(super) fn compare(op: CompareOp, left: &Value, right: &Value) -> Result<Valu
     Ok(order.map_or(Value::Null, |order| Value::Bool(op.holds(order))))
 }
 
-/// SQL's IN over a sorted list. NULL is in no list, not even in an empty one, and not outside of
-/// it either.
+/// SQL's IN over a sorted list. A NULL value gives NULL, even if the list is empty.
 pub(super) fn within(value: &Value, list: &[Value]) -> Result<Value, EvalError> {
     if value.is_null() {
         return Ok(Value::Null);

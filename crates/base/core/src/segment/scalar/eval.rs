@@ -1,4 +1,4 @@
-//! Values: one operation after the other.
+//! The recursive evaluator of a bound value.
 
 use super::{
     compare::{between, compare, within},
@@ -13,24 +13,24 @@ use crate::{
     value::Value,
 };
 
-/// What a value is made of, by its place in the plan.
+/// An input of a value, identified by its position in the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Input {
     /// The person's value in `Plan::tags`.
     Tag(usize),
-    /// The answer about the person's rows in `RowPlan::queries`.
+    /// The person's result of a subquery in `RowPlan::queries`.
     Rows(usize),
     /// The row's value in `RowSource::columns`.
     Column(usize),
 }
 
-/// Where values come from; `Null` for none.
+/// Supplies the value of each input, or `Null` if it has none.
 pub type ValueOf<'a> = &'a mut dyn FnMut(Input) -> Value;
 
 /// The value of a node for one person. Decimals have the scale of the node's type.
 ///
 /// # Errors
-/// [`EvalError`] for results that do not fit, or for a plan that the binder did not make.
+/// [`EvalError`] if a result is out of range or the plan is malformed.
 pub fn eval(node: &Node, value_of: ValueOf<'_>) -> Result<Value, EvalError> {
     match &node.kind {
         NodeKind::Tag(slot) => Ok(value_of(Input::Tag(*slot))),

@@ -3,7 +3,7 @@
 use super::error::EvalError;
 use crate::value::Value;
 
-/// NULL is neither.
+/// The value as a boolean; `None` for NULL.
 fn truth(value: &Value) -> Result<Option<bool>, EvalError> {
     match value {
         Value::Bool(value) => Ok(Some(*value)),
@@ -38,7 +38,7 @@ pub(super) fn not(value: &Value) -> Result<Value, EvalError> {
     Ok(truth(value)?.map_or(Value::Null, |value| Value::Bool(!value)))
 }
 
-/// NOT where asked for; anything but a bool stays.
+/// Negates a boolean if `negated` is set. Other values are unchanged.
 pub(super) fn negated_if(negated: bool, value: Value) -> Value {
     match value {
         Value::Bool(value) => Value::Bool(value != negated),

@@ -7,7 +7,7 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// The number that a value is; `None` for other types and for more than 38 digits.
+/// The value as a decimal; `None` if it is not a number or has more than 38 digits.
 pub(super) fn decimal(value: &Value) -> Option<Decimal> {
     match value {
         Value::Int(unscaled) => Decimal::new(*unscaled, 0).ok(),
@@ -44,7 +44,7 @@ pub(super) fn arithmetic(
     })
 }
 
-/// A number at the scale of its type.
+/// Rescales a number to `value_type`.
 fn typed(number: Decimal, value_type: ValueType) -> Result<Value, NumberError> {
     match value_type {
         ValueType::Decimal(scale) => {
@@ -58,7 +58,7 @@ fn typed(number: Decimal, value_type: ValueType) -> Result<Value, NumberError> {
     }
 }
 
-/// A chosen value (of CASE, COALESCE) at the scale of the whole.
+/// Rescales the operand that CASE or COALESCE chose to the type of the whole expression.
 pub(super) fn as_type(value: Value, value_type: ValueType) -> Result<Value, EvalError> {
     let ValueType::Decimal(scale) = value_type else {
         return Ok(value);

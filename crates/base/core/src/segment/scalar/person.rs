@@ -1,4 +1,4 @@
-//! Membership of one person.
+//! Tests whether one person is in a set.
 
 use super::{
     error::EvalError,
@@ -24,8 +24,8 @@ pub fn matches(node: &Node, value_of: ValueOf<'_>) -> Result<bool, EvalError> {
 /// Whether the person is in the set. Every part is evaluated.
 ///
 /// # Errors
-/// As [`eval`]; `Malformed` where the set depends on the OneID ([`Predicate::about`] decides that)
-/// or on other people.
+/// As [`eval`]; `Malformed` if the set depends on other people, or on the OneID (resolve that first
+/// with [`Predicate::about`]).
 pub fn contains_person(set: &Predicate, value_of: ValueOf<'_>) -> Result<bool, EvalError> {
     match set {
         Predicate::All => Ok(true),

@@ -23,7 +23,7 @@ pub(super) fn contains(value: &Value, part: &str) -> Result<Value, EvalError> {
     on_text(value, |text| text.contains(part))
 }
 
-/// Whether a set holds one, or all, of the texts.
+/// Whether a set contains any of the strings, or all of them if `all` is set.
 pub(super) fn has(value: &Value, texts: &[String], all: bool) -> Result<Value, EvalError> {
     let held = |own: &[String]| {
         let mut found = texts.iter().map(|text| own.binary_search(text).is_ok());

@@ -4,17 +4,17 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// So many people.
+/// The size of a selection, as a count or a percentage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Amount {
-    /// `n => 1000`: at most so many, from 1 on.
+    /// `n => 1000`: at most this many people. Must be at least 1.
     People(u64),
-    /// `percent => 12.5`: that part, rounded up; in millionths of a percent, from 1 to 100,000,000.
+    /// `percent => 12.5`: a share, rounded up. In millionths of a percent, from 1 to 100,000,000.
     Percent(u32),
 }
 
 impl Amount {
-    /// Everybody, as [`Self::Percent`].
+    /// 100%, in the unit of [`Self::Percent`].
     pub const WHOLE: u32 = 100 * Self::UNITS;
 
     /// Digits after the point of a percentage.
@@ -22,7 +22,7 @@ impl Amount {
 
     const UNITS: u32 = 10_u32.pow(Self::DIGITS as u32);
 
-    /// What is wrong with it, if anything.
+    /// Why the amount is invalid, if it is.
     pub fn problem(self) -> Option<&'static str> {
         match self {
             Self::People(0) => Some("`n` must be at least 1"),
@@ -34,7 +34,7 @@ impl Amount {
         }
     }
 
-    /// How many of so many people.
+    /// The number to select from a set of `people` people.
     pub fn of(self, people: u64) -> u64 {
         match self {
             Self::People(wanted) => wanted.min(people),

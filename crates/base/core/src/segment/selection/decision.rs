@@ -1,4 +1,4 @@
-//! Who is in a selection, found out round by round.
+//! Determines the members of a selection through rounds of counting on all shards.
 
 use super::{
     place::{Key, KeyCuts, Selection},
@@ -11,7 +11,7 @@ use crate::{
     segment::plan::Predicate,
 };
 
-/// A selection on its way to an ordinary set.
+/// The state of resolving a selection into an ordinary set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
     selection: Selection,
@@ -20,31 +20,31 @@ pub struct Decision {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Stage {
-    /// Which key is the last one?
+    /// Searching for the key of the last selected person.
     Keys(Search),
-    /// Who of those that have it?
+    /// Breaking the tie by OneID among the people who have that key.
     Equals {
-        /// Everybody who comes before them.
+        /// The people who rank before the tied ones.
         before: Predicate,
         equals: Predicate,
-        /// So many of them are chosen.
+        /// How many of the tied people are selected.
         chosen: u64,
         search: Search,
     },
     Done(Predicate),
 }
 
-/// What a decision needs, or what it is.
+/// The next step of a decision: another count, or its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Next {
-    /// Count the people of this set over all shards; then [`Decision::take`].
+    /// Count this set's people per key range on all shards, then call [`Decision::take`].
     Count(Predicate, KeyCuts),
-    /// These people, of all.
+    /// The selected people.
     Chosen(Predicate),
 }
 
 impl Decision {
-    /// Nothing is known yet. What `selection` chooses out of is an ordinary set.
+    /// Starts a decision. `selection.within` must contain no unresolved selection.
     pub fn new(selection: Selection) -> Self {
         Self {
             stage: Stage::Keys(selection.by.search()),
@@ -73,7 +73,7 @@ impl Decision {
         }
     }
 
-    /// Takes the people of each group between the cuts, of all shards together.
+    /// Advances the search with the number of people in each key range, summed over all shards.
     pub fn take(&mut self, people: &[u64]) {
         let next = match &mut self.stage {
             Stage::Keys(search) => keys(&self.selection, search, people),

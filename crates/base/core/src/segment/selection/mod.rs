@@ -1,8 +1,8 @@
-//! People chosen out of all: by rank (`top`), by lot (`sample`, `bucket`).
+//! Selects people by rank (`top`) or by sampling hash (`sample`, `bucket`).
 //!
-//! Whether somebody is among the first thousand takes all shards to know. A [`Decision`] says what
-//! they are to count, round by round, until a [`Selection`] is an ordinary set; only then can a
-//! plan that holds it be evaluated.
+//! Whether a person is among the first thousand depends on all shards. A [`Decision`] tells the
+//! caller what to count on them, round by round, until the [`Selection`] is an ordinary set. Only
+//! then can a plan that contains it be evaluated.
 
 mod amount;
 mod decision;

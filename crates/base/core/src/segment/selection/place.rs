@@ -1,4 +1,4 @@
-//! A selection, and the order that it goes by.
+//! A selection, its sort order, and the keys by which shards count people for it.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,29 +17,29 @@ use crate::{
 /// The first people of a set.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Selection {
-    /// In which order; people without a place in it are not chosen.
+    /// The sort order. People without a sort key are never selected.
     pub by: Order,
-    /// How many of those with a place.
+    /// How many to select among the people who have a sort key.
     pub amount: Amount,
-    /// Out of whom.
+    /// The set to select from.
     pub within: Predicate,
 }
 
-/// What people are ordered by; of equals the smaller OneID comes first.
+/// The sort order of a selection. Ties go to the smaller OneID.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Order {
-    /// The greatest value first: a number, a date or a timestamp. NULL has no place.
+    /// By descending value: a number, a date or a timestamp. People with NULL are excluded.
     Greatest(Node),
-    /// The smallest [`super::lot`] of this seed first.
+    /// By ascending sampling hash ([`super::lot`]) with this seed.
     Lot(u32),
 }
 
-/// What shards are to count: people by where their keys lie between cuts.
+/// A request to shards for a histogram: the number of people in each key range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyCuts {
-    /// The number that each person has.
+    /// The key by which people are counted.
     pub key: Key,
-    /// Ascending: group 0 lies below the first cut, group n from cut n − 1 on.
+    /// Ascending boundaries. Group 0 is below the first, and group n starts at `cuts[n - 1]`.
     pub cuts: Vec<i128>,
     /// If set and the key is a tag, return a [`super::Ranking`] of this many people instead of
     /// counts. Older workers ignore it.
@@ -54,12 +54,12 @@ pub struct KeyCuts {
     pub events: Option<Box<EventSpec>>,
 }
 
-/// A number of each person.
+/// A numeric key of each person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Key {
     /// A number, date or timestamp, in units of the last digit of its type; none for NULL.
     Value(Node),
-    /// The lot in the draw with this seed.
+    /// The sampling hash with this seed.
     Lot(u32),
     /// The OneID.
     OneId,
@@ -77,7 +77,7 @@ impl KeyCuts {
         }
     }
 
-    /// Between which cuts a value lies, from 0 on; `None` for what is no number and no time.
+    /// The index of the key range that contains `value`; `None` unless it is a number or a time.
     pub fn group(&self, value: &Value) -> Option<usize> {
         let key = match value {
             Value::Int(number) => *number,
@@ -91,7 +91,7 @@ impl KeyCuts {
 }
 
 impl Order {
-    /// What people are counted by.
+    /// The key by which people are counted.
     pub(super) fn key(&self) -> Key {
         match self {
             Self::Greatest(value) => Key::Value(value.clone()),
@@ -109,7 +109,7 @@ impl Order {
         }
     }
 
-    /// Those who have a place.
+    /// The people who have a sort key.
     pub(super) fn placed(&self) -> Predicate {
         match self {
             Self::Greatest(value) => condition(NodeKind::IsNull {
@@ -120,7 +120,8 @@ impl Order {
         }
     }
 
-    /// Those whose key is smaller than `key`, or from it on: the half that comes first.
+    /// The people on the side of boundary `key` that ranks first: values ≥ `key`, or hashes <
+    /// `key`.
     pub(super) fn first_half(&self, key: i128) -> Predicate {
         match self {
             Self::Greatest(value) => compared(value, CompareOp::GtEq, key),
@@ -128,7 +129,7 @@ impl Order {
         }
     }
 
-    /// Those who come before everybody with this key.
+    /// The people who rank before all those with this key.
     pub(super) fn before(&self, key: i128) -> Predicate {
         match self {
             Self::Greatest(value) => compared(value, CompareOp::Gt, key),
@@ -136,7 +137,7 @@ impl Order {
         }
     }
 
-    /// Those with this key.
+    /// The people with this key.
     pub(super) fn at(&self, key: i128) -> Predicate {
         match self {
             Self::Greatest(value) => compared(value, CompareOp::Eq, key),
@@ -162,7 +163,7 @@ fn compared(value: &Node, op: CompareOp, key: i128) -> Predicate {
         ValueType::Timestamp => i64::try_from(key).ok().map(Value::Timestamp),
         _ => Some(Value::Int(key)),
     };
-    // Between two keys that people have, every number is one of the type.
+    // A key between two actual values always fits their type.
     let Some(constant) = constant else {
         return Predicate::Nothing;
     };

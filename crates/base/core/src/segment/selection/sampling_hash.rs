@@ -1,4 +1,4 @@
-//! Lots: the hash by which people are drawn. Once given, a lot never changes.
+//! The sampling hash, called `lot` in code. It must never change, so that samples stay stable.
 
 use std::ops::RangeInclusive;
 
@@ -7,11 +7,11 @@ use crate::id::OneId;
 /// 2⁶⁴ divided by the golden ratio, odd: the step of SplitMix64.
 const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The lot of a person in the draw with that seed, evenly spread over all `u64`.
+/// The sampling hash of a person for a seed, uniformly distributed over `u64`.
 ///
 /// `mix(mix(seed + STEP) + oneid × STEP)` modulo 2⁶⁴, where `mix` is the output function of
 /// SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014). For
-/// one seed it is a permutation: no two people have the same lot.
+/// one seed it is a permutation: no two people have the same hash.
 #[inline]
 pub fn lot(seed: u32, person: OneId) -> u64 {
     let stream = mix(u64::from(seed).wrapping_add(STEP));
@@ -25,7 +25,7 @@ fn mix(mut bits: u64) -> u64 {
     bits ^ (bits >> 31)
 }
 
-/// The lots of bucket `number` (from 0) of `of`: those with `⌊lot × of / 2⁶⁴⌋ = number`.
+/// The hash range of bucket `number` (from 0) out of `of`: where `⌊hash × of / 2⁶⁴⌋ = number`.
 pub fn bucket_lots(number: u32, of: u32) -> RangeInclusive<u64> {
     let start = |number: u64| {
         let lots = (u128::from(number) << 64).div_ceil(u128::from(of.max(1)));

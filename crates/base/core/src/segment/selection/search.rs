@@ -1,20 +1,20 @@
-//! Finds where an order is cut after so many people, from counts between cuts alone.
+//! Finds the key at a given rank, using only counts of people per key range.
 
 use crate::order_statistics::{Span, cuts_through};
 
-/// Cuts of one round.
+/// Number of range boundaries per round.
 const CUTS: usize = 8_192;
 
-/// No key is beyond: numbers have 38 digits.
+/// A bound on the magnitude of keys, since numbers have at most 38 digits.
 const BEYOND: i128 = 10_i128.pow(38);
 
-/// Where the people before a place end.
+/// Where the first n people end in key order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Border {
-    /// They are those whose key is smaller.
+    /// They are exactly the people with a key below this one.
     Before(i128),
-    /// Some of those who have this key are among them: so many people have a smaller one, so many
-    /// this one or a smaller one.
+    /// They include only some of the people with `key`. `smaller` people have a smaller key, and
+    /// `through` have this key or a smaller one.
     Among {
         key: i128,
         smaller: u64,
@@ -29,7 +29,7 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// Among keys of any size: most are small, so the first cuts are powers of two.
+    /// A search over keys of any size. Most are small, so the first boundaries are powers of two.
     pub(super) fn anywhere() -> Self {
         let powers = || (0..i128::BITS - 1).map(|power| 1_i128 << power);
         let below = powers().rev().map(|power| -power);
@@ -38,20 +38,20 @@ impl Search {
         }
     }
 
-    /// Among keys of this range, which are spread evenly.
+    /// A search over keys in `span`, with evenly spaced boundaries.
     pub(super) fn within(span: Span) -> Self {
         Self {
             cuts: cuts_through(&[span], CUTS),
         }
     }
 
-    /// Ascending; the first group of keys lies below the first cut.
+    /// The boundaries to count by, ascending. The first group is below the first boundary.
     pub(super) fn cuts(&self) -> &[i128] {
         &self.cuts
     }
 
-    /// Takes the people of each group and looks for the end of the first `place`, which are more
-    /// than none and fewer than all. `None`: ask again.
+    /// Finds where the first `place` people end, given each group's count. `place` must be above 0
+    /// and below the total. `None`: the range was narrowed, and needs another count.
     pub(super) fn take(&mut self, people: &[u64], place: u64) -> Option<Border> {
         let mut smaller = 0;
         for (group, count) in people.iter().enumerate() {
@@ -77,7 +77,7 @@ impl Search {
             }
             smaller = through;
         }
-        // Fewer people than before: not an answer to this question.
+        // The total is below `place`, so these counts are inconsistent with the earlier rounds.
         Some(Border::Before(self.cuts.last().copied().unwrap_or(0)))
     }
 }

@@ -1,4 +1,4 @@
-//! Selections and lists in sets: found, and replaced by the people who are in them.
+//! Finds unresolved selections and lists in a predicate, and replaces them with their people.
 
 use std::ops::RangeInclusive;
 
@@ -6,7 +6,7 @@ use super::{place::Selection, sampling_hash::lot};
 use crate::{id::OneId, schema::Name, segment::plan::Predicate};
 
 impl Predicate {
-    /// A selection that is not decided yet, and chooses out of an ordinary set.
+    /// An unresolved selection that contains no other, so it can be resolved next.
     pub fn selection(&self) -> Option<&Selection> {
         match self {
             Self::Selected(selection) => selection.within.selection().or(Some(selection)),
@@ -23,7 +23,7 @@ impl Predicate {
         }
     }
 
-    /// A list whose people are not known yet.
+    /// The name of a static list that is not resolved yet.
     pub fn list(&self) -> Option<&Name> {
         match self {
             Self::Listed(name) => Some(name),
@@ -34,21 +34,21 @@ impl Predicate {
         }
     }
 
-    /// The same set, with `people` for a selection wherever it stands.
+    /// This set with every occurrence of `selection` replaced by `people`.
     #[must_use]
     pub fn decided(&self, selection: &Selection, people: &Self) -> Self {
         let is_it = |set: &Self| matches!(set, Self::Selected(own) if **own == *selection);
         self.with(&is_it, people)
     }
 
-    /// The same set, with `people` for a list wherever it stands.
+    /// This set with every occurrence of `list` replaced by `people`.
     #[must_use]
     pub fn with_list(&self, list: &Name, people: &Self) -> Self {
         let is_it = |set: &Self| matches!(set, Self::Listed(own) if own == list);
         self.with(&is_it, people)
     }
 
-    /// The name of people whom the worker was told before.
+    /// The name of a [`Self::Held`] set in it: people who were sent to the worker in advance.
     pub fn held(&self) -> Option<&str> {
         match self {
             Self::Held(name) => Some(name),
@@ -58,7 +58,7 @@ impl Predicate {
         }
     }
 
-    /// The same set, with the people who were told under a name.
+    /// This set with every [`Self::Held`] of that name replaced by `people`.
     #[must_use]
     pub fn with_held(&self, name: &str, people: &Self) -> Self {
         let is_it = |set: &Self| matches!(set, Self::Held(own) if own == name);
@@ -80,7 +80,7 @@ impl Predicate {
         }
     }
 
-    /// The same set for one person, where only values are left to be asked for.
+    /// Specializes the set to one person: parts that depend only on the OneID become constants.
     #[must_use]
     pub fn about(&self, person: OneId) -> Self {
         let decided = |inside| if inside { Self::All } else { Self::Nothing };

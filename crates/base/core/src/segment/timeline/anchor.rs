@@ -1,4 +1,4 @@
-//! Anchors: conditions near which every match of a sequence or funnel is.
+//! Anchors: row conditions that every match of a sequence or funnel must be close to in time.
 
 /// A condition that some row of every match satisfies, and how far the match extends from that row.
 ///

@@ -1,7 +1,6 @@
-//! Questions about the order of a person's rows, as written.
+//! The unbound `sequence` and `funnel_step` calls, which test the order of a person's rows.
 //!
-//! Rows are in order of their time, and where that is equal of their arrival. Rows without a time
-//! take no part.
+//! Rows are ordered by time, and then by arrival. Rows without a time are ignored.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,41 +10,41 @@ use crate::{
     segment::{rows::Rows, tree::Scalar},
 };
 
-/// Conditions of `sequence`, steps of `funnel_step`.
+/// Maximum number of conditions in `sequence`, and of steps in `funnel_step`.
 pub const CONDITIONS_MAX: usize = 32;
 
 /// `sequence(pattern, table, condition, … [, where => condition])`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Sequence {
-    /// What is looked for.
+    /// The pattern to match.
     pub pattern: SequencePattern,
-    /// A table of people with a time.
+    /// A table of people's rows with a time column.
     pub table: Name,
-    /// What `(?1)`, `(?2)`, … stand for: 1 to 32 conditions on a row. A row that satisfies none of
-    /// them is not seen.
+    /// The 1 to 32 row conditions that `(?1)`, `(?2)`, … refer to. A row that satisfies none of
+    /// them is ignored.
     pub conditions: Vec<Scalar>,
-    /// Rows for which it is not TRUE are not seen either.
+    /// Rows for which it is not TRUE are ignored.
     pub filter: Option<Scalar>,
 }
 
-/// `funnel_step(window, table, step, …)`, with `gap`, `mode`, `exclude`, `where` by their names.
+/// `funnel_step(window, table, step, …)`, with the options `gap`, `mode`, `exclude` and `where`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FunnelStep {
-    /// What a chain of rows must satisfy, beside the steps.
+    /// The funnel's window, gap and modes.
     pub rule: FunnelRule,
-    /// A table of people with a time.
+    /// A table of people's rows with a time column.
     pub table: Name,
     /// 1 to 32 conditions on a row, in order. `EXISTS (SELECT 1 FROM other WHERE …)` is a condition
     /// on a row of another table.
     pub steps: Vec<Scalar>,
-    /// A row for which it is TRUE, strictly between two steps, parts them.
+    /// A row for which it is TRUE breaks the funnel if it is strictly between two steps.
     pub exclusion: Option<Scalar>,
-    /// Rows for which it is not TRUE are not seen. It applies to every table of the funnel.
+    /// Rows for which it is not TRUE are ignored. It applies to every table of the funnel.
     pub filter: Option<Scalar>,
 }
 
 impl Sequence {
-    /// The rows that it looks at.
+    /// The rows that the sequence reads.
     pub(in crate::segment) fn rows(&self) -> Rows {
         Rows {
             table: self.table.clone(),
@@ -54,7 +53,7 @@ impl Sequence {
         }
     }
 
-    /// What no text spells.
+    /// Why the sequence is malformed, if it is.
     pub(in crate::segment) fn problem(&self) -> Option<&'static str> {
         match self.conditions.len() {
             1..=CONDITIONS_MAX if self.pattern.conditions() > self.conditions.len() => {
@@ -98,7 +97,7 @@ impl FunnelStep {
             .any(|step| matches!(step, Scalar::Exists(_)))
     }
 
-    /// The rows that it looks at.
+    /// The rows that the funnel reads from its main table.
     pub(in crate::segment) fn rows(&self) -> Rows {
         Rows {
             table: self.table.clone(),
@@ -107,7 +106,7 @@ impl FunnelStep {
         }
     }
 
-    /// What no text spells.
+    /// Why the funnel is malformed, if it is.
     pub(in crate::segment) fn problem(&self) -> Option<&'static str> {
         let joins = |step: &Scalar| matches!(step, Scalar::Exists(rows) if rows.join.is_some());
         match self.steps.len() {

@@ -1,13 +1,13 @@
-//! How far a person came through a funnel: exact, and linear in the rows.
+//! Computes how many steps of a funnel a person completed, exactly and in linear time.
 //!
-//! A chain is a row for each of the first k steps, as the rule demands. Chains are not tried one by
-//! one: for each step only the *latest* chain that ends with it is kept, the one whose last row
-//! comes last. It has also begun no earlier than any other. (By induction: the chain that ends with
-//! step k at a row continues the latest chain of step k − 1 that may precede that row, which moves
-//! forward as the row does, and so does its beginning.) So if the latest chain cannot be continued,
-//! because it began too long ago, ended too long ago or something parts it from the row, then no
-//! other chain of that step can, and the greatest level over all chains is found in one pass of
-//! (rows × steps that they satisfy) steps.
+//! A chain is one row for each of the first k steps that together satisfy the rule. Chains are not
+//! enumerated: for each step, only the *latest* chain that ends with it is kept, the one whose last
+//! row comes last. That chain also began no earlier than any other. (By induction: the chain that
+//! ends with step k at a row continues the latest chain of step k − 1 that may precede that row,
+//! which moves forward as the row does, and so does its beginning.) So if the latest chain cannot
+//! be continued, because it began or ended too long ago or another row broke it, then no other
+//! chain of that step can. One pass therefore finds the longest chain, with constant work for each
+//! step that a row satisfies.
 
 use super::{
     anchor::Anchor,
@@ -17,33 +17,33 @@ use super::{
 
 const SECOND: i64 = 1_000_000;
 
-/// A funnel ready to be asked about people.
+/// A compiled funnel, reusable for many people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FunnelSearch {
-    /// Microseconds.
+    /// Maximum time from the first step to any other, in microseconds.
     window: i64,
     gap: i64,
     order: Order,
     spacing: Spacing,
-    /// By step.
+    /// The search state of each step.
     steps: Vec<Step>,
 }
 
-/// Which rows part two steps.
+/// Which rows break a chain if they occur between two steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Order {
-    /// Excluded ones.
+    /// Only rows that satisfy the exclusion.
     Loose,
-    /// All.
+    /// Every row.
     Strict,
-    /// All that satisfy no step behind the chain.
+    /// Excluded rows, and rows that satisfy none of the steps that the chain has completed.
     Reentry,
 }
 
-/// What may be the next step.
+/// Which rows can fill the next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Spacing {
-    /// The same row, too.
+    /// The same row or a later one.
     Same,
     /// A later row.
     Later,
@@ -56,9 +56,9 @@ enum Spacing {
 struct Step {
     /// The latest one.
     latest: Option<Chain>,
-    /// The latest one that ended at an earlier time than that.
+    /// The latest one that ended at an earlier time than `latest`.
     earlier: Option<Chain>,
-    /// Rows up to the latest one that parts the step from the next.
+    /// The 1-based position of the last row that breaks chains between this step and the next.
     parted: usize,
 }
 
@@ -66,15 +66,15 @@ struct Step {
 struct Chain {
     began: i64,
     ended: i64,
-    /// Rows up to its last one.
+    /// The 1-based position of the chain's last row.
     rows: usize,
 }
 
 impl FunnelSearch {
-    /// The condition of rows that part any two steps.
+    /// The condition bit of rows that satisfy the exclusion, which break every chain.
     pub const EXCLUDED: u64 = 1 << 63;
 
-    /// A funnel of `steps` steps, 1 to 32, whose conditions are the first bits of rows.
+    /// A funnel of 1 to 32 `steps`. Step n is bit n of a row's conditions, counting from 0.
     pub fn new(rule: &FunnelRule, steps: usize) -> Self {
         let has = |mode| rule.modes.contains(&mode);
         Self {
@@ -131,7 +131,7 @@ impl FunnelSearch {
         level
     }
 
-    /// Continues chains by a row that may be several steps: the first ones first.
+    /// Extends chains with a row that may fill several steps, by visiting its steps in order.
     #[inline]
     fn ascend(&mut self, mut satisfied: u64, time: i64, rows: usize) -> usize {
         let mut level = 0;
@@ -143,8 +143,8 @@ impl FunnelSearch {
         level
     }
 
-    /// Continues chains by a row that is one step: the last ones first, so that none is continued
-    /// twice.
+    /// Extends chains with a row that may fill only one step. Steps are visited in reverse, so that
+    /// no chain is extended twice.
     #[inline]
     fn descend(&mut self, mut satisfied: u64, time: i64, rows: usize) -> usize {
         let mut level = 0;
@@ -156,7 +156,7 @@ impl FunnelSearch {
         level
     }
 
-    /// Makes the row the step of a chain, if there is one that it continues: how long that is.
+    /// Uses the row as `step` of a chain. Returns the chain's length, or 0 if it continues none.
     #[inline]
     fn take(&mut self, step: usize, time: i64, rows: usize) -> usize {
         let began = match step.checked_sub(1) {
@@ -192,14 +192,14 @@ impl FunnelSearch {
         fits.then_some(chain.began)
     }
 
-    /// Notes which steps the row parts from the next, for the rows behind it.
+    /// Records which chains the row breaks, so that later rows cannot continue them.
     #[inline]
     fn part(&mut self, conditions: u64, rows: usize) {
         let parted = match self.order {
             _ if conditions & Self::EXCLUDED != 0 => self.steps.len(),
             Order::Loose => 0,
             Order::Strict => self.steps.len(),
-            // Steps before the first one that it satisfies.
+            // It breaks the chains that end before the first step that it satisfies.
             Order::Reentry => self.steps.len().min(conditions.trailing_zeros() as usize),
         };
         for step in &mut self.steps[..parted] {
@@ -225,7 +225,8 @@ mod tests {
         }
     }
 
-    /// Of three steps in ten seconds; a row is its second and its conditions.
+    /// The level in a three-step funnel with a ten-second window. Rows are (second, condition
+    /// bits).
     fn level(modes: &[FunnelMode], gap: Option<i64>, rows: &[(i64, u64)]) -> usize {
         let rows = rows.iter().map(|(time, conditions)| Moment {
             time: time * SECOND,
@@ -241,10 +242,10 @@ mod tests {
         assert_eq!(usual(&[(0, 2), (1, 4)]), 0);
         assert_eq!(usual(&[(0, 1), (5, 2), (10, 4)]), 3);
         assert_eq!(usual(&[(0, 1), (5, 2), (11, 4)]), 2);
-        // A later beginning reaches further, also one after a step that an earlier one has taken.
+        // A later start extends the window, even after an earlier chain has reached step 2.
         assert_eq!(usual(&[(0, 1), (4, 1), (5, 2), (14, 4)]), 3);
         assert_eq!(usual(&[(0, 1), (1, 2), (5, 1), (6, 2), (14, 4)]), 3);
-        // One row may be several steps; at one time arrival decides.
+        // One row may fill several steps. Rows with the same time are in order of arrival.
         assert_eq!(usual(&[(0, 7)]), 3);
         assert_eq!(usual(&[(0, 2), (0, 1)]), 1);
         assert_eq!(usual(&[(0, 1), (1, X), (1, 2)]), 1);
@@ -262,16 +263,16 @@ mod tests {
         assert_eq!(level(&[Once], None, &[(0, 3), (1, 4)]), 1);
         assert_eq!(level(&[], Some(1), &rows), 2);
         assert_eq!(level(&[], Some(2), &rows), 3);
-        // Something that is no step is in the way of strict order, and not let pass again.
+        // A row that satisfies no step breaks strict order, even with reentry.
         let others = [(0, 1), (1, 0), (2, 2)];
         assert_eq!(level(&[], None, &others), 2);
         assert_eq!(level(&[StrictOrder], None, &others), 1);
         assert_eq!(level(&[StrictOrder, Reentry], None, &others), 1);
-        // Peers lose the second of two beginnings here.
+        // The chain must use the earlier of two starts, which some other funnel engines forget.
         assert_eq!(level(&[StrictIncrease], None, &[(0, 1), (1, 1), (1, 2)]), 2);
     }
 
-    /// The longest chain that continues one whose last row is `last`.
+    /// Brute force: the length of the longest chain that extends `chain`.
     fn tried(rule: &FunnelRule, rows: &[Moment], chain: &mut Vec<usize>, steps: usize) -> usize {
         let step = chain.len();
         let has = |mode| rule.modes.contains(&mode);

@@ -1,4 +1,4 @@
-//! The order of a person's rows: what `sequence` and `funnel_step` ask, and how it is found.
+//! Conditions on the order of a person's rows (sequences, funnels, paths), and their matchers.
 
 mod anchor;
 mod asked;

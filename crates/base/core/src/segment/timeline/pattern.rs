@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::{asked::CONDITIONS_MAX, rule::SECONDS_MAX};
 use crate::segment::tree::CompareOp;
 
-/// Items of a pattern: each is a bit of what is known of a row.
+/// Maximum number of items in a pattern: the matcher uses one bit of a `u64` for each.
 const PATTERN_ITEMS_MAX: usize = 64;
 
-/// What the rows of one person, in order of time and arrival, are searched for.
+/// A pattern that is matched against one person's rows, in order of time and arrival.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SequencePattern {
     items: Vec<PatternItem>,
@@ -19,22 +19,22 @@ pub struct SequencePattern {
 /// One item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PatternItem {
-    /// `(?N)`: a row that satisfies condition N, from 1 on.
+    /// `(?N)`: a row that satisfies condition N, counting from 1.
     Row(u8),
     /// `.`: any one row.
     Any,
     /// `.*`: any number of rows.
     Run,
-    /// `(?t op s)`: any number of rows; the next `(?N)` comes `op` s seconds after the nearest
-    /// `(?N)` before it. `<>` never stands here.
+    /// `(?t op s)`: any number of rows, where the seconds from the previous `(?N)` to the next
+    /// `(?N)` must satisfy `op s`. The operator is never `<>`.
     After(CompareOp, i64),
 }
 
-/// Why a text is no pattern, and at which byte of it.
+/// A syntax error in a pattern, with its position.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}")]
 pub struct InvalidPattern {
-    /// Bytes before the place.
+    /// The byte offset in the pattern.
     pub offset: usize,
     /// What is wrong.
     pub problem: String,
@@ -95,7 +95,7 @@ impl SequencePattern {
             .then_some("a time constraint must be between two conditions, as in (?1)(?t<=60)(?2)")
     }
 
-    /// The greatest condition that is named; 0 for none.
+    /// The highest condition number that the pattern uses; 0 if none.
     pub fn conditions(&self) -> usize {
         let named = self.items.iter().map(|item| match item {
             PatternItem::Row(number) => usize::from(*number),

@@ -1,4 +1,4 @@
-//! What a chain of rows must satisfy to come through a funnel, beside its steps.
+//! The rule of a funnel: its time limits and modes.
 
 use std::collections::BTreeSet;
 
@@ -10,29 +10,29 @@ pub(super) const SECONDS_MAX: i64 = 315_537_897_599;
 /// Times and modes of a funnel.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FunnelRule {
-    /// Seconds from the first step to any other, at most.
+    /// Maximum seconds from the first step to any other.
     pub window: i64,
-    /// Seconds from one step to the next, at most.
+    /// Maximum seconds from one step to the next.
     pub gap: Option<i64>,
-    /// None of them: other rows do not matter, and one row may be several steps in a row.
+    /// If empty, rows between steps are ignored, and one row may fill consecutive steps.
     pub modes: BTreeSet<FunnelMode>,
 }
 
-/// What is stricter than usual. Modes can be combined.
+/// An option that changes how funnel steps match. Modes can be combined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum FunnelMode {
-    /// No row that is seen lies between two steps.
+    /// No other row that passes the filter may occur between two steps.
     StrictOrder,
-    /// With strict order: rows that satisfy a step which the chain has behind it do not matter.
+    /// With strict order: allows rows that repeat a step which the chain has already completed.
     Reentry,
     /// Each step has a later time than the one before.
     StrictIncrease,
-    /// One row is one step.
+    /// A row fills at most one step.
     Once,
 }
 
 impl FunnelMode {
-    /// Every mode with the name that it is written by.
+    /// The modes by their names in the segment language.
     pub const NAMES: [(&str, Self); 4] = [
         ("strict_order", Self::StrictOrder),
         ("reentry", Self::Reentry),
@@ -40,7 +40,7 @@ impl FunnelMode {
         ("once", Self::Once),
     ];
 
-    /// As it is written.
+    /// The mode's name in the segment language.
     pub fn name(self) -> &'static str {
         match self {
             Self::StrictOrder => "strict_order",
@@ -52,12 +52,12 @@ impl FunnelMode {
 }
 
 impl FunnelRule {
-    /// Whether rows matter that satisfy no step and are not excluded.
+    /// Whether rows that satisfy neither a step nor the exclusion can affect the result.
     pub fn sees_others(&self) -> bool {
         self.modes.contains(&FunnelMode::StrictOrder)
     }
 
-    /// What cannot be meant.
+    /// Why the rule is invalid, if it is.
     pub fn problem(&self) -> Option<&'static str> {
         let is_time = |seconds: i64| (0..=SECONDS_MAX).contains(&seconds);
         if !is_time(self.window) || !self.gap.is_none_or(is_time) {
