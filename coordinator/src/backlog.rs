@@ -1,8 +1,8 @@
-//! Whoever brings rows waits while a worker does not store them as fast as they come.
+//! Backpressure: writers wait while a worker flushes rows more slowly than they arrive.
 //!
-//! Owns the limit. Rows lie in the memory of workers until their shard's owner has stored them:
-//! without a limit, a long merge of files or a slow object store would end one worker after the
-//! other.
+//! Owns the limit. Rows stay in the workers' memory until their shard's owner has flushed them.
+//! Without a limit, a long compaction or a slow object store would make one worker after another
+//! run out of memory.
 
 use std::time::Duration;
 
@@ -14,21 +14,21 @@ use crate::{
     served::Served,
 };
 
-/// Bytes of one shard's rows in a worker's memory from which on nobody brings more: eight times
-/// what a shard stores at once, so that one that merges files for a while keeps nobody waiting.
-/// A worker with little memory reports a lower limit.
+/// Unflushed bytes of one shard at which writes pause. It is eight times the flush threshold, so
+/// that a shard that compacts for a while does not block writers. A worker with little memory
+/// reports a lower limit.
 const UNSTORED_BYTES_MAX: u64 = 8 * FLUSH_BYTES as u64;
 
-/// Between two looks.
+/// Interval between checks of the backlog.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Wait before what was refused is sent again, ms.
+/// The retry delay for a rejected write.
 const RETRY_MS: u64 = 1_000;
 
-/// Waits until no live worker holds too many rows that are not stored, for `patience` at most.
+/// Waits up to `patience` until no live worker has too many unflushed rows.
 ///
 /// # Errors
-/// Exhausted, with a hint to come back: nothing was begun.
+/// Exhausted, with a retry delay. The write has not started.
 pub(crate) async fn until_stored(served: &Served, patience: Duration) -> Result<()> {
     let begun = Instant::now();
     loop {

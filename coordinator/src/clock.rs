@@ -1,4 +1,4 @@
-//! The wall clock: the only place of this crate that reads it.
+//! The wall clock. No other module of this crate reads it.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

@@ -1,8 +1,8 @@
-//! How much this node works on at once, by what it costs, so that heavy work leaves room for cheap
-//! questions.
+//! Admission control: a concurrency limit for each class of requests, so that expensive work cannot
+//! starve cheap queries.
 //!
-//! Owns the limits. A question passes its gate once the index is served that it is read at: whoever
-//! waits for an index keeps nobody out. What the cluster does by itself passes none.
+//! Owns the limits. A query acquires its permit only once its read index is served, so waiting for
+//! an index does not block other queries. The cluster's background work needs no permit.
 
 use std::{num::NonZeroUsize, sync::Arc};
 
@@ -15,29 +15,30 @@ use crate::{settings::AtOnce, sql_queue::SqlQueue, write_memory::WriteMemory};
 /// Role of this node in metrics.
 const ROLE: &str = "coordinator";
 
-/// Requests in one batch of the sequencer: fewer at once would make batches smaller.
+/// The requests in one batch of the sequencer. A lower concurrency limit would make batches
+/// smaller.
 const LOADS: usize = 1_000;
 
-/// A gate for each class of requests.
+/// The concurrency limit of each class of requests.
 pub(crate) struct Gates {
-    /// Sizes of segments, and questions about single people: milliseconds.
+    /// Segment counts and queries about single people, which take milliseconds.
     pub(crate) counts: Gate,
-    /// Questions that count by values, or read rows of everybody.
+    /// Queries that count by value or scan all people's rows.
     pub(crate) insights: Gate,
     /// Ad hoc SQL.
     pub(crate) sql: Arc<SqlQueue>,
-    /// Members, as a stream or as a list.
+    /// Exports of members, as a stream or as a list.
     pub(crate) exports: Gate,
-    /// Requests that bring rows.
+    /// Requests that write rows.
     pub(crate) loads: Gate,
     pub(crate) write_memory: WriteMemory,
 }
 
 impl Gates {
-    /// Gates with the limits that are set, and else with those that suit the processors.
+    /// Uses the limits in `set`, and defaults that mostly scale with `processors` for the others.
     ///
-    /// Insights and those that wait are together fewer than counts at once: a count that reads rows
-    /// passes with the former, and keeps no place from the latter.
+    /// By default, running and queued insights together are fewer than the limit for counts. A
+    /// count that reads rows is admitted as an insight, so it does not block cheap counts.
     pub(crate) fn new(
         set: &AtOnce,
         processors: usize,
@@ -60,7 +61,7 @@ impl Gates {
         }
     }
 
-    /// A place for counting the sets of `bound`.
+    /// Acquires a permit to count the sets of `bound`: that of an insight if the count reads rows.
     ///
     /// # Errors
     /// [`Full`].
@@ -72,7 +73,7 @@ impl Gates {
     }
 }
 
-/// The same stream, which keeps its place until it is dropped.
+/// Wraps a stream so that it holds the permit `place` until it is dropped.
 pub(crate) fn holding<P: Send + 'static, T: 'static>(
     place: P,
     parts: BoxStream<'static, T>,

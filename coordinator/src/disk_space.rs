@@ -1,8 +1,8 @@
-//! Room on the disks of this node: where there is too little, it takes no more rows, definitions,
-//! lists and tag runs, and answers questions as ever.
+//! Free disk space of this node. When it is low, the node rejects new rows, definitions, lists and
+//! tag runs, but still serves queries.
 //!
-//! Owns the judgement. What a cluster cannot do without (votes, manifests, merges that are under
-//! way) is written into the room that is kept: a log that cannot be written would end the process.
+//! Owns that decision. Essential writes (votes, manifests, merges in progress) use the reserved
+//! space, because a failure to write the log would terminate the process.
 
 use std::{
     io,
@@ -20,19 +20,19 @@ use crate::{
 
 type Measure = Box<dyn Fn(&Path) -> io::Result<u64> + Send + Sync>;
 
-/// What was found when the disks were last looked at.
+/// The result of the last check of free disk space.
 pub(crate) struct DiskSpace {
     folders: Vec<PathBuf>,
-    /// Bytes that are to stay free on each.
+    /// Minimum free bytes on each disk.
     kept: u64,
-    /// Bytes that are free on a folder's disk.
+    /// Returns the free bytes on a directory's disk.
     measure: Measure,
-    /// The folder whose disk has too little, and what it has.
+    /// The first directory whose disk is low on space, and its free bytes.
     shortage: Mutex<Option<(PathBuf, u64)>>,
 }
 
 impl DiskSpace {
-    /// Looks at the disks of `folders`, for the first time now.
+    /// Monitors the disks of `folders`, and checks them immediately.
     pub(crate) fn new(
         folders: Vec<PathBuf>,
         kept: u64,
@@ -48,7 +48,7 @@ impl DiskSpace {
         room
     }
 
-    /// Looks again. Blocks for a moment.
+    /// Measures the free space again. Blocks briefly.
     pub(crate) fn look(&self) {
         let found = self.folders.iter().find_map(|folder| self.shortage(folder));
         metrics::read_only(found.is_some());
@@ -63,10 +63,10 @@ impl DiskSpace {
         }
     }
 
-    /// Refuses while there is too little.
+    /// Rejects a write while disk space is low.
     ///
     /// # Errors
-    /// Exhausted, with the folder, what it has left, and a hint to come back.
+    /// Exhausted, with the directory, its free bytes and a retry delay.
     pub(crate) fn check(&self) -> Result<()> {
         let Some((folder, free)) = self.shortage.lock().clone() else {
             return Ok(());
@@ -87,7 +87,7 @@ impl DiskSpace {
                 metrics::disk_free(folder, free);
                 (free < self.kept).then(|| (folder.to_owned(), free))
             }
-            // Whether it can be written, writing tells.
+            // Assume that there is space: a write will report any real problem.
             Err(error) => {
                 debug!(folder = %folder.display(), %error, "failed to measure free disk space");
                 None

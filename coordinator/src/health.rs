@@ -43,7 +43,7 @@ const AWAITING_WORKERS: &str = "this coordinator is waiting for heartbeats from 
 pub struct HealthCheck {
     context: Context,
     liveness: Arc<Liveness>,
-    /// What it waits for before it is ready; `None`: nothing.
+    /// Why the node is not ready yet; `None` if it waits for nothing.
     waiting_for: Arc<Mutex<Option<&'static str>>>,
 }
 

@@ -1,11 +1,11 @@
-//! The coordinator: the Raft log, the catalog behind it, the sequencer, placement, questions and
+//! The coordinator: the Raft log and its catalog, the sequencer, shard placement, query routing and
 //! the public API.
 //!
 //! ```text
 //! server ─▶ grpc ─▶ service ─▶ { raft · sequencer · query · identity · journal } ─▶ core
 //! ```
 //!
-//! Owns the order of everything. Must not hold rows or tags: those are the workers'.
+//! Owns the order of all writes. Must not store rows or tags, which belong to the workers.
 
 // The futures of use cases nest more deeply than the default allows.
 #![recursion_limit = "256"]

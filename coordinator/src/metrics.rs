@@ -1,14 +1,14 @@
 //! Names of the coordinator's metrics, and their recording.
 //!
-//! Base units: seconds, bytes. Nobody else in this crate names a metric.
+//! Values are in base units (seconds, bytes).
 
 use std::{collections::BTreeSet, path::Path};
 
 use tagma_core::catalog::{Recorded, RunEnd};
 
-/// Bytes that are free on the disk of a `folder` that this coordinator writes to.
+/// Free bytes on the disk of a directory (label `folder`) that this coordinator writes to.
 pub(crate) const DISK_FREE_BYTES: &str = "tagma_coordinator_disk_free_bytes";
-/// 1 while it takes no writes for want of room, else 0.
+/// 1 while the coordinator rejects writes because disk space is low, otherwise 0.
 pub(crate) const READ_ONLY: &str = "tagma_coordinator_read_only";
 
 // docs/reference/observability.md defines the following metrics.

@@ -1,8 +1,9 @@
-//! How a coordinator comes to its number.
+//! How a coordinator obtains its node ID.
 //!
-//! A folder keeps its number for ever. An empty one has none: it founds a cluster where there is
-//! none yet, and else asks the others for a place. Whether there is a cluster says a mark in the
-//! object store, which all of them share, so that an empty folder never makes a second one.
+//! A data directory keeps its node ID forever. A coordinator with an empty directory bootstraps a
+//! cluster if none exists, and otherwise applies to the other coordinators for an ID. A marker in
+//! the shared object store records that a cluster exists, so an empty directory never bootstraps a
+//! second one.
 //!
 //! With `--auto-join`, a directory that belongs to a removed coordinator is set aside, and the pod
 //! applies with an empty one.
@@ -21,26 +22,28 @@ use crate::{
     settings::Settings,
 };
 
-/// The object that says that a cluster keeps its data in the store.
+/// Key of the marker object, which records that a cluster uses this store.
 const MARK: &str = "cluster/founded";
 
-/// Pause between two rounds of asking for a place.
+/// Pause between two rounds of join requests.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// Time for any coordinator to respond to a pod that already has a node ID. None does while the
 /// whole cluster is starting.
 const ASK_ANY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Folder of everything of Raft.
+/// The directory of all Raft state.
 pub(crate) fn raft_folder(settings: &Settings) -> PathBuf {
     settings.data.join("raft")
 }
 
-/// The seat of the folder, with a number. Waits for as long as the cluster has none for it.
+/// Returns the data directory's identity, with a node ID. If the directory has none yet, waits
+/// until the cluster assigns one.
 ///
 /// # Errors
-/// Invalid for a folder or store of somebody else, and where the only coordinator has lost its
-/// log; Incompatible for a version that is too old; Unavailable for one that was removed.
+/// Invalid if the directory or the store belongs to another node or cluster, or if the only
+/// coordinator has lost its log; Incompatible if this version is too old; Unavailable if the
+/// coordinator was removed.
 pub(crate) async fn take_seat(
     settings: &Settings,
     store: &Store,
@@ -122,7 +125,7 @@ pub(crate) async fn ask_any(
     Some(admission)
 }
 
-/// Asks the other coordinators until one of them gives a number.
+/// Applies to the other coordinators until one of them assigns a node ID.
 async fn apply(
     settings: &Settings,
     seat: &NodeIdentity,
@@ -161,12 +164,12 @@ async fn apply(
     }
 }
 
-/// Whether asking again cannot help.
+/// Whether a retry cannot succeed.
 fn is_final(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Incompatible)
 }
 
-/// What this coordinator tells those that it asks about its place.
+/// The application that this coordinator sends to join the cluster or to confirm its membership.
 pub(crate) fn application(settings: &Settings, incarnation: u64) -> JoinApplication {
     JoinApplication {
         cluster_id: settings.cluster.clone(),
@@ -193,10 +196,10 @@ fn mark_key(fence: Option<tagma_archive::Fence>) -> String {
     )
 }
 
-/// Name of the cluster that keeps its data in the store; `None`: there is none.
+/// The name of the cluster that uses the store; `None` if the store has no marker.
 ///
 /// # Errors
-/// Corrupt for a damaged mark; those of the store.
+/// Corrupt for a corrupt marker; those of the store.
 pub(crate) async fn founded(store: &Store) -> Result<Option<String>> {
     let key = mark_key(tagma_archive::fences(store).await?.pop());
     let object = match store.read(&key).await {
@@ -208,7 +211,7 @@ pub(crate) async fn founded(store: &Store) -> Result<Option<String>> {
     Ok(Some(String::from_utf8_lossy(&name).into_owned()))
 }
 
-/// Says in the store that there is a cluster, and replaces a corrupt marker; safe to repeat.
+/// Writes the cluster's marker to the store, or replaces a corrupt one. Idempotent.
 ///
 /// # Errors
 /// Those of the store.

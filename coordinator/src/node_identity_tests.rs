@@ -1,11 +1,11 @@
-//! An empty folder founds a cluster once, and else waits for its place.
+//! An empty data directory bootstraps a cluster only if none exists, and otherwise waits to join.
 
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
 use super::*;
 
-/// Answers by address; who was asked is noted.
+/// Fake peers with a fixed response for each address. Records the addresses that were called.
 struct Others {
     answers: Vec<(&'static str, Admission)>,
     asked: Mutex<Vec<String>>,
@@ -35,7 +35,7 @@ fn store(folder: &TempDir) -> Store {
     Store::open_local(&folder.path().join("objects")).expect("a store")
 }
 
-/// Coordinator `node` of three, with a folder of its own.
+/// The settings of coordinator `node` of three, with its own data directory.
 fn settings(folder: &TempDir, node: u64) -> Settings {
     let members = (1..=3).map(|node| (node, format!("http://{node}")));
     Settings {
@@ -61,7 +61,7 @@ async fn a_cluster_is_founded_once() {
     let again = take_seat(&settings(&folder, 1), &store, &nobody).await;
     assert_eq!(again.expect("the same"), seat);
     assert!(nobody.asked.lock().is_empty());
-    // From here on an empty folder has to ask.
+    // From now on, a coordinator with an empty directory must apply to join.
     let wait = Admission::Wait("not yet".to_owned());
     let others = Others::answering(vec![
         ("http://1", wait),

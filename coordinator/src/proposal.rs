@@ -1,4 +1,4 @@
-//! Proposing a command: stamped, and its refusal as an error.
+//! Proposes commands to Raft: adds the timestamp, and converts rejections to errors.
 
 use std::time::Duration;
 
@@ -14,16 +14,16 @@ use crate::{
     raft::{Applied, ProposeError, RaftNode},
 };
 
-/// Time for a quorum to answer the leader again: it may only be busy, or one of it be restarted.
+/// How long to retry without a quorum, because a voter may only be busy or restarting.
 const QUORUM_PATIENCE: Duration = Duration::from_secs(2);
 
-/// Pause before a proposal that nobody has seen is made again.
+/// Pause before retrying a proposal that was rejected for lack of a quorum.
 const AGAIN: Duration = Duration::from_millis(20);
 
-/// Proposes a command, bound to a term where the proposer acts for it.
+/// Proposes a command. With `term`, it is accepted only while this node leads in that term.
 ///
 /// # Errors
-/// NotLeader, Conflict for a changed term, Timeout where the outcome is unknown.
+/// NotLeader, also if the term has changed; Timeout if the outcome is unknown.
 #[tagma_macros::boxed]
 pub(crate) async fn propose(
     raft: &RaftNode,
@@ -46,10 +46,10 @@ pub(crate) async fn propose(
     }
 }
 
-/// Proposes a command; a refusal by `apply` is an error too.
+/// Proposes a command, and returns a rejection by the state machine as an error.
 ///
 /// # Errors
-/// As [`propose`], and the refusal's kind.
+/// As [`propose`], and the kind of the rejection.
 #[tagma_macros::boxed]
 pub(crate) async fn propose_accepted(
     raft: &RaftNode,

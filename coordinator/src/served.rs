@@ -1,7 +1,7 @@
-//! What workers have applied, and the index at which a plain read runs.
+//! The workers' progress, and the served index, at which reads run by default.
 //!
-//! The served index S is the minimum over shards of what the best live holder has applied. Every
-//! coordinator hears every worker's heartbeats and works it out for itself.
+//! The served index S is the minimum, over all shards, of the highest index that a live holder has
+//! applied. Every coordinator receives every worker's heartbeats and computes S independently.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,23 +16,24 @@ use tagma_core::{
 use tagma_store::NodeHealth;
 use tokio::{sync::watch, time::Instant};
 
-/// The default silence after which a worker counts as gone.
+/// The default time without heartbeats after which a worker counts as dead.
 pub(crate) const WORKER_SILENCE: Duration = Duration::from_millis(2_000);
 
-/// Entries that a holder may be behind the best one and still count as caught up: heartbeats do not
-/// come at the same instant, and one that updates live tags reports an index up to 400 ms old.
+/// How many entries a holder may lag behind the most advanced one and still count as caught up.
+/// Heartbeats arrive at different times, and a holder that updates live tags reports an index up to
+/// 400 ms old.
 const NEAR: u64 = 1_024;
 
 /// A replica is read once the owner has over twice as many calls in progress, plus this number.
 /// Until then only owners fill their caches.
 const OWNER_CALLS: usize = 3;
 
-/// What heartbeats have told.
+/// The state of the workers, as reported by their heartbeats.
 #[derive(Debug)]
 pub(crate) struct Served {
     reports: Mutex<Reports>,
     served: watch::Sender<LogIndex>,
-    /// Silence after which a worker counts as gone.
+    /// Time without heartbeats after which a worker counts as dead.
     pub(crate) timeout: Duration,
 }
 
@@ -60,7 +61,7 @@ impl Drop for ActiveCall<'_> {
     }
 }
 
-/// What a worker has told last.
+/// A worker's latest heartbeat.
 #[derive(Debug)]
 struct Report {
     expires: Instant,
@@ -73,19 +74,19 @@ struct Report {
 /// A shard's state at one of its holders.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// Under which epoch.
+    /// The epoch under which the holder serves the shard.
     pub(crate) epoch: ShardEpoch,
-    /// Applied up to here.
+    /// The last index that it has applied.
     pub(crate) applied: LogIndex,
     /// Bytes not yet flushed.
     pub(crate) hot_bytes: u64,
     /// Value of `hot_bytes` at which the worker wants writes to pause, if it has reported one.
     pub(crate) hot_bytes_limit: Option<u64>,
-    /// Why it stands still; `None`: it does not.
+    /// Why the shard is stalled; `None` if it is not.
     pub(crate) stopped: Option<String>,
 }
 
-/// How soon a holder can answer at an index, the best first.
+/// How soon a holder can serve a read at an index, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Standing {
     Ready,
@@ -103,7 +104,7 @@ impl Served {
         Self::with_timeout(WORKER_SILENCE)
     }
 
-    /// Nothing has been heard.
+    /// Starts without any heartbeats.
     pub(crate) fn with_timeout(timeout: Duration) -> Self {
         Self {
             timeout,
@@ -112,7 +113,7 @@ impl Served {
         }
     }
 
-    /// Takes a worker's report in the place of its last one, and moves the served index.
+    /// Replaces a worker's previous report, and advances the served index.
     pub(crate) fn report(
         &self,
         node: NodeId,
@@ -193,17 +194,17 @@ impl Served {
             .unwrap_or(0)
     }
 
-    /// The served index, to read or to wait on; it never goes back.
+    /// Subscribes to the served index, which never decreases.
     pub(crate) fn watch(&self) -> watch::Receiver<LogIndex> {
         self.served.subscribe()
     }
 
-    /// Workers heard of lately.
+    /// The workers whose last heartbeat is within the timeout.
     pub(crate) fn live_workers(&self) -> BTreeSet<NodeId> {
         self.reports.lock().live().map(|(node, _)| *node).collect()
     }
 
-    /// What placement has to know.
+    /// The state of the workers and their shards that placement needs.
     pub(crate) fn seen(&self, catalog: &Catalog) -> Seen {
         let served = *self.served.borrow();
         let reports = self.reports.lock();
@@ -229,7 +230,7 @@ impl Served {
         }
     }
 
-    /// Live workers but `besides` that can be given shards.
+    /// The number of live workers, other than `besides`, that can be assigned shards.
     pub(crate) fn takers(&self, catalog: &Catalog, besides: NodeId) -> usize {
         let reports = self.reports.lock();
         let stay = reports.live().filter(|(_, report)| !report.is_leaving);
@@ -240,7 +241,8 @@ impl Served {
         takers.count()
     }
 
-    /// The last report of a shard's holder; `None`: it does not have it open, or is silent.
+    /// The progress that `holder` last reported for `shard`; `None` if it does not have the shard
+    /// open or its heartbeats have timed out.
     pub(crate) fn progress(&self, shard: ShardId, holder: NodeId) -> Option<Progress> {
         let reports = self.reports.lock();
         let report = reports.workers.get(&holder);
@@ -271,8 +273,8 @@ impl Served {
         }
     }
 
-    /// For each shard the holder that can answer at `index` soonest, its owner unless that is busy;
-    /// `None`: nobody is left but those in `failed`.
+    /// For each shard, the holder that can serve `index` soonest, preferring the owner unless it is
+    /// busy. `None` if the shard has no holder outside `failed`.
     pub(crate) fn best_holders(
         &self,
         catalog: &Catalog,
@@ -335,7 +337,7 @@ impl Reports {
         self.workers.iter().filter(|(_, report)| report.is_live())
     }
 
-    /// What live holders of a shard have told of it.
+    /// The progress that each live holder of a shard has reported.
     fn told(&self, shard: ShardId, now: &Assignment) -> Vec<(NodeId, &Progress)> {
         let told = now.holders().filter_map(|holder| {
             let report = self.workers.get(&holder).filter(|r| r.is_live())?;

@@ -63,12 +63,12 @@ pub struct Coordinator {
 }
 
 impl Coordinator {
-    /// Starts a coordinator over `store`, hashing identifiers with `key`, reaching workers through
-    /// `connector`. Its routes must be served for it to take part in a cluster of several. One with
-    /// an empty folder waits for its place in a cluster that is there.
+    /// Starts a coordinator that uses `store`, hashes identifiers with `key` and reaches workers
+    /// through `connector`. In a cluster of several coordinators, the caller must serve its routes.
+    /// With an empty data directory, it waits until an existing cluster admits it.
     ///
     /// # Errors
-    /// Invalid settings, damaged files, a log that is lost, another key than the cluster's.
+    /// Invalid settings, corrupt files, a lost log, or a key that is not the cluster's.
     pub async fn start(
         settings: Settings,
         store: Store,
@@ -161,12 +161,12 @@ impl Coordinator {
         self.health.clone()
     }
 
-    /// Its number in the cluster.
+    /// This coordinator's node ID.
     pub fn number(&self) -> u64 {
         self.context.node
     }
 
-    /// What SQL may take here, for another role in this process to share.
+    /// The SQL runtime, whose resource limits another role in this process can share.
     pub fn sql(&self) -> &SqlRuntime {
         self.context.sql.sql()
     }
@@ -204,10 +204,10 @@ impl Coordinator {
         while !is_settled() && applied.changed().await.is_ok() {}
     }
 
-    /// Waits until the cluster exists and every shard is served: then reads and writes work.
+    /// Waits until the cluster exists and every shard is served, so that reads and writes work.
     ///
     /// # Errors
-    /// Unavailable where the node stops first.
+    /// Unavailable if the node stops first.
     pub async fn ready(&self) -> Result<()> {
         let stopped = || Error::new(ErrorKind::Unavailable, "the node is shutting down");
         let mut served = self.context.served.watch();
@@ -233,9 +233,9 @@ impl Coordinator {
         copy_backfilled_trends(&from, &to).await
     }
 
-    /// Sends away who follows this node, and lets another coordinator lead where this one does,
-    /// once everything under way is done. Call it while the routes are still served: whoever writes
-    /// is passed on to the next leader.
+    /// Ends the streams that clients and workers follow and, on the leader, transfers leadership
+    /// once the work in progress is done. Call it while the routes are still served, so that writes
+    /// are forwarded to the next leader.
     pub async fn hand_over(&self) {
         // The guard is never released, because this process must start no further batch.
         std::mem::forget(LeaderEngine::drain(&self.context).await);
@@ -250,7 +250,7 @@ impl Coordinator {
     /// Hands leadership over, stops the tasks, closes the files.
     ///
     /// # Errors
-    /// The log's last words.
+    /// The error with which Raft stopped.
     pub async fn shutdown(mut self) -> Result<()> {
         self.stop.cancel();
         while self.tasks.join_next().await.is_some() {}
@@ -368,7 +368,7 @@ fn check(settings: &Settings) -> Result<()> {
     Ok(())
 }
 
-/// The disks that this node writes to: its own folder's, and that of objects where it is a folder.
+/// Monitors the disks that this node writes to: those of its data directory and of a local store.
 fn room(settings: &Settings, store: &Store) -> DiskSpace {
     let folders = [Some(settings.data.as_path()), store.folder()];
     let folders = folders.into_iter().flatten().map(Path::to_owned);
@@ -396,12 +396,13 @@ fn uploads(settings: &Settings, node: u64) -> Result<Arc<Uploads>> {
     Ok(Arc::new(uploads))
 }
 
-/// Processors, as the runtime has counted them.
+/// The number of worker threads of the Tokio runtime.
 fn processors() -> usize {
     Handle::current().metrics().num_workers()
 }
 
-/// Where SQL is planned, and what takes everybody is computed. No rows are read from the store.
+/// The threads that plan SQL and run the coordinator's part of global SQL. They read no rows from
+/// the store.
 fn sql_threads(settings: &Settings, store: &Store) -> Result<SqlThreads> {
     let options = SqlRuntimeOptions {
         memory_bytes: settings.sql.memory_bytes,
@@ -416,10 +417,10 @@ fn sql_threads(settings: &Settings, store: &Store) -> Result<SqlThreads> {
         .map_err(|error| Error::wrap(ErrorKind::Exhausted, &error))
 }
 
-/// Share of the entries of a snapshot that stay in the log behind it: one in this many.
+/// After a snapshot, the log keeps its last `snapshot_entries / KEPT_SHARE` entries.
 const KEPT_SHARE: u64 = 5;
 
-/// The store of a restored cluster tells its name, whatever the settings say.
+/// In a restored store, the cluster's name comes from the store and overrides the settings.
 async fn as_restored(settings: Settings, store: &Store) -> Result<Settings> {
     let restored = backup::restored_cluster(store).await?;
     Ok(Settings {
@@ -428,8 +429,8 @@ async fn as_restored(settings: Settings, store: &Store) -> Result<Settings> {
     })
 }
 
-/// Starts the log. Whoever founds a cluster on a restored store begins with what is there; one that
-/// comes later gets the log from the others.
+/// Starts Raft. A coordinator that bootstraps a cluster on a restored store starts from the
+/// restored catalog. One that joins later receives the log from the others.
 async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> Result<RaftNode> {
     let node = seat.node().ok_or_else(|| {
         let message = "this coordinator's data directory has no node ID";
@@ -463,33 +464,35 @@ async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> 
     Ok(node)
 }
 
-/// Time for all coordinators to hear who leads now: a few heartbeats.
+/// Time for all coordinators to learn of the new leader: a few heartbeats.
 const NEWS_TIME: Duration = Duration::from_millis(300);
 
-/// Time after which a node that is not ready looks again.
+/// Timeout of one attempt of a starting node to catch up with the log.
 const READY_PATIENCE: Duration = Duration::from_secs(5);
 
-/// How often it is looked whether this node is the one to mark the store.
+/// Interval between checks whether this node should write the cluster's marker.
 const MARK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Pause after a proposal that failed, as without a quorum.
+/// Pause before retrying a failed attempt, such as a proposal without a quorum.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Says in the store that there is a cluster, then in the log what it is.
+/// Writes the cluster's marker to the store, and then proposes its creation to the log.
 async fn found(context: &Context, create: &CreateCluster) -> Result<Applied> {
     mark_founded(&context.store, &create.cluster_id).await?;
     let command = Command::CreateCluster(create.clone());
     propose(&context.raft, command, None, None).await
 }
 
-/// The leader of a new cluster says what it is; every node checks that its key is the cluster's.
+/// The leader creates the cluster if it does not exist. Then every node checks that its identifier
+/// key is the cluster's.
 async fn create_cluster(context: Context, create: CreateCluster, stop: CancellationToken) {
     let mut leadership = context.raft.leadership();
     let mut applied = context.raft.applied();
     loop {
         if let Some(cluster) = &context.catalog().cluster {
             if let Err(error) = check_key(&context.catalog(), &create.key_fingerprint) {
-                // A founder is not checked at admission. As a leader, it would hash wrongly.
+                // An initial member skips the key check of admission. As the leader, it would
+                // compute wrong hashes.
                 error!("{error}");
                 std::process::exit(1);
             }
@@ -523,9 +526,9 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
     }
 }
 
-/// Marks the store of a cluster that was not made in this log: it was restored, or is of a version
-/// before there were marks. Only a leader does: until there is one each founder has to begin by
-/// itself, and one that asked for its place would find no majority to give it.
+/// Writes the marker for a cluster that was not created in this log: a restored one, or one from a
+/// version without markers. Only a leader writes it. Until one is elected, each initial member must
+/// bootstrap itself, because no majority exists that could admit it.
 async fn mark_as_leader(context: Context, stop: CancellationToken) {
     let mut leadership = context.raft.leadership();
     loop {

@@ -14,18 +14,18 @@ pub(crate) const CLUSTER: &str = "tagma";
 /// Settings, validated by [`crate::Coordinator::start`].
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Name of the cluster, the same on every node. A restored one has its own: its store tells.
+    /// The cluster's name, the same on every node. A restored cluster uses the name in its store.
     pub cluster: String,
-    /// This node's number among `members`; 0 where it joins a cluster that is there. What counts
-    /// is the number that its folder has.
+    /// This node's ID in `members`; 0 if it joins an existing cluster. The ID stored in the data
+    /// directory takes precedence.
     pub node: u64,
-    /// Voters of a new cluster and where others reach them (`http://host:port`).
+    /// The voters of a new cluster, and their addresses (`http://host:port`).
     pub members: BTreeMap<u64, String>,
-    /// Coordinators of a cluster that is there, to be asked for a place in it.
+    /// Addresses of the coordinators of an existing cluster to join.
     pub join: Vec<String>,
-    /// Where others reach this node.
+    /// The address at which other nodes reach this one.
     pub address: String,
-    /// Folder of log, snapshots and identity files; this process alone uses it.
+    /// The directory of the log, snapshots and identity files. No other process may use it.
     pub data: PathBuf,
     /// Number of shards, to which a smaller cluster grows; `None`: the default for a new cluster.
     pub shards: Option<u16>,
@@ -35,7 +35,7 @@ pub struct Settings {
     pub is_zone_chosen: bool,
     /// For how long an index stays readable.
     pub retention: Duration,
-    /// For how long rows that went to no table are kept, above 0.
+    /// How long dead letters are kept; above 0.
     pub letter_retention: Duration,
     /// Time within which an erased person's data is removed from storage.
     pub erasure_deadline: Duration,
@@ -56,9 +56,9 @@ pub struct Settings {
     pub keep_journal: Duration,
     /// When the identity map is written to files.
     pub checkpoint: CheckpointLimits,
-    /// When objects that nothing names are deleted.
+    /// When unreferenced objects are deleted.
     pub clean: CleanLimits,
-    /// What SQL over everybody may take.
+    /// Resource limits of global SQL.
     pub sql: SqlLimits,
     /// Bytes of the newest journal objects held in memory.
     pub journal_cache_bytes: usize,
@@ -75,14 +75,14 @@ pub struct Settings {
     /// Whether identity and key files are hard links to their objects, if the store is a directory
     /// on the same file system. That halves their size, but neither can then repair the other.
     pub links_store_files: bool,
-    /// Bytes that are to stay free on the disks that it writes to: with less it only answers.
+    /// Minimum free bytes on the disks that the node writes to. Below it, the node is read-only.
     pub keep_free_bytes: u64,
     /// Maximum size of an uploaded file, in bytes.
     pub upload_bytes: u64,
-    /// How much is answered at once.
+    /// The concurrency limits of requests.
     pub at_once: AtOnce,
-    /// Entries of the log after which it is replaced by a snapshot, at least 1; a fifth of them
-    /// is kept behind it.
+    /// Log entries between two snapshots; at least 1. After a snapshot, the log keeps a fifth of
+    /// this number.
     pub snapshot_entries: u64,
     /// Opens connections to the other coordinators.
     pub connector: Connector,
@@ -116,16 +116,16 @@ pub struct DeliverySettings {
     pub link_url: Option<String>,
 }
 
-/// What SQL over everybody may take on one coordinator: ad-hoc questions, and on the leader tags.
+/// Resource limits of global SQL on one coordinator: ad hoc queries and, on the leader, tags.
 #[derive(Debug, Clone, Copy)]
 pub struct SqlLimits {
     /// Bytes that all queries together may hold in memory, above 0.
     pub memory_bytes: usize,
-    /// Bytes that they may write to disk beside it.
+    /// Bytes that all queries together may spill to disk.
     pub spill_bytes: u64,
-    /// How long one may run, above 0.
+    /// The timeout of one query; above 0.
     pub time: Duration,
-    /// Threads that run them, at least 1.
+    /// Threads that run the queries; at least 1.
     pub threads: usize,
 }
 
@@ -140,31 +140,31 @@ impl Default for SqlLimits {
     }
 }
 
-/// Requests of each class that one coordinator works on at once; `None`: as many as suit its
-/// processors.
+/// One coordinator's concurrency limit for each class of requests. `None` selects the default,
+/// which for queries depends on the number of processors.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct AtOnce {
-    /// Sizes of segments, and questions about single people.
+    /// Segment counts and queries about single people.
     pub counts: Option<NonZeroUsize>,
-    /// Questions that count by values, or read rows of everybody.
+    /// Queries that count by value or scan all people's rows.
     pub insights: Option<NonZeroUsize>,
-    /// Questions in SQL.
+    /// Ad hoc SQL queries.
     pub sql: Option<NonZeroUsize>,
     /// Streams of members.
     pub exports: Option<NonZeroUsize>,
-    /// Requests that bring rows.
+    /// Requests that write rows.
     pub loads: Option<NonZeroUsize>,
 }
 
 /// When an identity checkpoint is made.
 #[derive(Debug, Clone, Copy)]
 pub struct CheckpointLimits {
-    /// Identifiers in memory that make it worth its cost, at least 1.
+    /// The number of identifiers in memory that triggers a checkpoint; at least 1.
     pub identifiers: usize,
-    /// Entries after which it is made even with few identifiers, so that the journal can go; at
-    /// least 1.
+    /// The number of entries that triggers a checkpoint even with few identifiers, so that the
+    /// journal can be trimmed; at least 1.
     pub entries: u64,
-    /// How often that is looked at, above 0.
+    /// Interval between checks of these limits; above 0.
     pub interval: Duration,
 }
 
@@ -178,12 +178,12 @@ impl Default for CheckpointLimits {
     }
 }
 
-/// When objects that nothing names are deleted.
+/// When garbage collection deletes unreferenced objects.
 #[derive(Debug, Clone, Copy)]
 pub struct CleanLimits {
     /// How often the store is listed, above 0.
     pub interval: Duration,
-    /// For how long an object must have been without a name: as long as anybody reads by an
+    /// How long an object must have been unreferenced. It must cover the longest read that uses an
     /// older catalog.
     pub window: Duration,
 }
@@ -246,7 +246,7 @@ impl Settings {
         }
     }
 
-    /// The first figure that makes no sense.
+    /// Describes the first invalid value, if there is one.
     pub(crate) fn fault(&self) -> Option<&'static str> {
         let checkpoint = &self.checkpoint;
         let faults = [

@@ -66,7 +66,7 @@ pub(crate) struct QueryEntry {
     pub(crate) sql: Arc<str>,
     pub(crate) started_unix_us: i64,
     pub(crate) state: QueryState,
-    /// Reports the state to the ticket, and last the reason for a cancellation.
+    /// Reports each state to the ticket, and finally the reason if the query is canceled.
     updates: watch::Sender<Result<QueryState>>,
 }
 
@@ -194,7 +194,7 @@ impl SqlQueue {
         Some(entry)
     }
 
-    /// Makes a query the last one in `state`.
+    /// Sets a query's state, and moves it behind all other queries.
     fn move_to(&self, number: u32, state: QueryState) {
         let mut entries = self.entries.lock();
         if let Some(at) = entries.iter().position(|entry| entry.number == number) {
@@ -207,7 +207,7 @@ impl SqlQueue {
         self.dispatch(&mut entries);
     }
 
-    /// If too many queries are suspended, the oldest one of the user who has the most.
+    /// The query to cancel if too many are suspended: the oldest one of the user who has the most.
     fn displaced(&self, entries: &[QueryEntry]) -> Option<usize> {
         let suspended = counts(entries, QueryState::Suspended);
         if suspended.values().sum::<usize>() <= self.suspended_max {

@@ -1,4 +1,4 @@
-//! What tests of several modules share: a cluster of one node in a folder of its own.
+//! A shared test fixture: a single-node cluster in a temporary directory.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -20,7 +20,7 @@ use crate::{
     raft::{RaftNode, RaftSettings},
 };
 
-/// More than anything may ever take; a test that waits for it has failed.
+/// A timeout that only a failing test reaches.
 const LONG: Duration = Duration::from_secs(60);
 
 /// A cluster of one node with two shards.
@@ -30,7 +30,7 @@ pub(crate) struct Alone {
 }
 
 impl Alone {
-    /// A new one, which leads.
+    /// Starts a new cluster, and waits until its node is the leader.
     pub(crate) async fn start() -> Self {
         let folder = TempDir::new().expect("temporary folder");
         let raft = start(&folder).await;
@@ -46,13 +46,13 @@ impl Alone {
         node
     }
 
-    /// Stops it and starts it again: it leads in another term.
+    /// Restarts the node, which then leads in a new term.
     pub(crate) async fn restart(&mut self) {
         self.raft.shutdown().await.expect("stops");
         self.raft = start(&self.folder).await;
     }
 
-    /// A command that has to be taken; its index.
+    /// Proposes a command that must be accepted, and returns its index.
     pub(crate) async fn propose(&self, command: Command) -> LogIndex {
         let applied = propose(&self.raft, command, None, None).await;
         let applied = applied.expect("a leader");
@@ -60,7 +60,7 @@ impl Alone {
         applied.index
     }
 
-    /// Documents as in files.
+    /// Applies YAML definitions, and returns the entry's index.
     pub(crate) async fn define(&self, yaml: &str) -> LogIndex {
         let documents = ApplyDocuments {
             chain: self.raft.catalog().chain + 1,
@@ -69,7 +69,7 @@ impl Alone {
         self.propose(Command::Apply(Box::new(documents))).await
     }
 
-    /// Puts a journal object of these sections and commits it: its index and key.
+    /// Stores a journal object with these sections and commits it. Returns its index and key.
     pub(crate) async fn commit_batch(
         &self,
         store: &Store,
@@ -107,7 +107,7 @@ impl Alone {
         (self.propose(Command::Batch(Box::new(batch))).await, key)
     }
 
-    /// Opens a run of one tag, which is defined where it is not.
+    /// Starts a run of one tag, and first defines the tag if necessary.
     pub(crate) async fn open_job(&self, tag: &str) -> JobId {
         if !self.raft.catalog().tags.contains_key(tag) {
             let yaml = format!("tag: {tag}\nkind: bool\nsql: SELECT oneid, true AS value\n");
@@ -120,7 +120,7 @@ impl Alone {
         JobId(self.propose(command).await.0)
     }
 
-    /// Waits until the catalog is as wanted.
+    /// Waits until the catalog satisfies `is`.
     pub(crate) async fn until(&self, is: impl Fn(&Catalog) -> bool) {
         let mut applied = self.raft.applied();
         let wanted = applied.wait_for(|_| is(&self.raft.catalog()));
@@ -130,7 +130,7 @@ impl Alone {
             .expect("it runs");
     }
 
-    /// A name.
+    /// Parses a valid name.
     pub(crate) fn name(text: &str) -> Name {
         Name::new(text).expect("a name")
     }
@@ -150,7 +150,7 @@ async fn start(folder: &TempDir) -> RaftNode {
     raft
 }
 
-/// Documents as in a file; their number in the chain is still to be given.
+/// Parses YAML definitions. The caller must still set their chain number.
 pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
     let mut documents = ApplyDocuments::default();
     for document in parse_documents(yaml, "test.yaml").expect("documents") {

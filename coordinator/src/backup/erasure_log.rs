@@ -31,7 +31,7 @@ const MIRROR_MARKER: &str = "mirror";
 /// Entries that are read or copied concurrently.
 pub(super) const CONCURRENCY: usize = 16;
 
-/// One entry of the log. It has keyed hashes, and no identifier in clear.
+/// One entry of the log. It has only keyed hashes, and no plaintext identifiers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LoggedErasure {
     /// Commit time, UTC microseconds.
@@ -40,7 +40,7 @@ pub(crate) struct LoggedErasure {
     pub(crate) people: Vec<OneId>,
     /// The hashes of their identifiers, and of blocked ones.
     pub(crate) identifiers: Vec<[u8; 16]>,
-    /// How those are kept out.
+    /// How these identifiers are suppressed.
     pub(crate) suppression: Option<Suppression>,
     /// The hashes whose suppression ends.
     pub(crate) lifted: Vec<[u8; 16]>,
@@ -127,7 +127,7 @@ impl ErasureLog {
         }
     }
 
-    /// Writes a damaged entry again, if the journal still has it.
+    /// Writes a corrupt entry again, if the journal still has it.
     pub(crate) async fn rebuild(&self, catalog: &Catalog, key: &str) -> Result<()> {
         if let Some((_, index)) = position(key)
             && self.key(catalog, index) == key
@@ -139,7 +139,7 @@ impl ErasureLog {
         Ok(())
     }
 
-    /// Overwrites a damaged entry.
+    /// Overwrites a corrupt entry.
     pub(crate) async fn replace(&self, key: &str, erasure: &LoggedErasure) -> Result<()> {
         let content = codec::encode(erasure);
         let object = encode_single(ObjectKind::ErasureLog, Nonce::random(), &content);

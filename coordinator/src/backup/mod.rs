@@ -1,7 +1,7 @@
-//! What `tagma backup` has to know of a coordinator's objects, and what a restored cluster begins
-//! with.
+//! The object formats that `tagma backup` needs from the coordinator, and the initial state of a
+//! restored cluster.
 //!
-//! Owns the folder `restored/` of a store and the erasure log. The CLI copies everything else.
+//! Owns the prefix `restored/` of a store and the erasure log. The CLI copies everything else.
 
 pub(crate) mod erasure_log;
 mod objects;

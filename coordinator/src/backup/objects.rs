@@ -1,4 +1,4 @@
-//! Which objects the manifest of a tag run names.
+//! The objects that the manifest of a tag run references.
 
 use std::collections::BTreeSet;
 
@@ -8,10 +8,10 @@ use tagma_store::{ObjectKind, decode_single};
 
 use crate::error::{Error, Result};
 
-/// Keys of the packs that the manifest `key` of a tag run names, ascending.
+/// The keys of the packs that the tag manifest `key` references, ascending.
 ///
 /// # Errors
-/// Corrupt where the object is damaged or no such manifest, Incompatible for a newer format.
+/// Corrupt if the object is corrupt or is not a tag manifest; Incompatible for a newer format.
 pub fn packs(object: Bytes, key: &str) -> Result<BTreeSet<String>> {
     let (_, bytes) = decode_single(ObjectKind::TagManifest, object, key)?;
     let manifest: TagManifest =

@@ -293,13 +293,14 @@ impl Recovery {
     }
 }
 
-/// The number at a position of a key, or 0.
+/// Parses the part of an object key at `position`, splitting at `/` and `-`; 0 if it is no number.
 fn number(key: &str, position: usize) -> u64 {
     let part = key.split(['/', '-']).nth(position);
     part.and_then(|part| part.parse().ok()).unwrap_or(0)
 }
 
-/// The OneIDs that may be assigned. A journal object is stored before its entry is proposed.
+/// The OneIDs that the old cluster may have assigned. The journal objects reveal them, because each
+/// is stored before its entry is proposed.
 async fn assigned_oneids(store: &Store, catalog: &Catalog) -> Result<AssignedOneIds> {
     let mut assigned = AssignedOneIds::of(&catalog.people);
     for (key, bytes) in store.list("journal").await? {

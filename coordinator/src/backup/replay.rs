@@ -148,7 +148,7 @@ pub(super) fn require_replay(catalog: &mut Catalog, assigned: &AssignedOneIds) -
     Ok(())
 }
 
-/// The OneIDs that [`require_replay`] has noted.
+/// The OneIDs that [`require_replay`] has recorded.
 pub(crate) fn oneids_to_skip(catalog: &Catalog) -> Result<AssignedOneIds> {
     let pending: PendingReplay = read_record(catalog, PENDING_REPLAY)?;
     Ok(AssignedOneIds {

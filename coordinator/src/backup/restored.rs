@@ -1,14 +1,15 @@
-//! Stores that were restored: what their cluster is called, and what it begins with.
+//! Restored stores: the name and the initial catalog of their cluster.
 //!
 //! | object | content |
 //! | --- | --- |
 //! | `restored/{cluster}/begun` | nothing: objects are being copied |
-//! | `restored/{cluster}/catalog` | the catalog that the cluster goes on from, put last |
+//! | `restored/{cluster}/catalog` | the cluster's initial catalog, written last |
 //! | `restored/{cluster}/catalog-with-replay` | the same, if erasures must be replayed first |
 //! | `restored/{cluster}/purged` | nothing: a purge has deleted the catalog |
 //!
-//! Owns that a restored cluster is never taken for the one that was backed up: its name is drawn
-//! here, and whoever uses the store finds it here. After a recovery, the last fence has the name.
+//! Ensures that a restored cluster is never mistaken for the one that was backed up: it gets a
+//! random name here, which every user of the store reads from here. After a recovery, the last
+//! fence has the name.
 
 use std::sync::Arc;
 
@@ -35,25 +36,25 @@ use crate::{
 const FOLDER: &str = "restored";
 const BEGUN: &str = "begun";
 const CATALOG: &str = "catalog";
-/// Version 0.2.0 would skip the replay. It takes a store with this name for an incomplete restore.
+/// Version 0.2.0 would skip the replay. This name makes it treat the restore as incomplete.
 const CATALOG_WITH_REPLAY: &str = "catalog-with-replay";
 const PURGED: &str = "purged";
 
-/// How far a store is restored.
+/// The progress of a restore or recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Restoring {
     /// The new cluster's name.
     pub cluster: String,
-    /// Whether everything is there, so that a cluster may run on it.
+    /// Whether the restore is complete, so that a cluster may run on the store.
     pub is_done: bool,
     /// The cluster that a recovery replaces; `None` for the restore of a backup.
     pub replaces: Option<String>,
 }
 
-/// Whether a store was restored, or is being.
+/// The finished or ongoing restore of a store; `None` if it was never restored.
 ///
 /// # Errors
-/// Conflict where that was begun twice at the same time; those of the store.
+/// Conflict if two restores were started concurrently; those of the store.
 pub async fn find(store: &Store) -> Result<Option<Restoring>> {
     let mut found = fences(store).await?.pop().map(|fence| Restoring {
         cluster: fence.successor,
@@ -83,7 +84,7 @@ pub async fn find(store: &Store) -> Result<Option<Restoring>> {
     Ok(found)
 }
 
-/// Notes that a store is being restored; the new cluster's name.
+/// Records that a restore into `store` has started, and returns the new cluster's name.
 ///
 /// # Errors
 /// Those of the store.
@@ -141,9 +142,9 @@ pub fn mark_copy(catalog: &mut Catalog) -> Result<()> {
     Ok(())
 }
 
-/// Notes that every object is there that `catalog` names: from now on a cluster may run on the
-/// store, and goes on from there. Returns how many erasures of the store's erasure log it must
-/// repeat first.
+/// Completes a restore, once every object that `catalog` references is in the store. A cluster may
+/// then start from `catalog`. Returns how many entries of the store's erasure log it must replay
+/// first.
 ///
 /// # Errors
 /// Those of the store.
@@ -193,7 +194,7 @@ pub(crate) async fn delete_restored_catalog(store: &Store, cluster: &str) -> Res
     }
     let mut catalogs = store.list(FOLDER).await?;
     catalogs.retain(|(key, _)| key.ends_with(CATALOG) || key.ends_with(CATALOG_WITH_REPLAY));
-    // After the listing, which therefore has no catalog of a successor.
+    // Checked after the listing: without a fence, the listing has no catalog of a successor.
     if tagma_archive::is_fenced(store, cluster).await? {
         return Ok(());
     }
@@ -206,10 +207,10 @@ pub(crate) async fn delete_restored_catalog(store: &Store, cluster: &str) -> Res
     Ok(())
 }
 
-/// Name of the cluster that a store belongs to; `None`: it has none yet.
+/// The name of the cluster that a store belongs to; `None` if it has none yet.
 ///
 /// # Errors
-/// Conflict where restoring has not come to its end; those of the store.
+/// Conflict if a restore is incomplete; those of the store.
 pub async fn cluster_of(store: &Store) -> Result<Option<String>> {
     match restored_cluster(store).await? {
         Some(restored) => Ok(Some(restored)),
@@ -220,7 +221,7 @@ pub async fn cluster_of(store: &Store) -> Result<Option<String>> {
 /// The cluster that a store was restored for; `None`: it was not restored.
 ///
 /// # Errors
-/// Conflict where restoring has not come to its end; those of the store.
+/// Conflict if the restore is incomplete; those of the store.
 pub(crate) async fn restored_cluster(store: &Store) -> Result<Option<String>> {
     match find(store).await? {
         None => Ok(None),
@@ -237,11 +238,12 @@ pub(crate) async fn restored_cluster(store: &Store) -> Result<Option<String>> {
     }
 }
 
-/// What the first coordinators of a restored cluster begin with; `None`: the store was not
-/// restored.
+/// The catalog from which the initial coordinators of a restored cluster start; `None` if the store
+/// was not restored.
 ///
 /// # Errors
-/// Corrupt where it is damaged, Incompatible where it takes a newer version; those of the store.
+/// Corrupt if the catalog is corrupt, Incompatible if it requires a newer version; those of the
+/// store.
 pub(crate) async fn beginning(store: &Store) -> Result<Option<Arc<Catalog>>> {
     let Some(cluster) = restored_cluster(store).await? else {
         return Ok(None);

@@ -61,7 +61,7 @@ impl KeyFiles {
             && (header.places.is_some() || !is_parent(catalog, table))
     }
 
-    /// The published checkpoint of a table, unless it is outdated or damaged.
+    /// The published checkpoint of a table, unless it is outdated or corrupt.
     ///
     /// # Errors
     /// Those of the store and of the disk.
@@ -73,7 +73,8 @@ impl KeyFiles {
     ) -> Result<Option<Arc<KeyCheckpoint>>> {
         let mut all = catalog.published_keys();
         all.retain(|one| one.table == *table && self.is_usable(catalog, table, &one.header));
-        // Children would get outdated places, and nothing would make their job move them.
+        // A checkpoint from before the last change of origins would give child rows outdated parent
+        // locations, and no job would move those rows afterwards.
         all.retain(|one| {
             one.header
                 .places
@@ -160,8 +161,8 @@ fn is_parent(catalog: &Catalog, table: &Name) -> bool {
     !catalog.children_of(table, catalog.applied).is_empty()
 }
 
-/// The map to fill with the rows that a table has at the index of `catalog`, from the `_seq` `from`
-/// on. It keeps places if the table has children.
+/// An empty map for the keys that a table has at the index of `catalog`, starting at the `_seq`
+/// `from`. If the table has children, the map also records the location of each row.
 pub(crate) fn empty_key_map(catalog: &Catalog, table: &TableSchema, from: i64) -> KeyMap {
     let map = KeyMap::new(table, from).scanned_at(catalog);
     if is_parent(catalog, &table.name) {

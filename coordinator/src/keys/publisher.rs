@@ -19,7 +19,8 @@ use tagma_store::Store;
 use super::files::{CONCURRENT_FILES, KeyFiles, blocking, empty_key_map, encode, file_id, nonce};
 use crate::{error::Result, proposal::propose_accepted, query::Router, raft::RaftNode};
 
-/// The errors of its methods are those of the shards, the disk, the store and of proposing.
+/// Publishes key checkpoints. Its methods return the errors of the shards, the disk, the store and
+/// Raft.
 #[derive(Clone, Copy)]
 pub(crate) struct KeyPublisher<'a> {
     pub(crate) files: &'a KeyFiles,
@@ -46,7 +47,7 @@ impl KeyPublisher<'_> {
         for published in catalog.published_keys() {
             let table = &published.table;
             let header = &published.header;
-            // The sequencer switches to a checkpoint that was built without it.
+            // Makes the sequencer switch to a checkpoint that was rebuilt from the shards.
             self.files.discard_before(table, header.scanned);
             let cutoff = catalog.row_cutoffs.get(table);
             // The next checkpoint of an existing map can reuse the objects.
@@ -81,13 +82,13 @@ impl KeyPublisher<'_> {
             }
         }
         if catalog.level >= KEY_FILES_LEVEL && !self.store.list("keys").await?.is_empty() {
-            // This makes abandoned uploads garbage.
+            // A new revision lets garbage collection delete abandoned uploads.
             self.commit(&self.raft.catalog(), None).await?;
         }
         Ok(())
     }
 
-    /// Publishes the checkpoint with the damaged object `key` again, or else withdraws it.
+    /// Publishes the checkpoint with the corrupt object `key` again, or else withdraws it.
     pub(crate) async fn repair(self, key: &str) -> Result<()> {
         let _publishing = self.files.publishing.lock().await;
         for published in self.raft.catalog().published_keys() {
@@ -96,7 +97,8 @@ impl KeyPublisher<'_> {
                 self.withdraw(&published.table).await?;
                 let Ok(local) = local else { continue };
                 match self.publish(&published.table, &local).await {
-                    // The file is damaged too, as a linked one is. The keys will be scanned again.
+                    // The local file is corrupt too, as a hard link would be. The keys will be
+                    // scanned again.
                     Err(error) if error.kind() == ErrorKind::Corrupt => {}
                     outcome => outcome?,
                 }

@@ -1,7 +1,7 @@
-//! `Lists`: entries and people of the lists that were asked about last.
+//! `Lists`: a cache of the entries and the resolved people of recently queried static lists.
 //!
-//! The first question about a list looks every entry up. Later ones go on from there over the
-//! changes since, which takes no longer than the changes are many.
+//! The first query of a list resolves every entry. Later queries only apply the identity changes
+//! since then, in time proportional to the number of changes.
 
 use std::sync::Arc;
 
@@ -24,14 +24,15 @@ use crate::{
 /// Approximate memory of one cached list entry.
 const ENTRY_BYTES: usize = 25;
 
-/// Stretches of the log that are remembered of one list: questions at older indexes do not push the
-/// newest one out.
+/// Ranges of log indexes that are cached for one list. There are several, so that queries at older
+/// indexes do not evict the newest range.
 const STRETCHES_MAX: usize = 3;
 
-/// People who came in later after whom a new stretch begins: each question tells them.
+/// Once more people than this have joined a list since its range began, a new range begins, because
+/// each query sends these people to the workers.
 const LATER_MAX: usize = 10_000;
 
-/// The lists of this node.
+/// This node's cache of static lists.
 pub(crate) struct Lists {
     store: Store,
     directory: Arc<Directory>,
@@ -39,19 +40,19 @@ pub(crate) struct Lists {
     known: WeightedCache<String, Arc<Known>>,
 }
 
-/// One list as it was from a change on.
+/// One cached version of a list.
 struct Known {
     object: ObjectRef,
     entries: OnceCell<Arc<Entries>>,
-    /// The newest last.
+    /// The cached resolutions, newest last.
     stretches: AsyncMutex<Vec<Stretch>>,
 }
 
-/// Whom it means over a stretch of the log.
+/// The people that a list resolves to over a range of log indexes.
 #[derive(Clone)]
 struct Stretch {
     meant: Meant,
-    /// Those of the first index.
+    /// The people at the first index of the range.
     first: ListPeople,
 }
 
@@ -64,15 +65,15 @@ impl Lists {
         }
     }
 
-    /// The people whom a list means at `index`, living or not.
+    /// The people that a list resolves to at `index`, whether or not they are alive.
     ///
     /// # Errors
-    /// Unavailable where the identity map does not get there, those of the store, Corrupt.
+    /// Unavailable if the identity map does not reach `index` in time; those of the store; Corrupt.
     pub(crate) async fn people(&self, list: &KeptList, index: LogIndex) -> Result<ListPeople> {
         self.directory.reached_soon(index).await?;
         let known = self.remembered(list);
         let entries = known.entries(&self.store).await?;
-        // Who asks about the same list meanwhile has the answer sooner by waiting.
+        // Concurrent queries of the same list wait, which is faster than resolving it again.
         let mut stretches = known.stretches.lock().await;
         if let Some(people) = stretches.iter().find_map(|stretch| stretch.people(index)) {
             return Ok(people);
@@ -99,7 +100,7 @@ impl Lists {
         Ok(people)
     }
 
-    /// What stands in a list.
+    /// The entries of a list.
     ///
     /// # Errors
     /// Those of the store, Corrupt.
@@ -115,7 +116,7 @@ impl Lists {
         read_entries(&self.store, &list.entries.key).await
     }
 
-    /// Stores entries for an entry of the log that `term` will propose.
+    /// Stores a list's entries as an object, for a log entry that will be proposed in `term`.
     ///
     /// # Errors
     /// Those of the store.
@@ -176,7 +177,7 @@ impl Stretch {
         }
     }
 
-    /// The same one up to `index`; `None` where everybody has to be found anew.
+    /// Extends the range to `index`; `None` if all entries must be resolved again.
     fn go_on(
         mut self,
         directory: &Directory,
@@ -207,12 +208,12 @@ impl Stretch {
     }
 }
 
-/// Takes a stretch in; one that goes on from another replaces it.
+/// Caches a range, replacing the one that it extends.
 fn remember(stretches: &mut Vec<Stretch>, found: Stretch) {
     let (from, _) = found.meant.stretch();
     stretches.retain(|one| one.meant.stretch().0 != from);
     stretches.push(found);
-    // The newest is the one that questions go on from.
+    // Later queries extend the last range, so it must be the newest.
     stretches.sort_by_key(|one| one.meant.stretch().1);
     if stretches.len() > STRETCHES_MAX {
         stretches.remove(0);

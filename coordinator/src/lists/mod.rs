@@ -1,7 +1,7 @@
-//! Kept lists on this node: their entries, and whom they mean at an index.
+//! Static lists on this node: their entries, and the people they resolve to at an index.
 //!
-//! Owns the objects of lists and what is remembered of them between questions. Must not decide
-//! which list a name means: the catalog does.
+//! Owns the list objects and their cache. Must not decide which list a name refers to, which is the
+//! catalog's job.
 
 mod known;
 mod people;

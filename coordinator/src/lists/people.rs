@@ -1,32 +1,32 @@
-//! `ListPeople`: the people of a list, in the parts in which workers are asked about them.
+//! `ListPeople`: the people of a list, split into a part that workers cache and one sent inline.
 
 use tagma_core::{LogIndex, OneId, id::PeopleList, segment::Predicate};
 
-/// People of a list up to whom a question says who they are. Workers keep those of larger ones.
+/// The largest list whose people are sent inline with each query. Workers cache larger ones.
 const SAID_MAX: usize = 10_000;
 
-/// People in one message to a worker: three bytes each at most.
+/// Maximum people in one message to a worker. Each takes at most three bytes.
 const PER_MESSAGE: usize = 16_000_000;
 
-/// People whom workers keep under a name, which never means anybody else.
+/// A set of people that workers cache under a name. A name always refers to the same set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HeldPeople {
     pub(crate) name: String,
     pub(crate) people: PeopleList,
 }
 
-/// The people whom a list means at an index.
+/// The people that a list resolves to at an index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ListPeople {
-    /// Nearly all, where they are many.
+    /// The parts that workers cache: nearly all people of a large list, and none of a small one.
     pub(crate) held: Vec<HeldPeople>,
-    /// The others.
+    /// The remaining people, which are sent inline with each query.
     pub(crate) said: PeopleList,
 }
 
 impl ListPeople {
-    /// Those whom the entries of the object `key` meant at `index`. Both decide who they are, so
-    /// the names are the same on every node.
+    /// Splits the `people` that the list object `key` resolves to at `index`. The key and the index
+    /// determine the people, so the parts have the same names on every node.
     pub(crate) fn new(key: &str, index: LogIndex, people: PeopleList) -> Self {
         if people.len() <= SAID_MAX {
             return Self {
@@ -50,7 +50,7 @@ impl ListPeople {
         }
     }
 
-    /// Any people. Workers keep a large set under a digest of its content.
+    /// Splits an arbitrary set. Workers cache a large one under a digest of its content.
     pub(crate) fn of(people: PeopleList) -> Self {
         let key = format!("people/{}", blake3::hash(&people.encode()).to_hex());
         Self::new(&key, LogIndex::ZERO, people)
@@ -66,7 +66,7 @@ impl ListPeople {
         held.chain(self.said.iter())
     }
 
-    /// With people who came in later.
+    /// Adds people who joined the list later to the inline part.
     #[must_use]
     pub(super) fn and(&self, later: &PeopleList) -> Self {
         let said = match later.is_empty() {
@@ -79,13 +79,13 @@ impl ListPeople {
         }
     }
 
-    /// The set for workers that keep people.
+    /// A predicate for the list that refers to the cached parts by name.
     pub(crate) fn predicate(&self) -> Predicate {
         let held = self.held.iter();
         self.either(held.map(|held| Predicate::Held(held.name.clone())))
     }
 
-    /// The set with everybody said.
+    /// A predicate for the list that has all people inline.
     pub(crate) fn said_predicate(&self) -> Predicate {
         let held = self.held.iter();
         self.either(held.map(|held| Predicate::People(held.people.clone())))

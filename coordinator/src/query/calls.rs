@@ -1,4 +1,4 @@
-//! What is asked of workers, in domain types; the transport lives in `grpc/`.
+//! The calls to workers, in domain types. The transport is in `grpc/`.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -17,18 +17,18 @@ use crate::{
     lists::HeldPeople,
 };
 
-/// What all questions share.
+/// The parameters that all queries to a worker share.
 #[derive(Debug, Clone)]
 pub(crate) struct ShardRead {
     /// The cluster's name.
     pub(crate) cluster_id: String,
-    /// The index to answer at.
+    /// The index to read at.
     pub(crate) index: LogIndex,
-    /// Shards of the worker that is asked.
+    /// The shards to read on this worker.
     pub(crate) shards: Vec<(ShardId, ShardEpoch)>,
     /// `tagma_core::job::ShardPlan`, encoded.
     pub(crate) plan: Bytes,
-    /// Per tag of the plan its manifest object; empty: never published.
+    /// The manifest key of each tag of the plan; empty if the tag was never published.
     pub(crate) tag_manifests: Vec<String>,
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct ShardRead {
 pub(crate) struct CountAnswer {
     /// People alive.
     pub(crate) population: u64,
-    /// Per predicate, cumulative.
+    /// The cumulative count of each predicate.
     pub(crate) counts: Vec<u64>,
     /// Values that no shard of the worker knows.
     pub(crate) warnings: Vec<Warning>,
@@ -52,13 +52,13 @@ pub(crate) struct TallyAnswer {
     pub(crate) warnings: Vec<Warning>,
 }
 
-/// A question for members of one shard.
+/// A request for the members in one shard.
 #[derive(Debug, Clone)]
 pub(crate) struct MembersCall {
     pub(crate) read: ShardRead,
-    /// Slots of the plan's tags to send along.
+    /// Slots of the plan's tags whose values to return.
     pub(crate) with_slots: Vec<u32>,
-    /// Identifier types to send along.
+    /// Identifier types to return.
     pub(crate) identifiers: Vec<String>,
     /// If not empty, people without an identifier that ends with it may be omitted.
     pub(crate) identifier_suffix: String,
@@ -68,39 +68,39 @@ pub(crate) struct MembersCall {
     pub(crate) after: Option<OneId>,
 }
 
-/// One person's answer.
+/// The result of a query about one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PersonAnswer {
     pub(crate) alive: bool,
-    /// Per predicate.
+    /// Whether the person matches each predicate.
     pub(crate) holds: Vec<bool>,
-    /// Per tag slot.
+    /// The person's value for each tag slot.
     pub(crate) values: Vec<String>,
-    /// Per question of the plan about rows.
+    /// The result of each row subquery of the plan.
     pub(crate) row_values: Vec<String>,
 }
 
-/// In which sets of a question somebody is.
+/// Which sets of a query contain one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PersonSets {
     /// Whether the person is alive at the index; if not, nothing else is known.
     pub(crate) alive: bool,
-    /// Per predicate; an error says why it has no answer for the person.
+    /// Whether the person matches each predicate, or why it cannot be evaluated for them.
     pub(crate) holds: Vec<Result<bool, String>>,
-    /// Per tag slot the value as text, where they were asked for.
+    /// The value of each tag slot as text, if values were requested.
     pub(crate) values: Vec<Option<String>>,
     /// By tag slot, the strings of each set whose text cannot be split at `;`.
     pub(crate) ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
-/// Which rows of a person are wanted: the newest ones.
+/// A request for the newest rows of a person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Recent {
-    /// Whose.
+    /// The person whose rows to read.
     pub(crate) person: OneId,
-    /// Of these tables, as they are declared at the index, with their zones.
+    /// The tables to read, as declared at the index, with their time zones.
     pub(crate) tables: Vec<TableSchema>,
-    /// Of each at most.
+    /// Maximum rows per table.
     pub(crate) limit: u32,
     /// Only rows that are older than this.
     pub(crate) before: Option<tagma_sql::person_rows::RowPosition>,
@@ -108,14 +108,14 @@ pub(crate) struct Recent {
     pub(crate) includes_trash: bool,
 }
 
-/// A row of somebody.
+/// One row of a person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RecentRow {
     /// Its declared time, UTC microseconds.
     pub(crate) at: Option<i64>,
     /// Its arrival number; `None` from a worker of an older version.
     pub(crate) sequence: Option<i64>,
-    /// (column, value as text); columns without a value are left out.
+    /// (column, value as text); null columns are omitted.
     pub(crate) values: Vec<(String, String)>,
 }
 
@@ -129,26 +129,27 @@ pub(crate) struct RunTagsCall {
     pub(crate) shard: (ShardId, ShardEpoch),
     /// `tagma_core::job::TagJobSpec`, encoded.
     pub(crate) spec: Bytes,
-    /// Per published tag of the spec its manifest object.
+    /// The manifest key of each published tag of the spec.
     pub(crate) tag_manifests: Vec<String>,
     /// Feature level of the log, which selects the format of the sections.
     pub(crate) feature_level: u32,
 }
 
-/// People of one shard who lose rows.
+/// A request for the rows of people in one shard, usually in order to move them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Leavers {
     /// Their shard.
     pub(crate) shard: ShardId,
-    /// Who, ascending.
+    /// The people, ascending.
     pub(crate) people: Vec<OneId>,
-    /// Only rows that came in under these OneIDs; empty: under any.
+    /// Only rows that were ingested under these OneIDs; empty: no filter.
     pub(crate) origins: Vec<OneId>,
-    /// Only rows of these tables; empty: of all.
+    /// Only rows of these tables; empty: all tables.
     pub(crate) tables: Vec<String>,
-    /// Bytes of rows at which to stop; 0: as many as a batch may have.
+    /// Bytes of rows at which to stop; 0: the maximum size of a batch.
     pub(crate) bytes_max: usize,
-    /// Of rows of declared tables only whose they are and what they are known by.
+    /// For declared tables, return only the hidden columns, such as each row's person and
+    /// identifiers.
     pub(crate) hidden_only: bool,
     /// With `hidden_only`: one row is enough of those with the same person, origin and identifiers.
     pub(crate) distinct_only: bool,
@@ -172,49 +173,49 @@ impl Leavers {
     }
 }
 
-/// People of one shard who had rows of an undone load, a page of them.
+/// A request for one page of the people in a shard who had rows of an undone load.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UndoneLoad {
     /// The load.
     pub(crate) load: ProducerId,
     /// Its table.
     pub(crate) table: Name,
-    /// People after this one; `None`: from the first one on.
+    /// Start after this person; `None`: at the first one.
     pub(crate) after: Option<OneId>,
 }
 
-/// Whom an undone load may have left wrong.
+/// People whose identities may need repair after a load was undone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Unsettled {
     /// Living people.
     pub(crate) people: Vec<OneId>,
-    /// People who live no longer: whoever they were merged into has to be looked at.
+    /// People who are no longer alive. The survivors of their merges must be checked instead.
     pub(crate) merged: Vec<OneId>,
-    /// The last person who was looked at; `None`: nobody is left.
+    /// The last person that was checked; `None` if this is the last page.
     pub(crate) through: Option<OneId>,
 }
 
-/// Which rows that went to no table are wanted.
+/// A filter for dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Letters {
-    /// Those for this table; empty: for any.
+    /// Only those for this table; empty: any table.
     pub(crate) table: String,
-    /// Those of this source; empty: of any.
+    /// Only those from this source; empty: any source.
     pub(crate) source: String,
-    /// Those whose reason holds this text, in any case; empty: any.
+    /// Only those whose reason contains this text, ignoring case; empty: any reason.
     pub(crate) reason: String,
     /// Those that arrived after this `_seq`.
     pub(crate) after: i64,
-    /// How many at most, from the earliest on.
+    /// The maximum number to return, earliest first.
     pub(crate) limit: usize,
 }
 
-/// Rows that are to move.
+/// The rows that a worker has collected for a [`Leavers`] request.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CollectedRows {
-    /// How many of the people asked for are in as a whole, from the first one on.
+    /// How many of the requested people, counted from the first, have all their rows included.
     pub(crate) people: usize,
-    /// Where none is: the first one's rows are in that arrived before this `_seq`.
+    /// If `people` is 0, the first person's rows with a `_seq` below this are included.
     pub(crate) below: i64,
     /// Whether these are only the rows added after [`Leavers::known_at`]; none was removed since.
     pub(crate) only_added: bool,
@@ -222,10 +223,10 @@ pub(crate) struct CollectedRows {
     pub(crate) tables: Vec<(String, Bytes)>,
 }
 
-/// Collected rows by table.
+/// Parses the table names of collected rows.
 ///
 /// # Errors
-/// Corrupt for what is no name.
+/// Corrupt for an invalid table name.
 pub(crate) fn named(tables: Vec<(String, Bytes)>) -> Result<Vec<(Name, Bytes)>> {
     let named = tables.into_iter().map(|(table, stream)| {
         let table = Name::new(&table).map_err(|e| Error::wrap(ErrorKind::Corrupt, &e))?;
@@ -234,7 +235,7 @@ pub(crate) fn named(tables: Vec<(String, Bytes)>) -> Result<Vec<(Name, Bytes)>> 
     named.collect()
 }
 
-/// One part of a query over everybody.
+/// A request for one part of a global SQL query.
 #[derive(Debug, Clone)]
 pub(crate) struct SqlPartCall {
     pub(crate) cluster_id: String,
@@ -243,9 +244,9 @@ pub(crate) struct SqlPartCall {
     pub(crate) removed: LogIndex,
     /// `tagma_core::job::SqlQuestion`, encoded.
     pub(crate) question: Bytes,
-    /// Per published tag of the question its manifest object; empty: not read.
+    /// The manifest key of each published tag of the query; empty if the part does not read it.
     pub(crate) tag_manifests: Vec<String>,
-    /// Which part.
+    /// The part to compute.
     pub(crate) part: PartRef,
 }
 
@@ -283,7 +284,7 @@ pub(crate) enum EncodedScan {
     Related(Bytes),
 }
 
-/// Questions to the worker at an address.
+/// The calls that the coordinator makes to the worker at `address`.
 #[async_trait]
 pub(crate) trait ShardCalls: Send + Sync {
     /// The transport for distributed SQL, if there is one.
@@ -296,10 +297,10 @@ pub(crate) trait ShardCalls: Send + Sync {
     async fn tally(&self, address: &str, read: ShardRead, spec: &TallySpec) -> Result<TallyAnswer>;
     /// Members of one shard.
     async fn members(&self, address: &str, call: MembersCall) -> Result<MemberParts>;
-    /// One person.
+    /// Evaluates the plan for one person.
     async fn person(&self, address: &str, read: ShardRead, oneid: OneId) -> Result<PersonAnswer>;
-    /// Several people of the shards of `read`, in their order; with `with_values` their values of
-    /// the plan's tags, too.
+    /// Evaluates the plan for several people in the shards of `read`, and returns the results in
+    /// their order. With `with_values`, also returns their values of the plan's tags.
     async fn people(
         &self,
         address: &str,
@@ -327,7 +328,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         plan: &LinePlan,
         person: OneId,
     ) -> Result<Option<Vec<Vec<Value>>>>;
-    /// Tells a worker people whom questions name.
+    /// Sends a worker a set of people to cache, so that queries can refer to it by name.
     async fn hold_people(&self, address: &str, cluster_id: &str, held: &HeldPeople) -> Result<()>;
     /// A person's identifiers as (type, value); `None`: not alive at the index.
     async fn identifiers(
@@ -338,7 +339,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         oneid: OneId,
     ) -> Result<Option<Vec<(String, String)>>>;
-    /// Rows of one shard for a query over everybody.
+    /// The rows of one shard for a part of a global SQL query.
     async fn sql_part(
         &self,
         address: &str,
@@ -372,7 +373,7 @@ pub(crate) trait ShardCalls: Send + Sync {
     ) -> Result<PurgeProgress>;
     /// A tag run: the pack's key, and `tagma_core::job::ShardJobResult`, encoded.
     async fn run_tags(&self, address: &str, call: RunTagsCall) -> Result<(String, Bytes)>;
-    /// Rows of one shard that went to no table, as an Arrow IPC stream, and whether there are more.
+    /// The dead letters of one shard as an Arrow IPC stream, and whether there are more.
     async fn dead_letters(
         &self,
         address: &str,
@@ -381,7 +382,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         letters: &Letters,
     ) -> Result<(Bytes, bool)>;
-    /// People of one shard whom an undone load may have left wrong.
+    /// People of one shard whose identities may need repair after a load was undone.
     async fn find_unsettled(
         &self,
         address: &str,
@@ -390,7 +391,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         undone: &UndoneLoad,
     ) -> Result<Unsettled>;
-    /// Rows of people who leave the shard, of as many as fit into a landing.
+    /// Collects the rows of people who leave the shard, for as many people as fit into one batch.
     async fn collect_rows(
         &self,
         address: &str,

@@ -1,7 +1,7 @@
-//! Rows of all shards for a query over everybody.
+//! Gathers the rows of all shards for a global SQL query.
 //!
-//! Shards are asked a few ahead of the one whose rows are taken, so that they compute meanwhile;
-//! each holds back once a few of its batches wait.
+//! A few shards are opened ahead of the one that is being consumed, so that they compute in the
+//! meantime. Each pauses once a few of its batches are buffered.
 
 use std::{fmt, sync::Arc};
 
@@ -24,36 +24,36 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{Router, calls::SqlPartCall};
 use crate::error::Error;
 
-/// Shards that compute at once for one part.
+/// Shards that compute one part concurrently.
 const SHARDS_AHEAD: usize = 8;
 
 /// Input rows from which a join, window or aggregation runs on the workers.
 const EXCHANGE_ROWS_MIN: usize = 50_000;
 
-/// The shards as one question sees them.
+/// The shards as the source of rows for one query.
 #[derive(Clone)]
 pub(crate) struct ShardRows {
     router: Router,
     cluster_id: String,
     index: LogIndex,
     question: Bytes,
-    /// Where calls run: what they open must not live on threads that run SQL.
+    /// The runtime for calls to workers. Their connections must not run on the SQL threads.
     runtime: Handle,
     /// The request id and trace of the query.
     context: CallContext,
-    /// (tag, manifest object), in the order of the question.
+    /// (tag, manifest key), in the order of the query's published tags.
     tags: Arc<[(String, String)]>,
     /// Set while a worker may run another version, and so plan the SQL differently.
     fallback: Option<Arc<(ScanFallback, SqlQuestion)>>,
     /// The only shard to read; `None`: all.
     shard: Option<ShardId>,
-    /// Whether the batches of a tag's shards may alternate.
+    /// Whether a tag's batches from different shards may be interleaved.
     interleaves: bool,
     children: ChildRows,
 }
 
 impl ShardRows {
-    /// At `index`, with the tags' `manifests` in the order of the question.
+    /// Reads at `index`. `manifests` has the key for each of `question.published`, in that order.
     pub(crate) fn new(
         router: Router,
         (cluster_id, index): (String, LogIndex),
@@ -96,7 +96,8 @@ impl ShardRows {
         self.fallback = Some(Arc::new((fallback, question)));
     }
 
-    /// The rows of a part that a shard has rejected with `error` before its first row.
+    /// Handles a shard's `error` before its first row: computes the part from table scans if the
+    /// worker rejected it and a fallback is set, and otherwise returns the error.
     fn instead(&self, shard: ShardId, part: PartRef, error: GatherError) -> GatheredRows {
         // An older worker also rejects syntax and functions that it does not know.
         let is_rejected = matches!(error.kind, ErrorKind::Incompatible | ErrorKind::Invalid);
@@ -157,7 +158,8 @@ impl Gather for ShardRows {
         }
         let (router, call) = (self.router.clone(), self.call(part.clone()));
         let (runtime, context) = (self.runtime.clone(), self.context.clone());
-        // Each opens by itself: nobody asks after it while rows of the shards before it are taken.
+        // Each shard is opened in its own task, because the stream does not poll it while the rows
+        // of earlier shards are consumed.
         let open = move |shard: ShardId| {
             let opening = router.clone().sql_part(shard, call.clone());
             AbortOnDropHandle::new(runtime.spawn(context.clone().scope(opening)))

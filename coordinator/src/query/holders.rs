@@ -1,7 +1,7 @@
-//! Which worker is asked about which shard, and when another one is asked, too.
+//! Chooses the worker to query for each shard, and hedges slow calls.
 //!
-//! Every holder of a shard that has applied an index gives the same answer at it: who is asked
-//! decides how soon it comes, never what it is.
+//! All holders of a shard that have applied an index return the same result at that index, so the
+//! choice affects only latency.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,12 +28,12 @@ pub(super) struct Holders {
     pub(super) served: Arc<Served>,
 }
 
-/// A worker, and the shards that it is asked about.
+/// A worker, and the shards to read from it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Group {
     /// The worker.
     pub(super) worker: NodeId,
-    /// Where it is reached.
+    /// The worker's address.
     pub(super) address: String,
     /// The shards, ascending.
     pub(super) shards: Vec<(ShardId, ShardEpoch)>,
@@ -49,8 +49,8 @@ impl Holders {
         self.raft.catalog().shards_at(index)
     }
 
-    /// Whom to ask about `shards` at an index, each worker once; `None`: one of them is held by
-    /// nobody but workers in `failed`.
+    /// Assigns each of `shards` to its best holder at `index`, with one group per worker. `None` if
+    /// a shard has no holder outside `failed`.
     pub(super) fn groups(
         &self,
         shards: &[ShardId],
@@ -110,10 +110,10 @@ impl Holders {
         homeless(&[shard])
     }
 
-    /// A shard's owner: who alone computes what is stored.
+    /// The address and epoch of a shard's owner, the only worker that writes its objects.
     ///
     /// # Errors
-    /// Unavailable where it has none.
+    /// Unavailable if the shard has no owner.
     pub(super) fn owner(&self, shard: ShardId) -> Result<(String, ShardEpoch)> {
         let catalog = self.raft.catalog();
         let assignment = catalog.shards.get(&shard);
@@ -125,7 +125,7 @@ impl Holders {
     }
 }
 
-/// The error of shards that nobody can answer for.
+/// The error for shards that no worker serves.
 pub(super) fn homeless(shards: &[ShardId]) -> Error {
     let names: Vec<String> = shards.iter().take(8).map(ToString::to_string).collect();
     let message = tagma_core::message!(
@@ -136,8 +136,8 @@ pub(super) fn homeless(shards: &[ShardId]) -> Error {
     Error::new(ErrorKind::Unavailable, message)
 }
 
-/// The first good answer. `other` begins only where `first` has not answered within `patience`;
-/// where both fail, `first` says why.
+/// Returns the first successful result. `other` starts only if `first` has not finished within
+/// `patience`. If both fail, the error is that of `first`.
 ///
 /// # Errors
 /// Those of `first`.

@@ -1,4 +1,4 @@
-//! The people in what workers answer about members.
+//! Decodes and truncates the parts of the member streams that workers return.
 
 use arrow::error::ArrowError;
 use bytes::Bytes;
@@ -9,10 +9,10 @@ use tagma_sql::{from_ipc, to_ipc, values::member_oneids};
 use super::MemberParts;
 use crate::error::{Error, Result};
 
-/// The OneIDs of a part of members.
+/// The OneIDs in one part of a member stream.
 ///
 /// # Errors
-/// Internal where it is no Arrow stream.
+/// Internal if the part cannot be decoded.
 pub(crate) fn people_of(part: &[u8]) -> Result<Vec<OneId>> {
     member_oneids(part).map_err(|error| Error::wrap(ErrorKind::Internal, &error))
 }

@@ -1,4 +1,4 @@
-//! From an expression to an answer: bound once, one message to each worker, added up.
+//! Query routing: sends a bound query to each worker in one message, and adds up the results.
 
 mod calls;
 mod gather;

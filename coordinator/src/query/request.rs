@@ -1,4 +1,4 @@
-//! A question as workers are asked it: bound, encoded once, at one index.
+//! A query as it is sent to workers: bound, encoded once, and fixed to one index.
 
 use bytes::Bytes;
 use tagma_core::{
@@ -14,16 +14,16 @@ use crate::lists::HeldPeople;
 /// A plan with more tags may have to load them for seconds.
 pub(super) const CHEAP_TAGS_MAX: usize = 64;
 
-/// A bound question at an index.
+/// A bound query at an index.
 #[derive(Debug, Clone)]
 pub(crate) struct Question {
     /// The cluster's name.
     pub(crate) cluster_id: String,
-    /// The index.
+    /// The index to read at.
     pub(crate) index: LogIndex,
     plan: Bytes,
     tag_manifests: Vec<String>,
-    /// People whom the plan names and a worker may not know.
+    /// Sets of people that the plan refers to by name, which a worker may not have cached yet.
     pub(super) held: Vec<HeldPeople>,
     /// Whether it reads rows or many tags, which can take a healthy worker seconds.
     pub(super) is_expensive: bool,
@@ -32,7 +32,7 @@ pub(crate) struct Question {
 }
 
 impl Question {
-    /// A question by `plan`, whose tags are read at `index` of `catalog`.
+    /// A query for `plan`, with the tag versions that `catalog` has at `index`.
     pub(crate) fn new(catalog: &Catalog, index: LogIndex, plan: &ShardPlan) -> Self {
         let manifests = plan.tags.iter().map(|slot| {
             if known_bug("bug.reads_newest_versions") {
@@ -51,15 +51,15 @@ impl Question {
         }
     }
 
-    /// The same question, with the people whom its plan names.
+    /// Attaches the sets of people that the plan refers to by name.
     #[must_use]
     pub(crate) fn naming(self, held: &[HeldPeople]) -> Self {
         let held = held.to_vec();
         Self { held, ..self }
     }
 
-    /// A question by `plan` over versions that need not be published: one manifest object for each
-    /// of its tags.
+    /// A query for `plan` over tag versions that need not be published. `tag_manifests` has one
+    /// manifest key for each tag of the plan.
     pub(crate) fn over(
         cluster_id: &str,
         index: LogIndex,
@@ -77,7 +77,7 @@ impl Question {
         }
     }
 
-    /// The question to a worker about these of its shards.
+    /// The request to one worker, for the given shards.
     pub(super) fn to(&self, shards: Vec<(ShardId, ShardEpoch)>) -> ShardRead {
         ShardRead {
             cluster_id: self.cluster_id.clone(),

@@ -1,8 +1,8 @@
-//! Questions to the workers, and what to do when one does not answer.
+//! Sends queries to the workers, with retries and hedging.
 //!
-//! A question that fails since a worker is gone or a shard has moved is asked of another holder of
-//! the shard, one that stays unanswered of another one as well, until the deadline: the index stays
-//! the same, so does the answer. Each shard is in exactly one answer that counts.
+//! If a call fails because a worker is gone or a shard has moved, it is retried on another holder
+//! until the deadline. A slow call is also sent to another holder. The index stays the same, and so
+//! does the result. Each shard is counted in exactly one of the responses that are used.
 
 mod keys;
 mod members;
@@ -44,7 +44,7 @@ use crate::{
     served::Served,
 };
 
-/// Time for an answer, fail-over of a shard included.
+/// The timeout of a query, including the failover of a shard.
 const DEADLINE: Duration = Duration::from_secs(15);
 
 /// Additional time for a count that is expensive or reads live tags. It stays within the 30 s that
@@ -59,21 +59,22 @@ const LAST_HEDGE: Duration = Duration::from_secs(5);
 /// must first be read from the object store.
 const TIME_PER_TAG: Duration = Duration::from_millis(100);
 
-/// Pause before holders that have failed are asked again.
+/// Pause before retrying holders that have failed.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Silence after which another holder is asked as well. Longer than most questions take, since the
-/// second one is work done twice.
+/// Time without a response after which the call is also sent to another holder. It is longer than
+/// most queries take, because the second call duplicates the work.
 const HEDGE_AFTER: Duration = Duration::from_secs(1);
 
-/// Time after which a tag run that breaks off was under way: longer than it takes to find out that
-/// nobody is there.
+/// A tag run that fails after this time counts as having started on the worker. Detecting an
+/// unreachable worker takes less time.
 const UNDER_WAY: Duration = Duration::from_secs(3);
 
-/// Owners of a shard that may be lost in the middle of the same run: it may be what ends them.
+/// How many owners of a shard may be lost during one run. There is a limit because the run itself
+/// may be crashing them.
 const LOST_OWNERS_MAX: u32 = 3;
 
-/// Asks workers.
+/// Routes calls to the workers that hold the shards.
 #[derive(Clone)]
 pub(crate) struct Router {
     pub(super) holders: Holders,
@@ -94,7 +95,7 @@ impl Router {
     /// Counts over all shards.
     ///
     /// # Errors
-    /// Unavailable where a shard has no owner until the deadline, and the workers' own.
+    /// Unavailable if a shard has no holder until the deadline, and the workers' errors.
     #[tagma_macros::boxed]
     pub(crate) async fn count(&self, question: &Question) -> Result<CountAnswer> {
         let answers = self.ask_about(
@@ -123,8 +124,8 @@ impl Router {
         Ok(answers.reduce(TallyAnswer::and).unwrap_or_default())
     }
 
-    /// Asks every worker about several of the shards `open` at once; what one does not answer,
-    /// others are asked.
+    /// Queries the shards in `open` concurrently, with one call per worker. The shards of a call
+    /// that fails are retried on other holders.
     async fn ask_about<T, F, R>(
         &self,
         mut open: Vec<ShardId>,
@@ -159,7 +160,8 @@ impl Router {
         Ok(answered)
     }
 
-    /// The answer of a worker about its shards, or those of others about all of them.
+    /// The response of the group's worker or, if hedging is faster, the responses of other holders
+    /// that together cover the same shards.
     async fn ask_group<T, F, R>(
         &self,
         question: &Question,
@@ -210,8 +212,8 @@ impl Router {
         .await
     }
 
-    /// Asks a worker; one that does not know people whom the question names is told, and asked
-    /// again.
+    /// Calls a worker. If it lacks a set of people that the query refers to, sends it the sets and
+    /// retries once.
     async fn telling<T, F, R>(&self, question: &Question, address: String, ask: F) -> Result<T>
     where
         F: Fn(String) -> R,
@@ -297,8 +299,8 @@ impl Router {
         .await
     }
 
-    /// Rows of people who leave their shard, read at `index`; of as many people, from the first
-    /// one on, as fit into one landing.
+    /// Collects the rows at `index` of people who leave their shard: for as many people, counted
+    /// from the first, as fit into one batch.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -322,7 +324,7 @@ impl Router {
         .await
     }
 
-    /// People of one shard whom an undone load may have left wrong, at `index`.
+    /// People of one shard whose identities may need repair after a load was undone, at `index`.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -345,7 +347,7 @@ impl Router {
         .await
     }
 
-    /// Rows of one shard that went to no table, as an Arrow IPC stream, and whether there are more.
+    /// The dead letters of one shard as an Arrow IPC stream, and whether there are more.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -373,8 +375,8 @@ impl Router {
         self.holders.shards(index)
     }
 
-    /// A tag run over `shards`: (shard, pack key, encoded result), in their order. `done` is
-    /// called after each.
+    /// Runs tags on `shards`, and returns (shard, pack key, encoded result) in their order. Calls
+    /// `done` whenever a shard finishes.
     ///
     /// # Errors
     /// The first shard's failure; a shard that moves is run again by its new owner.
@@ -414,14 +416,15 @@ impl Router {
                 Ok(done) => return Ok(done),
                 Err(error) => error,
             };
-            // SQL that has used up its time would do so again; that nothing came of it is certain.
+            // SQL that timed out would time out again. Unlike Timeout, Exhausted tells the caller
+            // that the run certainly had no effect.
             if failed.kind() == ErrorKind::Timeout {
                 return Err(Error::new(ErrorKind::Exhausted, failed.to_string()));
             }
             let was_under_way = asked.elapsed() >= UNDER_WAY;
             let is_lost = was_under_way && failed.kind() == ErrorKind::Unavailable;
             if is_lost && lost_owners < LOST_OWNERS_MAX {
-                // However long that took, the next owner has all the time to come.
+                // The next owner gets the full deadline, however long the run took.
                 homeless_until = Instant::now() + DEADLINE;
                 lost_owners += 1;
             }
@@ -444,18 +447,18 @@ pub(crate) fn tally_time(spec: &TallySpec) -> Duration {
     DEADLINE + TIME_PER_TAG * (spec.tags.len() + scored) as u32
 }
 
-/// The one worker of a question about one shard.
+/// The only group of a call about one shard.
 fn only(mut groups: Vec<Group>, shard: ShardId) -> Result<Group> {
     groups.pop().ok_or_else(|| homeless(&[shard]))
 }
 
-/// What has come of a question so far.
+/// The retry state of one query.
 struct Attempts {
     index: LogIndex,
     deadline: Instant,
-    /// Workers that could not answer, since the last pause.
+    /// Workers that have failed since the last pause.
     failed: BTreeSet<NodeId>,
-    /// Why the last one could not.
+    /// The error of the last failure.
     error: Option<Error>,
 }
 
@@ -469,10 +472,10 @@ impl Attempts {
         }
     }
 
-    /// Whom to ask next; waits a moment where everybody has failed.
+    /// The workers to call next. If all holders of a shard have failed, pauses and retries them.
     ///
     /// # Errors
-    /// Why the last one has failed, once the deadline has passed.
+    /// The last failure's error, once the deadline has passed.
     async fn groups(&mut self, holders: &Holders, shards: &[ShardId]) -> Result<Vec<Group>> {
         loop {
             if let Some(groups) = holders.groups(shards, self.index, &self.failed) {
@@ -486,10 +489,10 @@ impl Attempts {
         }
     }
 
-    /// Who else can be asked about the shards of a group.
+    /// Other holders that together cover the shards of `group`.
     ///
     /// # Errors
-    /// Unavailable where one of them has no other holder.
+    /// Unavailable if one of the shards has no other holder.
     fn others(&self, holders: &Holders, group: &Group) -> Result<Vec<Group>> {
         let shards: Vec<ShardId> = group.shards.iter().map(|(shard, _)| *shard).collect();
         let mut besides = self.failed.clone();
@@ -498,13 +501,13 @@ impl Attempts {
         others.ok_or_else(|| homeless(&shards))
     }
 
-    /// Notes that a worker could not answer.
+    /// Records that a worker has failed.
     ///
     /// # Errors
-    /// Its error where nobody else would say anything else, or the deadline has passed.
+    /// The worker's error, if a retry cannot succeed or the deadline has passed.
     fn fail(&mut self, holders: &Holders, group: &Group, error: Error) -> Result<()> {
         let may_pass = match error.kind() {
-            // The worker may have been away for so long that files were deleted meanwhile.
+            // The worker may be so far behind that files it needs have been deleted.
             ErrorKind::Corrupt => self.others(holders, group).is_ok(),
             _ => may_move(&error),
         };
@@ -518,7 +521,7 @@ impl Attempts {
 }
 
 impl CountAnswer {
-    /// Adds another worker's counts; a value is unknown only where every worker says so.
+    /// Adds another worker's counts. A value stays unknown only if every worker reports it as such.
     fn add(&mut self, other: &Self) {
         if self.counts.is_empty() {
             *self = other.clone();
@@ -534,7 +537,7 @@ impl CountAnswer {
 }
 
 impl TallyAnswer {
-    /// With another worker's counts; a value is unknown only where every worker says so.
+    /// Adds another worker's tally. A value stays unknown only if every worker reports it as such.
     fn and(mut self, other: Self) -> Self {
         self.tally.add(other.tally);
         self.warnings
@@ -543,9 +546,9 @@ impl TallyAnswer {
     }
 }
 
-/// Whether another holder may answer, or the same one a moment later: a worker says NotFound of a
-/// shard that it has not opened yet, and Exhausted with a hint where it has too much to do. How
-/// many questions wait for workers is bounded by the gates of this node.
+/// Whether a retry may succeed, on another holder or on the same one a moment later. A worker
+/// returns NotFound for a shard that it has not opened yet, and Exhausted with a retry delay when
+/// it is overloaded. This node's concurrency limits bound the number of waiting queries.
 fn may_move(error: &Error) -> bool {
     match error.kind() {
         ErrorKind::Unavailable | ErrorKind::Conflict | ErrorKind::Timeout | ErrorKind::NotFound => {

@@ -1,11 +1,10 @@
-//! Lets decided merges and unmerges land: rows are collected from their shard's owner and go to
-//! those whom they belong to by one entry.
+//! Applies pending merges and unmerges: collects the rows from their shard, and moves them to their
+//! new person in one log entry.
 //!
-//! Unmerges come first, one entry after the other, and merges wait until what came back is served:
-//! rows must have been read after the last ones moved, or some would be left behind, or go to their
-//! person twice. Owns nothing that a
-//! crash could lose: what is pending stands in the catalog, and a landing that was made twice is
-//! taken once.
+//! Unmerges come first, one entry at a time, and merges wait until the returned rows are served.
+//! Rows must be read after the previous move, or some would be left behind or moved twice. A crash
+//! loses nothing: the pending work is in the catalog, and a move that is proposed twice is applied
+//! once.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -27,17 +26,17 @@ use crate::{
     service::{Context, MergeWaiters},
 };
 
-/// How often pending merges are looked at.
+/// Interval between checks for pending merges.
 const TICK: Duration = Duration::from_millis(100);
 
 /// Shards whose rows are collected at the same time: each takes [`LANDING_BYTES`] of memory.
 const SHARDS_AT_ONCE: usize = 16;
 
-/// Fewest people that a round tries to move of a shard.
+/// The lower bound of the number of people per shard that a round tries to move.
 const PEOPLE_MIN: usize = 64;
 
-/// Where nobody waits, moving rows takes one part of the time in so many: each round looks through
-/// all stored rows of a shard, and the longer it is put off, the more people share it.
+/// Unless a request waits for merges, moving rows uses 1/`SHARE` of the time. Each round scans all
+/// stored rows of a shard, so a longer pause spreads that cost over more people.
 const SHARE: u32 = 40;
 
 /// Longest rest between two rounds.
@@ -66,13 +65,13 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// How long nothing moves after a round where nobody waits.
+/// The pause after a round of duration `took`, unless a request waits for merges.
 fn rest(took: Duration) -> Duration {
     (took * (SHARE - 1)).clamp(TICK, REST_MAX)
 }
 
-/// How many people of a shard a round moves, after one that moved `people`: where so many take
-/// longer than a worker may, fewer do not.
+/// The limit of people per shard for the next round. It doubles after a success, and halves after a
+/// failure, because a smaller round may fit into the worker's timeout.
 fn next_people(people: usize, has_succeeded: bool) -> usize {
     let people = if has_succeeded {
         people * 2
@@ -108,7 +107,7 @@ async fn land_due(context: &Context, people: usize) -> Result<bool> {
     Ok(has_moved)
 }
 
-/// As many rows as fit into an entry, in order of arrival.
+/// Moves rows back to an unmerged person: as many as fit into one entry, in order of arrival.
 async fn give_back(
     context: &Context,
     catalog: &Catalog,
@@ -126,7 +125,7 @@ async fn give_back(
         person,
         holder: unmerge.holder,
         origins: leavers.origins,
-        // What arrives later is the holder's own, even where the two were merged again.
+        // Rows that arrive later stay with the holder, even if the two were merged again.
         below: match is_all {
             true => RowSeq::end_of(served).0,
             false => rows.below,
@@ -148,8 +147,8 @@ async fn give_back(
     Ok(())
 }
 
-/// By shard at most `people_max` people whose rows can move: no row of theirs arrives after
-/// `served`.
+/// For each shard, at most `people_max` merged people whose rows can move, because none of their
+/// rows can arrive after `served`.
 fn due(catalog: &Catalog, served: LogIndex, people_max: usize) -> BTreeMap<ShardId, Vec<OneId>> {
     let mut due: BTreeMap<ShardId, Vec<OneId>> = BTreeMap::new();
     for person in catalog.pending_merges.keys() {
@@ -163,7 +162,7 @@ fn due(catalog: &Catalog, served: LogIndex, people_max: usize) -> BTreeMap<Shard
     due
 }
 
-/// One entry: as many merges as fit, or a portion of one.
+/// Commits one entry, with the rows of as many merged people as fit, or some rows of one.
 async fn land(
     context: &Context,
     catalog: &Catalog,

@@ -1,9 +1,10 @@
-//! Deletes objects that nothing names and nothing can name any more.
+//! Garbage collection: deletes the objects that are unreferenced and cannot be referenced again.
 //!
-//! Owns the read window: an object is deleted only after it has been seen dead for that long, so
-//! that whoever reads by an older catalog is done. A new leader starts to count anew. While a
-//! backup is made nothing goes: it reads what was named when it began. Backups whose maker is gone
-//! end here. Queries never read the journal or identity checkpoints, which get a shorter window.
+//! An object is deleted only after it has been unreferenced for a whole window, so that reads that
+//! use an older catalog can finish. A new leader restarts the window. Nothing is deleted during a
+//! backup, which reads the objects that were referenced when it began. This job also closes
+//! abandoned backups. Queries never read the journal or identity checkpoints, which get a shorter
+//! window.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -78,7 +79,7 @@ async fn run(job: &Job, prefixes: &'static [&'static str], limits: CleanLimits) 
     }
 }
 
-/// Ends backups that nobody has extended.
+/// Closes the backups whose lease has expired.
 async fn end_expired(raft: &RaftNode) -> Result<()> {
     let catalog = raft.catalog();
     let now = catalog.expiry_time(now_micros());
@@ -91,14 +92,15 @@ async fn end_expired(raft: &RaftNode) -> Result<()> {
     Ok(())
 }
 
-/// Dead objects, and since when they are known to be.
+/// Unreferenced objects, and when each was first seen unreferenced.
 #[derive(Debug, Default)]
 struct Dead {
     since: BTreeMap<String, Instant>,
 }
 
 impl Dead {
-    /// Takes a listing of dead objects; those that have been dead for `window`.
+    /// Records the currently unreferenced objects, and returns those that have been so for
+    /// `window`.
     fn due(&mut self, dead: Vec<String>, now: Instant, window: Duration) -> Vec<String> {
         let before = std::mem::take(&mut self.since);
         for key in dead {
@@ -111,7 +113,7 @@ impl Dead {
     }
 }
 
-/// The objects that have been dead for `window`.
+/// The objects under `prefixes` that have been unreferenced for `window`.
 async fn find_due(
     catalog: &Catalog,
     term: Term,
@@ -129,7 +131,7 @@ async fn find_due(
     Ok(dead.due(found, Instant::now(), window))
 }
 
-/// Returns the number of objects.
+/// Deletes the objects, and returns their number.
 async fn delete(store: &Store, due: &[String]) -> Result<usize> {
     for key in due {
         crash_point("clean.before_delete");
@@ -165,7 +167,7 @@ mod tests {
         assert!(due(&["a", "b"], 9).is_empty());
         assert_eq!(due(&["a", "b"], 10), ["a"]);
         assert_eq!(due(&["b"], 19), ["b"]);
-        // Who was not seen in between starts anew.
+        // The window restarts for an object that was missing from a listing in between.
         assert!(due(&["a"], 20).is_empty());
     }
 

@@ -112,7 +112,8 @@ impl Supervisor {
             self.report(name, &status);
             runs.extend(new_run(connector, &status, catalog.level));
             if is_failing(&status) {
-                // The error itself is only for those who may see the connector's source.
+                // Omits the error itself, which only users with access to the connector's source
+                // may see.
                 let message = format!("a connector is failing: see `tagma connector show {name}`");
                 result = Err(Error::new(ErrorKind::Unavailable, message));
             }

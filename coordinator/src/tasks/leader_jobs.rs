@@ -47,7 +47,7 @@ pub(crate) fn leader_jobs(
     let essential = [
         // Deletions wait for the archive, and it must never be far behind.
         LeaderJob::periodic("archive", SECOND, archive::advance).with_backoff(SECOND / 2, SECOND),
-        // The replay itself.
+        // This job performs the erasure replay that other jobs wait for.
         LeaderJob::periodic("erasure_log", SECOND / 10, periodic::maintain_erasure_log),
         // An erasure, also a replayed one, waits until its people can no longer be split.
         LeaderJob::new("merges", apply_merges::run),
@@ -55,7 +55,7 @@ pub(crate) fn leader_jobs(
         LeaderJob::new("reresolution", reresolve::run),
         LeaderJob::new("shared_identifiers", shared_values::run),
         LeaderJob::new("children", place_children::run),
-        // It only reads, and damage can be the reason that the replay does not finish.
+        // It only reads, and corruption can be the reason that the replay does not finish.
         LeaderJob::new("verification", move |job| verify::run(job, verify_interval))
             .with_backoff(verify::TICK, verify::TICK),
     ];

@@ -1,8 +1,8 @@
-//! Brings about what the catalog says of coordinators: the leader adds, promotes and removes them,
-//! one step at a time, and raises the feature level once all know a newer one. It also removes
-//! the coordinators and drained workers that are outside the declared size.
+//! Reconciles Raft's membership with the catalog. The leader adds, promotes and removes
+//! coordinators one step at a time, and raises the feature level once all nodes support a newer
+//! one. It also removes the coordinators and drained workers that are outside the declared size.
 //!
-//! Owns no decision: `core::catalog::Membership` says what comes next.
+//! Makes no decisions itself: `core::catalog::Membership` determines the next step.
 
 use std::time::Duration;
 
@@ -18,10 +18,10 @@ use crate::{
     service::{ClusterService, Context, hand_over},
 };
 
-/// How often the next step is looked for.
+/// Interval between checks for the next step.
 const TICK: Duration = Duration::from_millis(200);
 
-/// Time that a new leader gives the others to tell about themselves.
+/// Time that a new leader gives the other coordinators to report their state.
 const GRACE: Duration = Duration::from_secs(1);
 
 /// Time for which a removed surplus coordinator still gets the log and the workers' heartbeats, so
@@ -38,7 +38,7 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// The next step, if there is one.
+/// Performs the next step, if there is one.
 async fn step(context: &Context) -> Result<()> {
     let (catalog, members) = (context.catalog(), context.raft.members());
     let level_max = if context.raft.is_level_held() {
@@ -55,7 +55,7 @@ async fn step(context: &Context) -> Result<()> {
         Some(command) => return take(context, command).await,
         None => {}
     }
-    // One that is removed leads on until another one has a vote: that is a step, too.
+    // A removed leader keeps leading until there is another voter, and then hands over to it.
     let own = catalog.coordinators.get(&context.node);
     if own.is_some_and(|own| own.removed) && context.raft.successor().is_some() {
         hand_over(context).await;
@@ -112,11 +112,11 @@ async fn take(context: &Context, command: Command) -> Result<()> {
     Ok(())
 }
 
-/// What members have told and the log does not say yet: first the level that all of them know, then
-/// who has which folder. The level does not rise above `level_max`.
+/// The next command that records what members have reported: first the feature level that all of
+/// them support, up to `level_max`, and then the incarnation of each one's data directory.
 fn next_entry(catalog: &Catalog, members: &[MemberState], level_max: u32) -> Option<Command> {
     let levels = members.iter().map(|member| {
-        // One that has told nothing may be of an older version.
+        // A member that has not reported may run an older version.
         member.introduction.map_or(0, |told| told.feature_level)
     });
     let level = levels.min().map(|level| level.min(level_max));
@@ -144,7 +144,7 @@ mod tests {
     use super::*;
     use crate::raft::Introduction;
 
-    /// What members have told: level and folder; `None`: nothing.
+    /// Members with their reported (feature level, incarnation); `None`: not reported.
     fn members(told: &[Option<(u32, u64)>]) -> Vec<MemberState> {
         let members = (1..).zip(told).map(|(node, told)| MemberState {
             node,

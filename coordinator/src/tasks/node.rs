@@ -76,7 +76,7 @@ async fn follow_key_files(context: Context, stop: CancellationToken) {
     let follow = async {
         loop {
             sleep(SECOND / 2).await;
-            // A catalog that is behind would have newer files deleted.
+            // With an outdated catalog, newer files would be deleted as unused.
             if context.caught_up(SECOND).await.is_err() {
                 continue;
             }

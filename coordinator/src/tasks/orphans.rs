@@ -23,7 +23,7 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// Only the leader carries out runs, so an open run that it does not know has no runner.
+/// Only the leader executes tag runs, so an open run that it does not know is orphaned.
 async fn close_orphans(raft: &RaftNode, runs: &ActiveRuns) -> Result<()> {
     for job in runs.orphans(&raft.catalog()) {
         let reason = message!(

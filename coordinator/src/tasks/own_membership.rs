@@ -1,7 +1,7 @@
-//! Notices that this coordinator was removed, or is looked for at another address.
+//! Detects that this coordinator was removed, or that the cluster has another address for it.
 //!
-//! Nobody tells a coordinator that takes no part any more: the others just stop talking to it. One
-//! that hears of no leader asks them.
+//! A removed coordinator is not notified: the others just stop contacting it. So a coordinator that
+//! has no contact with a leader asks the others whether it is still a member.
 //!
 //! A pod that runs with `--auto-join` also reports its ordinal. After a removal, it exits as soon
 //! as its ordinal is vacant again, so that it is restarted and joins as a new member.
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-/// How often it is looked at.
+/// Interval between checks of the membership.
 const TICK: Duration = Duration::from_secs(2);
 
 /// The same for a pod, which must report its ordinal and stop being ready without delay.
@@ -31,11 +31,12 @@ const DRAIN_TIME: Duration = Duration::from_millis(500);
 /// Pause between a pod's requests to the other coordinators.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Silence of leaders after which the others are asked: longer than an election takes.
+/// Time without contact to a leader after which the others are asked. It exceeds an election.
 const SILENCE: Duration = Duration::from_secs(4);
 
-/// Runs until `stop`, or until this coordinator knows that it was removed: from then on it answers
-/// nothing but that. A pod keeps running after its removal; see the module's description.
+/// Runs until `stop`, or until this coordinator learns that it was removed, after which it rejects
+/// all requests with that reason. A pod keeps running after its removal; see the module's
+/// description.
 pub(crate) async fn watch_own_place(
     context: Context,
     own: JoinApplication,
@@ -159,7 +160,7 @@ async fn ask_cluster(
     ask_any(peers.collect(), own, others).await
 }
 
-/// Why this coordinator takes no part any more; `None`: it does, or nobody can tell.
+/// The notice of this coordinator's removal; `None` if it is a member or that is unknown.
 async fn removed(
     context: &Context,
     own: &JoinApplication,

@@ -46,9 +46,9 @@ struct ChildWrites {
 
 /// A parent's last round, if it succeeded.
 struct FinishedRound {
-    /// From before the round.
+    /// The parent's version before the round.
     version: ParentVersion,
-    /// The round has covered these.
+    /// The re-ranking of the parent's keys that the round has covered.
     reranking: Reranking,
     counts: Option<WaitingCounts>,
 }
@@ -82,7 +82,7 @@ pub(super) async fn run(job: &Job) {
 }
 
 /// The child tables that can need a round, by parent. An empty one needs it once origins have been
-/// rewritten, because its first rows take their places from the parent's key map.
+/// rewritten, because its first rows get their parents' locations from the key map.
 fn families(catalog: &Catalog) -> BTreeMap<&Name, Vec<RelatedTables<'_>>> {
     let mut families: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for tables in related_tables(catalog) {

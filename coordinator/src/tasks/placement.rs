@@ -1,4 +1,4 @@
-//! Gives shards to live workers, and takes them from silent, drained and leaving ones.
+//! Assigns shards to live workers, and moves them off unreachable, drained and leaving ones.
 
 use std::time::Duration;
 
@@ -10,20 +10,20 @@ use tracing::info;
 use super::{runner::Job, worker_warmup::WorkerWarmup};
 use crate::{error::Result, proposal::propose_accepted, service::Context};
 
-/// How often owners are looked at.
+/// Interval between placement passes.
 const TICK: Duration = Duration::from_millis(200);
 
 /// Time that a new leader gives workers beyond their timeout, before it moves a shard.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Longest time between two looks. After a longer one this process was stopped, and has heard
-/// nobody meanwhile: it gives workers time as a new leader does.
+/// The longest normal gap between two passes. A longer one means that this process was suspended
+/// and missed heartbeats, so it gives workers the same grace period as a new leader.
 const STALL: Duration = Duration::from_millis(1_000);
 
-/// Shards that one entry places: entries are small. The others follow with the next look.
+/// Maximum shards placed by one entry, to keep entries small. The rest follow in the next pass.
 const SHARDS_PER_ENTRY: usize = 4_096;
 
-/// Time for the workers of a new cluster to come up before shards are first given.
+/// Time for the workers of a new cluster to start before shards are first assigned.
 const FIRST_GRACE: Duration = Duration::from_millis(500);
 
 /// Notes when workers join. Followers call it too, because they may become leader.
@@ -82,9 +82,9 @@ async fn place(
     Ok(())
 }
 
-/// What brings placements about, if anything. As long as a coordinator may not know them, in the
-/// first moments of a cluster and while one is upgraded, shards without a live owner get one all
-/// the same; the others stay where they are.
+/// The command that applies `placements`, if any. While the feature level is too low for
+/// `PlaceShards`, as in a new cluster or during an upgrade, only changes of owners are applied, so
+/// that shards without a live owner still get one.
 fn entry(catalog: &Catalog, placements: Vec<ShardPlacement>) -> Option<Command> {
     if placements.is_empty() {
         return None;

@@ -1,9 +1,9 @@
-//! Makes people what the rules of now say, once somebody has asked for it.
+//! Re-resolves existing people under the current identity rules, on request.
 //!
-//! Owns the order: what is on its way lands first, then people get the digests that they lack,
-//! then they are looked at part by part, and whoever is not as the rules say is made so by one
-//! entry. What goes on stands in the catalog.
-//! Whoever leads next begins from the front, and finds nothing to do where that is done.
+//! Owns the order of the steps. Earlier merges and undos finish first, and then people get their
+//! missing digests. Then they are examined part by part, and one entry corrects those that differ
+//! from the rules. The catalog records that a re-resolution is running. A new leader starts from
+//! the beginning, and finds nothing to change in the parts that are done.
 
 use std::sync::atomic::Ordering;
 
@@ -34,10 +34,10 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// Looks at everybody whom the rules concern.
+/// Re-resolves all people whom the rules affect.
 ///
 /// # Errors
-/// NotLeader, Unavailable: the same again goes on.
+/// NotLeader or Unavailable. Calling it again continues the work.
 async fn carry_out(context: &Context) -> Result<()> {
     let Some(reresolution) = context.catalog().running_reresolution().copied() else {
         return Ok(());
@@ -123,7 +123,8 @@ async fn commit_digests(context: &Context, missing: MissingDigests, begun: LogIn
     }
 }
 
-/// Merges and unmerges from before, and loads that were undone, change whose rows are whose.
+/// Waits for unmerges, undos and the merges decided up to `begun`, because they change which person
+/// owns which rows.
 pub(super) async fn others_have_landed(context: &Context, begun: LogIndex) {
     let have_landed = |catalog: &Catalog| {
         let mut decided = catalog.pending_merges.values();

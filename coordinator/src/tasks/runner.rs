@@ -258,7 +258,7 @@ impl Job {
             at: now_micros(),
             kind: error.kind(),
             message,
-            // An engine can repeat a text from before an erasure.
+            // A job can repeat a message from before an erasure, so it keeps its original index.
             last_erasure: repeated.map_or(last_erasure, |last| last.last_erasure),
         });
     }

@@ -26,8 +26,8 @@ pub(super) async fn watch_health(context: Context) {
     loop {
         let applied = *raft.applied().borrow();
         let committed = raft.committed();
-        // In an outage of all, a follower must be in doubt before the leader is sick. The leader
-        // notices it through the requests for its fence.
+        // If the store fails for all nodes, followers must stop reporting as healthy before the
+        // leader becomes sick. The leader notices the failure when it checks for its fence.
         let is_leader = raft.leadership().borrow().is_leader;
         if !is_leader && healthy_leader(raft).is_none() {
             store.wake();

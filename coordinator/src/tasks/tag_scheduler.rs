@@ -44,7 +44,8 @@ pub(super) const TICK: Duration = Duration::from_millis(50);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 const MANUAL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Per trigger. Each run has all tags that were due, and uses all threads of a worker.
+/// Concurrent runs per trigger. Each has all tags that were due, and uses all of a worker's
+/// threads.
 const CONCURRENT_RUNS: usize = 4;
 
 /// How long a trigger waits for its run. Tags that become due meanwhile share the next one.
@@ -58,7 +59,7 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(11 * 60);
 
 /// A reason to run tags, with its state.
 enum Trigger {
-    /// With its current runs.
+    /// Scheduled tags, with the runs in progress.
     Schedule(JoinSet<()>),
     Live(LivePlanner, Vec<SlowRun>),
     Refresh(RefreshPlanner, Vec<SlowRun>),

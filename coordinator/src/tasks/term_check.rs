@@ -1,5 +1,5 @@
 //! Compares this coordinator's log with the archive before it stands for election or leads, and
-//! shows a recovery that the cluster runs.
+//! responds to the probe with which a recovery checks whether the cluster is still running.
 
 use std::time::Duration;
 
@@ -69,7 +69,8 @@ async fn await_archived_entries(raft: &RaftNode, head: Head) {
     raft.campaign_from(LogIndex::ZERO);
 }
 
-/// Approves `term` if the log has `head`. Returns once that was read during the term.
+/// Approves `term` if the log contains the archive's `head`, and otherwise ends the process.
+/// Returns once a head that was read during this term has passed the check.
 async fn check_term(context: &Context, term: Term, head: &mut Head) {
     let raft = &context.raft;
     let mut is_approved = false;
@@ -104,7 +105,7 @@ async fn check_term(context: &Context, term: Term, head: &mut Head) {
     }
 }
 
-/// Never returns.
+/// Responds to liveness probes, and records the store's and the mirror's locations. Never returns.
 async fn show_presence(context: &Context) {
     let mut recorded = None;
     loop {

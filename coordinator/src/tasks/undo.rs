@@ -1,11 +1,11 @@
-//! Settles people after a load was undone: everybody who had rows of it is looked at, and taken
-//! apart, let go or left as they are.
+//! Repairs identities after a load was undone: each person who had rows of it is examined, and then
+//! split, removed or left unchanged.
 //!
 //! A deleted table is repaired in the same way, as if all of its rows were one load.
 //!
-//! Owns the order: merges that were decided before land first, loads are settled one after the
-//! other, and the survivors of later merges come after all shards. What is pending stands in the
-//! catalog. The next leader begins from the front, and changes nothing where people are settled.
+//! Owns the order: earlier merges are applied first, loads are repaired one at a time, and the
+//! survivors of later merges come after all shards. The pending work is in the catalog. A new
+//! leader starts from the beginning, and does not change people who are already repaired.
 
 mod batches;
 mod shard;
@@ -66,10 +66,10 @@ async fn repair_next(context: &Context, begun: &mut Option<Look>) -> Result<()> 
     Ok(())
 }
 
-/// A look at everybody who had rows of a load.
+/// The progress of the identity repair for one undone load.
 struct Look {
     load: ProducerId,
-    /// When it was undone.
+    /// The index at which the load was undone.
     undone: LogIndex,
     table: Name,
     shards: Vec<ShardRepair>,
@@ -84,14 +84,14 @@ struct Job<'a> {
     table: Name,
     /// The catalog at the start, by which progress is counted.
     catalog: Arc<Catalog>,
-    /// People whose turn has not come.
+    /// The number of people not examined yet.
     left: AtomicU64,
     /// Held during a write barrier, so that the writes that wait for it come before the next one.
     barrier: tokio::sync::Mutex<()>,
 }
 
 impl Job<'_> {
-    /// Reports that so many more people have had their turn.
+    /// Reports that `people` more people have been examined.
     fn advance(&self, people: u64) {
         let left = self.left.fetch_sub(people, Ordering::Relaxed) - people;
         // Zero would mean that the repair is not running.
@@ -108,7 +108,7 @@ impl Look {
                 (table, catalog.table_at(table.as_str(), undone))
             }
         };
-        // Nobody has rows of a reference table, and a child's rows are no evidence of identity.
+        // A reference table's rows belong to no person, and a child's are no evidence of identity.
         let is_evidence =
             schema.is_none_or(|schema| schema.kind.is_of_people() && schema.parent.is_none());
         let shards = catalog.shards.keys().copied().filter(|_| is_evidence);
@@ -121,10 +121,10 @@ impl Look {
         })
     }
 
-    /// Goes on until everybody is settled.
+    /// Continues until all people are repaired.
     ///
     /// # Errors
-    /// NotLeader, Unavailable: the same look may go on.
+    /// NotLeader or Unavailable. Calling it again continues the repair.
     async fn settle(&mut self, context: &Context) -> Result<()> {
         let _waiting = MergeWaiters::shared(context).wait();
         self.others_have_landed(context).await;
@@ -208,7 +208,8 @@ impl Look {
         Ok(context.sequencer.change(change, request).await?.index)
     }
 
-    /// Merges that the load may have decided bring rows to people who are looked at.
+    /// Waits for unmerges and for merges from before the undo. The load may have caused those
+    /// merges, and they move rows to the people who will be examined.
     async fn others_have_landed(&self, context: &Context) {
         let have_landed = |catalog: &Catalog| {
             let mut decided = catalog.pending_merges.values();
@@ -218,7 +219,7 @@ impl Look {
     }
 }
 
-/// The living people whom these OneIDs mean now, ascending.
+/// The living people that these OneIDs now resolve to, ascending.
 async fn survivors(context: &Context, merged: Vec<OneId>) -> Result<Vec<OneId>> {
     let catalog = context.catalog();
     context.directory.reached(catalog.applied).await?;

@@ -1,4 +1,5 @@
-//! Slowly verifies all stored objects, and fails for as long as one is known to be damaged.
+//! Slowly verifies all stored objects, and fails for as long as one is known to be corrupt or
+//! missing.
 
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
-//! Ends the process when the consensus has stopped: a log that cannot be written must not be
-//! answered from.
+//! Ends the process when Raft has stopped, because a node that cannot write its log must not serve
+//! requests.
 
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use crate::raft::RaftNode;
 
-/// Runs until `stop`; ends the process with code 1 where the consensus stops before.
+/// Runs until `stop`. Ends the process with code 1 if Raft stops first.
 pub(crate) async fn end_with_consensus(raft: RaftNode, stop: CancellationToken) {
     let mut leadership = raft.leadership();
     tokio::select! {

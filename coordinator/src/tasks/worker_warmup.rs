@@ -19,7 +19,7 @@ pub(super) struct WorkerWarmup {
 }
 
 impl WorkerWarmup {
-    /// Notes the workers that have joined. One that stops or falls silent is new when it returns.
+    /// Records when workers join. One that leaves or times out counts as new when it returns.
     pub(super) fn observe(&mut self, seen: &Seen, now: Instant) {
         self.joined
             .retain(|id, _| seen.live.contains(id) && !seen.leaving.contains(id));

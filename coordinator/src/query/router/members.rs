@@ -1,7 +1,7 @@
-//! Members as a stream, which may take as long as its reader.
+//! Streams members, for as long as the reader needs.
 //!
-//! Owns that it goes on: where a worker breaks off, another holder of the shard is asked for the
-//! people after the last one who came.
+//! If a worker's stream fails, it is resumed on a holder of the same shard, after the last person
+//! received.
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
@@ -16,20 +16,20 @@ use crate::{
     },
 };
 
-/// Streams of one shard that may break off one after the other before anybody comes.
+/// How often in a row a shard's stream is resumed after failing without delivering a part.
 const BREAKS_MAX: u32 = 3;
 
-/// The members of one shard, as far as they have come.
+/// The progress of reading one shard's members.
 struct Reading {
     router: Router,
     shard: ShardId,
     question: Question,
     call: MembersCall,
-    /// `None`: a holder is still to be asked.
+    /// The open stream; `None` if one must be opened.
     parts: Option<MemberParts>,
-    /// The last part that has come.
+    /// The last part received.
     last: Option<Bytes>,
-    /// Holders that have broken off since.
+    /// The number of streams that have failed since the last part.
     breaks: u32,
 }
 
@@ -94,7 +94,7 @@ impl Router {
         parts.flatten().boxed()
     }
 
-    /// As [`Router::members`], for the shard of `first` alone, and from that person on.
+    /// As [`Router::members`], but only for the shard of `first`, and starting at that person.
     pub(crate) fn shard_members(
         &self,
         question: Question,
@@ -173,7 +173,7 @@ impl Reading {
     }
 }
 
-/// Asks a holder for the members after where the last one has broken off.
+/// Opens a stream of the members after `call.after` on a holder of the shard.
 async fn open(
     router: &Router,
     shard: ShardId,

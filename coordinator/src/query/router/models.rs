@@ -8,7 +8,7 @@ use super::{LOST_OWNERS_MAX, Router};
 use crate::error::{Error, Result};
 
 impl Router {
-    /// The encoded result of an encoded scan from each shard, or from `only` one.
+    /// Runs an encoded scan on every shard, or on `only` one, and returns the encoded results.
     ///
     /// # Errors
     /// The workers' own; Unavailable if a shard has no holder, or loses several during the scan;

@@ -1,4 +1,4 @@
-//! Every shard is in an answer exactly once, whoever is gone, slow or wrong.
+//! Every shard is counted exactly once, even if workers are gone, slow or failing.
 
 use arrow::{
     array::{ArrayRef, AsArray, Int64Array, RecordBatch},
@@ -30,30 +30,30 @@ use crate::{
     testing::Alone,
 };
 
-/// What a worker does when it is asked.
+/// How a fake worker responds to calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Manner {
     Answers,
     Fails(ErrorKind),
-    /// It has too much to do, for once.
+    /// It rejects one call as overloaded.
     IsFull,
     Silent,
     /// It is killed while it sends members or SQL rows.
     BreaksOff,
-    /// It is killed after a long time at a tag run, and comes back.
+    /// It is killed late in a tag run, and then restarts.
     DiesAtWork,
     /// It sends one batch of SQL rows, and then nothing more.
     Stalls,
 }
 
-/// Workers `a` and `b`, each of which can answer for both shards.
+/// Fake workers `a` and `b`, each of which can serve both shards.
 struct Workers {
     manners: Mutex<[Manner; 2]>,
     asked: Mutex<Vec<(String, Vec<u16>)>>,
 }
 
 impl Workers {
-    /// Notes the question; counts shard 1 as 1 and shard 2 as 10, so that a sum tells what is in.
+    /// Records the call. Counts shard 1 as 1 and shard 2 as 10, so the sum shows which were read.
     async fn answer(&self, address: &str, shards: &[(ShardId, ShardEpoch)]) -> Result<u64> {
         let shards: Vec<u16> = shards.iter().map(|(shard, _)| shard.get()).collect();
         let sum = shards.iter().map(|shard| if *shard == 1 { 1 } else { 10 });
@@ -79,7 +79,7 @@ impl Workers {
         }
     }
 
-    /// Whether the worker dies of what it does now; the next time it does not.
+    /// Whether the worker dies during this call. It survives the next one.
     fn dies(&self, address: &str) -> bool {
         let own = &mut self.manners.lock()[usize::from(address == "b")];
         let dies = *own == Manner::DiesAtWork;
@@ -101,7 +101,7 @@ fn everybody(shard: ShardId) -> Vec<OneId> {
     (0..5).map(|ordinal| OneId::new(shard, ordinal)).collect()
 }
 
-/// People as workers send them.
+/// Encodes people as a part of a member stream.
 fn part(people: &[OneId]) -> Bytes {
     let oneids = Int64Array::from_iter_values(people.iter().map(|person| person.get()));
     let columns: [(&str, ArrayRef); 1] = [("oneid", Arc::new(oneids))];

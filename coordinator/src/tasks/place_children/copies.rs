@@ -1,4 +1,4 @@
-//! Writes child rows again, so that the sequencer gives them their parents' current places.
+//! Writes child rows again, so that the sequencer stores them where their parents now are.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -48,7 +48,7 @@ struct ScannedRow {
     seq: i64,
     batch: usize,
     row: usize,
-    /// The average of its batch.
+    /// The average size of a row in its batch.
     bytes: usize,
 }
 

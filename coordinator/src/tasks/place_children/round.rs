@@ -42,7 +42,8 @@ struct KeyChanges {
 }
 
 impl Round<'_> {
-    /// Returns what it has covered, and the waiting rows among those that it has examined.
+    /// Runs the round. Returns the re-ranking that it covered, and the counts of waiting rows among
+    /// those that it examined.
     #[tagma_macros::boxed]
     pub(super) async fn run(&self) -> Result<(Reranking, Vec<WaitingRows>)> {
         let mut changes = self.take_changes().await?;
@@ -51,7 +52,7 @@ impl Round<'_> {
         if is_outdated {
             self.refresh_places(&changes).await?;
             crash_point("children.after_refresh");
-            // The children that were written until now may have outdated places.
+            // Children that were written before the refresh may have outdated parent locations.
             changes = self.take_changes().await?;
         }
         let catalog = changes.catalog;
@@ -220,7 +221,7 @@ fn hinted_owners(hints: PlacementHints, catalog: &Catalog, map: &IdentityMap) ->
         if map.is_erased(person) {
             return None;
         }
-        // A merge that is cut now may still have held at the index.
+        // A merge that has since been undone may still have been in effect at the index.
         let merges = map.forest().edges_of(person);
         unvisited.extend(merges.map(|merge| merge.survivor.get()));
     }

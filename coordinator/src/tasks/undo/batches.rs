@@ -89,7 +89,7 @@ impl RepairBatches {
         }
     }
 
-    /// Repairs living people, who ascend, one entry after the other.
+    /// Repairs `people`, who must be alive and in ascending order, one entry at a time.
     ///
     /// # Errors
     /// NotLeader, Unavailable, Timeout. The last entry may have been committed nevertheless.
@@ -156,7 +156,7 @@ impl RepairBatches {
         };
         let of_shard = ready.take_while(|one| one.shard() == first.shard());
         let batch: Vec<OneId> = of_shard.take(self.size).collect();
-        // For the next attempt, in case this one fails by taking too long.
+        // Halves the size for the next attempt, in case this one times out.
         let size = std::mem::replace(&mut self.size, batch.len().div_ceil(2));
         let started = Instant::now();
         let rows = self.collect(context, catalog.applied, batch, None).await?;

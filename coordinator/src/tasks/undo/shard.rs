@@ -73,7 +73,7 @@ impl ShardRepair {
         self.in_place.kept.iter().chain(&self.moving.kept)
     }
 
-    /// The number of people whose turn has not come.
+    /// The number of people not examined yet.
     pub(super) fn left(&self, catalog: &Catalog) -> u64 {
         let ordinals = &catalog.people.next_ordinal;
         let all = ordinals.get(usize::from(self.shard.get()) - 1);
@@ -126,7 +126,7 @@ async fn find(job: &Job<'_>, shard: ShardId, position: Position) -> Result<Unset
     let found = router.find_unsettled(&catalog, catalog.applied, (shard, &page));
     let mut found = found.await?;
     job.context.directory.reached(catalog.applied).await?;
-    // The others were removed by an earlier attempt.
+    // Keeps those who were merged. The others were removed by an earlier attempt.
     let map = job.context.directory.snapshot();
     found.merged.retain(|one| map.forest().root(*one) != *one);
     Ok(found)
