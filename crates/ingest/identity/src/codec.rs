@@ -1,4 +1,4 @@
-//! Reading fixed-width little-endian fields from bytes that may be anything.
+//! Reads fixed-width little-endian fields from untrusted bytes.
 //!
 //! Owns the bounds checks of every decoder of the crate. Must not panic or allocate.
 
@@ -6,7 +6,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Short;
 
-/// A cursor over bytes: each read takes from the front or says [`Short`].
+/// A cursor over bytes. Each read consumes from the front, or fails with [`Short`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],

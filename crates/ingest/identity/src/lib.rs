@@ -1,13 +1,13 @@
-//! People: which records are the same person, and how that is kept.
+//! Identity resolution: decides which records are the same person, and stores the result.
 //!
 //! Owns identifier rules ([`mod@normalize`]), keyed hashes ([`key`]), what one batch adds
 //! ([`layer`]), the map from identifier to origin OneID with its files ([`map`],
-//! [`file`](mod@file)), the forest of merges ([`forest`]), the decision who a record is
-//! ([`resolve`]), what an operator changes about people ([`operate`]), what other rules would
-//! make of them ([`reresolve`]) and whom kept lists mean ([`listed`]). Must not touch the
-//! network, read a clock or be `async`; raw identifier values never leave [`mod@normalize`].
+//! [`file`](mod@file)), the forest of merges ([`forest`]), the assignment of records to people
+//! ([`resolve`]), operators' changes ([`operate`]), re-resolution under changed rules
+//! ([`reresolve`]) and the members of static lists ([`listed`]). Must not touch the network, read a
+//! clock or be `async`; raw identifier values never leave [`mod@normalize`].
 //!
-//! The way of a record: text → [`TypeRule`] → [`HashKey`] → [`Resolver`] → [`Layer`] →
+//! The path of a record: text → [`TypeRule`] → [`HashKey`] → [`Resolver`] → [`Layer`] →
 //! [`IdentityMap`] → [`write_checkpoint`].
 
 mod codec;

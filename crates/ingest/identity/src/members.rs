@@ -4,7 +4,7 @@ use tagma_core::{LogIndex, OneId};
 
 use crate::forest::Forest;
 
-/// Those of ascending `people` who are not among the ascending `others`.
+/// The elements of `people` that are not in `others`. Both must be ascending.
 pub fn without(people: &[OneId], others: &[OneId]) -> Vec<OneId> {
     let mut others = others.iter().peekable();
     let mut alone = Vec::new();
@@ -17,8 +17,8 @@ pub fn without(people: &[OneId], others: &[OneId]) -> Vec<OneId> {
     alone
 }
 
-/// The members at the next index who were none at the last, without those whom a merge or unmerge
-/// has made of an earlier member. Both sets of members are ascending.
+/// The members in `next` that are not in `last`, except those that result from a merge or an
+/// unmerge of an earlier member. Both sets must be ascending.
 pub fn newcomers(
     forest: &Forest,
     (last, last_index): (&[OneId], LogIndex),

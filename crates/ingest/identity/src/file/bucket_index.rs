@@ -47,14 +47,14 @@ impl BucketIndex {
         Self { buckets, bits }
     }
 
-    /// A byte of the memory that [`Self::start`] reads.
+    /// A byte of the bucket that [`Self::start`] reads, for bringing it into the CPU cache.
     #[inline]
     pub(super) fn byte(&self, key: u64) -> &u8 {
         &self.buckets[bucket_of(key, self.bits)].tags[0]
     }
 
-    /// A position before which `key` does not occur, and at which it usually is. `None` for about
-    /// 97% of the keys that are not in the list, and for no other.
+    /// The position from which to search for `key`, and at which it usually is. Returns `None` for
+    /// about 97% of the absent keys, and never for a key that is in the list.
     #[inline]
     pub(super) fn start(&self, key: u64) -> Option<usize> {
         let bucket = &self.buckets[bucket_of(key, self.bits)];

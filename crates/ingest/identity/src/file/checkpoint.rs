@@ -16,9 +16,9 @@ use crate::table::Entry;
 
 /// An immutable identity map on disk, mapped into memory.
 ///
-/// Opening reads footers and page tables; entries are verified page by page when they are first
-/// touched, so it takes the same time at any size of cache. Merges are read by a map that begins
-/// with it: one that has followed the journal has them already.
+/// Opening reads only footers and page tables. Each page of entries is verified on first access, so
+/// the time to open does not depend on what is cached. The merges are read only when a map is
+/// created from the checkpoint: a map that has followed the journal already has them.
 #[derive(Debug)]
 pub struct Checkpoint {
     files: CheckpointFiles,
@@ -28,7 +28,7 @@ pub struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// Opens the files in `dir`, which must be those of `files` and of the key `expected`.
+    /// Opens `files` in `dir`. They must have been created with the hash key `expected`.
     ///
     /// # Errors
     /// [`Error`], naming the file.
@@ -61,8 +61,8 @@ impl Checkpoint {
         })
     }
 
-    /// The same, with those generations that `earlier` has, too, as they are there: mapped and
-    /// marked. Most of a checkpoint is that of the one before it. Their pages are verified anew.
+    /// A copy that reuses the generations it shares with `earlier`, which are already mapped and
+    /// have bucket indexes. Most files are shared. Their pages are verified again on next access.
     pub(crate) fn after(&self, earlier: &Self) -> Self {
         earlier.pages().for_each(Pages::doubt);
         let open = |generation: &Arc<Generation>| {
@@ -80,12 +80,12 @@ impl Checkpoint {
         }
     }
 
-    /// What it consists of.
+    /// The list of its files.
     pub fn files(&self) -> &CheckpointFiles {
         &self.files
     }
 
-    /// Reads what it knows about people beside their identifiers: takes time for each merge.
+    /// Reads the creation order, the forest and the days. Takes time linear in the merges.
     ///
     /// # Errors
     /// [`Error::Corrupt`] naming the file.
@@ -104,7 +104,7 @@ impl Checkpoint {
         self.pages().map(Pages::memory_bytes).chain(marks).sum()
     }
 
-    /// Reads every page of every file: finds damage before a look-up does.
+    /// Verifies every page of every file, to find corruption before a lookup does.
     ///
     /// # Errors
     /// [`Error::Corrupt`] naming the file.
@@ -120,12 +120,12 @@ impl Checkpoint {
         generations.chain([&*self.state])
     }
 
-    /// Gives marks to its files that have none.
+    /// Builds the in-memory bucket index of each forward file that has none.
     pub(crate) fn mark(&self) -> Result<(), Error> {
         self.generations.iter().try_for_each(|one| one.mark())
     }
 
-    /// Its identifiers, newest first.
+    /// The generations, newest first.
     pub(crate) fn generations(&self) -> &[Arc<Generation>] {
         &self.generations
     }
@@ -140,7 +140,7 @@ impl Checkpoint {
         Ok(None)
     }
 
-    /// Adds all entries of `origins`, which ascend, to `entries`.
+    /// Adds all entries of `origins`, which must be ascending, to `entries`.
     pub(crate) fn entries_of(
         &self,
         origins: &[OneId],

@@ -6,18 +6,18 @@ use tagma_core::ErrorKind;
 
 use crate::key::KeyFingerprint;
 
-/// A checkpoint that is refused, with the file that it is about.
+/// An error in reading or writing a checkpoint, with the file concerned.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// Bytes are not those that were written.
+    /// The content differs from what was written.
     #[error("{file} is corrupt: {what}")]
     Corrupt {
         /// Name of the file.
         file: String,
-        /// What was found.
+        /// What is wrong.
         what: &'static str,
     },
-    /// Another Tagma wrote it.
+    /// The file was written in an unsupported format version.
     #[error("{file} has unsupported format version {version}")]
     Version {
         /// Name of the file.
@@ -33,20 +33,20 @@ pub enum Error {
         /// Key of this node.
         expected: KeyFingerprint,
     },
-    /// The operating system refused.
+    /// An I/O operation failed.
     #[error("{action} {file} failed")]
     Io {
         /// Name of the file or directory.
         file: String,
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
-        /// Its answer.
+        /// The operating system's error.
         source: io::Error,
     },
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The kind of error, which determines how the caller reacts.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Corrupt { .. } => ErrorKind::Corrupt,
@@ -72,7 +72,7 @@ impl Error {
     }
 }
 
-/// A missing file of a checkpoint is damage: it was there when the checkpoint was published.
+/// A missing checkpoint file counts as corruption: it existed when the checkpoint was published.
 pub(super) fn io_kind(error: &io::Error) -> ErrorKind {
     match error.kind() {
         io::ErrorKind::NotFound => ErrorKind::Corrupt,

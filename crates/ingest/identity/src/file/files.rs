@@ -13,12 +13,12 @@ use super::linked::open_content;
 use super::writer::{TEMPORARY, sync_directory};
 use crate::key::KeyFingerprint;
 
-/// What every file of a checkpoint starts with.
+/// The prefix of every checkpoint file name.
 pub(super) const PREFIX: &str = "identity-";
-/// What every file of a checkpoint ends with.
+/// The suffix of every checkpoint file name.
 pub(super) const SUFFIX: &str = ".tgm";
 
-/// One file of a checkpoint: enough to copy it byte for byte and to know that it arrived whole.
+/// One file of a checkpoint, with the size and checksum that verify a copy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckpointFile {
     /// Name within the directory, the same on every node.
@@ -31,18 +31,18 @@ pub struct CheckpointFile {
 
 /// A checkpoint of the identity map at an index.
 ///
-/// Two nodes whose maps are equal at the index and stand on the same checkpoint write the same
-/// files.
+/// Two nodes write identical files if their maps are equal at the index and are based on the same
+/// checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckpointFiles {
-    /// All entries up to here are in it.
+    /// The checkpoint includes all log entries up to this index.
     pub index: LogIndex,
     /// Key that its hashes were made with.
     pub fingerprint: KeyFingerprint,
-    /// Of each generation, newest first, forward files by partition and reverse files by range; the
-    /// state file. Older generations are the files of earlier checkpoints.
+    /// For each generation, newest first: its forward files by partition, then its reverse files by
+    /// range. The state file is last. Older generations are files of earlier checkpoints.
     pub files: Vec<CheckpointFile>,
-    /// Identifiers in it.
+    /// Number of identifier entries.
     pub identifiers: u64,
     /// People at the index: created, and neither merged into another one nor erased.
     pub people: u64,
@@ -53,7 +53,7 @@ pub struct CheckpointFiles {
     pub purged_through: Option<LogIndex>,
 }
 
-/// Whether a name can be a map file: a name from elsewhere never leaves the directory.
+/// Whether `name` is a valid map file name. This keeps untrusted names inside the directory.
 pub(super) fn is_map_file(name: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     name.strip_prefix(PREFIX)
@@ -106,8 +106,8 @@ pub(super) fn verify_path(path: &Path, file: &CheckpointFile) -> Result<(), Erro
 
 /// Removes map files in `dir` that belong to none of `keep`, unfinished ones included.
 ///
-/// Must not run beside [`super::write_checkpoint`] into the same directory. Open checkpoints stay
-/// readable: their files are mapped.
+/// Must not run concurrently with [`super::write_checkpoint`] in the same directory. Open
+/// checkpoints stay readable, because their files are mapped.
 ///
 /// # Errors
 /// [`Error::Io`]; what was removed until then is gone.

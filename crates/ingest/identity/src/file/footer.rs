@@ -1,4 +1,4 @@
-//! The footer: the last 128 bytes of every map file, written when all else is known.
+//! The footer: the last 128 bytes of every map file, written after the body and the page table.
 
 use tagma_core::LogIndex;
 
@@ -15,7 +15,7 @@ pub(super) const FOOTER_BYTES: usize = 128;
 
 const MAGIC: [u8; 8] = *b"TAGMAIDF";
 const VERSION: u16 = 2;
-/// Where the footer's own checksum stands.
+/// Offset of the footer's own checksum.
 const CHECKSUM_AT: usize = FOOTER_BYTES - 4;
 const RESERVED_BYTES: usize = CHECKSUM_AT - 88;
 
@@ -32,7 +32,7 @@ pub(super) enum Kind {
     Standalone,
 }
 
-/// All that is said about a body. The byte table is in `docs/internals/formats/identity-map.md`.
+/// The metadata of a file's body. The byte table is in `docs/internals/formats/identity-map.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Footer {
     pub(super) kind: Kind,
@@ -44,14 +44,14 @@ pub(super) struct Footer {
     pub(super) bucket_bits: u32,
     pub(super) index: LogIndex,
     pub(super) fingerprint: KeyFingerprint,
-    /// Entries or links; bytes of a state.
+    /// Number of entries or links; for a state file, of bytes.
     pub(super) records: u64,
     /// Reverse: first and last OneID, 0 where there is none.
     pub(super) first: i64,
     pub(super) last: i64,
 }
 
-/// A footer as read, with what the body's checksums are checked against.
+/// A complete footer, including the body's size and the checksum of the page table.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Sealed {
     pub(super) footer: Footer,

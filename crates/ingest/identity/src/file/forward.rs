@@ -23,7 +23,7 @@ const COUNTED_BITS: u32 = 18;
 /// Entries decoded at a time when a file is read from end to end.
 const PAGE_ENTRIES: usize = PAGE_BYTES / Entry::BYTES;
 
-/// Encoded entries whose hashes begin alike.
+/// The encoded entries that share a hash prefix.
 pub(crate) type Bucket<'a> = &'a [[u8; Entry::BYTES]];
 
 /// One partition of a checkpoint.
@@ -32,7 +32,7 @@ pub(super) struct Forward {
     pages: Pages,
     entries: usize,
     directory_at: usize,
-    /// Empty until [`Forward::mark`]: then any hash may be here.
+    /// The in-memory bucket index. Unset until [`Forward::mark`] has built it.
     marks: OnceLock<BucketIndex>,
 }
 
@@ -72,7 +72,7 @@ impl Forward {
         &self.pages
     }
 
-    /// Bytes of the marks, on the heap.
+    /// Heap bytes of the bucket index.
     pub(super) fn marks_bytes(&self) -> usize {
         self.marks.get().map_or(0, BucketIndex::memory_bytes)
     }
@@ -85,7 +85,7 @@ impl Forward {
         marks.is_none_or(|marks| marks.start(below).is_some())
     }
 
-    /// A byte of the memory that [`Forward::start`] reads.
+    /// A byte of the memory that [`Forward::start`] reads, for bringing it into the CPU cache.
     #[inline]
     pub(super) fn start_byte(&self, high: u64) -> &u8 {
         match self.marks.get() {
@@ -127,7 +127,7 @@ impl Forward {
         Ok(None)
     }
 
-    /// Reads all entries for their marks, unless they have them.
+    /// Builds the bucket index, unless it exists. Reads all entries.
     pub(super) fn mark(&self) -> Result<(), Error> {
         if self.marks.get().is_some() {
             return Ok(());
@@ -143,7 +143,7 @@ impl Forward {
         Ok(())
     }
 
-    /// Where the directory tells the bounds of the bucket of a hash.
+    /// The offset of the directory slot that has the bounds of a hash's bucket.
     #[inline]
     fn bounds_at(&self, high: u64) -> usize {
         let footer = self.pages.footer();
@@ -151,7 +151,7 @@ impl Forward {
         self.directory_at + bucket_of(below, footer.bucket_bits) * 4
     }
 
-    /// Reads what [`Forward::bucket`] reads first.
+    /// Brings the directory slot that [`Forward::bucket`] reads into the CPU cache.
     #[inline]
     pub(super) fn touch_bounds(&self, high: u64) -> u8 {
         *self.pages.byte(self.bounds_at(high))
@@ -245,7 +245,7 @@ pub(super) struct ForwardWriter<'a> {
 struct Partition {
     writer: Writer,
     records: u64,
-    /// Entries before each bucket once summed up, bucket by bucket until then.
+    /// Number of entries in each bucket, shifted by one so that prefix sums give bucket starts.
     counts: Vec<u32>,
 }
 
@@ -301,7 +301,7 @@ impl<'a> ForwardWriter<'a> {
             self.seal(done)?;
         }
         let below = below_partition(entry.high, self.partition_bits);
-        // One place on, so that the sum up to a bucket counts the entries before it.
+        // Shifted by one, so that the prefix sum at a bucket counts the entries before it.
         self.current.counts[bucket_of(below, COUNTED_BITS) + 1] += 1;
         self.current.records += 1;
         self.current.writer.write(&entry.to_bytes())

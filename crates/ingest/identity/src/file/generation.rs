@@ -1,9 +1,8 @@
-//! `Generation`: the identifiers of one stretch of the log, on disk, in both directions.
+//! `Generation`: the forward and reverse files with the identifiers of one range of the log.
 //!
-//! A checkpoint consists of few of them, the older ones larger than the newer ones. A new
-//! one takes in those that have become alike in size, so that an identifier is written again as
-//! often as the logarithm of their number, whatever the size of the map (O'Neil et al., "The
-//! log-structured merge-tree", 1996).
+//! A checkpoint has few generations, and the older ones are larger. A new generation absorbs those
+//! of similar size, so each identifier is rewritten only a logarithmic number of times (O'Neil et
+//! al., "The log-structured merge-tree", 1996).
 
 use std::hint::black_box;
 
@@ -18,7 +17,7 @@ use super::reverse::Reverse;
 use crate::key::IdentifierHash;
 use crate::table::{BLOCK, Entry, LINE_ENTRIES, Link, bucket_of};
 
-/// Cache lines of a bucket that are asked for ahead: few buckets have more.
+/// Cache lines of a bucket that are prefetched. Few buckets are longer.
 const BUCKET_LINES: usize = 5;
 
 /// Reads the bytes in a loop that does nothing else, so that their cache and TLB misses overlap.
@@ -38,7 +37,7 @@ pub(crate) struct Generation {
 }
 
 impl Generation {
-    /// One that begins with the file of this footer.
+    /// An empty generation with the index and partitioning of `footer`, that of its first file.
     pub(super) fn starting(footer: &Footer) -> Self {
         Self {
             index: footer.index,
@@ -52,7 +51,7 @@ impl Generation {
         self.index
     }
 
-    /// Takes the next file; an error where it belongs to another generation or place.
+    /// Adds the next file. Fails if it belongs to another generation or is out of order.
     pub(super) fn add(&mut self, pages: Pages) -> Result<(), Error> {
         let footer = *pages.footer();
         let (next, fits) = match footer.kind {
@@ -86,7 +85,7 @@ impl Generation {
             && links.sum::<u64>() == self.identifiers()
     }
 
-    /// How many are in it.
+    /// Number of identifier entries.
     pub(super) fn identifiers(&self) -> u64 {
         let entries = self
             .forward
@@ -106,17 +105,17 @@ impl Generation {
         self.pages().count() == other.pages().count() && both.all(|(a, b)| a.is_same_file(b))
     }
 
-    /// Gives marks to its files that have none.
+    /// Builds the bucket index of each forward file that has none.
     pub(super) fn mark(&self) -> Result<(), Error> {
         self.forward.iter().try_for_each(Forward::mark)
     }
 
-    /// Bytes of the marks of its files, on the heap.
+    /// Heap bytes of the bucket indexes of its files.
     pub(super) fn marks_bytes(&self) -> usize {
         self.forward.iter().map(Forward::marks_bytes).sum()
     }
 
-    /// Whether a hash that begins with `high` may be here: where not, its bucket need not be read.
+    /// Whether a hash that begins with `high` may be here. If not, its bucket need not be read.
     #[inline]
     pub(crate) fn may_have(&self, high: u64) -> bool {
         self.file_of(high).is_some_and(|file| file.may_have(high))
@@ -143,10 +142,9 @@ impl Generation {
         self.file_of(high).map_or(Ok(&[]), |file| file.bucket(high))
     }
 
-    /// The buckets of the first [`BLOCK`] hashes, on their way into the cache.
+    /// Locates and prefetches the buckets of the first [`BLOCK`] hashes.
     ///
-    /// Each is two waits for memory away. Asked for side by side, in loops that do nothing else,
-    /// the waits of all overlap.
+    /// Each bucket costs two cache misses. Tight loops over all hashes let these misses overlap.
     fn buckets(
         &self,
         highs: impl Iterator<Item = u64> + Clone,
@@ -161,7 +159,7 @@ impl Generation {
             *bucket = self.bucket(high)?;
             count += 1;
         }
-        // The same few lines for each, however long it is: the end of a loop would be mispredicted.
+        // Prefetch a fixed number of lines per bucket: a variable loop count would be mispredicted.
         for bucket in &buckets[..count] {
             let Some(last) = bucket.len().checked_sub(1) else {
                 continue;
@@ -218,13 +216,13 @@ impl Generation {
         }
     }
 
-    /// Adds all entries of `origins`, which ascend, to `entries`.
+    /// Adds all entries of `origins`, which must be ascending, to `entries`.
     pub(super) fn entries_of(
         &self,
         origins: &[OneId],
         entries: &mut Vec<Entry>,
     ) -> Result<(), Error> {
-        // Files are ranges of people in their order, and nobody is in two.
+        // The files cover disjoint, ascending ranges of OneIDs.
         for file in &self.reverse {
             let mut links = file.links_of(origins)?;
             links.dedup();
@@ -235,7 +233,7 @@ impl Generation {
         Ok(())
     }
 
-    /// Adds the entries that a block of links of a file leads to.
+    /// Adds the entries to which `links`, a block of links from the file `of`, refer.
     fn follow(&self, of: &Reverse, links: &[Link], entries: &mut Vec<Entry>) -> Result<(), Error> {
         let buckets = self.buckets(links.iter().map(|link| link.prefix))?;
         for (link, bucket) in links.iter().zip(buckets) {

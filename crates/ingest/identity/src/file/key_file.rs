@@ -11,17 +11,17 @@ use tagma_core::ErrorKind;
 use super::error::io_kind;
 use crate::key::{HashKey, InvalidKey};
 
-/// Why there is no key.
+/// Why a key file could not be read or created.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyFileError {
     /// The file cannot be read or written.
     #[error("{action} the key file {path} failed")]
     Io {
-        /// Where.
+        /// Path of the key file.
         path: String,
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
-        /// The system's answer.
+        /// The operating system's error.
         source: io::Error,
     },
     /// Users outside its owner and group have access to it.
@@ -30,26 +30,26 @@ pub enum KeyFileError {
          access: set the mode to 600 or 440"
     )]
     Permissions {
-        /// Where.
+        /// Path of the key file.
         path: String,
         /// Its permission bits.
         mode: u32,
     },
-    /// Its bytes are no key.
+    /// The content is not a valid key.
     #[error("the key file {path} does not contain a valid key")]
     Invalid {
-        /// Where.
+        /// Path of the key file.
         path: String,
-        /// What is wrong with them.
+        /// What is wrong with the content.
         source: InvalidKey,
     },
-    /// The system has no randomness.
+    /// The operating system's random number generator failed.
     #[error("cannot get random bytes to generate a key")]
     Random(#[source] rand::rand_core::OsError),
 }
 
 impl KeyFileError {
-    /// What the caller should do: NotFound for a missing file, AlreadyExists where one is there.
+    /// NotFound for a missing file; AlreadyExists if a file to be created exists.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Io { source, .. } => match source.kind() {
@@ -85,7 +85,7 @@ pub fn load_key_file(path: &Path) -> Result<HashKey, KeyFileError> {
     })
 }
 
-/// Draws a key and writes it durably with mode 600; never over a file that is there.
+/// Generates a key and writes it durably with mode 600. Never overwrites a file.
 ///
 /// # Errors
 /// [`KeyFileError`]; kind AlreadyExists where there is a file.
@@ -102,7 +102,7 @@ pub fn create_key_file(path: &Path) -> Result<HashKey, KeyFileError> {
     Ok(key)
 }
 
-/// Writes a key durably with mode 600; never over a file that is there.
+/// Writes a key durably with mode 600. Never overwrites a file.
 ///
 /// # Errors
 /// As [`create_key_file`].

@@ -11,7 +11,7 @@ use super::footer::{FOOTER_BYTES, Footer, PAGE_BYTES, Sealed};
 use super::linked::content_range;
 use super::mapping::Mapping;
 
-/// The body of a map file; every byte that leaves it has been verified once since it was opened.
+/// The body of a map file. [`Pages::read`] returns only bytes whose page has been verified.
 #[derive(Debug)]
 pub(super) struct Pages {
     name: String,
@@ -21,7 +21,7 @@ pub(super) struct Pages {
     footer: Footer,
     body_bytes: usize,
     checksums: Vec<u32>,
-    /// One bit a page: its checksum was right.
+    /// One bit per page, set once its checksum has been verified.
     verified: Box<[AtomicU64]>,
 }
 
@@ -71,7 +71,7 @@ impl Pages {
         &self.name
     }
 
-    /// Whether both map the very same file; one that was fetched anew is another.
+    /// Whether both map the same inode. A file that was downloaded again is a different one.
     pub(super) fn is_same_file(&self, other: &Self) -> bool {
         self.inode == other.inode
     }
@@ -128,8 +128,8 @@ impl Pages {
         self.mapping.bytes().get(offset).unwrap_or(&0)
     }
 
-    /// From here every page is verified once more: memory may have let it go, and the disk may
-    /// bring back something else.
+    /// Marks every page as unverified: the kernel may have evicted it, and the disk may return
+    /// different bytes.
     pub(super) fn doubt(&self) {
         for word in &self.verified {
             word.store(0, Ordering::Relaxed);

@@ -15,13 +15,13 @@ use super::{CheckpointFile, Error};
 use crate::key::KeyFingerprint;
 use crate::table::{BLOCK, Link};
 
-/// Links after which a file ends, at the next person.
+/// A file ends at the first person boundary after this many links.
 const LINKS_PER_FILE: u64 = 1 << 20;
 
 /// Links in a page.
 const PAGE_LINKS: usize = PAGE_BYTES / Link::BYTES;
 
-/// A range of people of a checkpoint.
+/// One reverse file of a checkpoint, which covers a range of OneIDs.
 #[derive(Debug)]
 pub(super) struct Reverse {
     pages: Pages,
@@ -35,7 +35,7 @@ struct Search<'a> {
     page: usize,
     /// All links of that page.
     links: &'a [[u8; Link::BYTES]],
-    /// So many of them are known to be of earlier people.
+    /// Number of leading links that are known to belong to smaller OneIDs.
     earlier: usize,
 }
 
@@ -57,7 +57,7 @@ impl Reverse {
         &self.pages
     }
 
-    /// The links that this file has of `people`, who ascend; in their order.
+    /// This file's links for `people`, which must be ascending. The result is in the same order.
     pub(super) fn links_of(&self, people: &[OneId]) -> Result<Vec<Link>, Error> {
         let footer = self.pages.footer();
         let people = &people[people.partition_point(|one| one.get() < footer.first)..];
@@ -71,12 +71,12 @@ impl Reverse {
         Ok(links)
     }
 
-    /// Finds where the links of each of some people begin. All bisect their pages in step and
-    /// without a branch, so that their waits for memory overlap.
+    /// Finds the first link of each of `people`. The branchless binary searches run in lockstep, so
+    /// that their cache misses overlap.
     fn search(&self, people: &[OneId]) -> Result<Vec<Search<'_>>, Error> {
         let firsts = self.page_firsts()?;
         let begin = |person: &OneId| {
-            // The last page that starts before them, or the first: they begin there or later.
+            // The person's links begin in or after the last page that starts with a smaller OneID.
             let before = firsts.partition_point(|first| i64::from_le_bytes(*first) < person.get());
             let page = before.saturating_sub(1);
             Ok(Search {
@@ -98,7 +98,7 @@ impl Reverse {
         Ok(searches)
     }
 
-    /// Adds the links of the person of a search that has ended.
+    /// Adds the person's links to `found`, from the position that a finished search has reached.
     fn read_on(&self, search: &Search<'_>, found: &mut Vec<Link>) -> Result<(), Error> {
         let (mut page, mut links) = (search.page, &search.links[search.earlier..]);
         loop {

@@ -1,4 +1,4 @@
-//! The state file: creation order, forest and days, read as a whole by a map that begins with them.
+//! The state file: creation order, forest and days. Read in full when a map is created from it.
 //!
 //! Body: the three one after the other, each as it encodes itself, then the state of sharing
 //! limits and that of erasures, if there is any.
@@ -14,9 +14,9 @@ use crate::forest::Forest;
 use crate::map::{Days, IdentityMap};
 use crate::resolve::CreationOrder;
 
-/// What a checkpoint knows beside identifiers.
+/// The contents of a checkpoint other than identifiers.
 pub(crate) struct State {
-    /// Who was created when.
+    /// The order in which people were created.
     pub(crate) order: CreationOrder,
     /// Merges up to its index.
     pub(crate) forest: Forest,
@@ -24,7 +24,7 @@ pub(crate) struct State {
     pub(crate) days: Days,
 }
 
-/// Reads all three.
+/// Reads the whole state file.
 pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     let body = pages.read(0, pages.body_bytes())?;
     let mut reader = Reader::new(body);

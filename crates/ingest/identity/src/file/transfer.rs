@@ -1,4 +1,4 @@
-//! Carrying a checkpoint to another node: whole files as bytes, durable and checked on arrival.
+//! Copies a checkpoint between nodes as whole files, which are verified and fsynced on arrival.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -36,7 +36,7 @@ pub fn with_map_file<T>(dir: &Path, name: &str, work: impl FnOnce(&[u8]) -> T) -
     Ok(work(mapping.bytes()))
 }
 
-/// Writes a downloaded map file into `dir`: checked against its list entry, fsynced, then named.
+/// Verifies a downloaded map file against `file`, then writes it into `dir`, fsyncs and renames it.
 ///
 /// # Errors
 /// [`Error::Corrupt`] where name, size or checksum are not those of `file`, [`Error::Io`].

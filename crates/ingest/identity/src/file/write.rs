@@ -1,9 +1,9 @@
-//! `write_checkpoint`: base and runs of a map → the files of its next checkpoint.
+//! `write_checkpoint`: writes a map's next checkpoint from its base checkpoint and in-memory runs.
 //!
-//! What is in memory becomes a new generation, which takes in the older ones that have become
-//! alike in size; the others stay as they are. Both directions are sorted streams already, so
-//! writing is one merge each: memory stays at a few pages and one bucket directory, whatever the
-//! size of the map. A purge takes in all generations, and drops the entries of erased people.
+//! The in-memory entries become a new generation, which absorbs older ones of similar size. The
+//! others are kept. Entries and links are already sorted, so each takes one streaming merge, with a
+//! few pages and one bucket directory in memory at any map size. A purge rewrites all generations,
+//! and drops the entries of erased people.
 
 use std::fs;
 use std::path::Path;
@@ -24,9 +24,9 @@ const IDENTIFIERS_PER_PARTITION: u64 = 1 << 20;
 
 /// Writes what `map` has committed into new files in `dir`, fsynced, at the map's index.
 ///
-/// The files of the checkpoint that it stands on must be in `dir`, too: some are part of the new
-/// one. Staged layers are left out. Files get their names when they are complete; a crash leaves
-/// temporary ones, which [`super::remove_others`] takes away. One writer per directory at a time.
+/// The files of the map's base checkpoint must be in `dir` too, since the new one reuses some.
+/// Staged layers are omitted. Files are renamed when complete; [`super::remove_others`] deletes
+/// temporary files left by a crash. Only one writer may use a directory at a time.
 ///
 /// # Errors
 /// [`Error::Io`], or [`Error::Corrupt`] where the map's own checkpoint is damaged.
@@ -51,7 +51,7 @@ pub fn write_purged_checkpoint(
 fn write(dir: &Path, map: &IdentityMap, purge: Option<LogIndex>) -> Result<CheckpointFiles, Error> {
     let base = map.base();
     if let Some(base) = base.filter(|base| base.files().index == map.index()) {
-        // It holds all that the map does.
+        // The base checkpoint is already up to date.
         return Ok(base.files().clone());
     }
     let name = dir.display().to_string();
@@ -84,7 +84,7 @@ fn write(dir: &Path, map: &IdentityMap, purge: Option<LogIndex>) -> Result<Check
     })
 }
 
-/// What the list of the map's checkpoint says of some of its generations.
+/// The base checkpoint's file list entries for the generations in `kept`.
 fn files_of(map: &IdentityMap, kept: &[Arc<Generation>]) -> Vec<CheckpointFile> {
     let listed = map.base().map_or(&[][..], |base| &base.files().files);
     let is_kept = |file: &&CheckpointFile| {

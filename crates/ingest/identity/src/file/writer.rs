@@ -50,7 +50,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Fills the page at hand with zeros, so that what follows starts a page.
+    /// Pads the current page with zeros, so that the next write starts a page.
     pub(super) fn pad_page(&mut self) -> Result<(), Error> {
         let used = self.buffer.len().next_multiple_of(PAGE_BYTES);
         self.buffer.resize(used, 0);

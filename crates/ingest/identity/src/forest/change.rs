@@ -23,20 +23,20 @@ const IDENTIFIER_ERASED: u8 = 11;
 const SUPPRESSION_LIFTED: u8 = 12;
 const FORMER_HOLDER: u8 = 13;
 
-/// Which two identifiers of a record joined two people: the first eight bytes of their hashes.
+/// The two identifiers of a record that caused a merge, as the first eight bytes of their hashes.
 ///
-/// Enough to find them again: with their origin among the merged people they are unique. Zero
-/// where an operator joined the two.
+/// These prefixes are unique among the identifiers of the merged people, so they suffice to find
+/// them again. Both are zero for a manual merge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Evidence {
-    /// The record's strongest identifier that meant the loser.
+    /// The record's strongest identifier that belonged to the loser.
     pub loser: u64,
-    /// The record's strongest identifier that meant the survivor.
+    /// The record's strongest identifier that belonged to the survivor.
     pub survivor: u64,
 }
 
 impl Evidence {
-    /// Of the two identifiers.
+    /// The evidence for a merge caused by these two identifiers.
     pub fn of(loser: IdentifierHash, survivor: IdentifierHash) -> Self {
         Self {
             loser: loser.high(),
@@ -53,40 +53,40 @@ impl Evidence {
 /// One step of a merge, a separation, a quarantine or an erasure; its index is that of its layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ForestChange {
-    /// From here every new row of `loser` goes to `survivor`.
+    /// A merge is decided: every new row of `loser` now goes to `survivor`.
     Decided {
-        /// Who is merged away.
+        /// The person who is merged away.
         loser: OneId,
-        /// Who stays.
+        /// The person who remains.
         survivor: OneId,
-        /// Why.
+        /// The identifiers that caused the merge.
         evidence: Evidence,
     },
     /// The loser's rows have moved; it is an alias now.
     Landed {
-        /// Who was merged away.
+        /// The person who was merged away.
         loser: OneId,
     },
     /// The merge is undone.
     Cut {
-        /// Who is its own person again.
+        /// The alias that becomes a separate person again.
         loser: OneId,
     },
-    /// Rules do not join the two any more.
+    /// Rules may no longer merge the two people.
     Separated {
-        /// Who was merged away.
+        /// The loser of the undone merge.
         loser: OneId,
-        /// Into whom.
+        /// The survivor of the undone merge.
         survivor: OneId,
     },
     /// A separation ends.
     Lifted {
-        /// As it was separated.
+        /// The loser of the separation.
         loser: OneId,
-        /// As it was separated.
+        /// The survivor of the separation.
         survivor: OneId,
     },
-    /// An identifier has linked as many people as its type allows: it is left out from here.
+    /// An identifier has linked as many people as its type allows, and is ignored from now on.
     Quarantined {
         /// The identifier.
         identifier: IdentifierHash,
@@ -128,7 +128,7 @@ pub enum ForestChange {
     FormerHolder {
         /// The other person.
         person: OneId,
-        /// The index from which it no longer was; 0: the person is no longer listed.
+        /// The index at which the data left that person; 0 removes the person from the list.
         until: LogIndex,
     },
 }
@@ -197,7 +197,7 @@ impl ForestChange {
         bytes
     }
 
-    /// `None` where the bytes are no change.
+    /// Decodes a change; `None` if the bytes are not a valid one.
     pub(crate) fn from_bytes(bytes: &[u8; CHANGE_BYTES]) -> Option<Self> {
         let change = Self::parse(bytes)?;
         (change.to_bytes() == *bytes).then_some(change)

@@ -1,4 +1,4 @@
-//! `Edge`: one merge of one loser, from decision to landing to cut; 48 bytes in a checkpoint.
+//! `Edge`: one merge, with the indexes of its decision, landing and cut; 48 bytes in a checkpoint.
 
 use tagma_core::{LogIndex, OneId};
 
@@ -14,15 +14,15 @@ const NEVER: u64 = (1 << 40) - 1;
 /// A merge of `loser` into `survivor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Edge {
-    /// Who is merged away.
+    /// The person who is merged away.
     pub loser: OneId,
-    /// Who stays.
+    /// The person who remains.
     pub survivor: OneId,
     /// From this index new rows of the loser go to the survivor.
     pub decided: LogIndex,
     /// From this index the loser is an alias; `None` while its rows have not moved.
     pub landed: Option<LogIndex>,
-    /// From this index the two are apart again; `None` while they are one.
+    /// The index at which the merge was undone; `None` if it was not.
     pub cut: Option<LogIndex>,
     /// Which identifiers joined the two.
     pub evidence: Evidence,
@@ -61,7 +61,7 @@ impl Edge {
         bytes
     }
 
-    /// `None` where the bytes are no edge.
+    /// Decodes an edge; `None` if the bytes are not a valid one.
     pub(crate) fn from_bytes(bytes: &[u8; EDGE_BYTES]) -> Option<Self> {
         let mut reader = Reader::new(bytes);
         let loser = OneId::from_i64(reader.i64().ok()?)?;

@@ -4,18 +4,18 @@ use tagma_core::{ErrorKind, LogIndex, OneId};
 
 use crate::key::IdentifierHash;
 
-/// A change that is refused; the forest is as before.
+/// A rejected change. The forest is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The loser is merged already: the change speaks of an older state.
+    /// The loser is already merged: the change is based on an older state.
     #[error("{0} is already merged")]
     AlreadyMerged(OneId),
-    /// The edge would close a circle.
+    /// The edge would create a cycle.
     #[error("merging {loser} into {survivor} would create a cycle")]
     Circle {
-        /// Who would be merged away.
+        /// The person who would be merged away.
         loser: OneId,
-        /// Who would stay.
+        /// The person who would remain.
         survivor: OneId,
     },
     /// There is no merge to land or to cut.
@@ -24,34 +24,34 @@ pub enum Error {
     /// The merge has landed before.
     #[error("the merge of {0} has already been applied")]
     AlreadyLanded(OneId),
-    /// Two people that are kept apart already, or the same person.
+    /// The two people are already separated, or are the same person.
     #[error("{loser} and {survivor} are already separated or are the same person")]
     AlreadySeparated {
-        /// As in the change.
+        /// The loser named in the change.
         loser: OneId,
-        /// As in the change.
+        /// The survivor named in the change.
         survivor: OneId,
     },
     /// There is no such separation to lift.
     #[error("{loser} and {survivor} are not separated")]
     NotSeparated {
-        /// As in the change.
+        /// The loser named in the change.
         loser: OneId,
-        /// As in the change.
+        /// The survivor named in the change.
         survivor: OneId,
     },
-    /// An identifier that is in quarantine already, or not in it.
+    /// An identifier to quarantine is already quarantined, or one to release is not.
     #[error("identifier {0} is already in the requested quarantine state")]
     Quarantine(IdentifierHash),
-    /// Changes come in log order.
+    /// Changes must be applied in log order.
     #[error("the change at index {index} is out of order: it follows a change at index {newest}")]
     OutOfOrder {
         /// Index of the change.
         index: LogIndex,
-        /// Newest index that the edge knows.
+        /// Index of the edge's latest change.
         newest: LogIndex,
     },
-    /// An erased OneID never means a person again.
+    /// An erased OneID cannot take part in a merge.
     #[error("{0} was erased")]
     Erased(OneId),
     /// Encoded edges are damaged.
@@ -60,7 +60,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Corrupt for damaged bytes, Conflict for all that speaks of another state.
+    /// Corrupt for undecodable bytes; Conflict for a change that does not fit the current state.
     pub fn kind(self) -> ErrorKind {
         match self {
             Self::Damaged(_) => ErrorKind::Corrupt,

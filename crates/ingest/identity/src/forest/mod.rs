@@ -1,8 +1,8 @@
-//! The forest of merges over OneIDs: who somebody is now, and who they were at an index.
+//! The forest of merges, which resolves a OneID to its person, now or at a past index.
 //!
-//! Owns edges (loser → survivor) with the indexes at which they were decided, landed and cut, who
-//! is kept apart, which identifiers are in quarantine, and who is erased. Must not decide merges:
-//! it only refuses what is not a forest.
+//! Owns edges (loser → survivor) with the indexes at which they were decided, landed and cut, and
+//! also separations, quarantined identifiers and erased OneIDs. Must not decide merges: it only
+//! rejects changes that would make the forest invalid.
 
 mod change;
 mod edge;

@@ -1,20 +1,20 @@
 //! `PeopleSet`: OneIDs as bits, in a persistent map of blocks: a clone is O(1).
 //!
-//! Most people are in no merge. A bit each stays in the cache and says so, where a search among all
-//! merges would wait for memory at every level.
+//! Most people are in no merge. One bit per person fits in the CPU cache and shows that quickly,
+//! whereas a search in the tree of merges would miss the cache at every level.
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use tagma_core::OneId;
 
-/// Words of a block: what is copied where a set changes that has a clone.
+/// Words per block. A block is the unit of copy-on-write between clones.
 const WORDS: usize = 64;
 
-/// Some people.
+/// A set of OneIDs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct PeopleSet {
-    /// None of them is empty, so that sets of the same people are equal.
+    /// No block is empty, so that sets of the same people compare equal.
     blocks: OrdMap<u64, Arc<[u64; WORDS]>>,
 }
 

@@ -23,15 +23,15 @@ const HASH_BYTES: usize = 16;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Forest {
     edges: OrdMap<(OneId, LogIndex), Edge>,
-    /// Loser → survivor of edges that are not cut: the way up, asked for every identifier.
+    /// Loser → survivor of edges that are not cut. Used to find the root for every identifier.
     survivors: OrdMap<OneId, OneId>,
-    /// (survivor, loser) of edges that are not cut: the way down.
+    /// (survivor, loser) of edges that are not cut. Used to list a person's aliases.
     children: OrdSet<(OneId, OneId)>,
     /// (survivor, loser) of edges that are cut.
     cuts: OrdSet<(OneId, OneId)>,
-    /// Who has a way up.
+    /// The keys of `survivors`, as a bitmap.
     losers: PeopleSet,
-    /// Who has a way down.
+    /// The survivors in `children`, as a bitmap.
     parents: PeopleSet,
     /// (loser, survivor) of undone merges that rules must not decide again.
     separations: OrdSet<(OneId, OneId)>,
@@ -41,7 +41,7 @@ pub struct Forest {
 }
 
 impl Forest {
-    /// No merges.
+    /// An empty forest.
     pub fn new() -> Self {
         Self::default()
     }
@@ -56,15 +56,15 @@ impl Forest {
         self.children.len()
     }
 
-    /// Whether nobody was ever merged.
+    /// Whether the forest has no edges.
     pub fn is_empty(&self) -> bool {
         self.edges.is_empty()
     }
 
-    /// Who `person` is now: the end of the chain of decided merges.
+    /// The person that `person` resolves to now: the end of its chain of decided merges.
     pub fn root(&self, person: OneId) -> OneId {
         let mut root = person;
-        // A chain is shorter than the forest: damaged memory can't turn this into an endless loop.
+        // A chain is no longer than the number of edges. The bound rules out an endless loop.
         for _ in 0..self.survivors.len() {
             let up = self.losers.contains(root);
             match up.then(|| self.survivors.get(&root)).flatten() {
@@ -75,18 +75,18 @@ impl Forest {
         root
     }
 
-    /// Who `person` was at `index`, by decided merges: where its new rows went.
+    /// The root of `person` at `index` by decided merges: the person who got its new rows.
     pub fn root_at(&self, person: OneId, index: LogIndex) -> OneId {
         self.climb(person, |edge| edge.holds_at(index))
     }
 
-    /// Who `person` meant at `index`, by landed merges: where its rows were.
+    /// The root of `person` at `index` by landed merges: the person who had its existing rows.
     pub fn alias_at(&self, person: OneId, index: LogIndex) -> OneId {
         self.climb(person, |edge| edge.is_alias_at(index))
     }
 
-    /// Everybody merged into `person` by edges that are not cut, itself first, then in OneID order
-    /// of each generation.
+    /// `person` and all OneIDs merged into it by edges that are not cut, breadth first. The
+    /// children of each are in OneID order.
     pub fn subtree(&self, person: OneId) -> Vec<OneId> {
         let mut people = vec![person];
         let mut next = 0;
@@ -99,7 +99,7 @@ impl Forest {
         people
     }
 
-    /// Every alias at `index` with the person whom it meant, in the order of the aliases.
+    /// Every alias at `index` with the person it resolved to, in the order of the aliases.
     pub fn aliases_at(&self, index: LogIndex) -> impl Iterator<Item = (OneId, OneId)> + '_ {
         let edges = self.edges.values();
         let landed = edges.filter(move |edge| edge.is_alias_at(index));
@@ -112,22 +112,22 @@ impl Forest {
         newest.filter(|edge| edge.cut.is_none())
     }
 
-    /// (loser, survivor) of everybody that is kept apart.
+    /// (loser, survivor) of every separation.
     pub fn separations(&self) -> impl ExactSizeIterator<Item = (OneId, OneId)> + '_ {
         self.separations.iter().copied()
     }
 
-    /// Identifiers that are left out, in hash order.
+    /// The quarantined identifiers, in hash order.
     pub fn quarantined(&self) -> impl ExactSizeIterator<Item = IdentifierHash> + '_ {
         self.quarantined.iter().copied()
     }
 
-    /// Whether any identifier is left out.
+    /// Whether any identifier is quarantined.
     pub fn has_quarantined(&self) -> bool {
         !self.quarantined.is_empty()
     }
 
-    /// Whether an identifier is left out.
+    /// Whether an identifier is quarantined.
     pub fn is_quarantined(&self, identifier: IdentifierHash) -> bool {
         self.quarantined.contains(&identifier)
     }
@@ -149,10 +149,10 @@ impl Forest {
         self.edges.range(all).map(|(_, edge)| edge)
     }
 
-    /// Carries out one step at `index`.
+    /// Applies one change at `index`.
     ///
     /// # Errors
-    /// [`Error`] where the step does not fit; the forest is then as before.
+    /// [`Error`] if the change does not fit the current state. The forest is then unchanged.
     pub fn apply(&mut self, change: ForestChange, index: LogIndex) -> Result<(), Error> {
         match change {
             ForestChange::Decided {
@@ -247,7 +247,7 @@ impl Forest {
         }
     }
 
-    /// [`Forest::decode`] of the front of what `reader` has.
+    /// As [`Forest::decode`], but reads from `reader` and leaves any further bytes.
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, Error> {
         let mut forest = Self::new();
         let mut last: Option<Edge> = None;
@@ -303,7 +303,7 @@ impl Forest {
             return person;
         }
         let mut root = person;
-        // As in `root`.
+        // Bounded, as in `root`, to rule out an endless loop.
         for _ in 0..=self.edges.len() {
             match self.edges_of(root).rev().find(|edge| holds(edge)) {
                 Some(edge) => root = edge.survivor,
@@ -380,7 +380,7 @@ impl Forest {
             return Err(Error::AlreadyLanded(loser));
         }
         in_order(&edge, index)?;
-        // The ways up and down stay as they are.
+        // Landing does not affect `survivors` or `children`.
         let landed = Some(index);
         self.edges
             .insert((loser, edge.decided), Edge { landed, ..edge });
@@ -422,7 +422,7 @@ fn in_order(edge: &Edge, index: LogIndex) -> Result<(), Error> {
     Ok(())
 }
 
-/// Records after their number.
+/// Reads a count (u64), then that many records of `N` bytes.
 fn records<'a, const N: usize>(reader: &mut Reader<'a>) -> Result<&'a [[u8; N]], Error> {
     let short = |_| Error::Damaged("unexpected end of data");
     let count = usize::try_from(reader.u64().map_err(short)?).ok();
@@ -439,7 +439,7 @@ fn separation(bytes: &[u8; SEPARATION_BYTES]) -> Option<(OneId, OneId)> {
     (loser != survivor).then_some((loser, survivor))
 }
 
-/// Whether `next` may stand after `last` in an encoded forest.
+/// Whether `next` may follow `last` in an encoded forest.
 fn follows(last: &Edge, next: &Edge) -> bool {
     if last.loser != next.loser {
         return last.loser < next.loser;

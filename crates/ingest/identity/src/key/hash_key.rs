@@ -7,13 +7,13 @@ use tagma_core::ErrorKind;
 
 use super::IdentifierHash;
 
-/// Context of the fingerprint's derivation: a domain of its own, apart from identifiers.
+/// BLAKE3 context for deriving the fingerprint, which separates it from identifier hashes.
 const FINGERPRINT_CONTEXT: &str = "tagma identity hash key fingerprint v1";
 
 /// Longest value that is hashed from the stack; longer ones go through the streaming hasher.
 const STACK_VALUE_BYTES: usize = 254;
 
-/// The secret of a cluster: without it nobody can tell which value a hash stands for.
+/// The cluster's secret hash key. Without it, a hash cannot be traced to its value.
 ///
 /// Lives in a file outside data, log and backups; `Debug` shows the fingerprint only.
 #[derive(Clone, PartialEq, Eq)]
@@ -30,20 +30,20 @@ pub enum InvalidKey {
     /// A key has 32 bytes.
     #[error("a hash key must have 32 bytes, but this one has {0}")]
     Length(usize),
-    /// All bytes are zero: an empty file padded, never a drawn key.
+    /// All bytes are zero, which indicates a placeholder file rather than a generated key.
     #[error("the hash key must not be all zeros")]
     Zero,
 }
 
 impl InvalidKey {
-    /// Always [`ErrorKind::Invalid`]: give the key of this cluster.
+    /// Always [`ErrorKind::Invalid`]: the operator must supply the cluster's key.
     pub fn kind(self) -> ErrorKind {
         ErrorKind::Invalid
     }
 }
 
 impl HashKey {
-    /// Takes 32 secret bytes.
+    /// Creates a key from 32 secret bytes.
     ///
     /// # Errors
     /// [`InvalidKey`] for another length or all zero.
@@ -62,7 +62,7 @@ impl HashKey {
         &self.0
     }
 
-    /// What may be shown and stored beside data.
+    /// A public fingerprint of the key, which is safe to show and to store with data.
     pub fn fingerprint(&self) -> KeyFingerprint {
         let derived = blake3::derive_key(FINGERPRINT_CONTEXT, &self.0);
         let mut first = [0; 16];

@@ -12,13 +12,13 @@ use tagma_core::groups::{MARK_BYTES, Mark};
 pub struct IdentifierHash(pub [u8; 16]);
 
 impl IdentifierHash {
-    /// Its first bytes: by these the rows of a person tell its identifiers apart.
+    /// The hash prefix that rows store to distinguish the identifiers of one person.
     pub fn start(self) -> [u8; MARK_BYTES] {
         let [a, b, c, d, ..] = self.0;
         [a, b, c, d]
     }
 
-    /// The identifier as a mark of rows.
+    /// The [`Mark`] by which rows refer to this identifier.
     pub fn mark(self) -> Mark {
         Mark::Identifier(self.start())
     }

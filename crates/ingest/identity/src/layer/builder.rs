@@ -17,7 +17,7 @@ pub struct LayerBuilder {
 }
 
 impl LayerBuilder {
-    /// A layer whose first person will be number `first_creation`, placed among `shard_count`.
+    /// Starts a layer whose people are numbered from `first_creation`, on `shard_count` shards.
     pub fn new(shard_count: u16, first_creation: u64) -> Self {
         Self {
             shard_count,
@@ -26,12 +26,12 @@ impl LayerBuilder {
         }
     }
 
-    /// The next person created.
+    /// Records the next created person.
     pub fn create(&mut self, person: OneId) {
         self.people.push(person);
     }
 
-    /// Makes room for so many more identifiers.
+    /// Reserves memory for this many more identifiers.
     pub(crate) fn reserve(&mut self, identifiers: usize) {
         self.entries.reserve_exact(identifiers);
     }
@@ -47,18 +47,18 @@ impl LayerBuilder {
             .push(Entry::new(hash, origin, type_number, INDEX_PENDING));
     }
 
-    /// Makes an identifier nobody's, since no row that counts names it; each hash at most once.
+    /// Unbinds an identifier that no remaining row names; each hash at most once.
     pub fn unbind(&mut self, identifier: NewIdentifier) {
         self.entries.push(unbound(identifier));
     }
 
-    /// Makes an identifier nobody's by an operator's word, which holds for all rows from before;
+    /// Unbinds an identifier at an operator's request, so that no earlier row can attach it again;
     /// each hash at most once.
     pub fn unbind_as_said(&mut self, identifier: NewIdentifier) {
         self.entries.push(unbound(identifier).said());
     }
 
-    /// The next change of the forest.
+    /// Appends a change of the forest.
     pub fn change(&mut self, change: ForestChange) {
         self.changes.push(change);
     }
@@ -73,7 +73,7 @@ impl LayerBuilder {
         self.entries.is_empty()
     }
 
-    /// The layer.
+    /// Builds the layer.
     ///
     /// # Errors
     /// [`Error::Twice`] where a hash was attached twice, [`Error::TooLarge`] beyond 2³² − 1.

@@ -1,4 +1,5 @@
-//! Bytes → layer, for any bytes: a frame around them has its own checksum, this checks shape.
+//! Decodes a layer from untrusted bytes. Checks the structure; the enclosing frame has the
+//! checksum.
 
 use tagma_core::OneId;
 use tagma_core::limits::SHARDS_MAX;
@@ -21,7 +22,7 @@ impl Layer {
     /// The inverse of [`Layer::encode`]: accepts exactly what that writes.
     ///
     /// # Errors
-    /// [`Error::Damaged`], or [`Error::Version`] for a version or section of another Tagma.
+    /// [`Error::Damaged`], or [`Error::Version`] for an unsupported version or section kind.
     pub fn decode(bytes: &[u8]) -> Result<Self, Error> {
         let mut reader = Reader::new(bytes);
         if reader.array::<8>()? != MAGIC {

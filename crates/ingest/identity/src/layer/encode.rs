@@ -16,7 +16,7 @@ pub(super) const HEADER_BYTES: usize = 24;
 /// Bytes before the records of a section.
 pub(super) const SECTION_HEADER_BYTES: usize = 8;
 
-/// Section kinds, in the order in which they stand; one without records is left out.
+/// Section kinds, in encoding order. A section without records is omitted.
 pub(super) const PEOPLE: u16 = 1;
 pub(super) const IDENTIFIERS: u16 = 2;
 pub(super) const FOREST: u16 = 3;

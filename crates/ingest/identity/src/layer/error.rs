@@ -1,19 +1,19 @@
-//! Why bytes are not a layer, or parts do not make one.
+//! Errors in decoding or building a layer.
 
 use tagma_core::{ErrorKind, OneId};
 
-/// A layer that is refused.
+/// Why a layer is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The bytes are not an identity section.
     #[error("the identity section is corrupt: {0}")]
     Damaged(&'static str),
-    /// Another Tagma wrote it.
+    /// The section was written in an unsupported format.
     #[error("unsupported identity section: version {version}, section kind {kind}")]
     Version {
         /// Version in the header.
         version: u16,
-        /// First unknown kind, 0 where the version is another one already.
+        /// The first unknown section kind; 0 if the version itself is unsupported.
         kind: u16,
     },
     /// One identifier twice in one batch.

@@ -1,4 +1,4 @@
-//! `Layer`: identifiers, people and forest changes of one batch, reachable in both directions.
+//! `Layer`: the identifiers, people and forest changes of one batch, indexed by hash and by origin.
 
 use tagma_core::OneId;
 
@@ -13,7 +13,7 @@ pub struct NewIdentifier {
     pub hash: IdentifierHash,
     /// Number of its type.
     pub type_number: u16,
-    /// The person that it belongs to for ever; who that is now, the forest says.
+    /// The OneID to which it is attached. The forest resolves that to the current person.
     pub origin: OneId,
 }
 
@@ -38,7 +38,7 @@ pub struct Layer {
 }
 
 impl Layer {
-    /// Shards among which the batch's people were placed; 0 where it creates nobody.
+    /// Number of shards among which the batch's people were placed; 0 if it creates no person.
     pub fn shard_count(&self) -> u16 {
         self.shard_count
     }
@@ -121,7 +121,7 @@ impl Layer {
             .map(NewIdentifier::from)
     }
 
-    /// Identifiers that are nobody's from here, with whose they were, in hash order.
+    /// The identifiers that it unbinds, each with its former origin, in hash order.
     pub fn unbound(&self) -> impl Iterator<Item = NewIdentifier> + '_ {
         let entries = self.table.entries().iter();
         entries
@@ -129,7 +129,7 @@ impl Layer {
             .map(NewIdentifier::from)
     }
 
-    /// Those of [`Layer::unbound`] that are an operator's word, or those that are not.
+    /// Those of [`Layer::unbound`] that an operator unbound if `is_said`, or else the others.
     pub(super) fn unbound_as(&self, is_said: bool) -> impl Iterator<Item = NewIdentifier> + '_ {
         let entries = self.table.entries().iter();
         entries

@@ -1,4 +1,4 @@
-//! `Entries`: what stands in a list, as an object holds it.
+//! `Entries`: the contents of a static list, and their encoding in an object.
 //!
 //! | bytes | what |
 //! | --- | --- |
@@ -10,7 +10,7 @@
 //! | 8, 16 d | version 2: number of digests, d, and their hashes, ascending |
 //! | the rest | OneIDs, as [`PeopleList`] encodes them |
 //!
-//! Numbers are little-endian. Values themselves are nowhere in it.
+//! Numbers are little-endian. Only hashes are stored, never identifier values.
 
 use tagma_core::{ErrorKind, OneId, id::PeopleList};
 
@@ -22,7 +22,7 @@ const VERSION: u16 = 1;
 const VERSION_WITH_DIGESTS: u16 = 2;
 const HASH_BYTES: usize = 16;
 
-/// Identifiers, whoever has them or will have them, and people by number.
+/// The entries of a list: OneIDs, and identifiers, which need not belong to a person yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Entries {
     /// Ascending, distinct.
@@ -32,20 +32,20 @@ pub struct Entries {
     people: PeopleList,
 }
 
-/// Bytes are no list, or one of another version.
+/// The bytes are not a valid list, or have an unsupported version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the list is corrupt or has an unsupported version: {0}")]
 pub struct Damaged(&'static str);
 
 impl Damaged {
-    /// What the caller should do.
+    /// Always [`ErrorKind::Corrupt`].
     pub fn kind(self) -> ErrorKind {
         ErrorKind::Corrupt
     }
 }
 
 impl Entries {
-    /// The entries, in any order.
+    /// Creates the entries from identifiers and people in any order.
     pub fn new(identifiers: Vec<IdentifierHash>, people: impl IntoIterator<Item = OneId>) -> Self {
         Self::sorted(identifiers, people.into_iter().collect())
     }
@@ -79,7 +79,7 @@ impl Entries {
         &self.identifiers
     }
 
-    /// People who stand in it by OneID.
+    /// The people who are listed by OneID.
     pub fn people(&self) -> &PeopleList {
         &self.people
     }
@@ -89,18 +89,18 @@ impl Entries {
         self.identifiers.len() + self.people.len()
     }
 
-    /// Whether nothing stands in it.
+    /// Whether the list has no entries.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Whether the identifier stands in it.
+    /// Whether the list has the identifier, as an entry or as a digest of one.
     pub fn has(&self, identifier: IdentifierHash) -> bool {
         self.identifiers.binary_search(&identifier).is_ok()
             || self.digests.binary_search(&identifier).is_ok()
     }
 
-    /// Everything of either.
+    /// The union of both lists.
     #[must_use]
     pub fn with(&self, other: &Self) -> Self {
         let identifiers = [&self.identifiers[..], &other.identifiers].concat();
@@ -108,7 +108,7 @@ impl Entries {
             .with_digests([&self.digests[..], &other.digests].concat())
     }
 
-    /// What does not stand in `other`.
+    /// The entries that are not in `other`.
     #[must_use]
     pub fn without(&self, other: &Self) -> Self {
         let rest = |hashes: &[IdentifierHash]| {
@@ -122,7 +122,7 @@ impl Entries {
         }
     }
 
-    /// The bytes of an object.
+    /// Encodes the list as the content of an object.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.identifiers.len() * HASH_BYTES);
         bytes.extend_from_slice(&MAGIC);

@@ -1,4 +1,4 @@
-//! From the texts of a list to the hashes that it stores.
+//! Converts the values of a list to the hashes that it stores.
 
 use tagma_core::{Message, message};
 

@@ -1,9 +1,9 @@
-//! `Meant`: the people whom the entries of a list mean, from one index on.
+//! `Meant`: the people to whom the entries of a static list resolve, over a range of the log.
 //!
-//! Finding everybody takes a look-up for each entry. Afterwards nearly every change only adds
-//! people (an identifier comes to somebody, a merge lands), so that one batch costs a look at what
-//! it brings. What takes people away (an unmerge, an identifier that is taken or given to somebody
-//! else) is rare, and everybody is found anew.
+//! The initial computation takes one lookup per entry. Nearly every later change only adds people
+//! (an identifier is attached, a merge lands), so each batch is applied incrementally. Changes that
+//! remove people (an unmerge, an unbound or reassigned identifier) are rare, and require a full
+//! recomputation.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -14,23 +14,23 @@ use crate::forest::ForestChange;
 use crate::layer::Layer;
 use crate::map::{Error, IdentityMap};
 
-/// Whom a list means at every index of a stretch of the log. People who live no longer may be in
-/// it: who is alive is known elsewhere.
+/// The members of a list at every index of a range of the log. May include people who no longer
+/// exist: callers filter those out.
 #[derive(Debug, Clone)]
 pub struct Meant {
     from: LogIndex,
     through: LogIndex,
-    /// Everybody at `from`.
+    /// The members at `from`.
     first: PeopleList,
-    /// Who came in later, and when.
+    /// The members added later, each with the index of the addition.
     later: BTreeMap<OneId, LogIndex>,
 }
 
 impl Meant {
-    /// Finds everybody at `index`.
+    /// Resolves all entries at `index`.
     ///
     /// # Errors
-    /// Those of looking up: the map has not reached the index, or is damaged.
+    /// If the map has not reached the index, or is corrupt.
     pub fn at(map: &IdentityMap, entries: &Entries, index: LogIndex) -> Result<Self, Error> {
         let mut origins: Vec<OneId> = Vec::with_capacity(entries.len());
         for identifier in entries.identifiers().iter().chain(entries.digests()) {
@@ -49,17 +49,17 @@ impl Meant {
         })
     }
 
-    /// The first and the last index that it knows.
+    /// The first and the last index that it covers.
     pub fn stretch(&self) -> (LogIndex, LogIndex) {
         (self.from, self.through)
     }
 
-    /// Who came in after the first index.
+    /// Number of members added after the first index.
     pub fn later(&self) -> usize {
         self.later.len()
     }
 
-    /// The same people in a stretch that begins where this one ends.
+    /// The same members, for a range that begins where this one ends.
     #[must_use]
     pub fn renewed(&self) -> Self {
         let people = self.first.iter().chain(self.later.keys().copied());
@@ -71,8 +71,8 @@ impl Meant {
         }
     }
 
-    /// Those who were there from the first index on, and those who came in later up to `index`;
-    /// `None` outside of the stretch.
+    /// The members at the first index, and those added later up to `index`. `None` if `index` is
+    /// outside the covered range.
     pub fn people(&self, index: LogIndex) -> Option<(PeopleList, PeopleList)> {
         if index < self.from || index > self.through {
             return None;
@@ -82,8 +82,8 @@ impl Meant {
         Some((self.first.clone(), later))
     }
 
-    /// Goes on to `through` over all layers since; false where one of them takes people away: it
-    /// then ends before that.
+    /// Advances to `through` by applying `layers`, which must be all layers since the last index.
+    /// Stops before a layer that removes members, and then returns false.
     ///
     /// # Errors
     /// As [`Meant::at`].

@@ -1,7 +1,7 @@
-//! Kept lists: identifiers and OneIDs, and the people whom they mean.
+//! Static lists: identifiers and OneIDs, and the people to whom they resolve.
 //!
-//! Owns the entries with their bytes, and the way from entries to people at an index. Must not
-//! change anything about people.
+//! Owns the entries, their encoding, and their resolution to people at an index. Must not change
+//! the identity map.
 
 mod entries;
 mod hashing;

@@ -1,10 +1,9 @@
-//! Looking up many identifiers at once, so that waits for memory overlap.
+//! Looks up identifiers in blocks, so that their cache misses overlap.
 //!
-//! A look-up at random waits twice for memory (directory, bucket), and the branch on what it finds
-//! keeps the processor from going ahead. So a block of look-ups goes in three steps: all buckets
-//! are located, all are touched, only then is any of them searched. Before that, the marks of each
-//! table and generation say of most look-ups that there is nothing to search for, and what was
-//! looked up a moment ago is not looked up again.
+//! A random lookup misses the cache twice (directory, bucket), and the branch on its result stalls
+//! the processor. So a block of lookups runs in three steps: locate all buckets, touch them all,
+//! and only then search them. Before that, each table's filter and each generation's bucket index
+//! rule out most absent identifiers, and recent duplicates are skipped.
 
 use std::hint::black_box;
 
@@ -13,7 +12,7 @@ use crate::file::Generation;
 use crate::key::IdentifierHash;
 use crate::table::{BLOCK, Entry, LINE_ENTRIES, Table};
 
-/// Identifiers that are remembered: rows of one person often lie close to each other.
+/// Number of recent identifiers to remember. Rows of one person are often close together.
 const RECENT: usize = 256;
 
 /// One identifier that is not found yet.
@@ -21,16 +20,16 @@ const RECENT: usize = 256;
 pub(super) struct Wanted {
     high: u64,
     low: u64,
-    /// Where its answer goes.
+    /// Position of its result in the output.
     at: usize,
     is_found: bool,
 }
 
-/// Identifiers that were looked up last: of those that share a slot, the newest.
+/// A direct-mapped cache of the identifiers that were looked up last.
 #[derive(Debug)]
 pub(super) struct Recent {
     slots: [Option<Wanted>; RECENT],
-    /// Where an answer goes, and where the same one is.
+    /// (position of a duplicate, position of the result to copy to it).
     repeated: Vec<(usize, usize)>,
 }
 
@@ -42,7 +41,7 @@ impl Recent {
         }
     }
 
-    /// Whether an identifier has to be looked up; else [`Recent::answer`] answers it.
+    /// Whether an identifier must be looked up. If not, [`Recent::answer`] fills in its result.
     #[inline]
     pub(super) fn is_new(&mut self, one: &Wanted) -> bool {
         let slot = &mut self.slots[one.low as usize % RECENT];
@@ -58,7 +57,7 @@ impl Recent {
         }
     }
 
-    /// Answers what was not new, once all that was has its answer.
+    /// Copies the results to the duplicates. Call it after the new identifiers have been looked up.
     pub(super) fn answer(&mut self, found: &mut [Option<Origin>]) {
         for (at, same) in self.repeated.drain(..) {
             found[at] = found[same];
@@ -77,7 +76,7 @@ impl Wanted {
     }
 }
 
-/// Looks up what is wanted in one table; what is found is no longer wanted.
+/// Looks up `wanted` in one table, and removes the identifiers that it finds.
 pub(super) fn in_table(table: &Table, wanted: &mut Vec<Wanted>, found: &mut [Option<Origin>]) {
     let mut places = [0; BLOCK];
     let places = sift(wanted, |high| table.may_have(high), &mut places);
@@ -107,7 +106,8 @@ pub(super) fn in_table(table: &Table, wanted: &mut Vec<Wanted>, found: &mut [Opt
     wanted.retain(|one| !one.is_found);
 }
 
-/// Looks up what is wanted in a generation of the checkpoint; what is found is no longer wanted.
+/// Looks up `wanted` in one generation of the checkpoint, and removes the identifiers that it
+/// finds.
 pub(super) fn in_generation(
     generation: &Generation,
     wanted: &mut Vec<Wanted>,
@@ -129,8 +129,8 @@ pub(super) fn in_generation(
     Ok(())
 }
 
-/// The places of those that may be there; counted instead of branched on, which nobody could
-/// foresee.
+/// The positions in `wanted` that pass `may_have`. Branchless, because the outcome is
+/// unpredictable.
 #[inline]
 fn sift<'a>(
     wanted: &[Wanted],

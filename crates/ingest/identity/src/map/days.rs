@@ -1,7 +1,7 @@
 //! `Days`: on which UTC day each index was committed, without a day per identifier.
 //!
-//! Entries carry the index at which they were attached, and stamps never go backwards: one pair
-//! per day on which identity changed tells the day of any of them. Limits with a window ask.
+//! Each entry has the index at which it was attached, and timestamps never decrease, so one (day,
+//! first index) pair per day gives the day of any entry. Limits with a time window need it.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tagma_core::{LogIndex, time::MICROS_PER_DAY};
 
 use crate::codec::{Reader, Short};
 
-/// The day of a stamp in UTC microseconds: days since 1970-01-01.
+/// Converts a timestamp in UTC microseconds to days since 1970-01-01.
 pub fn utc_day(micros: i64) -> i32 {
     // An i64 of microseconds is less than 107 million days.
     micros.div_euclid(MICROS_PER_DAY) as i32
@@ -30,16 +30,16 @@ pub(crate) struct Days {
 }
 
 impl Days {
-    /// An entry was committed at `index`, newer than all before, on `day`.
+    /// Records that an entry was committed on `day` at `index`, which must be the newest so far.
     ///
-    /// A day before the newest one counts as the newest: stamps never go backwards.
+    /// A day before the newest one counts as the newest, so that days never decrease.
     pub(crate) fn add(&mut self, index: LogIndex, day: i32) {
         if self.starts.last().is_none_or(|last| last.day < day) {
             Arc::make_mut(&mut self.starts).push(Start { index, day });
         }
     }
 
-    /// The day of an index; one before the first known day is as old as can be.
+    /// The day of an index; `i32::MIN` for an index before the first known day.
     pub(crate) fn day_of(&self, index: LogIndex) -> i32 {
         let later = self.starts.partition_point(|start| start.index <= index);
         let start = later.checked_sub(1).map(|at| self.starts[at]);
@@ -57,7 +57,8 @@ impl Days {
         bytes
     }
 
-    /// The inverse of `encode`; `None` where the numbers do not fit together.
+    /// The inverse of `encode`; `None` if the days or indexes do not ascend, or padding is not
+    /// zero.
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Option<Self>, Short> {
         let count = reader.u64()?;
         let mut starts: Vec<Start> = Vec::new();

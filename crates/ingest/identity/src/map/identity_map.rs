@@ -15,10 +15,11 @@ use crate::layer::Layer;
 use crate::resolve::{CreationOrder, Placement};
 use crate::table::{BLOCK, Entry, INDEX_MAX, INDEX_PENDING, Table};
 
-/// Identifier → origin at every index since the first, and the way back.
+/// Maps identifiers to their origin OneIDs at every index, and people back to their identifiers.
 ///
-/// Cheap to clone; a clone never changes. Committed layers have an index; staged ones lie on top,
-/// are seen by [`IdentityMap::lookup`] only, and go when their batch fails.
+/// Cheap to clone, and clones are independent snapshots. Committed layers have a log index. Staged
+/// layers do not yet: [`IdentityMap::lookup`] sees them, but lookups at an index do not, and they
+/// are dropped if their batch fails.
 #[derive(Debug, Clone)]
 pub struct IdentityMap {
     fingerprint: KeyFingerprint,
@@ -28,26 +29,26 @@ pub struct IdentityMap {
     days: Days,
     committed: People,
     staged: Vec<Staged>,
-    /// Layers ever staged: names the place of each until it has one in the log.
+    /// Number of layers ever staged, from which their provisional indexes are derived.
     stagings: u64,
     /// `committed` with the staged layers on it.
     newest: People,
 }
 
-/// A layer that has no place in the log yet.
+/// A layer that has no log index yet.
 #[derive(Debug, Clone)]
 struct Staged {
     layer: Arc<Layer>,
-    /// Stands for its index in the forest: beyond every index, and growing.
+    /// Its stand-in index in the forest. These increase, and exceed every real index.
     provisional: LogIndex,
     /// The UTC day on which it was resolved.
     day: i32,
 }
 
-/// Where indexes of staged layers begin: no entry of the log has one so great.
+/// The first provisional index. It exceeds every log index.
 const PROVISIONAL: u64 = 1 << 40;
 
-/// What is known about people beside their identifiers.
+/// The state of people other than their identifiers.
 #[derive(Debug, Clone, Default)]
 struct People {
     order: CreationOrder,
@@ -77,7 +78,7 @@ impl People {
 }
 
 impl IdentityMap {
-    /// A map of nobody at index 0, for hashes made with the key of this fingerprint.
+    /// An empty map at index 0, for hashes made with the key of this fingerprint.
     pub fn empty(fingerprint: KeyFingerprint) -> Self {
         Self {
             fingerprint,
@@ -115,7 +116,7 @@ impl IdentityMap {
         })
     }
 
-    /// The same map standing on a newer checkpoint: what the checkpoint holds leaves memory.
+    /// The same map based on a newer checkpoint. Entries in the checkpoint are dropped from memory.
     ///
     /// # Errors
     /// [`Error::Checkpoint`] where it is newer than the map, older than its base, or of another
@@ -140,9 +141,9 @@ impl IdentityMap {
         })
     }
 
-    /// Makes [`IdentityMap::lookup_many`] quicker, in all clones, and changes no answer: each file
-    /// gets a bucket index on the heap, of 2 to 4 bytes an identifier. Reads those files whole that
-    /// have none yet, so it is for the background; a file keeps it from checkpoint to checkpoint.
+    /// Speeds up [`IdentityMap::lookup_many`] in all clones, without changing any result: each file
+    /// gets a bucket index on the heap, of 2 to 4 bytes per identifier. Reads every file that has
+    /// none yet, so run it in the background. A file keeps its index across checkpoints.
     ///
     /// # Errors
     /// [`file::Error::Corrupt`] naming the file.
@@ -150,23 +151,23 @@ impl IdentityMap {
         self.base.as_ref().map_or(Ok(()), |base| base.mark())
     }
 
-    /// Name of the key that hashes of this map are made with.
+    /// Fingerprint of the key that this map's hashes are made with.
     pub fn fingerprint(&self) -> KeyFingerprint {
         self.fingerprint
     }
 
-    /// Newest index that the committed part knows.
+    /// The newest committed index.
     pub fn index(&self) -> LogIndex {
         self.index
     }
 
-    /// Index of the checkpoint that it stands on; 0: none.
+    /// Index of the base checkpoint; 0 if there is none.
     pub fn base_index(&self) -> LogIndex {
         let base = self.base.as_ref();
         base.map_or(LogIndex::ZERO, |base| base.files().index)
     }
 
-    /// Number of identifiers, staged ones included; one that was unbound counts for its history.
+    /// Number of identifier entries, including staged ones and the history of unbound identifiers.
     pub fn len(&self) -> u64 {
         let base = self
             .base
@@ -181,7 +182,7 @@ impl IdentityMap {
         self.len() == 0
     }
 
-    /// Identifiers that are not in the checkpoint: what the next one would fold.
+    /// Number of committed entries that are not in the checkpoint yet.
     pub fn len_in_memory(&self) -> usize {
         self.runs.len()
     }
@@ -198,7 +199,7 @@ impl IdentityMap {
         self.newest.order.count()
     }
 
-    /// Who was created when, staged people included.
+    /// The order in which people were created, staged people included.
     pub fn creation_order(&self) -> &CreationOrder {
         &self.newest.order
     }
@@ -213,7 +214,7 @@ impl IdentityMap {
         self.committed.forest.sharing()
     }
 
-    /// Where the next person goes, after the staged ones.
+    /// The state that assigns the next OneIDs, after those of the staged people.
     ///
     /// # Errors
     /// As [`CreationOrder::placement`].
@@ -221,15 +222,15 @@ impl IdentityMap {
         self.newest.order.placement(shard_count)
     }
 
-    /// Layers that are staged.
+    /// Number of staged layers.
     pub fn staged(&self) -> usize {
         self.staged.len()
     }
 
-    /// Puts a layer on top that has no index yet, resolved on `day` (UTC days since 1970).
+    /// Stages a layer that has no index yet, and was resolved on `day` (UTC days since 1970).
     ///
     /// # Errors
-    /// [`Error::Order`] or [`Error::Forest`] where the layer does not follow.
+    /// [`Error::Order`] or [`Error::Forest`] if the layer is inconsistent with the map.
     pub fn stage(&mut self, layer: Arc<Layer>, day: i32) -> Result<(), Error> {
         let provisional = self.next_provisional();
         self.newest.add(&layer, provisional)?;
@@ -242,7 +243,7 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// The oldest staged layer is accepted at `index`, by an entry stamped on `day`.
+    /// Commits the oldest staged layer at `index`, whose log entry has a timestamp on `day`.
     ///
     /// # Errors
     /// [`Error::Staged`] where none is staged, [`Error::OutOfOrder`] where the index is not newer.
@@ -253,7 +254,7 @@ impl IdentityMap {
         let layer = Arc::clone(&oldest.layer);
         self.accept(index, &layer, day)?;
         self.staged.remove(0);
-        // Only forest changes carry an index: about all else both parts agree already.
+        // Only forest changes record an index. Without any, `newest` is already correct.
         if layer.changes().is_empty() {
             return Ok(());
         }
@@ -270,12 +271,13 @@ impl IdentityMap {
     /// Drops the staged layers after the first `keep`: their put or proposal has failed.
     pub fn unstage(&mut self, keep: usize) {
         self.staged.truncate(keep);
-        // What was staged on this very state fits it again.
+        // The remaining layers were staged on this same state, so they still apply.
         let rebuilt = self.rebuild_newest();
         debug_assert!(rebuilt.is_ok(), "staged layers follow each other");
     }
 
-    /// Takes a layer from the journal, of an entry stamped on `day` (UTC days since 1970).
+    /// Applies a layer from the journal, whose entry has a timestamp on `day` (UTC days since
+    /// 1970).
     ///
     /// # Errors
     /// [`Error::Staged`] while layers are staged; else as [`IdentityMap::stage`] and
@@ -299,7 +301,7 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// Moves on over entries that change nothing about people; an older index changes nothing.
+    /// Advances past entries that do not change identity. An older index is ignored.
     ///
     /// # Errors
     /// [`Error::OutOfOrder`] beyond 40 bits.
@@ -311,8 +313,8 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// Moves on over an entry that changes nothing about people, which was stamped on `day`: rows
-    /// that came with it have a day, too.
+    /// Advances past an entry that does not change identity, and records its `day`, so that the day
+    /// of its rows is known.
     ///
     /// # Errors
     /// As [`IdentityMap::advance`].
@@ -329,7 +331,7 @@ impl IdentityMap {
         self.days.day_of(index)
     }
 
-    /// Where an identifier belongs now, staged layers included.
+    /// The current origin of an identifier, staged layers included.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -338,7 +340,7 @@ impl IdentityMap {
         Ok(entry.as_ref().and_then(Origin::of))
     }
 
-    /// Where an identifier belonged at `index`. An erased person had none at any index.
+    /// The origin of an identifier at `index`. Those of erased people are not found at any index.
     ///
     /// # Errors
     /// [`Error::NotReached`] beyond the map's index, [`Error::File`] for damage.
@@ -364,8 +366,8 @@ impl IdentityMap {
         Ok(origin.filter(|origin| !erased.contains(origin.oneid)))
     }
 
-    /// Where an operator or an erasure has last unbound an identifier: rows from before do not name
-    /// it any more. Beyond every row while that is only staged; `None`: never.
+    /// The index at which an operator or an erasure last unbound an identifier; earlier rows no
+    /// longer count as naming it. Exceeds every log index while only staged; `None` if never.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -377,7 +379,7 @@ impl IdentityMap {
         Ok(unbound.max(suppressed.map(|(index, _)| index)))
     }
 
-    /// [`IdentityMap::lookup`] for many at once, into `found`: several times faster each.
+    /// [`IdentityMap::lookup`] for a batch, into `found`. Several times faster per identifier.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -425,8 +427,8 @@ impl IdentityMap {
         Ok(found)
     }
 
-    /// All that was ever said of identifiers of `origins`, which ascend: in no order, some of it
-    /// twice. Several times faster each for many than for one.
+    /// All entries, current or not, of `origins`, which must be ascending. Unordered, and may have
+    /// duplicates. One call for many origins is several times faster than separate calls.
     pub(crate) fn entries_of(&self, origins: &[OneId]) -> Result<Vec<Entry>, Error> {
         let mut entries = Vec::new();
         for table in self.tables() {
@@ -441,13 +443,13 @@ impl IdentityMap {
         Ok(entries)
     }
 
-    /// The UTC day, since 1970, on which an entry attached its identifier; `None` where it no
-    /// longer holds.
+    /// The UTC day, since 1970, on which an entry attached its identifier; `None` if the entry is
+    /// not current.
     pub(crate) fn attached_on(&self, entry: &Entry) -> Result<Option<i32>, Error> {
         Ok(self.is_current(entry)?.then(|| self.day_of(entry)))
     }
 
-    /// Stands for the index of what is staged next.
+    /// The provisional index of the next staged layer.
     pub(crate) fn next_provisional(&self) -> LogIndex {
         LogIndex(PROVISIONAL + self.stagings)
     }
@@ -483,7 +485,7 @@ impl IdentityMap {
         }
     }
 
-    /// Whether an entry is the last word about its identifier, and says whose it is.
+    /// Whether an entry attaches its identifier and is the newest entry for it.
     fn is_current(&self, entry: &Entry) -> Result<bool, Error> {
         Ok(!entry.is_unbound() && self.newest_entry(entry.hash())? == Some(*entry))
     }

@@ -1,7 +1,7 @@
 //! The identity map: identifier → origin OneID at every readable index.
 //!
-//! Owns how a checkpoint, folded runs and staged layers answer as one. Must not read files itself
-//! ([`crate::file`] does) or decide who a record is ([`crate::resolve`] does).
+//! Combines a checkpoint, in-memory runs and staged layers into one map. Must not read files itself
+//! ([`crate::file`] does) or assign records to people ([`crate::resolve`] does).
 
 mod batch_lookup;
 mod days;

@@ -1,14 +1,14 @@
-//! What the map says about an identifier.
+//! The results of lookups in the identity map.
 
 use tagma_core::{LogIndex, OneId};
 
 use crate::key::IdentifierHash;
 use crate::table::{Entry, INDEX_PENDING};
 
-/// Where an identifier belongs.
+/// The OneID and type of an attached identifier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Origin {
-    /// The person that it came to first, for ever; [`crate::Forest::root`] says who that is now.
+    /// The OneID to which it was attached. [`crate::Forest::root`] gives the current person.
     pub oneid: OneId,
     /// Number of its type.
     pub type_number: u16,
@@ -21,14 +21,14 @@ pub struct Attached {
     pub hash: IdentifierHash,
     /// Number of its type.
     pub type_number: u16,
-    /// The person that it came to first.
+    /// The OneID to which it was attached.
     pub origin: OneId,
-    /// Where it was attached; `None` while its batch is only staged.
+    /// The index at which it was attached; `None` while its batch is only staged.
     pub index: Option<LogIndex>,
 }
 
 impl Origin {
-    /// What the newest entry of an identifier says; `None` where it was unbound.
+    /// The origin in an identifier's newest entry; `None` if that entry unbinds it.
     #[inline]
     pub(super) fn of(entry: &Entry) -> Option<Self> {
         (!entry.is_unbound()).then(|| Self {

@@ -9,9 +9,9 @@ use crate::resolve::Rules;
 use crate::table::MergeEntries;
 
 impl IdentityMap {
-    /// Everybody who has more values of some type than it allows, whenever they were attached,
-    /// or than one value of a weaker type may link; staged layers are left out. Needs two bytes for
-    /// each person ever created and such type.
+    /// The people who have more values of a type than its limit allows, ignoring time windows, or
+    /// more than one value of a weaker type may link. Ignores staged layers. Needs two bytes per
+    /// person ever created for each such type.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -48,7 +48,7 @@ impl IdentityMap {
                 .and_then(|n| usize::try_from(n).ok());
             if let Some(count) = place.and_then(|place| counts.get_mut(place)) {
                 *count = count.saturating_add(1);
-                // A limit beyond what is counted is looked at from there on.
+                // The counter saturates, so a person who reaches its maximum is always included.
                 if u32::from(*count) > allowed.min(u32::from(u16::MAX) - 1) {
                     found.insert(person);
                 }

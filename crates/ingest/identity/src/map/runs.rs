@@ -1,4 +1,4 @@
-//! `Runs`: committed layers in memory, folded so that their number grows as the logarithm.
+//! `Runs`: committed layers in memory, merged so that their number stays logarithmic.
 
 use std::sync::Arc;
 
@@ -6,14 +6,14 @@ use tagma_core::LogIndex;
 
 use crate::table::{Table, folded};
 
-/// Tables from oldest to newest; entries carry their index, so folding loses nothing.
+/// Tables from oldest to newest. Entries have their index, so merging tables keeps their history.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Runs {
     tables: Vec<Arc<Table>>,
 }
 
 impl Runs {
-    /// Adds the newest table and folds runs that have become alike in size.
+    /// Adds the newest table, and merges it with older runs of similar size.
     pub(super) fn push(&mut self, table: Table) {
         if table.len() == 0 {
             return;
@@ -32,7 +32,7 @@ impl Runs {
         self.tables.iter().rev().map(AsRef::as_ref)
     }
 
-    /// Only what came after `index`.
+    /// The runs without the entries up to `index`.
     pub(super) fn newer_than(&self, index: LogIndex) -> Self {
         let mut newer = Self::default();
         for table in &self.tables {

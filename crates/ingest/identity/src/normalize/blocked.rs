@@ -6,12 +6,10 @@ const WORDS: [&str; 5] = ["null", "unknown", "anonymous", "none", "n/a"];
 /// Stars in a row that make a value a masked one: `138****1234`.
 const MASK: &str = "***";
 
-/// Why `value` identifies nobody, if so.
-///
 /// The reason for blocking a value such as `138****0000`.
 pub(super) const MASKED: &str = "a masked value";
 
-/// `0+`, `-1`, the words above (any case), and values with three or more `*` in a row.
+/// Why `value` is blocked, if it is `0+`, `-1`, one of [`WORDS`] in any case, or contains `***`.
 pub(super) fn general(value: &str) -> Option<&'static str> {
     let value = value.trim();
     if value.bytes().all(|byte| byte == b'0') && !value.is_empty() {
@@ -23,7 +21,7 @@ pub(super) fn general(value: &str) -> Option<&'static str> {
     if value.len() <= 9 && WORDS.iter().any(|word| value.eq_ignore_ascii_case(word)) {
         return Some("a placeholder word");
     }
-    // Searching for a text costs more than all the rest, and hardly any value has a star.
+    // A substring search costs more than all other checks, and few values contain a `*`.
     if value.as_bytes().contains(&b'*') && value.contains(MASK) {
         return Some(MASKED);
     }

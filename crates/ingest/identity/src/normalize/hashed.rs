@@ -22,7 +22,7 @@ pub struct HashedForm {
     priority: u16,
     algorithm: Normalizer,
     spelling: Option<PhoneSpelling>,
-    /// That of the plain type's region; empty if it has none.
+    /// The calling code of the plain type's region; empty if it has none.
     calling_code: String,
     /// The type's own blocked digests, in lower case.
     blocked: BTreeSet<String>,
@@ -36,7 +36,8 @@ impl HashedForm {
     }
 
     pub(super) fn new(form: &IdentifierType, plain: &IdentifierType) -> Self {
-        // The short table spares most clusters the library's metadata.
+        // Try the small built-in table first, so that most clusters never load the library's
+        // metadata.
         let code_of = |region: &str| match Region::named(region) {
             Some(region) => Some(region.code.to_owned()),
             None => phone_v2::calling_code(region),

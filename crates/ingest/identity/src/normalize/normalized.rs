@@ -12,7 +12,7 @@ pub const NORMALIZE_VERSION: u16 = IdentifierType::NEWEST_VERSION;
 const LOWER: u8 = 1;
 const UPPER: u8 = 2;
 const NONZERO_DIGIT: u8 = 4;
-/// No code has such a byte.
+/// The class of bytes that never occur in a code (see [`is_normal_code`]).
 const OTHER: u8 = 8;
 
 /// The class of each byte, for [`is_normal_code`].
@@ -31,7 +31,7 @@ static CLASSES: [u8; 256] = {
     classes
 };
 
-/// What a raw text is.
+/// The result of normalizing a raw value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Normalized<'a> {
     /// The value that is hashed; borrowed where the text was already normal.
@@ -58,8 +58,8 @@ impl Normalized<'_> {
 /// Normalises `raw` by a version of a normaliser; `region` is the default region of phone numbers
 /// (ISO 3166 alpha-2).
 ///
-/// Idempotent: a value that comes out goes in unchanged. The version's built-in blocked values are
-/// applied; a type's own blocked and allowed values are [`TypeRule`](crate::TypeRule)'s.
+/// Idempotent: normalizing a result leaves it unchanged. Applies the version's built-in blocked
+/// values; [`TypeRule`](crate::TypeRule) applies a type's own blocked and allowed values.
 pub fn normalize<'a>(
     version: u16,
     normalizer: Normalizer,

@@ -1,13 +1,14 @@
 //! Phone numbers → E.164 (`+` and 7 to 15 digits), version 1.
 //!
-//! 1. NFKC (full-width digits), a leading `tel:` away, separators away: white space, `-` and
+//! 1. Apply NFKC (full-width digits), and remove a leading `tel:` and separators: white space,
 //!    dashes, `.`, `/`, brackets and invisible format characters. Any `*` makes it a masked value.
-//! 2. `+` or the region's international prefix (`00` always): the rest is international. A known
-//!    calling code checks the length and drops one trunk prefix (`+44 (0)20 …`).
-//! 3. Else the default region decides. CN: eleven digits from 1 are a mobile, `0` and an area code
-//!    a land line, `86` before either is the calling code. Elsewhere: one trunk prefix away,
-//!    length as in the region table; or the calling code without `+`.
-//! 4. Without a known default region only international numbers are numbers.
+//! 2. After `+` or the region's international prefix (always `00` too), the rest is international.
+//!    With a known calling code, check the length and drop one trunk prefix (`+44 (0)20 …`).
+//! 3. Otherwise use the default region. CN: eleven digits starting with 1 are a mobile, `0` and an
+//!    area code are a landline, and `86` before either is the calling code. Elsewhere: drop one
+//!    trunk prefix and check the length against the region table, or accept the calling code
+//!    without `+`.
+//! 4. Without a known default region, only international numbers are valid.
 
 use std::borrow::Cow;
 
@@ -42,7 +43,7 @@ pub(super) fn normalize<'a>(region: Option<&str>, raw: &'a str) -> Normalized<'a
     }
 }
 
-/// Digits with at most a leading `+`.
+/// Reduces `raw` to its digits and an optional leading `+`.
 pub(super) fn strip(raw: &str) -> Result<String, Normalized<'static>> {
     let composed: Cow<'_, str> = if raw.is_ascii() {
         Cow::Borrowed(raw.trim())
@@ -88,8 +89,8 @@ fn international<'s>(stripped: &'s str, home: Option<&Region>) -> Option<&'s str
         .filter(|digits| !digits.starts_with('0') && home_allows(stripped, digits, home))
 }
 
-/// A prefix such as Japan's `010` is one only where what follows is long enough for a number
-/// with a known calling code; in China `010` stays the area code of Beijing.
+/// A prefix such as Japan's `010` counts as international only if the whole is not a national
+/// number and a known calling code follows. In China, `010` stays the area code of Beijing.
 fn home_allows(stripped: &str, digits: &str, home: Option<&Region>) -> bool {
     if stripped.starts_with("00") {
         return true;
@@ -132,8 +133,8 @@ fn is_chinese_mobile(digits: &str) -> bool {
     digits.len() == 11 && digits.starts_with('1')
 }
 
-/// One trunk prefix away where what is left can be a number and the whole can not, or where
-/// national numbers never start so.
+/// Removes one trunk prefix if it is `0`, with which no national number starts, or if the number
+/// has an invalid length with it.
 fn without_trunk<'d>(region: &Region, national: &'d str) -> &'d str {
     match national.strip_prefix(region.trunk) {
         Some(rest) if region.trunk == "0" => rest,

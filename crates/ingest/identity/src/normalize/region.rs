@@ -11,7 +11,7 @@ pub(super) struct Region {
     pub(super) name: &'static str,
     /// Country calling code.
     pub(super) code: &'static str,
-    /// Fewest and most digits of a national number.
+    /// Minimum and maximum number of digits in a national number.
     pub(super) digits: (usize, usize),
     /// Prefix of a number dialled inside the region, not part of it; empty if there is none.
     pub(super) trunk: &'static str,
@@ -98,7 +98,7 @@ impl Region {
             .find(|region| digits.starts_with(region.code))
     }
 
-    /// Whether a national number of `digits` digits can exist.
+    /// Whether `national` has a valid length for the region.
     pub(super) fn fits(&self, national: &str) -> bool {
         let (fewest, most) = self.digits;
         (fewest..=most).contains(&national.len())

@@ -31,7 +31,7 @@ pub struct TypeRule {
 /// Why a declared type cannot be used by this version.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRule {
-    /// The type's hashes were made by other normalisers than this version has.
+    /// The type's hashes were made with a normaliser version that this build does not have.
     #[error(
         "it requires normaliser version {wanted}, but this build has versions 1 to \
          {NORMALIZE_VERSION}"
@@ -46,7 +46,7 @@ pub enum InvalidRule {
         /// As declared.
         region: String,
     },
-    /// A blocked pattern is no regular expression.
+    /// A blocked pattern is not a valid regular expression.
     #[error("its blocked patterns are invalid")]
     Pattern(#[from] InvalidPattern),
 }
@@ -101,8 +101,8 @@ impl TypeRule {
     /// allowed values count as written and as normalised.
     ///
     /// # Errors
-    /// [`InvalidRule`] for an unknown version, an unknown region of a phone type, or a pattern that
-    /// is none.
+    /// [`InvalidRule`] for an unknown version, an unknown region of a phone type, or an invalid
+    /// pattern.
     pub fn new(declared: &IdentifierType) -> Result<Self, InvalidRule> {
         let version = declared.normalize_version;
         if !(1..=NORMALIZE_VERSION).contains(&version) {
@@ -179,7 +179,7 @@ impl TypeRule {
         self.number
     }
 
-    /// 1 is strongest.
+    /// The priority of the type; 1 is strongest.
     pub fn priority(&self) -> u16 {
         self.priority
     }
@@ -197,7 +197,7 @@ impl TypeRule {
         Message::new(reason, diagnostic)
     }
 
-    /// What `raw` is as a value of this type.
+    /// Normalizes `raw` as a value of this type, applying its blocked and allowed values.
     pub fn normalize<'a>(&self, raw: &'a str) -> Normalized<'a> {
         let region = self.region.as_deref();
         let mut normalized = normalize(self.version, self.normalizer, region, raw);

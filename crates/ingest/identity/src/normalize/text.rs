@@ -6,7 +6,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::Normalized;
 
-/// Rounds of folding before a text is given up; every text of Unicode 16 settles in three.
+/// Maximum rounds of folding before a string is rejected. With Unicode 16, three always suffice.
 const ROUNDS_MAX: usize = 6;
 
 /// NFKC, trimmed, lower case.

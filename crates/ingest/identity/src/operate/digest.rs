@@ -7,7 +7,7 @@ use crate::layer::NewIdentifier;
 use crate::map::IdentityMap;
 use crate::resolve::RecordIdentifier;
 
-/// What a digest lacks, if its plain value arrived before the hashed form was declared.
+/// The change that a digest needs if its plain value arrived before the hashed form was declared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DigestChange {
     /// It goes to the origin of the plain value.
@@ -20,7 +20,7 @@ pub enum DigestChange {
 /// there, because only a re-resolution may merge people. So does one that was unbound or erased.
 ///
 /// # Errors
-/// Those of the map.
+/// If the map cannot be read.
 pub fn digest_change(
     map: &IdentityMap,
     plain: IdentifierHash,

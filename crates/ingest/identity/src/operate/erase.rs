@@ -49,9 +49,9 @@ pub struct ErasureTarget {
 /// An erasure that is ready to be logged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedErasure {
-    /// Carries it out in the identity map.
+    /// The changes to the identity map.
     pub layer: Layer,
-    /// Carries it out in the catalog.
+    /// The changes to the catalog.
     pub operation: Erase,
 }
 
@@ -108,7 +108,7 @@ pub fn erase(
 /// Ends the suppression of identifiers; those that are not suppressed stay as they are.
 ///
 /// # Errors
-/// Those of building a layer.
+/// If the layer cannot be built.
 pub fn lift_suppression(identifiers: &[IdentifierHash]) -> Result<Layer, Error> {
     let mut layer = LayerBuilder::default();
     for identifier in BTreeSet::from_iter(identifiers.iter().copied()) {
@@ -214,7 +214,8 @@ fn erase_identifiers(
         hashes.insert(*hash);
     }
     for identifier in identifiers {
-        // As by an operator, so that a re-resolution does not attach it through an earlier row.
+        // Unbind as an operator would, so that a re-resolution does not attach it by an earlier
+        // row.
         layer.unbind_as_said(*identifier);
         hashes.insert(identifier.hash);
     }

@@ -1,4 +1,4 @@
-//! Why an operator's change cannot be.
+//! Why an operator's change is rejected.
 
 use tagma_core::{Diagnostic, ErrorKind, Message, OneId, ToMessage};
 
@@ -6,7 +6,7 @@ use super::PEOPLE_PER_ERASURE;
 use crate::key::IdentifierHash;
 use crate::{layer, map};
 
-/// A change that is refused.
+/// The error of an identity operation.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The map could not be read.
@@ -25,12 +25,12 @@ pub enum Error {
          and run `tagma identity re-resolve`"
     )]
     NotMerged(OneId),
-    /// A merge on the way from the person to who it is now has not landed.
+    /// A merge between the OneID and its current root has not landed.
     #[error("the merge of {loser} into {survivor} has not been applied yet: retry shortly")]
     Pending {
-        /// Whose rows have not moved.
+        /// The person whose rows have not moved yet.
         loser: OneId,
-        /// Where they go.
+        /// The person to whom they will move.
         survivor: OneId,
     },
     /// The two are one person already.

@@ -1,4 +1,4 @@
-//! Taking an identifier from its person, and letting one out of quarantine.
+//! Unbinds an identifier from its person, or releases one from quarantine.
 
 use tagma_core::{LogIndex, OneId};
 
@@ -8,25 +8,25 @@ use crate::key::IdentifierHash;
 use crate::layer::{Layer, LayerBuilder, NewIdentifier};
 use crate::map::IdentityMap;
 
-/// An identifier that becomes nobody's.
+/// The planned unbinding of an identifier.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unbound {
-    /// Carries it out.
+    /// The changes to the identity map.
     pub layer: Layer,
-    /// Its forms that a person had, each with the person that it came to first.
+    /// The forms of the identifier that were attached, each with its origin.
     pub identifiers: Vec<NewIdentifier>,
-    /// Who had the first of them.
+    /// The person who had the first of these forms.
     pub person: OneId,
 }
 
-/// Takes an identifier from its person. `forms` are its plain value and its digests, each once.
+/// Unbinds an identifier from its person. `forms` are its plain value and its digests, each once.
 ///
-/// From the layer's index nobody has it, and the next record that names it attaches it anew; at
-/// older indexes it is found as before. Rows that came in under it stay where they are, and none
-/// from before gives it back, whatever the rules become.
+/// From the layer's index it is unattached, until a new record names it. Lookups at older indexes
+/// are unaffected. Existing rows stay with their person, and never attach the identifier again,
+/// even in a re-resolution.
 ///
 /// # Errors
-/// [`Error::UnknownIdentifier`] where nobody has it.
+/// [`Error::UnknownIdentifier`] if no person has it.
 pub fn unbind(map: &IdentityMap, forms: &[IdentifierHash]) -> Result<Unbound, Error> {
     let (mut layer, mut identifiers) = (LayerBuilder::default(), Vec::new());
     for hash in forms {
@@ -48,10 +48,10 @@ pub fn unbind(map: &IdentityMap, forms: &[IdentifierHash]) -> Result<Unbound, Er
     })
 }
 
-/// Lets an identifier out of quarantine, in each of its `forms`: records that name it count again.
+/// Releases all `forms` of an identifier from quarantine, so that resolution uses it again.
 ///
-/// The merges that it decided still count, so the next one that it would decide sends it back;
-/// raise its type's `quarantine` first where it should link more.
+/// The merges that it caused still count, so the next one would quarantine it again. Raise its
+/// type's `quarantine` first if it should link more people.
 ///
 /// # Errors
 /// [`Error::NotQuarantined`] if no form is in quarantine.
@@ -73,7 +73,7 @@ pub fn release(map: &IdentityMap, forms: &[IdentifierHash]) -> Result<Layer, Err
 /// which are being undone.
 ///
 /// # Errors
-/// Those of building a layer.
+/// If the layer cannot be built.
 pub fn release_shared(map: &IdentityMap, loads: &[u64]) -> Result<Layer, Error> {
     let mut layer = LayerBuilder::default();
     for (_, value) in map.forest().sharing().shared_after(LogIndex::ZERO) {

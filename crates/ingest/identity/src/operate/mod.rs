@@ -1,8 +1,8 @@
-//! What an operator changes about people: merge, unmerge, unbind, lift, release, erase, and regroup
-//! where a load is undone.
+//! Operators' changes to identity: merge, unmerge, unbind, lift, release, erase, and the regrouping
+//! after a load is undone.
 //!
-//! Pure: each function looks at a map, staged layers included, and gives the layer that carries the
-//! change out once it is staged, or says why there is none. Must not change the map or wait.
+//! Pure: each function reads a map, staged layers included, and returns a layer for the caller to
+//! stage, or an error. Must not change the map or wait.
 
 mod digest;
 mod erase;

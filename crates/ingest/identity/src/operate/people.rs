@@ -1,4 +1,4 @@
-//! Joining and parting people by an operator's word.
+//! Manual merges and unmerges, and the lifting of separations.
 
 use tagma_core::OneId;
 
@@ -7,34 +7,34 @@ use crate::forest::{Evidence, ForestChange};
 use crate::layer::{Layer, LayerBuilder};
 use crate::map::IdentityMap;
 
-/// Two people who become one.
+/// A planned manual merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Joined {
-    /// Carries it out.
+    /// The changes to the identity map.
     pub layer: Layer,
-    /// Who is merged away.
+    /// The person who is merged away.
     pub loser: OneId,
-    /// Who stays: the person created first.
+    /// The person who remains: the one created first.
     pub survivor: OneId,
 }
 
-/// A person who becomes one of its own again.
+/// A planned unmerge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Parted {
-    /// Carries it out.
+    /// The changes to the identity map.
     pub layer: Layer,
-    /// Who is a person again.
+    /// The alias that becomes a separate person again.
     pub loser: OneId,
-    /// Into whom it was merged; the two are kept apart from now on.
+    /// The OneID into which it was merged. The two are separated from now on.
     pub survivor: OneId,
-    /// Who has its rows until now: the survivor as it stands.
+    /// The person who currently has its rows: the root of `survivor`.
     pub person: OneId,
-    /// Rows and identifiers that came in under these go to the loser: itself first, then everybody
-    /// who was merged into it.
+    /// Rows and identifiers with these origins go to the loser: its own OneID first, then all that
+    /// were merged into it.
     pub origins: Vec<OneId>,
 }
 
-/// Merges the people whom `a` and `b` mean now; limits and guards are not asked.
+/// Merges the people to whom `a` and `b` resolve now. Limits and guards are not checked.
 ///
 /// # Errors
 /// [`Error::UnknownPerson`], [`Error::SamePerson`], [`Error::Separated`].
@@ -71,12 +71,12 @@ pub fn merge(map: &IdentityMap, a: OneId, b: OneId) -> Result<Joined, Error> {
 
 /// Undoes the merge of `loser`, and keeps the two apart until that is lifted.
 ///
-/// Identifiers do not move in the map: those whose origin lies in the loser's subtree mean the
-/// loser again. Everybody merged into the loser stays with it.
+/// Identifiers do not move in the map: those whose origin is in the loser's subtree resolve to the
+/// loser again. All OneIDs that were merged into the loser stay with it.
 ///
 /// # Errors
-/// [`Error::UnknownPerson`]; [`Error::NotMerged`]; [`Error::Pending`] where rows are still on
-/// their way: the caller waits until the merge has landed.
+/// [`Error::UnknownPerson`]; [`Error::NotMerged`]; [`Error::Pending`] while rows are still being
+/// moved, in which case the caller retries after the merge has landed.
 pub fn unmerge(map: &IdentityMap, loser: OneId) -> Result<Parted, Error> {
     let forest = map.forest();
     if map.creation_order().number_of(loser).is_none() || map.is_erased(loser) {
@@ -106,7 +106,7 @@ pub fn unmerge(map: &IdentityMap, loser: OneId) -> Result<Parted, Error> {
     })
 }
 
-/// Lets rules join the people again whom `a` and `b` mean now.
+/// Removes the separations between the people to whom `a` and `b` resolve, so rules may merge them.
 ///
 /// # Errors
 /// [`Error::NotSeparated`].
@@ -122,7 +122,7 @@ pub fn lift(map: &IdentityMap, a: OneId, b: OneId) -> Result<Layer, Error> {
     Ok(layer.finish()?)
 }
 
-/// Separations between the people whom `a` and `b` mean now.
+/// The separations between the people to whom `a` and `b` resolve now.
 fn separations(map: &IdentityMap, a: OneId, b: OneId) -> Vec<(OneId, OneId)> {
     let forest = map.forest();
     let (a, b) = (forest.root(a), forest.root(b));

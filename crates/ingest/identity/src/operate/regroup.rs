@@ -1,9 +1,9 @@
-//! Who people are once some of their rows are gone: what undoing a load does to identity.
+//! Regroups a person's remaining rows into people after a load is undone.
 //!
-//! The rows that are left of a person fall into groups that name common identifiers. Each group is
-//! a person: it keeps the OneID of the oldest person who is part of it, so that somebody whom only
-//! rows that are gone had merged away is alive again, and gets a new one where that is another
-//! group's. Identifiers that no group names are nobody's. What an operator has joined stays joined.
+//! The remaining rows form groups that are connected by shared identifiers. Each group becomes a
+//! person, with the oldest OneID among its origins, or a new one if other groups have taken those.
+//! This revives a person who was merged away only by deleted rows. Identifiers that no group names
+//! are unbound. Manual merges are preserved.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,13 +21,13 @@ use crate::resolve::Placement;
 /// The most parts of a person for which a linear search is faster than the forest.
 const SMALL_TREE: usize = 32;
 
-/// The rows that are left of a person.
+/// The remaining rows of a person.
 #[derive(Debug, Clone, Default)]
 pub struct RowsLeft {
     groups: Groups,
-    /// What rows came in under, each with a mark of theirs.
+    /// The origin of each row, with the mark by which its group is found.
     members: BTreeSet<(OneId, Mark)>,
-    /// What rows came in under that do not tell their identifiers.
+    /// The origins of rows that do not record their identifiers.
     untold: BTreeSet<OneId>,
     /// The origin and `_ids` of the last row that had them. Most rows repeat these.
     last: (Option<OneId>, Vec<u8>),
@@ -42,9 +42,9 @@ impl RowsLeft {
         self.digests.push((plain, digest));
     }
 
-    /// Adds a row by what it came in under and its column `_ids`. A row that does not tell its
-    /// identifiers counts as naming all that its origin has; one that has lost all of them goes
-    /// with the others of its origin.
+    /// Adds a row, given its origin and its `_ids` column. A row without `_ids` counts as naming
+    /// all identifiers of its origin. A row with an empty `_ids` is grouped with the other rows of
+    /// its origin.
     pub fn add(&mut self, origin: OneId, ids: Option<&[u8]>) {
         if let Some(ids) = ids {
             if self.last.0 == Some(origin) && self.last.1 == ids {
@@ -69,27 +69,27 @@ fn mark_of_row(origin: OneId, ids: Option<&[u8]>) -> Mark {
     named.unwrap_or(Mark::Origin(origin))
 }
 
-/// What a person's rows come to. The layer that was built with it carries it out.
+/// The result of regrouping a person's rows. The layer that was built with it applies the change.
 #[derive(Debug)]
 pub struct Regrouped {
-    /// Whose rows they were.
+    /// The person who had the rows.
     pub person: OneId,
     /// People who were merged away and are alive again.
     pub revived: Vec<OneId>,
-    /// People who are new.
+    /// Newly created people.
     pub created: Vec<OneId>,
-    /// (merged away, survivor) of people who were one by rows that are gone, and are by others.
+    /// (loser, survivor) of the new merges that put each origin under the owner of its group.
     pub joined: Vec<(OneId, OneId)>,
-    /// Identifiers that are nobody's any more.
+    /// The identifiers that are unbound.
     pub unbound: Vec<NewIdentifier>,
     groups: Groups,
-    /// Who each group is.
+    /// The person who owns each group.
     owners: BTreeMap<usize, OneId>,
     /// Whether the person owns no group.
     is_gone: bool,
     /// The forest before the change. All people share it; a changed copy each takes kilobytes.
     before: Forest,
-    /// The new roots of those parts of the person that no longer mean it.
+    /// The new roots of those merged OneIDs that no longer resolve to the person.
     roots: BTreeMap<OneId, OneId>,
 }
 
@@ -99,12 +99,12 @@ impl Regrouped {
         self.owners.values().eq([&self.person]) && self.unbound.is_empty()
     }
 
-    /// Whether the person lives no longer.
+    /// Whether the person no longer exists.
     pub fn is_gone(&self) -> bool {
         self.is_gone
     }
 
-    /// For a report.
+    /// The counts for the undo's report.
     pub fn counts(&self) -> SettledPeople {
         SettledPeople {
             gone: u64::from(self.owners.is_empty()),
@@ -114,20 +114,20 @@ impl Regrouped {
         }
     }
 
-    /// Whose a row is, and what it came in under from now on.
+    /// The new person and origin of a row.
     pub fn row(&self, origin: OneId, ids: Option<&[u8]>) -> Option<(OneId, OneId)> {
         self.marked(origin, mark_of_row(origin, ids))
     }
 
-    /// The same of what has a mark, such as a row about an identifier; `None` where no row is left
-    /// that has it.
+    /// The new person and origin of an item with `mark`, such as a row about an identifier; `None`
+    /// if no remaining row has that mark.
     pub fn marked(&self, origin: OneId, mark: Mark) -> Option<(OneId, OneId)> {
         let owner = *self.owners.get(&self.groups.of(mark)?)?;
         let is_its = self.root(origin) == owner;
         Some((owner, if is_its { origin } else { owner }))
     }
 
-    /// Whom a OneID means that is part of the person; `None`: nobody who lives.
+    /// The new root of one of the person's origins; `None` if that root owns no group.
     pub fn meaning(&self, origin: OneId) -> Option<OneId> {
         let person = self.root(origin);
         let mut owners = self.owners.values();
@@ -169,13 +169,13 @@ impl Regrouped {
     }
 }
 
-/// Decides who the rows are that are left of `person`; everything that has to change about
-/// identity goes into `layer`, and new people move `placement` on.
+/// Assigns the remaining rows of `person` to people. Adds the identity changes to `layer`, and
+/// advances `placement` for each new person.
 ///
 /// The person must not be merged into another, and no merge into them may be pending.
 ///
 /// # Errors
-/// Those of the map; Exhausted where a shard is full.
+/// If the map cannot be read; Exhausted if a shard is full.
 pub fn regroup(
     map: &IdentityMap,
     person: OneId,
@@ -191,7 +191,7 @@ pub fn regroup(
 /// returns `None`, and changes neither `placement` nor `layer`.
 ///
 /// # Errors
-/// Those of the map.
+/// If the map cannot be read.
 pub fn regroup_in_place(
     map: &IdentityMap,
     person: OneId,
@@ -267,10 +267,10 @@ fn full(error: crate::resolve::Error) -> Error {
     Error::Map(map::Error::Order(Box::new(error)))
 }
 
-/// A person before it is decided who its rows are.
+/// A person's state before regrouping.
 struct Person<'a> {
     map: &'a IdentityMap,
-    /// Everybody who is part of it, itself first.
+    /// The person's OneID, then all that were merged into it.
     tree: Vec<OneId>,
     /// Oldest first.
     identifiers: Vec<Attached>,
@@ -282,9 +282,9 @@ struct Person<'a> {
 /// A group that has to become a person.
 struct Candidate {
     number: usize,
-    /// (creation number, OneID) of everybody who is part of it.
+    /// (creation number, OneID) of the group's origins.
     origins: BTreeSet<(u64, OneId)>,
-    /// Place of its first identifier.
+    /// Position of its oldest identifier in `Person::identifiers`.
     oldest: usize,
 }
 
@@ -328,7 +328,7 @@ impl<'a> Person<'a> {
         }
     }
 
-    /// Rows that do not tell their identifiers name all that their origin has.
+    /// Rows that do not record their identifiers count as naming all identifiers of their origin.
     fn join_untold(&mut self) {
         for identifier in &self.identifiers {
             if self.untold.contains(&identifier.origin) {
@@ -348,8 +348,8 @@ impl<'a> Person<'a> {
         }
     }
 
-    /// Rows whose identifiers all mean nobody any more go with the oldest identifier that other
-    /// rows name: of what they came in under, else of the person.
+    /// Groups rows that have no identifiers left with the oldest identifier that other rows name:
+    /// one of their origin if possible, or else any of the person.
     fn join_nameless(&mut self) {
         let members = self.members.iter().copied();
         let nameless = members.filter(|(origin, mark)| {
@@ -363,14 +363,14 @@ impl<'a> Person<'a> {
         }
     }
 
-    /// The oldest of some identifiers that rows name.
+    /// The oldest identifier that satisfies `is_meant` and is named by a remaining row.
     fn named(&self, is_meant: impl Fn(&Attached) -> bool) -> Option<Mark> {
         let meant = self.identifiers.iter().filter(|one| is_meant(one));
         let mut marks = meant.map(|one| one.hash.mark());
         marks.find(|mark| self.groups.of(*mark).is_some())
     }
 
-    /// What has the OneIDs that an operator has merged belongs together.
+    /// Unites the groups of OneIDs that an operator has merged.
     fn join_as_said(&mut self) {
         for origin in &self.tree[1..] {
             let edge = self.map.forest().open_edge(*origin);
@@ -387,7 +387,7 @@ impl<'a> Person<'a> {
         }
     }
 
-    /// The oldest thing of an origin that rows name.
+    /// The mark of an origin's oldest identifier that rows name, or else of one of its rows.
     fn first_mark(&self, origin: OneId) -> Option<Mark> {
         let own = self.identifiers.iter().filter(|one| one.origin == origin);
         let mut named = own
@@ -429,7 +429,7 @@ impl<'a> Person<'a> {
         groups
     }
 
-    /// Whom each origin should mean: who has the oldest thing that came under it.
+    /// The person to whom each origin should resolve: the owner of its oldest identifier or row.
     fn meanings(&self, owners: &BTreeMap<usize, OneId>) -> BTreeMap<OneId, OneId> {
         let identifiers = self.identifiers.iter();
         let identifiers = identifiers.map(|one| (one.origin, one.hash.mark()));
@@ -444,7 +444,7 @@ impl<'a> Person<'a> {
     }
 }
 
-/// Changes of identity, seen at once and kept in the layer.
+/// Applies forest changes to a working copy, and records them in the layer.
 struct Change<'a> {
     forest: Forest,
     map: &'a IdentityMap,
@@ -461,7 +461,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Owners of groups are people of their own.
+    /// Cuts the merge of each alias that owns a group, and returns these revived people.
     fn part(
         &mut self,
         tree: &[OneId],
@@ -475,7 +475,7 @@ impl Change<'_> {
         Ok(revived)
     }
 
-    /// Everybody else means the owner of what came under it.
+    /// Merges each origin that owns no group into its person in `meanings`; returns the merges.
     fn join(
         &mut self,
         tree: &[OneId],
@@ -483,7 +483,7 @@ impl Change<'_> {
         meanings: &BTreeMap<OneId, OneId>,
     ) -> Result<Vec<(OneId, OneId)>, Error> {
         let mut joined = Vec::new();
-        // From above: whoever is merged into somebody goes along with it.
+        // Top down, because a OneID's subtree moves with it.
         for loser in tree.iter().copied() {
             let Some(survivor) = meanings.get(&loser).copied() else {
                 continue;
@@ -507,11 +507,11 @@ impl Change<'_> {
         Ok(joined)
     }
 
-    /// Whoever rules had merged away and who has left nothing is part of nobody: it could be given
-    /// back, and would count where rules ask of how many people somebody consists.
+    /// Cuts the automatic merges of origins that have no rows or identifiers left. Otherwise they
+    /// could be unmerged, and would count in rules on the number of OneIDs merged into a person.
     fn forget(&mut self, tree: &[OneId], meanings: &BTreeMap<OneId, OneId>) -> Result<(), Error> {
         let nothing_left = |one: &&OneId| !meanings.contains_key(*one);
-        // From below: whoever others are merged into stays for their sake.
+        // Bottom up: an origin stays as long as others are merged into it.
         for loser in tree[1..].iter().rev().filter(nothing_left).copied() {
             let edge = self.forest.open_edge(loser);
             let is_said = edge.is_none_or(|edge| edge.evidence == Evidence::default());

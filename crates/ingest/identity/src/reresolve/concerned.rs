@@ -1,7 +1,7 @@
-//! Of whom other rules could make other people, and who hangs together with them.
+//! Finds the people whom changed rules could affect, in groups that must be re-resolved together.
 //!
-//! A limit or uniqueness speaks where a person has more values than it allows, and where a row has
-//! lost an identifier to it. Everybody else comes out as before, and is not looked at.
+//! A limit or uniqueness rule matters only if a person has more values than it allows, or if it has
+//! dropped an identifier from a row. All other people would be unchanged, and are skipped.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -11,24 +11,24 @@ use crate::key::IdentifierHash;
 use crate::map::{Error, IdentityMap};
 use crate::resolve::Rules;
 
-/// People whom rules could join or part only together.
+/// People who must be re-resolved together, because rules could merge or split them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Concerned {
     /// Ascending.
     pub people: Vec<OneId>,
-    /// Whether an operator keeps somebody apart whom rules could join: then each of them comes by
-    /// itself.
+    /// Whether the person's group contains a separation. Each person of such a group is re-resolved
+    /// on their own.
     pub alone: bool,
     /// Whether they are two separated people, who are regrouped instead of resolved again. Such a
     /// pair is never read together with other groups.
     pub separated: bool,
 }
 
-/// Who has to be looked at under `rules`, ascending by the first of each.
+/// The groups to re-resolve under `rules`, ordered by their first person.
 ///
-/// `left_out`: whose rows have lost which identifiers to rules. `blocked`: identifiers that mean
-/// nobody any more. Takes a pass over the map where types have limits: two bytes for each person
-/// and such type, and some for each identifier that was left out.
+/// `left_out`: each person with the identifiers that rules dropped from their rows. `blocked`:
+/// identifiers that are now blocked. If types have limits, this scans the map, with two bytes per
+/// person and limited type. Each dropped identifier needs some memory too.
 ///
 /// # Errors
 /// [`Error::File`] where the checkpoint is damaged.
@@ -69,12 +69,12 @@ pub fn concerned(
     Ok(ties.groups(&apart))
 }
 
-/// Who hangs together: people and the identifiers that rows of theirs have lost.
+/// A union-find over people and the identifiers that were dropped from their rows.
 #[derive(Default)]
 struct Ties {
     people: BTreeMap<OneId, usize>,
     identifiers: HashMap<IdentifierHash, usize>,
-    /// Of each place one of the same group, of the group's first one itself.
+    /// The parent of each element; a root is its own parent.
     parents: Vec<usize>,
 }
 
@@ -105,7 +105,7 @@ impl Ties {
         place
     }
 
-    /// The groups; where two people of one are kept `apart`, each of its people is one.
+    /// The groups. One that contains both people of a pair in `apart` is split into single people.
     fn groups(mut self, apart: &[(OneId, OneId)]) -> Vec<Concerned> {
         let mut groups: BTreeMap<usize, Vec<OneId>> = BTreeMap::new();
         let mut of: HashMap<OneId, usize> = HashMap::with_capacity(self.people.len());

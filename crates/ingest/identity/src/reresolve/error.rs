@@ -1,13 +1,13 @@
-//! Why people cannot be resolved anew.
+//! Errors of a re-resolution.
 
 use tagma_core::ErrorKind;
 
 use crate::{layer, map, resolve};
 
-/// Nothing has changed.
+/// Why people could not be re-resolved. The map is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The map could not be read, or does not take what follows.
+    /// The map could not be read, or rejected a change.
     #[error("the identity map could not be read")]
     Map(#[from] map::Error),
     /// A layer could not be built.
@@ -19,7 +19,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// That of its source.
+    /// The kind of the underlying error.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Map(source) => source.kind(),

@@ -1,8 +1,8 @@
-//! People anew: who they would be, had the rules of now held from the start.
+//! Re-resolution: computes the people that the current rules would have produced from the start.
 //!
-//! Rows keep what they named when they arrived, also what rules left out. Those of people who hang
-//! together are resolved once more, in their order, on an empty map; whoever comes out is compared
-//! with who there is. Pure: looks at a map, and gives the layer that makes the difference.
+//! Rows record the identifiers that they arrived with, including those that rules dropped. The rows
+//! of a connected group of people are replayed in order on an empty map, and the result is compared
+//! with the existing people. Pure: reads a map, and returns a layer with the difference.
 
 mod concerned;
 mod error;

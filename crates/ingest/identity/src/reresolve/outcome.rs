@@ -1,4 +1,4 @@
-//! `Outcome`: what the rules of now make of some people, row by row and person by person.
+//! `Outcome`: the result of re-resolving some people, by row and by person.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,72 +16,72 @@ use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{Attached, IdentityMap};
 use crate::resolve::{Placement, RecordIdentifier, Rules};
 
-/// What becomes of people. The layer that was built with it carries it out.
+/// The result of a re-resolution. The layer that was built with it applies the change.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// People who are not as before, ascending.
+    /// The people who change.
     pub changed: BTreeSet<OneId>,
-    /// Those of them whose rows are not as before: they have to be written anew.
+    /// Those of them whose rows change, and so must be rewritten.
     pub rewritten: BTreeSet<OneId>,
-    /// Those who live no longer.
+    /// The people who no longer exist, because they are merged away.
     pub gone: BTreeSet<OneId>,
     /// People who were merged away and are alive again.
     pub revived: Vec<OneId>,
-    /// People who are new.
+    /// Newly created people.
     pub created: Vec<OneId>,
-    /// People who are merged away, and into whom.
+    /// The new merges.
     pub joined: Vec<Joined>,
-    /// Of people who become several: who has their rows and identifiers now.
+    /// For each person who is split, the people who now have their rows and identifiers.
     pub split: BTreeMap<OneId, BTreeSet<OneId>>,
-    /// Identifiers that are somebody's and were nobody's.
+    /// Identifiers that were unattached and are now attached.
     pub attached: Vec<NewIdentifier>,
-    /// Identifiers that are nobody's any more.
+    /// Identifiers that are now unbound.
     pub unbound: Vec<NewIdentifier>,
-    /// With whose each one was.
+    /// For each row, its previous person and its new state.
     pub(super) rows: BTreeMap<RowSeq, (OneId, RowAfter)>,
-    /// Who has each identifier.
+    /// The new person and origin of each identifier.
     pub(super) identifiers: BTreeMap<IdentifierHash, (OneId, OneId)>,
-    /// As it is afterwards.
+    /// The forest after the change.
     pub(super) forest: Forest,
 }
 
-/// Whose a row is, and what it is known by.
+/// A row's person and identifiers after a re-resolution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowAfter {
-    /// Whose.
+    /// Its person.
     pub person: OneId,
-    /// What it came in under from now on.
+    /// Its new origin.
     pub origin: OneId,
-    /// Identifiers that count.
+    /// The identifiers that resolution uses.
     pub kept: Vec<RecordIdentifier>,
-    /// Identifiers that rules of types have left out.
+    /// The identifiers that the rules of their types dropped.
     pub left_out: Vec<RecordIdentifier>,
 }
 
 impl Outcome {
-    /// What has become of a row.
+    /// The new state of a row.
     pub fn row(&self, seq: RowSeq) -> Option<&RowAfter> {
         self.rows.get(&seq).map(|(_, row)| row)
     }
 
-    /// Rows of people whose rows are written anew, by their arrival.
+    /// The rows of the people in `rewritten`, in order of arrival.
     pub fn rewritten_rows(&self) -> impl Iterator<Item = (RowSeq, &RowAfter)> {
         let rows = self.rows.iter();
         let rows = rows.filter(|(_, (person, _))| self.rewritten.contains(person));
         rows.map(|(seq, (_, row))| (*seq, row))
     }
 
-    /// Whose an identifier is, and the OneID that it belongs to; `None`: nobody's.
+    /// The new person and origin of an identifier; `None` if it is unattached.
     pub fn identifier(&self, hash: IdentifierHash) -> Option<(OneId, OneId)> {
         self.identifiers.get(&hash).copied()
     }
 
-    /// Whom a OneID means.
+    /// The person to whom a OneID resolves after the change.
     pub fn meaning(&self, origin: OneId) -> OneId {
         self.forest.root(origin)
     }
 
-    /// For a report.
+    /// The counts for the re-resolution's report.
     pub fn counts(&self) -> ReresolvedPeople {
         ReresolvedPeople {
             merged: self.gone.len() as u64,
@@ -93,13 +93,13 @@ impl Outcome {
     }
 }
 
-/// Who people would be, had `rules` held from the start; everything that has to change about
-/// identity goes into `layer`, and new people move `placement` on.
+/// Re-resolves the people in `past` as if `rules` had applied from the start. Adds the identity
+/// changes to `layer`, and advances `placement` for each new person.
 ///
 /// No merge into or out of the people may be pending.
 ///
 /// # Errors
-/// Those of the map; Exhausted where a shard is full.
+/// If the map cannot be read; Exhausted if a shard is full.
 pub fn reresolve(
     map: &IdentityMap,
     rules: &Rules,
@@ -180,7 +180,7 @@ fn resolve_without_shared(
     Ok(resolved)
 }
 
-/// An outcome in the making.
+/// Builds an [`Outcome`].
 struct After<'a> {
     map: &'a IdentityMap,
     past: &'a Past,
@@ -190,8 +190,8 @@ struct After<'a> {
 }
 
 impl After<'_> {
-    /// Whose something is that is of a group, and what it came in under from now on. What names
-    /// nobody stays with whom its origin means.
+    /// The new person and origin of a row or identifier in `group`. One without a group goes to the
+    /// person to whom its origin resolves.
     fn place(&self, group: Option<usize>, origin: OneId) -> (OneId, OneId) {
         let meant = self.owners.forest.root(origin);
         let owner = group.and_then(|group| self.owners.of(self.resolved.person(group)));
@@ -219,7 +219,7 @@ impl After<'_> {
         }
     }
 
-    /// Something of `person` is `owner`'s now.
+    /// Records that a row or identifier of `person` now belongs to `owner`.
     fn note(&mut self, person: OneId, owner: OneId) {
         let parts = self.outcome.split.entry(person).or_default();
         parts.insert(owner);
@@ -229,8 +229,8 @@ impl After<'_> {
         }
     }
 
-    /// Identifiers belong to the owner of their group; those that rows name and no rule keeps to
-    /// nobody.
+    /// Gives each identifier to the owner of its group. Unbinds those that rows name but the rules
+    /// no longer keep.
     fn identifiers(&mut self, known: &[Attached], layer: &mut LayerBuilder) {
         let named = self.past.rows.iter().flat_map(PastRow::named);
         let named: BTreeMap<IdentifierHash, u16> =
@@ -286,7 +286,7 @@ impl After<'_> {
         outcome.gone = people.iter().filter(is_gone).copied().collect();
         outcome.changed.retain(|person| people.contains(person));
         outcome.split.retain(|_, parts| parts.len() > 1);
-        // Rows of people who are as before stay as they lie: all that counts is known of them.
+        // The rows of unchanged people need no rewrite: they already record all that matters.
         let (changed, gone) = (&outcome.changed, &outcome.gone);
         outcome.rewritten.retain(|person| changed.contains(person));
         outcome.rewritten.extend(gone);
@@ -298,8 +298,8 @@ impl After<'_> {
     }
 }
 
-/// Identifiers that the row has lost to rules of types, now or before: what guards, separations and
-/// quarantine leave out is forgotten, as when it arrives.
+/// The row's identifiers that type rules have dropped, now or earlier. As in a load, those that
+/// guards, separations or quarantine drop are not recorded.
 fn left_out(
     row: &PastRow,
     kept: &[RecordIdentifier],

@@ -1,4 +1,4 @@
-//! `Owners`: which OneID each person keeps or gets, and who is merged into whom then.
+//! `Owners`: the OneID that each re-resolved person keeps or gets, and the resulting merges.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,35 +12,35 @@ use crate::layer::LayerBuilder;
 use crate::map::{Attached, IdentityMap};
 use crate::resolve::Placement;
 
-/// Who is who afterwards.
+/// The assignment of OneIDs after a re-resolution.
 pub(super) struct Owners {
-    /// By group.
+    /// The OneID of each group.
     owners: BTreeMap<usize, OneId>,
-    /// As it is afterwards.
+    /// The forest after the change.
     pub(super) forest: Forest,
     /// OneIDs that are new.
     pub(super) created: Vec<OneId>,
     /// People who were merged away and are alive again.
     pub(super) revived: Vec<OneId>,
-    /// People who are merged away now, and into whom.
+    /// The new merges.
     pub(super) joined: Vec<Joined>,
 }
 
-/// A person who becomes part of another one.
+/// A merge that results from a re-resolution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Joined {
-    /// Who is merged away.
+    /// The person who is merged away.
     pub loser: OneId,
-    /// Who stays.
+    /// The person who remains.
     pub survivor: OneId,
     /// An identifier by which the loser was known.
     pub by: Option<IdentifierHash>,
 }
 
-/// A OneID that a group may keep: whether it is of a person who was merged away, its age, itself.
+/// A OneID that a group may keep: ((whether it is an alias, creation number), OneID).
 type Candidate = ((bool, u64), OneId);
 
-/// What is known of people before owners are found.
+/// The input for assigning OneIDs to the re-resolved groups.
 pub(super) struct Found<'a> {
     pub(super) map: &'a IdentityMap,
     pub(super) past: &'a Past,
@@ -50,7 +50,7 @@ pub(super) struct Found<'a> {
 }
 
 impl Found<'_> {
-    /// What came under which OneID, and whose it is now: identifiers, then rows, oldest first.
+    /// The origin and new group of each identifier and then of each row, both oldest first.
     fn things(&self) -> impl Iterator<Item = (OneId, usize)> + '_ {
         let resolved = &self.resolved;
         let identifiers = self.identifiers.iter().filter_map(|one| {
@@ -62,7 +62,7 @@ impl Found<'_> {
         identifiers.chain(rows)
     }
 
-    /// Whom an operator has merged stays one: whoever has the first thing of either OneID.
+    /// Preserves manual merges, by uniting the first groups of the two merged OneIDs.
     fn join_as_said(&mut self) {
         let first = self.first_groups();
         for person in &self.past.people {
@@ -80,7 +80,7 @@ impl Found<'_> {
         }
     }
 
-    /// Of each OneID whoever has the first thing that came under it.
+    /// For each origin, the group of its oldest identifier, or else of its oldest row.
     fn first_groups(&self) -> BTreeMap<OneId, usize> {
         let mut first = BTreeMap::new();
         for (origin, group) in self.things() {
@@ -89,7 +89,7 @@ impl Found<'_> {
         first
     }
 
-    /// Finds the owners; what changes of merges goes into `layer`, and new people move `placement`.
+    /// Assigns the OneIDs. Adds forest changes to `layer`, and advances `placement` for new people.
     ///
     /// # Errors
     /// Exhausted where a shard is full.
@@ -152,7 +152,7 @@ impl Found<'_> {
         for (origin, group) in self.things() {
             let group = found.entry(group).or_default();
             let person = forest.root(origin);
-            // Nothing came under a living person itself: whoever is part of it may keep its OneID.
+            // If a root has no identifiers or rows of its own, its aliases' groups may keep it.
             let orphan = (!first.contains_key(&person)).then_some(person);
             for one in [Some(origin), orphan].into_iter().flatten() {
                 let is_part = self.past.people.contains(&person);
@@ -169,7 +169,7 @@ impl Found<'_> {
         groups
     }
 
-    /// Everybody who owns nothing means whoever has the first thing that came under it.
+    /// Merges each OneID that owns no group into the owner of its first group.
     fn join(
         &self,
         owners: &mut Owners,
@@ -215,7 +215,7 @@ impl Found<'_> {
         Ok(())
     }
 
-    /// The first identifier that came to a OneID, else the first one of the group.
+    /// The oldest identifier with origin `person`, or else the first one of the group.
     fn known_as(&self, person: OneId, group: Option<&usize>) -> Option<IdentifierHash> {
         let own = self.identifiers.iter().find(|one| one.origin == person);
         own.map(|one| one.hash).or_else(|| {
@@ -228,7 +228,7 @@ impl Found<'_> {
 }
 
 impl Owners {
-    /// Who has a group, by the number of its person.
+    /// The OneID of a group, given its representative from `Resolved::person`.
     pub(super) fn of(&self, person: usize) -> Option<OneId> {
         self.owners.get(&person).copied()
     }

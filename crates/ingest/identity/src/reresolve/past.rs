@@ -9,15 +9,15 @@ use crate::key::IdentifierHash;
 use crate::map::{Error, IdentityMap};
 use crate::resolve::{RecordIdentifier, Rules};
 
-/// Everything that is told of some people.
+/// The input for re-resolving a group of people.
 #[derive(Debug, Clone, Default)]
 pub struct Past {
-    /// Living people, ascending; whom rows of theirs could join is among them.
+    /// The existing people of the group, including all with whom their rows could merge them.
     pub people: BTreeSet<OneId>,
-    /// Those of them whom nothing may join with others, since an operator keeps some apart: what
-    /// rules left out of their rows stays left out.
+    /// Those of them who must not be merged with others, because their group has a separation.
+    /// Identifiers that rules dropped from their rows stay dropped.
     pub alone: BTreeSet<OneId>,
-    /// Identifiers that mean nobody by the rules of now.
+    /// Identifiers that the current rules block.
     pub blocked: BTreeSet<IdentifierHash>,
     /// All their rows, in the order of their arrival.
     pub rows: Vec<PastRow>,
@@ -84,23 +84,23 @@ impl Past {
     }
 }
 
-/// A row as it named its person.
+/// A stored row with the identifiers that it arrived with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PastRow {
-    /// When it arrived; no other row has it.
+    /// Its unique position in the order of arrival.
     pub seq: RowSeq,
-    /// Whose it is.
+    /// Its current person.
     pub person: OneId,
-    /// What it came in under.
+    /// Its origin: the OneID under which it was stored.
     pub origin: OneId,
-    /// Identifiers that count, with the priorities of now.
+    /// The identifiers that resolution used, with their current priorities.
     pub kept: Vec<RecordIdentifier>,
-    /// Identifiers that limits, uniqueness or blocked values have left out.
+    /// The identifiers that limits, uniqueness or blocked values dropped.
     pub left_out: Vec<RecordIdentifier>,
 }
 
 impl PastRow {
-    /// Everything that it named.
+    /// All its identifiers, kept or dropped.
     pub(super) fn named(&self) -> impl Iterator<Item = &RecordIdentifier> {
         self.kept.iter().chain(&self.left_out)
     }

@@ -1,6 +1,6 @@
-//! `Resolved`: past rows through the ordinary resolver, on a map of their own.
+//! `Resolved`: replays past rows through the ordinary resolver, on an empty scratch map.
 //!
-//! Numbers of people in here have nothing to do with OneIDs: they only tell groups apart.
+//! The resulting group numbers are unrelated to real OneIDs.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,26 +15,26 @@ use crate::resolve::{
     DropReason, Placement, RecordIdentifier, Records, Resolution, Resolver, Rules,
 };
 
-/// Who rows and identifiers are by the rules of now, as numbers of groups.
+/// The group of each row and identifier under the current rules.
 pub(super) struct Resolved {
-    /// Of each row, in the order of [`Past::rows`]; `None` where it names nobody any more.
+    /// The group of each row, in the order of [`Past::rows`]; `None` if the row is now rejected.
     pub(super) rows: Vec<Option<usize>>,
-    /// Of each row the identifiers that count.
+    /// For each row, the identifiers that resolution used.
     pub(super) kept: Vec<Vec<RecordIdentifier>>,
-    /// Of each row those that a limit or uniqueness has left out now.
+    /// For each row, the identifiers that a limit or uniqueness dropped in the replay.
     pub(super) left_out: Vec<Vec<RecordIdentifier>>,
-    /// Identifiers that are somebody's.
+    /// The group of each attached identifier.
     pub(super) identifiers: BTreeMap<IdentifierHash, usize>,
     /// Identifiers that link too many people.
     pub(super) quarantined: Vec<IdentifierHash>,
     /// Link counts, and identifiers that exceed their sharing limit.
     pub(super) sharing: Sharing,
-    /// Of each group one of the same person, of a person's first one itself.
+    /// A union-find of the groups that are one person: the parent of each, or itself for a root.
     persons: Vec<usize>,
 }
 
 impl Resolved {
-    /// Resolves the rows, which stand in the order of their arrival, each on its day.
+    /// Replays the rows in order of arrival, each on its original day.
     pub(super) fn of(map: &IdentityMap, rules: &Rules, past: &Past) -> Result<Self, Error> {
         let foreign = past.with_forms(&foreign(map, past)?);
         let unbound = unbound_as_said(map, past)?;
@@ -64,13 +64,13 @@ impl Resolved {
         run.finish()
     }
 
-    /// One person has both groups.
+    /// Makes the two groups one person.
     pub(super) fn join(&mut self, a: usize, b: usize) {
         let (a, b) = (self.person(a), self.person(b));
         self.persons[a.max(b)] = a.min(b);
     }
 
-    /// The first group of the person whose a group is.
+    /// The representative of a group: the lowest group of the same person.
     pub(super) fn person(&self, mut group: usize) -> usize {
         while self.persons[group] != group {
             group = self.persons[group];
@@ -79,8 +79,8 @@ impl Resolved {
     }
 }
 
-/// Identifiers that rows have lost and that are other people's, or in quarantine: they stay left
-/// out.
+/// The dropped identifiers that belong to people outside `past`, or are quarantined. They stay
+/// dropped.
 fn foreign(map: &IdentityMap, past: &Past) -> Result<BTreeSet<IdentifierHash>, Error> {
     let mut foreign = BTreeSet::new();
     for lost in past.rows.iter().flat_map(|row| &row.left_out) {
@@ -94,8 +94,8 @@ fn foreign(map: &IdentityMap, past: &Past) -> Result<BTreeSet<IdentifierHash>, E
     Ok(foreign)
 }
 
-/// Identifiers that rows have lost and that an operator has unbound, with the index of that: rows
-/// from before do not get them back, whoever has them now.
+/// The dropped identifiers that an operator has unbound, each with the index of the unbinding.
+/// Earlier rows do not get them back, regardless of their current owner.
 fn unbound_as_said(
     map: &IdentityMap,
     past: &Past,
@@ -111,15 +111,15 @@ fn unbound_as_said(
     Ok(unbound)
 }
 
-/// Rows on their way through the resolver.
+/// The state of a replay.
 struct Run<'a> {
     rules: &'a Rules,
     resolver: Resolver,
     placement: Placement,
     map: IdentityMap,
-    /// Of the day at hand.
+    /// The records of the current day.
     records: Records,
-    /// Under whom each row came in, as far as they are resolved.
+    /// The origin of each row that has been resolved so far.
     origins: Vec<Option<OneId>>,
     kept: Vec<Vec<RecordIdentifier>>,
     left_out: Vec<Vec<RecordIdentifier>>,

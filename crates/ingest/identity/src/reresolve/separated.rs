@@ -90,7 +90,7 @@ impl Sides {
 /// `priority` is that of an identifier type. No merge of either person may be pending.
 ///
 /// # Errors
-/// Those of the map.
+/// If the map cannot be read.
 pub fn regroup_separated(
     map: &IdentityMap,
     past: &Past,
@@ -138,7 +138,8 @@ fn choose_sides(
     let mut sides = Sides::default();
     for end in separations.into_iter().flat_map(<[OneId; 2]>::from) {
         sides.people.insert(end, forest.root(end));
-        // The operator has just told two members apart: never hand one of them a third member.
+        // The operator has separated the two, so neither may get the other's values of its
+        // strongest type.
         let own = identifiers.values().filter(|one| one.origin == end);
         let strongest = own
             .map(|one| one.type_number)

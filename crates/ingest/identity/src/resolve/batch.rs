@@ -1,8 +1,8 @@
 //! `Batch`: the state of a batch while its records are resolved one by one.
 //!
-//! Records whose known identifiers agree, and that attach nothing limited, are decided here: they
-//! look at no reverse list, and at no rule where the map knows all that they name. All others go to
-//! [`super::settle`].
+//! This file has the fast path, for records whose known identifiers agree and that attach no
+//! limited type. It needs no reverse lookup, and no rule if the map knows all their identifiers.
+//! All other records go to [`super::settle`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,7 @@ pub(super) struct Batch<'a> {
     pub(super) shared: Vec<(u32, SharedValue)>,
     /// UTC days since 1970.
     pub(super) day: i32,
-    /// Stands for the index of the batch in `forest`.
+    /// The provisional index of the batch in `forest`.
     pub(super) index: LogIndex,
     /// Merges, those of the batch included.
     pub(super) forest: Forest,
@@ -39,7 +39,7 @@ pub(super) struct Batch<'a> {
     placement: Placement,
     pub(super) created: &'a mut Created,
     pub(super) held: IdentifierLimitCache<'a>,
-    /// Whom a separation keeps apart from somebody.
+    /// The people who are part of a separation.
     pub(super) separated: BTreeSet<OneId>,
     pub(super) layer: LayerBuilder,
     pub(super) merges: Vec<Merge>,
@@ -47,12 +47,12 @@ pub(super) struct Batch<'a> {
     attached: Vec<(u32, IdentifierHash)>,
     pub(super) other_origins: BTreeMap<IdentifierHash, OneId>,
     pub(super) counts: RuleCounts,
-    /// Origin of each identifier of the record at hand.
+    /// Origin of each identifier of the current record.
     pub(super) origins: Vec<Option<OneId>>,
     pub(super) place: Place,
 }
 
-/// The record at hand.
+/// The position of the current record.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Place {
     /// Its number within the batch.
@@ -61,13 +61,13 @@ pub(super) struct Place {
     pub(super) start: u32,
 }
 
-/// What the hot path makes of a record.
+/// The result of the fast path for a record.
 enum Quick {
-    /// All known identifiers mean one person; the origin is that of the strongest.
+    /// All known identifiers belong to one person; the origin is that of the strongest.
     Known { origin: OneId, person: OneId },
     /// No identifier is known.
     Nobody,
-    /// The rules have to be asked.
+    /// The record needs the full rules.
     Rules,
 }
 
@@ -108,8 +108,8 @@ impl<'a> Batch<'a> {
         })
     }
 
-    /// Asks the map at once about all whose limits the records will probably meet: those whom a
-    /// record gives something limited, or joins. Changes no outcome.
+    /// Fetches, in one batched lookup, the identifiers of the people whose limits will probably be
+    /// checked: those whom a record merges or gives a limited value. Does not affect the result.
     pub(super) fn foresee(
         &mut self,
         records: &Records,
@@ -149,8 +149,8 @@ impl<'a> Batch<'a> {
         self.held.ask(&origins)
     }
 
-    /// Decides who the next record is; `known` is what the map says about its identifiers.
-    /// Whom its origin is merged into counts at the end of the batch: [`Batch::finish`] says it.
+    /// Resolves the next record; `known` has the map's origin for each of its identifiers. Later
+    /// records may merge its person, so [`Batch::finish`] sets the final OneID.
     pub(super) fn resolve(
         &mut self,
         record: &[RecordIdentifier],
@@ -168,8 +168,8 @@ impl<'a> Batch<'a> {
         Ok(resolution)
     }
 
-    /// The origin of all identifiers of a record, where the map has given them one and no rule can
-    /// have a say: most records bring nothing new.
+    /// The origin of a record whose identifiers are all in the map with the same origin, so that no
+    /// rule applies. Most records are like that.
     fn known_origin(&self, known: &[Option<Origin>]) -> Option<OneId> {
         let (first, others) = known.split_first()?;
         let origin = (*first)?.oneid;
@@ -205,7 +205,7 @@ impl<'a> Batch<'a> {
         Ok(resolution)
     }
 
-    /// The batch as a whole, and where the next person goes.
+    /// Returns the result of the batch, and the placement after its new people.
     pub(super) fn finish(
         mut self,
         records: &Records,
@@ -233,9 +233,9 @@ impl<'a> Batch<'a> {
         Ok((resolved, self.placement))
     }
 
-    /// Gives every record to whom its origin is by now.
+    /// Sets each record's OneID to the final root of its origin.
     fn find_people(&self, resolutions: &mut [Resolution]) {
-        // Rows of somebody often come one after the other.
+        // Consecutive rows often have the same origin.
         let mut last: Option<(OneId, OneId)> = None;
         for resolution in resolutions {
             if let Resolution::Existing { oneid, origin } | Resolution::Created { oneid, origin } =
@@ -277,7 +277,7 @@ impl<'a> Batch<'a> {
                 new_priority = new_priority.min(identifier.priority);
                 continue;
             };
-            // Most records bring identifiers that came to their person together.
+            // The identifiers of a record usually share an origin, so reuse its root.
             let person = match strongest {
                 Some((_, known, person)) if known == origin => person,
                 _ => self.forest.root(origin),
@@ -305,7 +305,7 @@ impl<'a> Batch<'a> {
         types.any(|number| self.rules.has_other_forms(number))
     }
 
-    /// The next person.
+    /// Creates the next person.
     pub(super) fn create(&mut self) -> Result<OneId, Error> {
         let person = self.placement.create()?;
         self.layer.create(person);
@@ -332,14 +332,14 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Notes that the record at hand loses one of its identifiers.
+    /// Records that an identifier is dropped from the current record.
     pub(super) fn note_dropped(&mut self, at: u32, why: DropReason) {
         match why {
             DropReason::Limit { .. } => self.counts.limit += 1,
             DropReason::Unique { .. } => self.counts.unique += 1,
             DropReason::Guard => self.counts.guard += 1,
             DropReason::Quarantined | DropReason::Shared => self.counts.quarantined += 1,
-            // Counted once a record, however many identifiers it names the other person by.
+            // Counted elsewhere, once per record, however many identifiers name the other person.
             DropReason::Barred => {}
         }
         self.dropped.push(Dropped {

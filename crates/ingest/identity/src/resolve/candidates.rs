@@ -26,14 +26,14 @@ impl Candidate {
     }
 }
 
-/// Whom an identifier means.
+/// The origin and current person of a known identifier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Known {
     pub(super) origin: OneId,
     pub(super) person: OneId,
 }
 
-/// The record's identifiers, strongest first, and the people that they mean.
+/// The record's identifiers, strongest first, and the people to whom they belong.
 pub(super) struct Candidates {
     pub(super) list: Vec<Candidate>,
     /// Strongest first; never empty where an identifier is known.
@@ -67,12 +67,12 @@ impl Candidates {
         self.list.iter().filter(move |one| one.value == value)
     }
 
-    /// Whom a candidate's value means, through any form.
+    /// The owner of a candidate's value, through any of its forms.
     pub(super) fn known_value(&self, candidate: &Candidate) -> Option<Known> {
         self.forms_of(candidate).find_map(|form| form.known)
     }
 
-    /// Finds whom the identifiers mean.
+    /// Fills `people` from the known identifiers.
     pub(super) fn find_people(&mut self) {
         self.people.clear();
         for known in self.list.iter().filter_map(|candidate| candidate.known) {
@@ -87,7 +87,7 @@ impl Candidates {
         self.list.iter().position(|one| one.means(person))
     }
 
-    /// Whether they mean several people.
+    /// Whether the identifiers belong to several people.
     pub(super) fn joins(&self) -> bool {
         self.people.len() > 1
     }

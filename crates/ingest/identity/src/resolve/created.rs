@@ -16,7 +16,7 @@ pub(super) struct Created {
     identifiers: Vec<NewIdentifier>,
     /// The newest one of a limited type, by origin: its position plus 1.
     limited: HashMap<OneId, u32>,
-    /// For each of `identifiers` the next older one like it in `limited`; 0: none.
+    /// For each of `identifiers`, the next older limited one of its origin: position plus 1, or 0.
     older: Vec<u32>,
     /// Number of identifiers by origin and type, among the first `counted`. Filled on demand.
     counts: HashMap<(OneId, u16), u32>,
@@ -45,8 +45,8 @@ impl Created {
         Some(self.identifiers[position as usize].origin)
     }
 
-    /// Adds an identifier and returns whether it is new; one that is there stays as it is. At most
-    /// as many as were asked for.
+    /// Adds an identifier unless it is present, and returns whether it was added. The total must
+    /// not exceed the number given to `reset`.
     #[inline]
     pub(super) fn insert(&mut self, identifier: NewIdentifier, is_limited: bool) -> bool {
         let slot = self.slot_of(identifier.hash);
