@@ -1,6 +1,6 @@
-//! What the questions of a run have exercised.
+//! Counts which features of the segment language a run's random queries have exercised.
 //!
-//! Owns the list of features; drawing reads the counts so that the rare ones catch up.
+//! The generator reads these counts to favour the features that are rare so far.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use tagma_core::{
 
 use crate::oracle::{World, scalar_parts};
 
-/// Every operator and kind that a run must show.
+/// Every operator and kind that a run must cover.
 pub const FEATURES: [&str; 113] = [
     "all",
     "nothing",
@@ -131,23 +131,23 @@ pub const FEATURES: [&str; 113] = [
     "many",
 ];
 
-/// Counts of questions by feature.
+/// The number of queries that used each feature.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Coverage {
-    /// Questions counted.
+    /// The total number of queries.
     pub asked: u64,
-    /// Of these, those whose answer is nobody or everybody.
+    /// The queries that matched no person or every person.
     pub degenerate: u64,
     counts: BTreeMap<&'static str, u64>,
 }
 
 impl Coverage {
-    /// Questions that have the feature.
+    /// The number of queries that used the feature.
     pub fn count(&self, feature: &str) -> u64 {
         self.counts.get(feature).copied().unwrap_or(0)
     }
 
-    /// Counts a question with its answer's size and the population's.
+    /// Records a query that matched `answer` of `population` people.
     pub fn record(&mut self, world: &World, expr: &Expr, answer: usize, population: usize) {
         self.asked += 1;
         if answer == 0 || answer == population {
@@ -183,7 +183,7 @@ impl Coverage {
     }
 }
 
-/// Levels of operators: a tag or literal alone is 1, as is an operator over such.
+/// The nesting depth of operators. A bare tag or literal counts as 1, as does one operator on them.
 pub fn depth(expr: &Expr) -> usize {
     let below = |parts: &[Expr]| parts.iter().map(depth).max().unwrap_or(0);
     match expr {
@@ -204,7 +204,7 @@ fn operators(scalar: &Scalar) -> usize {
     }
 }
 
-/// The features of an expression, apart from those of its answer and depth.
+/// The features that an expression uses, except its depth and result size.
 pub fn features(world: &World, expr: &Expr) -> BTreeSet<&'static str> {
     let mut found = BTreeSet::new();
     of_expr(world, expr, &mut found);
@@ -220,7 +220,7 @@ fn of_expr(world: &World, expr: &Expr, found: &mut BTreeSet<&'static str>) {
         Expr::Not(part) => ("not", std::slice::from_ref(part)),
         Expr::Segment(_) => ("segment", &[]),
         Expr::List(_) => ("list", &[]),
-        // Drawn by a test of their own, since ties and lots go by OneIDs.
+        // These have their own test, since tie-breaking and sampling depend on OneIDs.
         Expr::Top { within: part, .. } | Expr::Sample { within: part, .. } => {
             return of_expr(world, part, found);
         }
@@ -293,7 +293,7 @@ fn of_rows(world: &World, rows: &Rows, found: &mut BTreeSet<&'static str>) {
 }
 
 fn of_table(world: &World, name: &Name, found: &mut BTreeSet<&'static str>) {
-    // Of one question about rows and of another.
+    // An earlier subquery of this expression has already recorded a table.
     if found.iter().any(|feature| feature.starts_with("rows of")) {
         found.insert("two subqueries");
     }
@@ -306,7 +306,7 @@ fn of_table(world: &World, name: &Name, found: &mut BTreeSet<&'static str>) {
     }));
 }
 
-/// Whether a text tag is asked for its place among texts.
+/// Whether the scalar compares a text tag by order (`<`, `>`, BETWEEN and so on).
 fn is_text_order(world: &World, scalar: &Scalar) -> bool {
     let value = match scalar {
         Scalar::Compare { op, left, .. } if !matches!(op, CompareOp::Eq | CompareOp::NotEq) => left,
@@ -335,13 +335,13 @@ fn of_interval(by: Interval, found: &mut BTreeSet<&'static str>) {
     );
 }
 
-/// What a comparison with this left side compares, where that shows.
+/// The "compare TYPE" feature of a comparison whose left side is a tag.
 fn family(world: &World, left: &Scalar) -> Option<&'static str> {
     match left {
         Scalar::Tag(name) => Some(match world.tags.get(name)?.kind {
             TagKind::Bool => "compare bool",
             TagKind::Category | TagKind::Text => "compare text",
-            // A set is compared with nothing.
+            // Sets cannot be compared.
             TagKind::Set => return None,
             TagKind::Int | TagKind::Decimal { .. } => "compare number",
             TagKind::Date => "compare date",
@@ -392,7 +392,7 @@ fn name_of(world: &World, scalar: &Scalar) -> &'static str {
     }
 }
 
-/// What stands between two conditions of a pattern.
+/// The feature of a pattern item between two conditions; `None` for a condition.
 fn item_name(item: &PatternItem) -> Option<&'static str> {
     match item {
         PatternItem::Row(_) => None,

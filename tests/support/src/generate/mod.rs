@@ -1,7 +1,7 @@
-//! Random worlds, and random questions about them, from a seed.
+//! Generates random worlds, and random queries about them, from a seed.
 //!
-//! Owns what is drawn; what an answer is comes from the oracle alone. The same seed gives the same
-//! world and the same questions for ever within one build.
+//! Expected results come from the oracle alone. Within one build, the same seed always gives the
+//! same world and the same queries.
 
 mod coverage;
 mod expr;

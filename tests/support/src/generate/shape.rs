@@ -3,7 +3,7 @@
 /// Bounds of a random world.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WorldShape {
-    /// People who ever live.
+    /// The total number of people created.
     pub people: u32,
     /// Index of the last change; the first is 1.
     pub last_index: u64,
@@ -11,7 +11,7 @@ pub struct WorldShape {
     pub versions: u32,
     /// Saved segments.
     pub segments: u32,
-    /// Kept lists.
+    /// Static lists.
     pub lists: u32,
     /// Rows of the table of events; the others have fewer.
     pub rows: u32,

@@ -1,4 +1,4 @@
-//! Tables of random worlds: one of every kind, with a column of every sort in each table of people.
+//! The tables of random worlds: one of each kind, with columns of every type in tables of people.
 
 use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
 use tagma_core::{
@@ -9,7 +9,7 @@ use tagma_core::{
 use super::{WorldShape, values::Source};
 use crate::oracle::{Table, TableRow, World};
 
-/// A column: its name, what its values are, whether they are extreme, part of the rows with one.
+/// A column: its name, its kind, whether its values are extreme, and the share of non-null values.
 type Declared = (&'static str, TagKind, bool, f64);
 
 const AMOUNT: TagKind = TagKind::Decimal {
@@ -62,8 +62,8 @@ fn name(text: &str) -> Name {
     Name::new(text).expect("a name")
 }
 
-/// `events` with time and event, `orders` by key with a date as their time, `profile` of attributes
-/// without a time, and `products` of nobody.
+/// Adds `events` with time and event columns, the keyed `orders` with a date as its time, the
+/// attributes table `profile` without a time, and the reference table `products`.
 pub(super) fn add_tables(world: &mut World, shape: WorldShape, rng: &mut StdRng) {
     let tables = [
         ("events", TableKind::Events, EVENTS, shape.rows),
@@ -140,7 +140,7 @@ fn rows_of(
             row.values[0] = Value::Int(number);
         }
     }
-    // Some rows of a person are of one instant, or seconds apart.
+    // Make some of a person's rows simultaneous, or seconds apart.
     if kind == TableKind::Events {
         let instants: Vec<Value> = rows
             .iter()

@@ -1,4 +1,4 @@
-//! Where the values of a random tag come from: skewed, sparse, extreme.
+//! The distributions of random tag values: skewed, and optionally with extreme outliers.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use tagma_core::{Value, schema::TagKind};
 /// Microseconds of a day.
 const DAY: i64 = 86_400_000_000;
 
-/// Texts that trip programs: quotes, wildcards, case, other scripts, nothing at all.
+/// Strings that often expose bugs: quotes, wildcards, mixed case, other scripts, the empty string.
 const TEXTS: [&str; 20] = [
     "上海",
     "杭州",
@@ -37,7 +37,7 @@ const TEXTS: [&str; 20] = [
 #[derive(Debug, Clone)]
 pub(super) struct Source {
     pub(super) kind: TagKind,
-    /// Far outliers among the values: ends of Int64, of the calendar.
+    /// Whether to include outliers, such as the limits of Int64 and of the calendar.
     extreme: bool,
     texts: Vec<String>,
 }
@@ -70,7 +70,7 @@ impl Source {
                 let texts: BTreeSet<&str> = (0..count).map(|_| self.text(rng)).collect();
                 Value::Set(texts.into_iter().map(str::to_owned).collect())
             }
-            // Mostly another one for everybody.
+            // Text values are mostly unique per person.
             TagKind::Text if rng.random_bool(0.7) => {
                 let number = rng.random_range(0..10_000);
                 Value::Text(format!("{} {number}", self.text(rng)))
@@ -86,7 +86,7 @@ impl Source {
         }
     }
 
-    /// The first ones more often.
+    /// A random string, skewed towards the first ones.
     fn text(&self, rng: &mut StdRng) -> &str {
         let place: f64 = rng.random();
         let at = (place.powi(3) * self.texts.len() as f64) as usize;
@@ -138,7 +138,7 @@ impl Source {
     }
 }
 
-/// Days since 1970-01-01; the dates asked for exist.
+/// Days since 1970-01-01. The date must be valid.
 pub(super) fn day(year: i32, month: u32, day: u32) -> i32 {
     let epoch = NaiveDate::from_ymd_opt(1970, 1, 1);
     let date = NaiveDate::from_ymd_opt(year, month, day);

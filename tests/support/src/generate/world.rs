@@ -1,4 +1,4 @@
-//! Random worlds: lives, tags with versions, saved segments.
+//! Random worlds: people with lifetimes, tags with versions, tables, lists and saved segments.
 
 use std::collections::BTreeMap;
 
@@ -23,10 +23,10 @@ const ZONES: [Tz; 7] = [
     Tz::Australia__Lord_Howe,
 ];
 
-/// Part of the people that a version has values for.
+/// The possible shares of people who have a value in a tag version.
 const PRESENCE: [f64; 6] = [0.01, 0.1, 0.5, 0.8, 0.97, 1.0];
 
-/// A zone to read an expression in.
+/// A random time zone in which to evaluate an expression.
 pub(super) fn random_zone(rng: &mut StdRng) -> Tz {
     *ZONES.choose(rng).unwrap_or(&Tz::UTC)
 }
@@ -54,10 +54,10 @@ pub fn random_world(seed: u64, shape: WorldShape) -> World {
     world
 }
 
-/// Other OneIDs for a world of one shard: round robin over `shards` in order of creation.
+/// Maps the OneIDs of a one-shard world onto `shards` shards, round robin in order of creation.
 ///
 /// # Panics
-/// For 0 shards or more than there can be.
+/// If `shards` is 0 or exceeds the maximum.
 pub fn layout(world: &World, shards: u16) -> BTreeMap<OneId, OneId> {
     let place = |(number, id): (usize, &OneId)| {
         let number = u32::try_from(number).expect("ordinals are 32 bits");
@@ -133,7 +133,7 @@ fn add_versions(
         let index = LogIndex(rng.random_range(2..=shape.last_index));
         let people = world.population(index);
         let presence = *PRESENCE.choose(rng).unwrap_or(&1.0);
-        // Sometimes everybody in a row has one value, sometimes nobody has.
+        // Sometimes the people below ordinal `row` form a cluster: each has the same value or none.
         let (constant, row) = (source.draw(rng), rng.random_range(0..=shape.people));
         let clustered = rng.random_bool(0.3);
         let draw = |person: OneId| -> Option<(OneId, Value)> {
@@ -150,7 +150,7 @@ fn add_versions(
     }
 }
 
-/// People whom some entries mean, a few of them now and others later; sometimes without an end.
+/// Adds a static list whose members change over time, and which may be deleted at the end.
 fn add_list(world: &mut World, number: u32, shape: WorldShape, rng: &mut StdRng) {
     let name = Name::new(&format!("名单_{number}")).expect("a name");
     let everybody: Vec<OneId> = world.people.keys().copied().collect();

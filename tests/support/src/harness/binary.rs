@@ -9,10 +9,10 @@ use tagma_store::CRASH_POINTS;
 /// The variable that names the binary.
 pub(super) const VARIABLE: &str = "TAGMA_BIN";
 
-/// The binary that `TAGMA_BIN` names, else the one that was built beside this test.
+/// The binary that `TAGMA_BIN` names, or else the `tagma` in this test's target directory.
 ///
 /// # Errors
-/// Where there is none.
+/// The binary is not found.
 pub fn binary() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os(VARIABLE) {
         return Ok(PathBuf::from(named));
@@ -27,10 +27,10 @@ pub fn binary() -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Whether the binary was built with crash points, which it refuses to be given otherwise.
+/// Whether the binary was built with crash points. Without them, it rejects `TAGMA_FAILPOINTS`.
 ///
 /// # Errors
-/// Where it cannot be run.
+/// The binary cannot be run.
 pub fn has_crash_points() -> Result<bool> {
     let output = Command::new(binary()?)
         .arg("--version")

@@ -1,4 +1,4 @@
-//! The client commands of `tagma`, answering JSON.
+//! Runs the client commands of `tagma` and parses their JSON output.
 
 use std::io::Read;
 use std::process::{Child, Command, Output, Stdio};
@@ -11,10 +11,10 @@ use serde_json::Value;
 use super::binary::binary;
 use super::wait::wait_until;
 
-/// Pause between two looks at a running command.
+/// The interval at which a running command is polled.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Calls the command line with an endpoint.
+/// Runs `tagma` client commands against an endpoint.
 #[derive(Debug, Clone)]
 pub struct Client {
     endpoint: String,
@@ -22,7 +22,7 @@ pub struct Client {
     token: Option<String>,
 }
 
-/// What a command that failed said.
+/// The error that a failed command reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     /// Exit code.
@@ -34,7 +34,7 @@ pub struct Refused {
 }
 
 impl Client {
-    /// Asks the coordinators in `endpoint`, comma-separated; requests end after 200 s.
+    /// A client of the comma-separated coordinators in `endpoint`, with a request timeout of 200 s.
     pub fn new(endpoint: &str) -> Self {
         Self {
             endpoint: endpoint.to_owned(),
@@ -43,12 +43,12 @@ impl Client {
         }
     }
 
-    /// Where it asks.
+    /// The comma-separated URLs of its coordinators.
     pub fn endpoint(&self) -> &str {
         &self.endpoint
     }
 
-    /// The same with another limit of a request, such as `2s`.
+    /// A copy with another request timeout, such as `2s`.
     #[must_use]
     pub fn with_timeout(&self, timeout: &str) -> Self {
         Self {
@@ -71,10 +71,10 @@ impl Client {
         self.token.as_deref()
     }
 
-    /// The answer of a command that has to be done.
+    /// Runs a command that must succeed, and returns its output.
     ///
     /// # Errors
-    /// Where it is not, with what it said.
+    /// The command fails, or its output is not JSON.
     pub fn ask(&self, arguments: &[&str]) -> Result<Value> {
         let output = self.spawn(arguments)?.wait_with_output()?;
         answer(arguments, &output)
@@ -96,10 +96,10 @@ impl Client {
         Ok(report)
     }
 
-    /// What a command says that has to fail.
+    /// Runs a command that must fail, and returns its error.
     ///
     /// # Errors
-    /// Where it does not, or not with an error in JSON.
+    /// The command succeeds, or its error is not JSON.
     pub fn refused(&self, arguments: &[&str]) -> Result<Refused> {
         match self.attempt(arguments)? {
             Ok(answer) => Err(anyhow!("{arguments:?} was done: {answer}")),
@@ -119,10 +119,10 @@ impl Client {
         refusal(arguments, &output)
     }
 
-    /// The answer of a command, or what it says where it fails.
+    /// Runs a command, and returns its output or the error that it reported.
     ///
     /// # Errors
-    /// Where it says neither in JSON.
+    /// The command cannot be run, or prints something other than JSON.
     pub fn attempt(&self, arguments: &[&str]) -> Result<std::result::Result<Value, Refused>> {
         let output = self.spawn(arguments)?.wait_with_output()?;
         match output.status.success() {
@@ -131,11 +131,10 @@ impl Client {
         }
     }
 
-    /// Gives a command again and again until it is done, as long as it fails only because
-    /// nobody answers, or nobody leads.
+    /// Retries a command until it succeeds, as long as its errors are transient.
     ///
     /// # Errors
-    /// Any other failure; not done in time.
+    /// The command fails with another error, or the wait times out.
     pub fn until_done(&self, arguments: &[&str]) -> Result<Value> {
         wait_until(&format!("{arguments:?} is done"), || {
             match self.attempt(arguments)? {
@@ -146,10 +145,10 @@ impl Client {
         })
     }
 
-    /// As [`Client::ask`], but gives up as soon as `lost` says that nobody can answer: `None`.
+    /// As [`Client::ask`], but returns `None` if the command fails, or as soon as `lost` is true.
     ///
     /// # Errors
-    /// Those of `lost` and of the system; a command that failed is `None`, too.
+    /// `lost` fails, the command cannot be run, or its output is not JSON.
     pub fn try_ask(
         &self,
         arguments: &[&str],
@@ -189,7 +188,7 @@ impl Client {
         count_of(&self.ask(&["count", expr, "--at", &index.to_string()])?)
     }
 
-    /// What `cluster status` says.
+    /// The output of `cluster status`.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -213,7 +212,7 @@ impl Client {
 }
 
 impl Refused {
-    /// Whether the same command may be done later.
+    /// Whether the error is transient, so that a retry may succeed.
     pub fn passes(&self) -> bool {
         ["unavailable", "timeout", "not_leader"].contains(&self.kind.as_str())
     }

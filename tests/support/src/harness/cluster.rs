@@ -17,23 +17,23 @@ use super::process::{Process, Program};
 use super::volume::Volume;
 use super::wait::wait_until;
 
-/// A cluster with its folder; all gone when dropped.
+/// A cluster and its directory. Dropping it kills the processes and deletes the directory.
 #[derive(Debug)]
 pub struct Cluster {
     coordinators: Vec<Member>,
     workers: Vec<Member>,
     client: Client,
     folder: TempDir,
-    /// Dropped last: processes end before it does.
+    /// Dropped last, so that the processes end before their network and disk do.
     ground: Ground,
 }
 
 /// Flags beyond those that every process of a cluster needs; restarts keep them.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Flags<'a> {
-    /// Of each `tagma coordinator`.
+    /// Extra flags for each `tagma coordinator`.
     pub coordinator: &'a [&'a str],
-    /// Of each `tagma worker`.
+    /// Extra flags for each `tagma worker`.
     pub worker: &'a [&'a str],
 }
 
@@ -45,10 +45,10 @@ struct Member {
 }
 
 impl Cluster {
-    /// Starts it and waits until all shards answer.
+    /// Starts a cluster and waits until all shards are served.
     ///
     /// # Errors
-    /// Where they do not.
+    /// A process cannot be started, or the shards are not served in time.
     pub fn start(coordinators: usize, workers: usize) -> Result<Self> {
         Self::start_with(coordinators, workers, Flags::default())
     }
@@ -56,16 +56,16 @@ impl Cluster {
     /// As [`Cluster::start`], with more flags.
     ///
     /// # Errors
-    /// Where the shards do not answer.
+    /// As [`Cluster::start`].
     pub fn start_with(coordinators: usize, workers: usize, flags: Flags) -> Result<Self> {
         Self::start_on((coordinators, workers), flags, |_| Ok(()))
     }
 
-    /// As [`Cluster::start_with`], on what `prepare` does to the folder first: the object store
-    /// will be `shared` in it, the secret of the identifiers is `identity.key`.
+    /// As [`Cluster::start_with`], after calling `prepare` on the cluster's directory. In it,
+    /// `shared` is the object store and `identity.key` is the identifier secret.
     ///
     /// # Errors
-    /// Those of `prepare`; where the shards do not answer.
+    /// `prepare` fails, or as [`Cluster::start`].
     pub fn start_on(
         processes: (usize, usize),
         flags: Flags,
@@ -76,10 +76,10 @@ impl Cluster {
         Self::start_in(folder, Ground::default(), processes, flags, &|_| {})
     }
 
-    /// As [`Cluster::start_with`], on ground that can be taken away.
+    /// As [`Cluster::start_with`], on a network and disk into which faults can be injected.
     ///
     /// # Errors
-    /// Where the shards do not answer.
+    /// As [`Cluster::start`].
     pub fn start_on_ground(
         ground: Ground,
         processes: (usize, usize),
@@ -100,7 +100,7 @@ impl Cluster {
         Self::start_in(new_folder()?, Ground::default(), processes, flags, adjust)
     }
 
-    /// What so many coordinators and workers will be called: see [`Cluster::names`].
+    /// The process names of a cluster of this size; see [`Cluster::names`].
     pub fn names_of((coordinators, workers): (usize, usize)) -> Vec<String> {
         let names = |letter, count| (1..=count).map(move |id| format!("{letter}{id}"));
         names('c', coordinators)
@@ -146,10 +146,10 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Waits until all shards answer.
+    /// Waits until all shards are served.
     ///
     /// # Errors
-    /// Where they do not; with the logs of all processes.
+    /// The wait times out. The error includes the logs of all processes.
     pub fn wait_ready(&self) -> Result<()> {
         let client = self.client.with_timeout("2s");
         let waited = wait_until("the cluster answers", || {
@@ -159,7 +159,7 @@ impl Cluster {
         waited.map(|_| ()).map_err(|error| self.failure(&error))
     }
 
-    /// An error with the end of all logs.
+    /// Appends the end of every process's log to an error.
     pub fn failure(&self, error: &anyhow::Error) -> anyhow::Error {
         let mut text = format!("{error:#}");
         for member in self.coordinators.iter().chain(&self.workers) {
@@ -168,15 +168,15 @@ impl Cluster {
         anyhow::anyhow!(text)
     }
 
-    /// Asks any coordinator.
+    /// A client of all coordinators.
     pub fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Asks coordinator `id` alone; numbered from 1.
+    /// A client of only coordinator `id`, counting from 1.
     ///
     /// # Errors
-    /// Where there is no such coordinator.
+    /// There is no such coordinator.
     pub fn client_of(&self, id: u64) -> Result<Client> {
         let index = usize::try_from(id)?.wrapping_sub(1);
         let member = self
@@ -186,18 +186,18 @@ impl Cluster {
         Ok(Client::new(&format!("http://{}", member.address)))
     }
 
-    /// Where coordinator `id` is reached; numbered from 1, in the order of their starts.
+    /// The URL of coordinator `id`, counting from 1 in the order in which they were started.
     ///
     /// # Errors
-    /// Where there is no such coordinator.
+    /// There is no such coordinator.
     pub fn url_of(&self, id: u64) -> Result<String> {
         Ok(self.client_of(id)?.endpoint().to_owned())
     }
 
-    /// Starts one more coordinator, which waits to be let in; where it is reached.
+    /// Starts another coordinator, which waits to be added to the cluster, and returns its URL.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn start_another_coordinator(&mut self) -> Result<String> {
         let address = free_address()?;
         let name = format!("c{}", self.coordinators.len() + 1);
@@ -213,18 +213,18 @@ impl Cluster {
         Ok(format!("http://{address}"))
     }
 
-    /// SIGTERM for coordinator `id`; it has to stop in order.
+    /// Sends SIGTERM to coordinator `id`, and waits for a clean exit.
     ///
     /// # Errors
-    /// Where it does not.
+    /// It does not exit cleanly.
     pub fn stop_coordinator(&mut self, id: u64) -> Result<()> {
         member(&mut self.coordinators, id)?.process.stop()
     }
 
-    /// Everything is lost that a killed coordinator had.
+    /// Deletes the data directory of a killed coordinator.
     ///
     /// # Errors
-    /// Where its folder cannot be deleted.
+    /// The directory cannot be deleted.
     pub fn empty_coordinator(&mut self, id: u64) -> Result<()> {
         let folder = self.folder.path().join(format!("c{id}"));
         Ok(fs::remove_dir_all(folder)?)
@@ -233,7 +233,7 @@ impl Cluster {
     /// `kill -9` for coordinator `id`.
     ///
     /// # Errors
-    /// Where there is no such process.
+    /// There is no such process.
     pub fn kill_coordinator(&mut self, id: u64) -> Result<()> {
         member(&mut self.coordinators, id)?.process.kill()
     }
@@ -241,23 +241,23 @@ impl Cluster {
     /// `kill -9` for worker `id`; numbered from 1.
     ///
     /// # Errors
-    /// Where there is no such process.
+    /// There is no such process.
     pub fn kill_worker(&mut self, id: u64) -> Result<()> {
         member(&mut self.workers, id)?.process.kill()
     }
 
-    /// SIGTERM for worker `id`, and waits until it has ended in order.
+    /// Sends SIGTERM to worker `id`, and waits for a clean exit.
     ///
     /// # Errors
-    /// Where it ends otherwise, or goes on.
+    /// It does not exit cleanly.
     pub fn stop_worker(&mut self, id: u64) -> Result<()> {
         member(&mut self.workers, id)?.process.stop()
     }
 
-    /// Starts one more worker, with these flags beside the usual ones; its number.
+    /// Starts another worker with these extra flags, and returns its number.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn add_worker(&mut self, flags: &[&str]) -> Result<u64> {
         let seats: Vec<SocketAddr> = self.coordinators.iter().map(|one| one.address).collect();
         let (id, address) = (self.workers.len() + 1, free_address()?);
@@ -269,18 +269,18 @@ impl Cluster {
         Ok(u64::try_from(id)?)
     }
 
-    /// Coordinator `id` lives and does nothing until it is resumed.
+    /// Pauses coordinator `id` until it is resumed.
     ///
     /// # Errors
-    /// Where there is no such process.
+    /// There is no such process.
     pub fn pause_coordinator(&mut self, id: u64) -> Result<()> {
         member(&mut self.coordinators, id)?.process.pause()
     }
 
-    /// A paused coordinator goes on.
+    /// Resumes a paused coordinator.
     ///
     /// # Errors
-    /// Where there is no such process.
+    /// There is no such process.
     pub fn resume_coordinator(&mut self, id: u64) -> Result<()> {
         member(&mut self.coordinators, id)?.process.resume()
     }
@@ -288,7 +288,7 @@ impl Cluster {
     /// Starts a killed coordinator again, on its data and port.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn restart_coordinator(&mut self, id: u64) -> Result<()> {
         member(&mut self.coordinators, id)?.restart(&self.ground)
     }
@@ -296,7 +296,7 @@ impl Cluster {
     /// Starts a killed worker again, on its data and port.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn restart_worker(&mut self, id: u64) -> Result<()> {
         member(&mut self.workers, id)?.restart(&self.ground)
     }
@@ -312,7 +312,7 @@ impl Cluster {
     /// A process by its name.
     ///
     /// # Errors
-    /// Where there is none.
+    /// There is no such process.
     pub fn process(&mut self, name: &str) -> Result<&mut Process> {
         Ok(&mut self.named(name)?.0.process)
     }
@@ -328,16 +328,16 @@ impl Cluster {
     /// Starts a killed process again, on its data and port.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn restart(&mut self, name: &str) -> Result<()> {
         let (member, ground) = self.named(name)?;
         member.restart(ground)
     }
 
-    /// The lines between the processes.
+    /// The simulated network between the processes.
     ///
     /// # Errors
-    /// Where it was started without.
+    /// The cluster was started without one.
     pub fn network(&self) -> Result<&Network> {
         let network = self.ground.network.as_ref();
         network.context("the cluster has no network of its own")
@@ -346,18 +346,18 @@ impl Cluster {
     /// The disk of all processes and of the object store.
     ///
     /// # Errors
-    /// Where it was started without.
+    /// The cluster was started without a volume.
     pub fn volume(&self) -> Result<&Volume> {
         let volume = self.ground.volume.as_ref();
         volume.context("the cluster has no disk of its own")
     }
 
-    /// Cuts the power of all processes at once and gives it back; nobody is started again.
+    /// Simulates a power cut of all processes, and remounts the disk. It restarts no process.
     ///
     /// # Errors
-    /// Where it was started without a disk of its own; where that is damaged afterwards.
+    /// The cluster has no volume, or the volume is corrupt afterwards.
     pub fn cut_power(&mut self) -> Result<()> {
-        // Processes lose power with the disk: none may see that it is gone.
+        // Pause the processes first, so that none of them sees the disk fail.
         for member in self.coordinators.iter().chain(&self.workers) {
             member.process.pause()?;
         }
@@ -365,7 +365,7 @@ impl Cluster {
         self.remount()
     }
 
-    /// Kills what runs, and mounts a disk again that was cut; nobody is started again.
+    /// Kills all processes, and remounts a disk that was cut off. It restarts no process.
     ///
     /// # Errors
     /// As [`Cluster::cut_power`].
@@ -413,7 +413,7 @@ fn member(members: &mut [Member], id: u64) -> Result<&mut Member> {
     members.get_mut(index).context("no such process")
 }
 
-/// A folder with nothing but the secret.
+/// A temporary directory that contains only the identifier secret.
 fn new_folder() -> Result<TempDir> {
     let folder = tempfile::tempdir()?;
     write_key(&folder.path().join("identity.key"))?;
@@ -462,7 +462,7 @@ fn worker(id: usize, own: SocketAddr, coordinators: &[SocketAddr], folder: &Path
     program
 }
 
-/// What both roles take.
+/// A program with the arguments that coordinators and workers share.
 fn role(role: &str, name: &str, own: SocketAddr, folder: &Path) -> Program {
     let path = |name: &str| folder.join(name).to_string_lossy().into_owned();
     let mut arguments = vec![role.to_owned()];

@@ -1,5 +1,5 @@
-//! What a cluster stands on: hosts, lines between them and a disk, which tests can take away,
-//! and the environment of its processes.
+//! The environment of a test cluster: an optional network and disk into which tests can inject
+//! faults, and the environment variables of its processes.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,19 +11,19 @@ use super::ports::free_address;
 use super::process::{Process, Program};
 use super::volume::Volume;
 
-/// Nothing of it can be taken away unless it is given here.
+/// A cluster's network, disk and variables. The default allows no network or disk faults.
 #[derive(Debug, Default)]
 pub struct Ground {
-    /// A host for each process, and lines between them; without it they share the loopback.
+    /// A simulated network with a host per process. Without it, they share the loopback interface.
     pub network: Option<Network>,
-    /// The disk of all processes and of the object store; without it a folder.
+    /// The disk of all processes and the object store. Without it, they use a plain directory.
     pub volume: Option<Volume>,
-    /// Variables of the environment of every process, beyond those of the test.
+    /// Environment variables for every process, in addition to the test's own.
     pub variables: Vec<(String, String)>,
 }
 
 impl Ground {
-    /// Where a process is to listen, and where the others call it.
+    /// The address on which a process listens, and the one at which the others reach it.
     pub(super) fn addresses(&self, name: &str) -> Result<(SocketAddr, SocketAddr)> {
         match &self.network {
             Some(network) => Ok((network.address(name)?, network.open(name)?)),
@@ -31,7 +31,7 @@ impl Ground {
         }
     }
 
-    /// Makes a program that listens where others call it, in a folder, one that stands here.
+    /// Adapts a program to this environment: its variables, listen address and directories.
     pub(super) fn settle(&self, program: &mut Program, listen: SocketAddr) {
         program.variables.extend_from_slice(&self.variables);
         set(program, "--listen", |_| listen.to_string());

@@ -1,9 +1,9 @@
 //! Real `tagma` processes for tests: a server, a cluster, a client, on free loopback ports or on
 //! hosts of their own.
 //!
-//! Owns starting, waiting, killing and restarting them, the lines between them and the disk below
-//! them; knows nothing of what a test asks.
-//! Everything is killed when dropped; a wait is bounded and tells the end of the log.
+//! This module starts, kills and restarts them, and provides their network and disk. It knows
+//! nothing of what a test queries. Every process is killed when dropped. Every wait has a timeout,
+//! and a failure reports the end of the log.
 
 mod binary;
 mod certificates;

@@ -1,4 +1,4 @@
-//! Draws booleans: comparisons, IN, BETWEEN, tests, and three-valued logic below a leaf.
+//! Generates booleans: comparisons, IN, BETWEEN, tests, and three-valued logic within a leaf.
 
 use rand::Rng;
 use tagma_core::{
@@ -59,7 +59,8 @@ const OPERATORS: [CompareOp; 6] = [
 ];
 
 impl Generator<'_> {
-    /// A boolean; `inner` allows what would be a connective of sets as a leaf of its own.
+    /// A random boolean. `inner` allows AND, OR and NOT, which at the top of a leaf would be set
+    /// operators.
     pub(super) fn condition(&mut self, depth: usize, inner: bool) -> Scalar {
         if depth == 0 {
             return self.tag(Sort::Bool);
@@ -131,7 +132,7 @@ impl Generator<'_> {
         }
     }
 
-    /// Texts of one person's set, sometimes one of another's, of a set tag.
+    /// `has_any` or `has_all` with strings from one person's set, and sometimes one from another's.
     fn has(&mut self, all: bool) -> Scalar {
         let tag = self.tag(Sort::Set);
         let mut texts = self.texts_of(&tag);
@@ -146,7 +147,7 @@ impl Generator<'_> {
         Scalar::Has { value, texts, all }
     }
 
-    /// The texts of somebody, in any order.
+    /// The strings of a random person's set, starting at a random one.
     fn texts_of(&mut self, tag: &Scalar) -> Vec<String> {
         let mut texts = match self.sample(tag) {
             Value::Set(texts) => texts,
@@ -157,7 +158,7 @@ impl Generator<'_> {
         texts
     }
 
-    /// A text tag, or a column of texts, against the values of somebody.
+    /// An order comparison of a text tag or column with values sampled from people.
     fn text_order(&mut self) -> Scalar {
         let left = match self.rows.is_some() {
             true => self.column(Sort::Text),
@@ -200,7 +201,7 @@ impl Generator<'_> {
         self.choose(&sorts)
     }
 
-    /// Now and then growth or steps of a funnel against a number: more often where they lag.
+    /// Occasionally compares growth or a funnel step with a number, more often if under-covered.
     fn number_of_rows(&mut self, depth: usize) -> Option<Scalar> {
         if !self.has_rows() || depth < 2 {
             return None;
@@ -233,7 +234,7 @@ impl Generator<'_> {
             other => self.value(other, depth),
         };
         let right = self.other_side(&left, sort, depth);
-        // The literal may stand first.
+        // Sometimes put the literal on the left.
         let (left, right) = match &right {
             Scalar::Literal(_) if self.rng.random_bool(0.1) => (right, left),
             _ => (left, right),
@@ -242,7 +243,7 @@ impl Generator<'_> {
         Scalar::Compare { op, left, right }
     }
 
-    /// What a value is compared with: mostly a literal near it, sometimes another value.
+    /// The other operand of a comparison: usually a literal near a value of `left`, else any value.
     fn other_side(&mut self, left: &Scalar, sort: Sort, depth: usize) -> Scalar {
         if self.rng.random_bool(0.7) {
             return Scalar::Literal(self.literal_like(left, sort));
@@ -257,7 +258,7 @@ impl Generator<'_> {
         }
     }
 
-    /// Dates meet timestamps.
+    /// The type to compare `sort` with: the same, but dates and timestamps are sometimes mixed.
     fn relative(&mut self, sort: Sort) -> Sort {
         match sort {
             Sort::Date if self.rng.random_bool(0.3) => Sort::Timestamp,
@@ -305,7 +306,7 @@ impl Generator<'_> {
             self.other_side(&value, sort, depth),
             self.other_side(&value, sort, depth),
         ];
-        // Mostly the lower end first: by the value of some person.
+        // Usually put the lower bound first, judging by a sampled value of each.
         let first = self.sample(&ends[0]).partial_cmp(&self.sample(&ends[1]));
         if first == Some(std::cmp::Ordering::Greater) && self.rng.random_bool(0.9) {
             ends.swap(0, 1);

@@ -1,4 +1,4 @@
-//! Draws literals from the values that people have, in every spelling.
+//! Generates literals from the values that people have, in every syntactic form.
 
 use chrono::{DateTime, Datelike, TimeZone};
 use rand::Rng;
@@ -18,7 +18,7 @@ enum Spelling {
 }
 
 impl Generator<'_> {
-    /// The value of `scalar` for some person; NULL where nobody of a few has one.
+    /// A value of `scalar` for a random person; NULL if a few tries find none.
     pub(super) fn sample(&mut self, scalar: &Scalar) -> Value {
         for _ in 0..12 {
             if self.samples.is_empty() {
@@ -46,7 +46,7 @@ impl Generator<'_> {
         Value::Null
     }
 
-    /// A literal near a value of `scalar`, spelled in any way that the comparison reads.
+    /// A literal near a value of `scalar`, in any form that a comparison coerces to its type.
     pub(super) fn literal_like(&mut self, scalar: &Scalar, sort: Sort) -> Literal {
         match self.sample(scalar) {
             Value::Date(day) if self.rng.random_bool(0.4) => self.spelled_day(day),
@@ -55,7 +55,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A literal near a value of `scalar` that has its type by itself.
+    /// A literal near a value of `scalar` that has the right type without coercion.
     pub(super) fn typed_literal_like(&mut self, scalar: &Scalar, sort: Sort) -> Literal {
         let value = self.sample(scalar);
         self.plain(value, sort)

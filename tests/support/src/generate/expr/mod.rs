@@ -1,7 +1,7 @@
-//! Random well-typed questions about a world.
+//! Generates random, well-typed segment queries about a world.
 //!
-//! Owns the drawing of a whole question: literals come from the world's own values, and answers of
-//! nobody or everybody are drawn again. `sets` draws `Expr`, the other files draw `Scalar`.
+//! Literals come from the world's own values, and a query that matches no person or every person is
+//! regenerated. `sets` generates `Expr`s; the other files generate `Scalar`s.
 
 mod condition;
 mod literal;
@@ -26,28 +26,28 @@ use tagma_core::{
 use super::{Coverage, FEATURES, features, values::day, world::random_zone};
 use crate::oracle::{OracleError, World};
 
-/// Depth of a drawn expression, at most.
+/// The maximum depth of a generated expression.
 pub const DEPTH_MAX: usize = 6;
 
-/// Draws before an answer of nobody or everybody is taken.
+/// The number of attempts before a query that matches no person or every person is accepted.
 const TRIES: u32 = 60;
 
-/// An expression with its surroundings and its answer.
+/// A query: an expression, its evaluation context and the oracle's result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Question {
     /// The expression; `audit` accepts it.
     pub expr: Expr,
-    /// When.
+    /// The log index at which it is evaluated.
     pub index: LogIndex,
     /// What `now()` means.
     pub as_of: AsOf,
-    /// The calendar.
+    /// The time zone.
     pub zone: Tz,
-    /// Who is in it.
+    /// The people who match, according to the oracle.
     pub members: BTreeSet<OneId>,
 }
 
-/// Draws questions about one world.
+/// Generates random queries about one world.
 #[derive(Debug)]
 pub struct Generator<'w> {
     world: &'w World,
@@ -56,14 +56,14 @@ pub struct Generator<'w> {
     index: LogIndex,
     as_of: AsOf,
     zone: Tz,
-    /// Some people alive at the index: literals are values of theirs.
+    /// A sample of the people alive at the index, whose values become literals.
     samples: Vec<OneId>,
-    /// In a subquery: the rows whose columns are drawn instead of tags.
+    /// Set inside a subquery: the rows whose columns are used instead of tags.
     rows: Option<Rows>,
 }
 
 impl<'w> Generator<'w> {
-    /// Starts from a seed; what `coverage` has seen least is drawn most.
+    /// Creates a generator that favours the features that `coverage` has counted least.
     pub fn new(world: &'w World, seed: u64, coverage: Coverage) -> Self {
         Self {
             world,
@@ -77,7 +77,7 @@ impl<'w> Generator<'w> {
         }
     }
 
-    /// What has been asked, including what was counted before.
+    /// The features covered so far, including the initial counts.
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
@@ -117,9 +117,10 @@ impl<'w> Generator<'w> {
         }
     }
 
-    /// A question with an error in it for somebody: a number too long, a time too far away. With
-    /// it who is in it, `None` where it fails as a whole: a branch that is not taken does no harm.
-    /// `None` where the world's values are too tame to find one soon.
+    /// A query with an overflow or an out-of-range time for some person, and its members. The
+    /// members are `None` if evaluation fails; it succeeds if the error is in a branch that is not
+    /// taken. Returns `None` if the world's values yield no such query in a bounded number of
+    /// tries.
     pub fn failing_question(&mut self) -> Option<(Question, Option<BTreeSet<OneId>>)> {
         (0..10 * TRIES).find_map(|_| {
             let last = self.last_index();
@@ -144,7 +145,7 @@ impl<'w> Generator<'w> {
         })
     }
 
-    /// `None` where the expression lacks what is wanted, or is an error for somebody.
+    /// Generates one query; `None` if it lacks the `wanted` feature or fails for some person.
     fn attempt(&mut self, depth: usize, wanted: Option<&str>) -> Option<Question> {
         let expr = self.set(depth);
         if wanted.is_some_and(|wanted| !features(self.world, &expr).contains(wanted)) {
@@ -182,7 +183,7 @@ impl<'w> Generator<'w> {
         versions.chain(births).max().map_or(1, |last| last.0)
     }
 
-    /// One of some choices; those that are covered least are the most likely.
+    /// Picks one of `choices` at random, favouring those whose feature is least covered.
     fn choose<T: Copy>(&mut self, choices: &[(&str, T)]) -> T {
         let weight = |(feature, _): &(&str, T)| {
             let seen = 3.0 + self.coverage.count(feature) as f64;
@@ -204,7 +205,7 @@ impl<'w> Generator<'w> {
         self.coverage.count(feature) * 20 < self.coverage.asked
     }
 
-    /// Half of the time one of the features that lag.
+    /// Half of the time, a random under-covered feature that the next query should have.
     fn wanted(&mut self) -> Option<&'static str> {
         let lags = |feature: &&str| self.lags(feature) && !feature.starts_with("depth");
         let lagging: Vec<&str> = FEATURES.into_iter().filter(lags).collect();
@@ -218,7 +219,7 @@ impl<'w> Generator<'w> {
         choices[self.rng.random_range(0..choices.len())].clone()
     }
 
-    /// Depth of one of several parts: the first is as deep as it may be.
+    /// The depth for one of several operands: the full depth for the first, a random one otherwise.
     fn part_depth(&mut self, part: usize, depth: usize) -> usize {
         match part {
             0 => depth,

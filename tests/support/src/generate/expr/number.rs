@@ -1,4 +1,4 @@
-//! Draws numbers: tags, arithmetic, days between, date parts and anniversaries.
+//! Generates numbers: tags, arithmetic, days between, date parts and anniversaries.
 
 use rand::Rng;
 use tagma_core::segment::{ArithmeticOp, DatePart, Scalar};

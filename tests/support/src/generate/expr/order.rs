@@ -1,5 +1,5 @@
-//! Draws questions about the order of rows: conditions that many rows satisfy, times that lie
-//! between two rows of somebody.
+//! Generates sequences and funnels. So that they often match, their conditions are ones that many
+//! rows satisfy, and their durations are the time between two rows of a real person.
 
 use rand::Rng;
 use tagma_core::{
@@ -13,7 +13,7 @@ use tagma_core::{
 
 use super::{super::coverage::mode_name, Generator, value::Sort};
 
-/// What may stand between two conditions of a pattern.
+/// The item between two conditions of a pattern.
 #[derive(Clone, Copy)]
 enum Between {
     Nothing,
@@ -29,7 +29,7 @@ const BETWEEN: [(&str, Between); 4] = [
     ("sequence time", Between::Time),
 ];
 
-/// What a funnel may have beside its steps.
+/// The coverage features of a funnel's options.
 pub(super) const FUNNELS: [&str; 6] = [
     "funnel gap",
     "funnel exclude",
@@ -80,7 +80,7 @@ impl Generator<'_> {
         }))
     }
 
-    /// How far people come against a number of steps, with at most `depth` levels below, 2 or more.
+    /// Compares `funnel_step`, of at most `depth` levels (2 or more), with a number.
     pub(super) fn compare_steps(&mut self, depth: usize) -> Scalar {
         let steps = self.funnel_step(depth);
         let number = self.literal_like(&steps, Sort::Number);
@@ -91,7 +91,7 @@ impl Generator<'_> {
         }
     }
 
-    /// Rows of a table with a time; conditions are drawn over them from here on.
+    /// Picks a table with a time column, and makes it the source of the conditions that follow.
     fn timed_rows(&mut self) -> Rows {
         let mut rows = self.source(true);
         rows.join = None;
@@ -99,7 +99,7 @@ impl Generator<'_> {
         rows
     }
 
-    /// Each condition once, in order or not, with something between it and the next.
+    /// A pattern of `conditions` references, mostly in order, with a random item between each two.
     fn sequence_pattern(&mut self, rows: &Rows, conditions: usize) -> SequencePattern {
         let mut text = String::new();
         for place in 1..=conditions {
@@ -118,7 +118,7 @@ impl Generator<'_> {
                 Between::Time => {
                     let operator = self.pick(&["<=", "<", ">=", ">", "=="]);
                     text += &format!("(?t{operator}{})", self.seconds_between(rows));
-                    // The anchor stays where it is.
+                    // The time constraint is still measured from the same row.
                     text += self.pick(&["", "", ".", ".*"]);
                 }
             }
@@ -126,7 +126,7 @@ impl Generator<'_> {
         SequencePattern::parse(&text).expect("a pattern")
     }
 
-    /// Mostly one that many rows satisfy.
+    /// A condition on a row, usually one that many rows satisfy.
     fn row_condition(&mut self, depth: usize) -> Scalar {
         match self.rng.random_range(0..10) {
             0..=1 => self.condition(depth, true),
@@ -153,7 +153,7 @@ impl Generator<'_> {
         has_one.then(|| self.condition(depth - 1, true))
     }
 
-    /// None of them, or some that go together.
+    /// A random, valid combination of funnel modes, which may be empty.
     fn modes(&mut self) -> Vec<FunnelMode> {
         let mut modes = Vec::new();
         for (_, mode) in FunnelMode::NAMES {
@@ -167,13 +167,13 @@ impl Generator<'_> {
         modes
     }
 
-    /// Whether something optional is added: more often where it lags.
+    /// Decides whether to add an optional feature, more often if it is under-covered.
     fn is_drawn(&mut self, feature: &str) -> bool {
         let likely = if self.lags(feature) { 0.5 } else { 0.15 };
         self.rng.random_bool(likely)
     }
 
-    /// Whole seconds between two rows of somebody.
+    /// The whole seconds between two rows of a sampled person, or a day if none is found.
     fn seconds_between(&mut self, rows: &Rows) -> i64 {
         let time = Scalar::Column(ColumnRef {
             table: Some(rows.table.clone()),

@@ -1,4 +1,4 @@
-//! Draws subqueries, EXISTS and growth: conditions and arguments over columns.
+//! Generates subqueries, EXISTS and growth, with conditions and arguments over columns.
 
 use rand::Rng;
 use tagma_core::{
@@ -12,7 +12,7 @@ use super::{
     value::Sort,
 };
 
-/// Aggregates that answer a number whatever they are asked about.
+/// The coverage features of the aggregates that always return a number.
 pub(super) const NUMBERS: [&str; 5] = ["count rows", "count", "count distinct", "sum", "avg"];
 
 impl Generator<'_> {
@@ -22,7 +22,7 @@ impl Generator<'_> {
         found.copied().unwrap_or("")
     }
 
-    /// A subquery that answers a value of the family, with at most `depth` levels, 1 or more.
+    /// A subquery that returns a value of type `sort`, with at most `depth` levels, 1 or more.
     pub(super) fn subquery(&mut self, sort: Sort, depth: usize) -> Scalar {
         use Aggregate::{Avg, Count, CountDistinct, First, Last, Max, Min, Sum};
         let numbers = [
@@ -77,7 +77,7 @@ impl Generator<'_> {
         has_one.then(|| self.condition(depth - 1, true))
     }
 
-    /// A table of people, sometimes with its partner.
+    /// A random table of people, sometimes joined to a reference table.
     pub(super) fn source(&mut self, needs_time: bool) -> Rows {
         let tables = self.world.tables.iter();
         let fitting = tables.filter(|(_, table)| {
@@ -103,7 +103,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A reference table whose key the table has, by the same names.
+    /// A join to a reference table whose key columns `table` also has, under the same names.
     fn partner(&self, table: &Name) -> Option<Join> {
         let own = self.world.tables.get(table)?;
         let mut references = self.world.tables.iter().filter(|(_, reference)| {
@@ -134,7 +134,7 @@ impl Generator<'_> {
         ])
     }
 
-    /// A column of the rows that are being drawn for.
+    /// A random column of type `sort` from the current subquery's tables.
     pub(super) fn column(&mut self, sort: Sort) -> Scalar {
         let rows = self.rows.clone().expect("asked in a subquery only");
         let mut found = Vec::new();
@@ -149,7 +149,7 @@ impl Generator<'_> {
             let own = table.columns.iter();
             let own = own.filter(|(_, kind)| Sort::of(*kind) == sort);
             found.extend(own.map(|(column, _)| (name.clone(), column.clone())));
-            // The declared time and event by their other names.
+            // The aliases `ts` and `event` of the declared time and event columns.
             let aliases = [
                 ("ts", &table.time, Sort::Timestamp),
                 ("event", &table.event, Sort::Text),
@@ -168,7 +168,7 @@ impl Generator<'_> {
         })
     }
 
-    /// Growth against a number, mostly of two sums.
+    /// Compares growth, usually of two subqueries, with a number.
     pub(super) fn compare_growth(&mut self, depth: usize) -> Scalar {
         let side = |generator: &mut Self| match depth > 1 && generator.rng.random_bool(0.7) {
             true => generator.subquery(Sort::Number, depth - 1),

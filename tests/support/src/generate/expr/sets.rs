@@ -1,4 +1,4 @@
-//! Draws sets: connectives over leaves, saved segments and lists.
+//! Generates set expressions: AND, OR and NOT over leaves, saved segments and lists.
 
 use rand::Rng;
 use tagma_core::{schema::Name, segment::Expr};
@@ -44,7 +44,7 @@ impl Generator<'_> {
         Expr::Leaf(self.condition(depth, false))
     }
 
-    /// A part of a connective: also TRUE, FALSE and saved segments.
+    /// An operand of AND, OR or NOT, which may also be TRUE, FALSE, a saved segment or a list.
     fn operand(&mut self, depth: usize) -> Expr {
         let lags = ["all", "nothing", "segment", "list"]
             .iter()

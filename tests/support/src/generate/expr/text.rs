@@ -1,4 +1,4 @@
-//! Draws texts, and tests of texts: LIKE, prefix, contains.
+//! Generates string expressions and tests on them: LIKE, prefix and contains.
 
 use rand::Rng;
 use tagma_core::{Value, segment::Scalar};

@@ -1,4 +1,4 @@
-//! Draws dates and timestamps: tags, now, today, steps, starts of units.
+//! Generates dates and timestamps: tags, now, today, interval shifts and truncations.
 
 use rand::Rng;
 use tagma_core::segment::{DateUnit, Interval, Scalar};
@@ -66,7 +66,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A step from a timestamp; a step of hours makes a date one.
+    /// A timestamp shifted by an interval, or a date that a sub-day interval makes a timestamp.
     fn shifted_timestamp(&mut self, depth: usize) -> Scalar {
         if self.rng.random_bool(0.2) {
             let value = Box::new(self.date(depth));
@@ -113,7 +113,7 @@ impl Generator<'_> {
         self.choose(&units)
     }
 
-    /// A step forward or back; `exact` steps have a part below a day.
+    /// A positive or negative interval. With `exact`, it has a part shorter than a day.
     fn interval(&mut self, exact: bool) -> Interval {
         let sign = if self.rng.random_bool(0.5) { 1 } else { -1 };
         let mut by = Interval::default();

@@ -1,4 +1,4 @@
-//! Draws values of any family: tags, CASE and COALESCE.
+//! Generates values of any type: tags, CASE and COALESCE.
 
 use rand::Rng;
 use tagma_core::{
@@ -8,13 +8,13 @@ use tagma_core::{
 
 use super::{super::coverage::kind_name, Generator};
 
-/// A family of values, dates and timestamps apart.
+/// The type of a value to generate. Ints and decimals are both `Number`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sort {
     Bool,
     Number,
     Text,
-    /// Several texts: only tags.
+    /// A set of strings. Only tags have this type.
     Set,
     Date,
     Timestamp,
@@ -34,7 +34,7 @@ impl Sort {
 }
 
 impl Generator<'_> {
-    /// A value of a family with at most `depth` levels of operators.
+    /// A value of type `sort` with at most `depth` levels of operators.
     pub(super) fn value(&mut self, sort: Sort, depth: usize) -> Scalar {
         match sort {
             Sort::Bool => self.condition(depth, true),
@@ -46,7 +46,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A tag of the family; seldom one without values at the index.
+    /// A tag of type `sort`, rarely an unpublished one. Inside a subquery, a column instead.
     pub(super) fn tag(&mut self, sort: Sort) -> Scalar {
         if self.rows.is_some() {
             return self.column(sort);
@@ -54,7 +54,7 @@ impl Generator<'_> {
         self.tag_where(|kind| Sort::of(kind) == sort)
     }
 
-    /// The same of the kinds that are wanted; never in a subquery.
+    /// A tag of a wanted kind, rarely an unpublished one. Must not be called in a subquery.
     pub(super) fn tag_where(&mut self, is_wanted: impl Fn(TagKind) -> bool) -> Scalar {
         let bare = self.rng.random_bool(0.03);
         let tags = self.world.tags.iter().filter(|(name, tag)| {

@@ -1,4 +1,4 @@
-//! What a tag computes of a person's rows: its SQL, and the same in plain Rust.
+//! The aggregates that tags compute from a person's rows, each as SQL and in plain Rust.
 
 use std::collections::BTreeSet;
 
@@ -6,28 +6,28 @@ use tagma_core::{AsOf, Value};
 
 use super::rows::Row;
 
-/// How the values of a column become one.
+/// How a column's values are aggregated per person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Aggregate {
-    /// The column of a table of attributes as it is.
+    /// The current value of a column of an attributes table.
     Latest,
-    /// The greatest.
+    /// The maximum.
     Max,
-    /// The smallest.
+    /// The minimum.
     Min,
-    /// The greatest of the rows of the hours before the run.
+    /// The maximum over the rows from this many hours before the run onwards.
     MaxSince(u32),
     /// The sum.
     Sum,
-    /// How many there are: 0 for people who have rows without one.
+    /// The number of non-null values; 0 for a person whose rows have only nulls.
     Count,
-    /// Whether one is true.
+    /// Whether any value is true.
     Any,
-    /// All of them, as a set: a row each.
+    /// The set of all values. Its SQL returns one row per value.
     All,
-    /// That of the first row, null where it has none.
+    /// The value of the earliest row, even if it is null.
     First,
-    /// That of the last row, null where it has none.
+    /// The value of the latest row, even if it is null.
     Last,
 }
 
@@ -64,7 +64,7 @@ impl Aggregate {
             there.map(|row| row.values[column].clone())
         };
         let found = match self {
-            // Of several at one instant the last that arrived.
+            // Among rows with the same time, the last to arrive wins.
             Self::Latest => rows.iter().filter(there).max_by_key(|row| row.at),
             Self::Max => return values().max().unwrap_or(Value::Null),
             Self::Min => return values().min().unwrap_or(Value::Null),
@@ -78,7 +78,7 @@ impl Aggregate {
             Self::Count => return Value::Int(values().count() as i128),
             Self::Any => return values().max().unwrap_or(Value::Null),
             Self::All => return set_of(values()),
-            // Of several at one instant they follow each other as they arrived.
+            // Rows with the same time are ordered by arrival.
             Self::First => rows.iter().min_by_key(|row| row.at),
             Self::Last => rows.iter().max_by_key(|row| row.at),
         };

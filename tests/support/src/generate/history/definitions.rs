@@ -1,4 +1,4 @@
-//! The documents of a history, as somebody would keep them in a repository.
+//! The YAML definitions of a history, as a user would keep them in a repository.
 
 use serde_json::Value as Json;
 use tagma_core::{schema::Name, segment::print};
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::oracle::SegmentDefinition;
 
-/// Identifier types and tables.
+/// The documents of the identifier types and tables.
 pub(super) fn of_tables(tables: &[Table]) -> String {
     let identifiers = [
         "identifier: crm\nnormalize: none\npriority: 1\n".to_owned(),
@@ -45,7 +45,7 @@ fn of_table(table: &Table) -> String {
     )
 }
 
-/// Tags.
+/// The documents of the tags.
 pub(super) fn of_tags(plans: &[TagPlan], tables: &[Table]) -> String {
     let document = |plan: &TagPlan| {
         let (name, kind) = (&plan.name, kind_text(plan.kind));
@@ -61,7 +61,7 @@ pub(super) fn of_tags(plans: &[TagPlan], tables: &[Table]) -> String {
     documents.join("---\n")
 }
 
-/// Rules, SQL, or a column by its name where it is one as it is: every other time.
+/// A tag's `rules:` or `sql:`. Half of the tags that copy an attribute column use `source:`.
 fn origin(plan: &TagPlan, tables: &[Table]) -> String {
     match &plan.from {
         From::Rules(rules) => {
@@ -83,7 +83,7 @@ fn origin(plan: &TagPlan, tables: &[Table]) -> String {
     }
 }
 
-/// A segment.
+/// The document of a segment.
 pub(super) fn of_segment(name: &Name, definition: &SegmentDefinition) -> String {
     let expr = quoted(&print(&definition.expr.normalized()));
     let zone = definition.zone.map(|zone| format!("timezone: {zone}\n"));
@@ -91,7 +91,7 @@ pub(super) fn of_segment(name: &Name, definition: &SegmentDefinition) -> String 
     format!("segment: '{name}'\nexpr: {expr}\n{zone}")
 }
 
-/// A text as YAML reads it back.
+/// Quotes a string for YAML.
 fn quoted(text: &str) -> String {
     Json::from(text).to_string()
 }

@@ -1,4 +1,4 @@
-//! Draws a history from a seed.
+//! Generates a history from a seed.
 
 use chrono_tz::Tz;
 use rand::{
@@ -27,25 +27,25 @@ use super::{
 };
 use crate::oracle::{SegmentDefinition, World};
 
-/// How long a history is.
+/// The size of a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HistoryShape {
-    /// People who are created, about.
+    /// The approximate number of people to create.
     pub people: u32,
-    /// Parts between which something may happen to the processes.
+    /// The number of stages. Between stages, a test may restart processes.
     pub stages: u32,
     /// Rows of one write, at most.
     pub rows: u32,
 }
 
-/// Everything that is done, and what it must lead to.
+/// The steps to perform, and the expected state after each.
 #[derive(Debug, Clone)]
 pub struct History {
     /// The cluster's zone.
     pub zone: Tz,
     /// The tables.
     pub tables: Vec<Table>,
-    /// Steps, stage by stage; the first of all defines tables and tags.
+    /// The steps of each stage. The very first step defines the tables and tags.
     pub stages: Vec<Vec<Step>>,
     /// People, tags and segments at the index of every change.
     pub world: World,
@@ -83,7 +83,8 @@ enum Origin {
     Traits,
 }
 
-/// Every kind twice at least: of events and of attributes, tame and extreme.
+/// The base tags: name, kind, whether values are extreme, and source. Each kind occurs at least
+/// twice.
 fn listed(scale: u8) -> [(&'static str, TagKind, bool, Origin); 20] {
     use Origin::{Facts, Traits};
     let decimal = |precision, scale| TagKind::Decimal { precision, scale };
@@ -117,8 +118,7 @@ fn listed(scale: u8) -> [(&'static str, TagKind, bool, Origin); 20] {
     ]
 }
 
-/// Live tags in every form that there is: name, the tag whose column they read, what they make of
-/// it.
+/// A live tag of each supported form: its name, the tag whose column it reads, and its aggregate.
 const LIVE: [(&str, &str, Aggregate); 6] = [
     ("count_live", "count", Aggregate::Count),
     ("total_live", "ltv", Aggregate::Sum),
@@ -200,7 +200,7 @@ fn tables_and_tags(rng: &mut StdRng) -> (Vec<Table>, Vec<TagPlan>) {
     (tables, plans)
 }
 
-/// Products of nobody, their number in every event, and orders by number.
+/// Adds the keyed table `orders`, the reference table `products`, and a `sku` column to events.
 fn add_keyed(tables: &mut Vec<Table>, rng: &mut StdRng) {
     let mut column = |name: &str, kind, presence| Column {
         name: name.to_owned(),
@@ -237,7 +237,7 @@ fn add_keyed(tables: &mut Vec<Table>, rng: &mut StdRng) {
     }));
 }
 
-/// Conditions that have an answer for everybody, whatever the values; some people are in several.
+/// The rules of a rule-based tag. No condition can fail, and some people match several.
 fn rules() -> [(Expr, String); 5] {
     let rules = [
         ("is_vip AND ltv >= 100", "vip"),
@@ -258,7 +258,7 @@ fn rules() -> [(Expr, String); 5] {
     })
 }
 
-/// A row has one text of a set.
+/// The type of a tag's source column. For a set tag, each row holds one string.
 fn column_kind(kind: TagKind) -> TagKind {
     match kind {
         TagKind::Set => TagKind::Category,
@@ -289,7 +289,7 @@ impl Draw {
             steps.push(self.go_live());
         }
         for table in 0..self.tables.len() {
-            // New people come with events and attributes.
+            // Only the events and attributes tables create new people.
             let new = if table < 2 { people * 2 / 5 } else { 0 };
             steps.push(self.load(table, new));
         }
@@ -336,11 +336,11 @@ impl Draw {
         Step { first, change }
     }
 
-    /// Another definition of two tags: the greatest instead of the smallest, and so on.
+    /// Redefines a random subset of tags, for example from minimum to maximum.
     fn redefine(&mut self) -> Step {
         let first = self.ledger.next();
         let mut changed = Vec::new();
-        // Live tags would be run again by themselves, at some time.
+        // Skip live tags: they would be rerun automatically, at an unpredictable time.
         for plan in self.plans.iter_mut().filter(|plan| !plan.is_live) {
             let From::Rows { aggregate, .. } = &mut plan.from else {
                 continue;
@@ -388,7 +388,7 @@ impl Draw {
         Step { first, change }
     }
 
-    /// A file that can be undone without changing who is who.
+    /// Loads a CSV file that can be undone without changing any identity.
     fn load_in_passing(&mut self) -> Step {
         let first = self.ledger.next();
         let count = self.rng.random_range(1..=self.shape.rows);
@@ -411,7 +411,7 @@ impl Draw {
         Step { first, change }
     }
 
-    /// Two of the people who may be one; the one created first stays.
+    /// Merges two random people who may be merged. The one created first survives.
     fn merge(&mut self) -> Option<Step> {
         let first = self.ledger.next();
         let people = self.ledger.joinable();
@@ -451,7 +451,7 @@ impl Draw {
         Step { first, change }
     }
 
-    /// Entries of people who are there, and of some who will be.
+    /// Writes a static list of people, some of whom do not exist yet.
     fn keep(&mut self, number: u32) -> Step {
         let first = self.ledger.next();
         let list = named(&format!("名单_{number}"));
@@ -475,7 +475,7 @@ impl Draw {
         Step { first, change }
     }
 
-    /// An expression that does not name the segment itself, on whatever way.
+    /// A random segment definition that does not refer to `name`, directly or indirectly.
     fn definition(&mut self, name: &Name) -> SegmentDefinition {
         let (seed, now) = (self.rng.random(), self.ledger.next());
         let mut generator = Generator::new(&self.ledger.world, seed, Coverage::default());

@@ -1,15 +1,15 @@
-//! What a tag computes over everybody: its SQL, and the same in plain Rust.
+//! Global tags, which are computed over all people, each as SQL and in plain Rust.
 //!
-//! None of them depends on who has which OneID, so that all numbers of shards give the same.
+//! None depends on OneIDs, so the results are the same for any number of shards.
 
 use std::collections::BTreeSet;
 
 use tagma_core::{OneId, Value};
 
-/// How people's ages become one person's value.
+/// A global tag computed from the ages of all people.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Everybody {
-    /// The place of the age among all.
+    /// The dense rank of the person's age.
     Place,
     /// The age of those who are older than the average.
     AboveMean,
@@ -40,7 +40,7 @@ impl Everybody {
         }
     }
 
-    /// Of `people` with their ages, whoever has a value.
+    /// The tag's values, given all `people` with their ages. People without a value are omitted.
     pub(super) fn values(self, people: &[(OneId, Value)]) -> Vec<(OneId, Value)> {
         let ages = people.iter().filter_map(|(id, age)| match age {
             Value::Int(age) => Some((*id, *age)),

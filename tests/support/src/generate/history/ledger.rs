@@ -1,6 +1,6 @@
-//! Every change so far, and the world that it leads to.
+//! Applies the changes of a history to the oracle's world.
 //!
-//! Owns the meaning of loads and runs. Must not draw anything.
+//! It defines the expected effect of loads and tag runs, and must not use randomness.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,27 +16,27 @@ use super::{
 };
 use crate::oracle::{SegmentDefinition, TableRow, World};
 
-/// Person number `number` in the world.
+/// The OneID in the oracle's world of the person with this number.
 pub fn person(number: u32) -> OneId {
     OneId::new(ShardId::new(1).expect("1 is a shard"), number)
 }
 
-/// Rows, definitions and the world.
+/// The rows and definitions so far, and the resulting world.
 #[derive(Debug)]
 pub(super) struct Ledger {
     pub(super) world: World,
     /// Index of the last change.
     last: LogIndex,
-    /// Of each table the rows of people that count, in order of arrival, with the change of each.
+    /// For each table, its current rows of people in arrival order, with the index that added each.
     rows: Vec<Vec<(LogIndex, Row)>>,
     names: Vec<Name>,
     plans: BTreeMap<Name, TagPlan>,
     /// People whose email address is known.
     addressed: BTreeSet<u32>,
     lists: BTreeMap<Name, Listed>,
-    /// Who is merged away, into whom.
+    /// The survivor of each merged person.
     merged: BTreeMap<OneId, OneId>,
-    /// People whom an operator keeps apart from somebody.
+    /// People who were separated by an unmerge.
     parted: BTreeSet<OneId>,
 }
 
@@ -63,7 +63,7 @@ impl Ledger {
         LogIndex(self.last.0 + 1)
     }
 
-    /// Definitions of tags, those known already among them.
+    /// Defines or redefines tags.
     pub(super) fn define(&mut self, plans: impl IntoIterator<Item = TagPlan>) {
         self.last = self.next();
         for plan in plans {
@@ -74,7 +74,7 @@ impl Ledger {
         }
     }
 
-    /// Live tags have their first version; their names.
+    /// Publishes the first version of every live tag, and returns their names.
     pub(super) fn go_live(&mut self) -> Vec<Name> {
         self.last = self.next();
         let live = self.plans.values().filter(|plan| plan.is_live);
@@ -87,7 +87,7 @@ impl Ledger {
         live
     }
 
-    /// Live tags are what their SQL gives over the rows that there are now.
+    /// Recomputes the live tags from the current rows.
     fn follow_rows(&mut self) {
         let live = self.plans.values().filter(|plan| plan.is_live);
         let live: Vec<TagPlan> = live.cloned().collect();
@@ -98,7 +98,7 @@ impl Ledger {
         }
     }
 
-    /// One write.
+    /// Applies one write of rows to a table.
     pub(super) fn load(&mut self, table: usize, rows: &[Row]) {
         self.last = self.next();
         let name = &self.names[table];
@@ -130,7 +130,7 @@ impl Ledger {
         self.follow_rows();
     }
 
-    /// The rows of a load are gone.
+    /// Removes the rows that were loaded at index `load`.
     pub(super) fn undo(&mut self, load: LogIndex) {
         self.last = self.next();
         let tables = self.world.tables.values_mut();
@@ -144,14 +144,14 @@ impl Ledger {
         self.follow_rows();
     }
 
-    /// Somebody is part of another person.
+    /// Merges `loser` into `survivor`.
     pub(super) fn merge(&mut self, loser: OneId, survivor: OneId) {
         self.last = self.next();
         self.merged.insert(loser, survivor);
         self.follow_people();
     }
 
-    /// Somebody is a person again.
+    /// Undoes the merge of `loser`.
     pub(super) fn unmerge(&mut self, loser: OneId) {
         self.last = self.next();
         self.parted.insert(loser);
@@ -159,7 +159,7 @@ impl Ledger {
         self.follow_people();
     }
 
-    /// People alive whom nobody is kept apart from.
+    /// The living people who may be merged, because no unmerge has involved them.
     pub(super) fn joinable(&self) -> Vec<OneId> {
         let apart: BTreeSet<OneId> = self.parted.iter().map(|one| self.root(*one)).collect();
         let people = self.world.population(self.last);
@@ -190,7 +190,7 @@ impl Ledger {
         self.follow_rows();
     }
 
-    /// A list is kept; true where there was none.
+    /// Creates or replaces a static list. Returns true if it is new.
     pub(super) fn keep(&mut self, name: &Name, entries: Listed) -> bool {
         self.last = self.next();
         let is_new = self.lists.insert(name.clone(), entries).is_none();
@@ -198,7 +198,7 @@ impl Ledger {
         is_new
     }
 
-    /// Lists mean whoever has their identifiers now.
+    /// Resolves each list's identifiers to the people who have them now.
     fn follow_lists(&mut self) {
         for (name, entries) in &self.lists {
             let by_email = entries.by_email.intersection(&self.addressed);
@@ -215,7 +215,7 @@ impl Ledger {
         }
     }
 
-    /// A run of tags over everything before it; they see each other's new values.
+    /// Runs tags in dependency order, so that each sees the new values of those that it reads.
     pub(super) fn run(&mut self, tags: &[Name], as_of: AsOf) {
         self.last = self.next();
         let plans = tags.iter().map(|name| self.plans[name].clone());
@@ -228,13 +228,13 @@ impl Ledger {
         }
     }
 
-    /// A segment is saved, or with `None` deleted.
+    /// Saves a segment, or deletes it if `definition` is `None`.
     pub(super) fn save(&mut self, name: Name, definition: Option<SegmentDefinition>) {
         self.last = self.next();
         self.world.save_segment(name, self.last, definition);
     }
 
-    /// The version before the newest is the newest.
+    /// Republishes a tag's previous version as its newest.
     pub(super) fn roll_back(&mut self, name: &Name) {
         self.last = self.next();
         let versions = &self.world.tags[name].versions;
@@ -250,7 +250,7 @@ impl Ledger {
         many.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Segments that are there and that no other names.
+    /// The existing segments that no other segment refers to.
     pub(super) fn unused_segments(&self) -> Vec<Name> {
         let names = self.world.segments.keys();
         let there: BTreeMap<&Name, &SegmentDefinition> = names

@@ -1,4 +1,4 @@
-//! Kept lists of a history: some of their identifiers are known, others will be later or never.
+//! The static lists of a history. Some of their identifiers become known only later, or never.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use rand::{Rng, rngs::StdRng};
 
 use super::rows::{crm, email};
 
-/// Identifiers in a list, by the number of the person whose they are.
+/// The identifiers in a list, each given as the number of its person.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listed {
     /// People by customer number.
@@ -16,7 +16,7 @@ pub struct Listed {
 }
 
 impl Listed {
-    /// Entries about some of `people`, who need not be there yet.
+    /// Random entries for person numbers below `people`. Those people need not exist yet.
     pub(super) fn draw(people: u32, rng: &mut StdRng) -> Self {
         let share = rng.random_range(0.05..0.6);
         let mut some = || (0..people).filter(|_| rng.random_bool(share)).collect();

@@ -1,10 +1,10 @@
-//! Random histories of a whole Tagma: tables, loads, tag definitions, runs, saved segments, in
-//! order; and the world that they must lead to.
+//! Random histories of a whole cluster: a sequence of tables, loads, tag definitions, runs and
+//! saved segments, together with the expected state (the oracle's world).
 //!
-//! Everything is drawn and computed from rows in plain Rust: nothing that Tagma answered goes in.
-//! People are numbered from 0 in order of creation, and are [`person`] in the world. Changes are
-//! numbered from 1, which is their index in the world: who carries a history out knows which index
-//! of Tagma's log each of them became.
+//! Everything is computed from the rows in plain Rust; no response from Tagma is used. People are
+//! numbered from 0 in order of creation, and [`person`] gives their ID in the world. Changes are
+//! numbered from 1, which is their index in the world. The test that executes a history must map
+//! these to Tagma's log indexes.
 //!
 //! ```text
 //! History::draw(seed, shape) → setup, stages of steps, world

@@ -1,4 +1,4 @@
-//! Rows of a history, and whom they speak of.
+//! The rows of a history, and the people they belong to.
 
 use rand::{Rng, rngs::StdRng};
 use tagma_core::Value;
@@ -8,7 +8,7 @@ use super::table::Table;
 /// Microseconds of 2023-01-01.
 const START: i64 = 1_672_531_200_000_000;
 
-/// Microseconds in which events happen: four years.
+/// The length of the period in which events happen: four years, in microseconds.
 const SPAN: i64 = 4 * 365 * 86_400_000_000;
 
 /// Which identifiers a row carries.
@@ -18,9 +18,9 @@ pub enum KnownBy {
     Crm,
     /// Its email address.
     Email,
-    /// Both, which makes the address known where it was not.
+    /// Both, which links the email address to the person.
     Both,
-    /// Nothing that identifies anybody: the row belongs to the dead letters.
+    /// No valid identifier, so the row becomes a dead letter.
     Nobody,
 }
 
@@ -29,7 +29,7 @@ pub enum KnownBy {
 pub struct Row {
     /// Number of the person.
     pub person: u32,
-    /// How the row tells.
+    /// The identifiers that it carries.
     pub known_by: KnownBy,
     /// When, UTC microseconds.
     pub at: i64,
@@ -47,7 +47,7 @@ impl Row {
         }
     }
 
-    /// The email address that the row carries, spelled as it happens to be.
+    /// The email address that the row carries, in upper or lower case.
     pub fn email(&self) -> Option<String> {
         match self.known_by {
             KnownBy::Crm | KnownBy::Nobody => None,
@@ -67,14 +67,14 @@ pub(super) fn email(person: u32) -> String {
     format!("p{person}@example.com")
 }
 
-/// Who is there, and whose address is known.
+/// The people created so far, and whether each one's email address is known.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Crowd {
     has_address: Vec<bool>,
 }
 
 impl Crowd {
-    /// Rows of one write: some of people who are new, `new` of them at most, in order of number.
+    /// `count` rows for one write. Up to `new` of them create people, in order of their numbers.
     pub(super) fn rows(
         &mut self,
         table: &Table,
@@ -93,7 +93,8 @@ impl Crowd {
         rows
     }
 
-    /// Rows that tell nothing of people but that they are there, which other rows tell, too.
+    /// Rows that add no identity information: they use only the customer numbers of existing
+    /// people.
     pub(super) fn passing_rows(&self, table: &Table, count: u32, rng: &mut StdRng) -> Vec<Row> {
         let mut rows = self.clone().rows(table, count, 0, rng);
         for row in &mut rows {
@@ -106,7 +107,7 @@ impl Crowd {
 
     fn row(&mut self, table: &Table, is_new: bool, rng: &mut StdRng) -> Row {
         let (person, known_by) = match (table.kind.is_of_people(), is_new) {
-            // Rows of nobody: what they are known by is not written.
+            // Reference rows belong to no person, so their identifiers are not written.
             (false, _) => (0, KnownBy::Both),
             (true, true) => self.create(rng),
             (true, false) => self.choose(rng),
@@ -116,7 +117,8 @@ impl Crowd {
             true => column.source.draw(rng),
             false => Value::Null,
         };
-        // Few instants, so that some rows of a person are of the same one, or seconds apart.
+        // Use few distinct times, so that some of a person's rows are simultaneous or seconds
+        // apart.
         let at = START + rng.random_range(0..SPAN / 3_600_000_000) * 3_600_000_000;
         let at = match rng.random_bool(0.5) {
             true => START + rng.random_range(0..=2) * 1_000_000,

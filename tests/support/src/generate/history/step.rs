@@ -1,15 +1,15 @@
-//! What is done to a Tagma, step by step.
+//! The steps of a history: the operations to perform on a cluster.
 
 use tagma_core::{AsOf, LogIndex, OneId, schema::Name};
 
 use super::{list::Listed, rows::Row};
 
-/// How rows come in.
+/// How rows are loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
-    /// The API, a write after the other is acknowledged.
+    /// Through the API, each write after the previous one is acknowledged.
     OneByOne,
-    /// The API, all writes on their way at once: any of them may share a batch.
+    /// Through the API, with all writes in flight together. Any of them may share a batch.
     AtOnce,
     /// A Parquet file with `tagma load`.
     Parquet,
@@ -29,45 +29,45 @@ pub struct Step {
 /// What a step does.
 #[derive(Debug, Clone)]
 pub enum Change {
-    /// Definitions are taken: YAML documents.
+    /// These YAML documents are applied.
     Define(String),
-    /// Live tags have been run for the first time, which nobody asks for.
+    /// These live tags have had their first run, which starts automatically.
     GoLive(Vec<Name>),
-    /// Rows come into a table.
+    /// Rows are loaded into a table.
     Load {
         /// Position of the table.
         table: usize,
-        /// How.
+        /// How the rows are sent.
         way: Way,
-        /// Rows of each write; files have one.
+        /// The rows of each write. A file is a single write.
         writes: Vec<Vec<Row>>,
     },
     /// Tags are computed and published.
     Run {
-        /// Which.
+        /// The tags to run.
         tags: Vec<Name>,
         /// What `now()` means.
         as_of: AsOf,
     },
-    /// A list is kept, or has other entries from now on.
+    /// A static list is created, or its entries are replaced.
     Keep {
         /// Its name.
         list: Name,
-        /// What stands in it.
+        /// Its entries.
         entries: Listed,
-        /// Whether there was none before.
+        /// Whether the list is being created.
         is_new: bool,
     },
-    /// An operator makes two people one.
+    /// An operator merges two people.
     Merge {
-        /// Who is merged away.
+        /// The person who is merged into the other.
         loser: OneId,
-        /// Who was created first.
+        /// The person who remains: the one created first.
         survivor: OneId,
     },
-    /// An operator makes somebody who was merged away a person again.
+    /// An operator undoes the merge of this person.
     Unmerge(OneId),
-    /// A file is undone: the load whose change this was.
+    /// The file load at this index of the world is undone.
     Undo(LogIndex),
     /// A segment is deleted.
     Delete(Name),

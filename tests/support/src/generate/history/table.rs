@@ -15,7 +15,8 @@ pub struct Table {
     pub name: &'static str,
     /// How its rows are read.
     pub kind: TableKind,
-    /// Columns beside `at`. Where the kind has a key the first is the key, the second the version.
+    /// The columns other than `at`. In a table with a key, the first is the key and the second the
+    /// version.
     pub columns: Vec<Column>,
 }
 
@@ -44,12 +45,12 @@ pub struct Column {
     /// Its name.
     pub name: String,
     pub(super) source: Source,
-    /// Part of the rows that have a value.
+    /// The share of rows that have a value.
     pub(super) presence: f64,
 }
 
 impl Column {
-    /// What its values are: the column has the type of the same name, `text` for a category.
+    /// The kind of its values. The column's type has the same name, except `text` for a category.
     pub fn kind(&self) -> TagKind {
         self.source.kind
     }

@@ -17,7 +17,7 @@ pub(super) struct TagPlan {
     pub(super) is_live: bool,
 }
 
-/// What its values are made of.
+/// The source of a tag's values.
 #[derive(Debug, Clone)]
 pub(super) enum From {
     /// Rows of a table.
@@ -26,19 +26,19 @@ pub(super) enum From {
         table: usize,
         /// Position of the column.
         column: usize,
-        /// How they become one value.
+        /// How the column's values are aggregated.
         aggregate: Aggregate,
     },
     /// The last published value of another tag.
     Tag(Name),
-    /// The ages of everybody.
+    /// Global SQL over the ages of all people.
     Everybody(Everybody),
     /// Conditions in order, each with the value that it gives.
     Rules(Vec<(Expr, String)>),
 }
 
 impl TagPlan {
-    /// A tag that is as old as its last run.
+    /// A tag that is not live, so it changes only when it is run.
     pub(super) fn new(name: Name, kind: TagKind, from: From) -> Self {
         Self {
             name,
@@ -48,7 +48,7 @@ impl TagPlan {
         }
     }
 
-    /// A tag reads only tags of lower levels.
+    /// The tag's dependency level. A tag reads only tags of lower levels.
     pub(super) fn level(&self) -> u8 {
         match self.from {
             From::Rows { .. } => 0,

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 use super::namespace::Namespace;
 
-/// Where hosts reach the switch itself; theirs are the addresses below it.
+/// The switch's own address. Hosts get the addresses below it.
 pub(super) const SWITCH: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 254);
 
 /// A switch and its hosts, by their names.
@@ -18,7 +18,7 @@ pub(super) struct Hosts {
     hosts: BTreeMap<String, Host>,
 }
 
-/// One of them.
+/// One host: its address and network namespace.
 #[derive(Debug)]
 pub(super) struct Host {
     pub(super) address: Ipv4Addr,
@@ -29,7 +29,7 @@ impl Hosts {
     /// Builds the switch in an empty namespace, and a host for each name.
     ///
     /// # Errors
-    /// The system refuses.
+    /// A namespace cannot be created, or an `ip` command fails.
     pub(super) fn new(switch: Arc<Namespace>, names: &[String]) -> Result<Self> {
         switch.ip("link set dev lo up")?;
         switch.ip("link add name switch type bridge")?;
@@ -58,13 +58,13 @@ impl Hosts {
         host.with_context(|| format!("there is no host {name}"))
     }
 
-    /// Whose an address is.
+    /// The name of the host that has this address.
     pub(super) fn name_of(&self, address: IpAddr) -> Option<&str> {
         let found = self.hosts.iter().find(|(_, host)| host.address == address);
         found.map(|(name, _)| name.as_str())
     }
 
-    /// Pulls a host's cable out of the switch, or puts it back.
+    /// Brings a host's link to the switch down or up.
     ///
     /// # Errors
     /// There is no such host.

@@ -1,4 +1,4 @@
-//! One connection: bytes both ways, each held back while its way is cut.
+//! Proxies one connection, holding back the bytes of a direction while it is cut.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,29 +12,29 @@ use tokio::sync::watch;
 use super::hosts::Hosts;
 use super::ways::{Way, Ways};
 
-/// What is read at once.
+/// The size of the read buffer.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// Who calls from no host: clients of the test, whose lines are never cut.
+/// The name of callers that are not on a host: the test's clients, which are never cut off.
 const OUTSIDE: &str = "outside";
 
-/// An address of the network, and who is behind it.
+/// The proxy in front of one process.
 #[derive(Debug, Clone)]
 pub(super) struct Front {
-    /// What the process behind it is called.
+    /// The name of the process.
     pub(super) name: String,
-    /// Where it listens.
+    /// The address on which the process listens.
     pub(super) listen: SocketAddr,
     pub(super) hosts: Arc<Hosts>,
     pub(super) ways: watch::Receiver<Ways>,
 }
 
-/// Takes calls until the runtime ends.
+/// Accepts and proxies connections until the runtime ends.
 pub(super) async fn accept(listener: std::net::TcpListener, front: Front) {
     let listener =
         TcpListener::from_std(listener).expect("it does not block, and a runtime runs this");
     loop {
-        // An error is that of one caller, who is gone already.
+        // An error affects only one caller, which has already disconnected.
         if let Ok((caller, address)) = listener.accept().await {
             tokio::spawn(connect(caller, address, front.clone()));
         }
@@ -49,11 +49,11 @@ async fn connect(mut caller: TcpStream, address: SocketAddr, mut front: Front) {
         return;
     }
     let resets = front.ways.borrow().resets(&there);
-    // Nobody listens where the process is dead: the caller's connection ends, too.
+    // If the process is dead, connecting fails, and the caller's connection is closed too.
     let Ok(mut called) = TcpStream::connect(front.listen).await else {
         return;
     };
-    // Small messages at once, as without a line between.
+    // Disable Nagle's algorithm, so that the proxy does not delay small messages.
     let _best_effort = (caller.set_nodelay(true), called.set_nodelay(true));
     let (from_caller, to_caller) = caller.split();
     let (from_called, to_called) = called.split();
@@ -65,11 +65,11 @@ async fn connect(mut caller: TcpStream, address: SocketAddr, mut front: Front) {
         _ = both_ways => return,
         _ = front.ways.wait_for(|ways| ways.resets(&there) > resets) => {}
     }
-    // Who closes without lingering sends a reset.
+    // Closing with zero linger sends a TCP reset.
     let _gone_already = (caller.set_zero_linger(), called.set_zero_linger());
 }
 
-/// Passes bytes on until one side ends; the end is held back as bytes are.
+/// Forwards bytes until one side closes. A cut or delay holds back the close, like the bytes.
 async fn pass(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
@@ -92,7 +92,7 @@ async fn pass(
     let _gone_already = to.shutdown().await;
 }
 
-/// Waits until a way is open: how long it takes. `None` where there is no network any more.
+/// Waits until a direction is not cut, and returns its delay; `None` if the network was dropped.
 async fn opened(ways: &mut watch::Receiver<Ways>, way: &Way) -> Option<Duration> {
     let now = ways.wait_for(|ways| ways.delay(way).is_some()).await;
     now.ok()?.delay(way)

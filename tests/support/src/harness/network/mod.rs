@@ -1,12 +1,11 @@
-//! A network of its own for a cluster: every process on a host, hosts on a switch, and between any
-//! two processes lines that tests can cut, one way or both, slow down and reset.
+//! An isolated network for a cluster: each process has a host, and the hosts share a switch. Tests
+//! can cut the connections between two processes in one or both directions, delay or reset them.
 //!
-//! Hosts are network namespaces, and so is the switch, on which the test itself stands. None has a
-//! route to anywhere else, and all are gone with the test however it ends. Each process is reached
-//! by the others at an address of the switch, which passes bytes on and knows callers by their
-//! hosts. Owns hosts, lines and their state; must not know what is said.
+//! The hosts and the switch are network namespaces, and the test runs in the switch's. None has a
+//! route to the outside, and all vanish however the test ends. Processes reach each other through
+//! TCP proxies on the switch, which identify callers by host and must not inspect the traffic.
 //!
-//! A link that is down loses packets. A cut line loses nothing: bytes wait, and arrive late.
+//! A link that is down loses packets. A cut connection loses nothing: its bytes arrive late.
 
 mod hosts;
 mod line;

@@ -1,4 +1,4 @@
-//! A network namespace without a name: it lasts as long as something is in it.
+//! An anonymous network namespace, which exists as long as a process or thread is in it.
 
 use std::io::{Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -9,13 +9,13 @@ use anyhow::{Context, Result, ensure};
 /// An empty network stack; gone when this is dropped and no process is in it any more.
 #[derive(Debug)]
 pub(super) struct Namespace {
-    /// Waits for its input in there, which ends with the test even where that is killed.
+    /// A `cat` that keeps the namespace alive. Its input closes even if the test is killed.
     keeper: Child,
 }
 
 impl Namespace {
     /// # Errors
-    /// This user or this system cannot have one.
+    /// The user or the system cannot create network namespaces.
     pub(super) fn new() -> Result<Self> {
         let keeper = Command::new("unshare")
             .args(["--net", "cat"])
@@ -25,7 +25,7 @@ impl Namespace {
             .spawn();
         let keeper = keeper.context("cannot run `unshare`")?;
         let mut namespace = Self { keeper };
-        // Whoever echoes is inside.
+        // Once `cat` echoes a byte, it is running inside the namespace.
         let keeper = &mut namespace.keeper;
         keeper.stdin.as_mut().context("no input")?.write_all(b"?")?;
         let echo = keeper.stdout.as_mut().context("no output")?;
@@ -33,15 +33,15 @@ impl Namespace {
         Ok(namespace)
     }
 
-    /// How `ip` names it.
+    /// The process ID by which `ip` refers to the namespace.
     pub(super) fn id(&self) -> u32 {
         self.keeper.id()
     }
 
-    /// Does `work` in there: so do all threads and processes that it starts.
+    /// Runs `work` in the namespace. The threads and processes that it starts inherit it.
     ///
     /// # Errors
-    /// It cannot be entered; those of `work`.
+    /// The namespace cannot be entered, or `work` fails.
     pub(super) fn within<T: Send>(&self, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         let done = thread::scope(|scope| {
             let inside = scope.spawn(|| self.enter().and_then(|()| work()));
@@ -50,10 +50,10 @@ impl Namespace {
         done.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
-    /// Gives `ip` a command in there, as it would be typed.
+    /// Runs `ip` in the namespace, with the space-separated arguments in `command`.
     ///
     /// # Errors
-    /// It fails; with what it said.
+    /// The command fails. The error includes its output.
     pub(super) fn ip(&self, command: &str) -> Result<()> {
         let done = self.within(|| {
             let done = Command::new("ip").args(command.split(' ')).output();
@@ -64,7 +64,7 @@ impl Namespace {
         Ok(())
     }
 
-    /// Moves this thread in, for good.
+    /// Moves the current thread into the namespace permanently.
     #[cfg(target_os = "linux")]
     fn enter(&self) -> Result<()> {
         use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};

@@ -1,4 +1,4 @@
-//! The network: an address in front of every process, and the state of all ways between them.
+//! The test network: a proxy in front of every process, and the faults between each pair.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use super::ways::Ways;
 /// Where the process of a host listens.
 const PORT: u16 = 7_700;
 
-/// The hosts and lines of one cluster; they end when it is dropped.
+/// The hosts and proxies of one cluster. Dropping it shuts them down.
 #[derive(Debug)]
 pub struct Network {
     runtime: Runtime,
@@ -25,14 +25,14 @@ pub struct Network {
 }
 
 impl Network {
-    /// What a machine lacks that cannot have one, for the `skipped:` line.
+    /// What a machine needs for a network, for the `skipped:` line.
     pub const NEEDS: &str = "Linux, root, network namespaces, unshare and ip";
 
-    /// Builds a network with a host of each name, and does `work` on its switch: whatever threads
-    /// and processes that starts reach these hosts, and nothing else.
+    /// Builds a network with a host for each name, and runs `work` in the switch's namespace. The
+    /// threads and processes that `work` starts can reach only these hosts.
     ///
     /// # Errors
-    /// This machine cannot have one; those of `work`.
+    /// The network cannot be built on this machine, or `work` fails.
     pub fn with<T: Send>(
         names: &[String],
         work: impl FnOnce(Self) -> Result<T> + Send,
@@ -49,7 +49,7 @@ impl Network {
         })
     }
 
-    /// Whether this machine can have one.
+    /// Whether a network can be built on this machine.
     pub fn is_possible() -> bool {
         Self::with(&["host".to_owned()], |_| Ok(())).is_ok()
     }
@@ -62,10 +62,10 @@ impl Network {
         Ok((self.hosts.get(name)?.address, PORT).into())
     }
 
-    /// Does `work` on a host: processes that it starts stay there.
+    /// Runs `work` on a host. The processes that it starts stay on that host.
     ///
     /// # Errors
-    /// There is no such host; those of `work`.
+    /// There is no such host, or `work` fails.
     pub(in crate::harness) fn on_host<T: Send>(
         &self,
         name: &str,
@@ -74,7 +74,8 @@ impl Network {
         self.hosts.get(name)?.namespace.within(work)
     }
 
-    /// An address at which other hosts reach the process of `name`.
+    /// Starts a proxy for the process on host `name`, and returns the address for other hosts to
+    /// use.
     ///
     /// # Errors
     /// There is no such host, or no free port.
@@ -92,7 +93,7 @@ impl Network {
         Ok(address)
     }
 
-    /// Nothing that `from` sends reaches `to` any more, answers included.
+    /// Holds back everything that `from` sends to `to`, including responses.
     pub fn cut(&self, from: &str, to: &str) {
         self.ways.send_modify(|ways| ways.cut(from, to));
     }
@@ -102,12 +103,12 @@ impl Network {
         self.ways.send_modify(|ways| ways.slow(from, to, delay));
     }
 
-    /// All connections between `name` and other hosts end with a reset, whatever is on its way.
+    /// Resets all proxied connections of `name`, discarding data in flight.
     pub fn reset(&self, name: &str) {
         self.ways.send_modify(|ways| ways.reset(name));
     }
 
-    /// All ways are open and fast again; what was held back arrives.
+    /// Removes all cuts and delays. Bytes that were held back are delivered.
     pub fn heal(&self) {
         self.ways.send_modify(Ways::heal);
     }
@@ -130,7 +131,8 @@ mod tests {
 
     use super::*;
 
-    /// Gives a test a server, the lines that it hears from anybody, and a call of `caller` to it.
+    /// Runs `test` with a server, the lines of text that it receives, and a connection from
+    /// `caller`.
     fn with_a_call(test: fn(&Network, &Receiver<String>, TcpStream) -> Result<()>) -> Result<()> {
         if !Network::is_possible() {
             println!("skipped: needs {}", Network::NEEDS);
@@ -160,7 +162,7 @@ mod tests {
         heard
     }
 
-    /// The test itself says something to the server, which hears that next.
+    /// Sends a line from the test itself, and asserts that the server receives it next.
     fn is_heard_first(network: &Network, heard: &Receiver<String>) -> Result<()> {
         writeln!(TcpStream::connect(network.open("server")?)?, "passed on")?;
         assert_eq!(heard.recv()?, "passed on");

@@ -1,12 +1,12 @@
-//! Which ways are cut, which are slow, and whose connections were reset.
+//! The state of network faults: which directions are cut or delayed, and which hosts were reset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// From whom, to whom.
+/// One direction between two hosts: the sender and the receiver.
 pub(super) type Way = (String, String);
 
-/// State of all ways; those that are not named are open and fast.
+/// The faults of all directions. One that is not listed is open and has no delay.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Ways {
     cut: BTreeSet<Way>,
@@ -33,13 +33,13 @@ impl Ways {
         self.delays.clear();
     }
 
-    /// A number that grows with each reset at either end of a way.
+    /// A counter that increases with each reset of either host.
     pub(super) fn resets(&self, (from, to): &Way) -> u64 {
         let both = [from, to].into_iter();
         both.filter_map(|name| self.resets.get(name)).sum()
     }
 
-    /// How long something takes on a way; `None` while it is cut.
+    /// The delay of a direction; `None` while it is cut.
     pub(super) fn delay(&self, way: &Way) -> Option<Duration> {
         let delay = self.delays.get(way).copied().unwrap_or_default();
         (!self.cut.contains(way)).then_some(delay)
