@@ -1,4 +1,4 @@
-//! The catalog's promises, one by one: a log for them to be tried on.
+//! Tests of the catalog, and the in-memory log that they share.
 
 mod added_shards;
 mod arrival_times;
@@ -45,7 +45,7 @@ use crate::{
     segment::{Expr, SegmentDefinition},
 };
 
-/// A log that is applied as it is written.
+/// A log that applies each entry to its catalog immediately.
 struct Log {
     catalog: Catalog,
     index: u64,
@@ -88,7 +88,7 @@ fn shard(number: u16) -> ShardId {
     ShardId::new(number).expect("a shard")
 }
 
-/// A worker that announces itself.
+/// The command that registers a worker.
 fn register(worker: &str, zone: &str, capacity: u32) -> Command {
     Command::RegisterWorker {
         name: worker.into(),

@@ -18,7 +18,7 @@ use crate::{
     segment::{Join, Scalar},
 };
 
-/// Each source is a scan in every query of the event.
+/// Limited because every query of the event scans each source.
 const SOURCES_MAX: usize = 16;
 const LOOKUPS_MAX: usize = 8;
 const STATUSES_MAX: usize = 1_000;
@@ -26,7 +26,7 @@ const STATUSES_MAX: usize = 1_000;
 const REFUNDS_HINT: &str =
     "for example {column: returned}, {where: paid < 0} or {table: refunds, amount: total}";
 
-/// Reads the document. Faults are noted in `fields`.
+/// Reads the document, and records errors in `fields`.
 pub(super) fn business_event(fields: &mut Fields<'_>) -> Option<BusinessEvent> {
     let name = fields.required_name("business_event");
     let kind = fields.choice("kind", &EventKind::ALL.map(|kind| (kind.name(), kind)));
@@ -75,7 +75,7 @@ fn source(fields: &mut Fields<'_>) -> Option<EventSource> {
         if !has_total && (has_refunds || fields.has("refund")) {
             fields.require("amount");
         }
-        // An empty map would not be written again.
+        // Reject an empty map, which would be lost when the document is written back.
         if fields.remaining().next().is_none() {
             fields.require("amount");
         }

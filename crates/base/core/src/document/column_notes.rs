@@ -1,4 +1,4 @@
-//! What a `table:` document says about its columns: patterns, sensitivity and display names.
+//! The column annotations of a `table:` document: patterns, sensitivity and display names.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::schema::{Column, ColumnType, Name, Sensitivity, TableLabels, ValuePattern};
 
-/// What the values of columns look like.
+/// Reads `patterns`: the regular expressions for the expected values of text columns.
 pub(super) fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Vec<(Name, String)> {
     let mut patterns: Vec<(Name, String)> = Vec::new();
     let written = fields.map_like("patterns", "for example {postcode: '[0-9]{6}'}");

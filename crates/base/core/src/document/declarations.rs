@@ -11,7 +11,7 @@ use crate::{
     schema::TableSchema,
 };
 
-/// What files declare. Of several definitions with one name, the first counts.
+/// The definitions that a set of files declares. If several have one name, the first is used.
 #[derive(Debug, Clone, Default)]
 pub struct Declarations {
     tables: Vec<TableSchema>,
@@ -20,7 +20,7 @@ pub struct Declarations {
 }
 
 impl Declarations {
-    /// Reads the texts of files. Their faults are left to the parser.
+    /// Collects the definitions from the texts of files. Errors are left for the parser to report.
     pub fn of(texts: &[&str]) -> Self {
         let mut declared = Self::default();
         for text in texts {
@@ -33,7 +33,7 @@ impl Declarations {
         declared
     }
 
-    /// Gives each child what it takes from its parent, if that is declared.
+    /// Lets each child table inherit from its parent, if the parent is declared.
     fn inherit(&mut self) {
         for position in 0..self.tables.len() {
             let link = self.tables[position].parent.as_ref();

@@ -1,13 +1,13 @@
-//! What is wrong with a file of documents: everything at once.
+//! The errors in a file of documents, which are all reported together.
 
 use std::fmt;
 
 use crate::{diagnostic::Diagnostic, error::ErrorKind};
 
-/// Faults that are reported. A file is not read beyond the document that exceeds this.
+/// The maximum number of reported errors. Parsing stops after the document that exceeds it.
 pub(super) const FAULTS_MAX: usize = 100;
 
-/// One thing that is wrong.
+/// One error in a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     /// Number of the document in its file, from 1.
@@ -22,7 +22,7 @@ pub struct Fault {
     pub diagnostic: Option<Diagnostic>,
 }
 
-/// All that is wrong with a file, in the order of its lines. At least one fault.
+/// The errors in a file, at least one, sorted by line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DocumentError {
     /// The file's name as it was given.
@@ -32,7 +32,7 @@ pub struct DocumentError {
 }
 
 impl DocumentError {
-    /// Always the file's fault.
+    /// Always [`ErrorKind::Invalid`].
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
@@ -53,7 +53,7 @@ impl fmt::Display for Fault {
 }
 
 impl fmt::Display for DocumentError {
-    /// One fault a line: `file:line: document n: problem; hint`.
+    /// One error per line: `file:line: document n: problem; hint`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, fault) in self.faults.iter().take(FAULTS_MAX).enumerate() {
             let between = if index == 0 { "" } else { "\n" };

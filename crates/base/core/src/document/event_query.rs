@@ -13,7 +13,7 @@ use crate::{
     time::print_date,
 };
 
-/// What to write instead of something that is not a map.
+/// The hint for an `events` value that is not a map.
 pub(super) const HINT: &str =
     "for example {rows: 'EXISTS (SELECT 1 FROM orders)', measure: sum, column: amount}";
 
@@ -24,7 +24,7 @@ const MEASURES: [(&str, EventMeasure); 4] = [
     ("average", EventMeasure::Average),
 ];
 
-/// Reads the record; `None` if it has a fault, which is noted.
+/// Reads the record. On an error, records it in `fields` and returns `None`.
 pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
     let names = fields.one_or_more("metrics");
     if names.is_empty() {

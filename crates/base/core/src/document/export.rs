@@ -18,7 +18,7 @@ use crate::{
 
 const KEEP_DEFAULT: u32 = 3;
 
-/// Every retained snapshot is listed in the catalog.
+/// Limited because every retained snapshot is listed in the catalog.
 const KEEP_MAX: u32 = 100;
 
 const MAX_AGE_DEFAULT: &str = "7d";

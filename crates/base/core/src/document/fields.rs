@@ -1,4 +1,4 @@
-//! Reading the keys of a document, one by one; what is wrong is noted and reading goes on.
+//! Reads the keys of a document one by one. Errors are collected, and reading continues.
 
 use std::collections::BTreeMap;
 
@@ -16,9 +16,9 @@ pub(super) struct Fields<'a> {
     number: u32,
     line: u32,
     entries: BTreeMap<String, Entry>,
-    /// What problems begin with: which part of the document it is.
+    /// The prefix of error messages, which names the part of the document.
     part: String,
-    /// Keys that were asked for: those that exist.
+    /// The keys requested so far, which are suggested for an unknown key.
     known: Vec<&'static str>,
     faults: &'a mut Vec<Fault>,
 }
@@ -41,7 +41,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Notes a fault.
+    /// Records an error at `line`. An empty `hint` is omitted.
     pub(super) fn fault(&mut self, line: u32, problem: impl Into<Message>, hint: &str) {
         let Message {
             text: problem,
@@ -56,7 +56,7 @@ impl<'a> Fields<'a> {
         });
     }
 
-    /// Adds the message for translation to the fault that was noted last.
+    /// Attaches the translatable message to the most recently recorded error.
     pub(super) fn diagnose(&mut self, diagnostic: Diagnostic) {
         if let Some(fault) = self.faults.last_mut() {
             fault.diagnostic = Some(diagnostic);
@@ -68,12 +68,12 @@ impl<'a> Fields<'a> {
         self.line
     }
 
-    /// The line of a key that was not read yet; that of the document where it is absent.
+    /// The line of an unread key, or the document's first line if the key is absent.
     pub(super) fn line_of(&self, key: &str) -> u32 {
         self.entries.get(key).map_or(self.line, |entry| entry.line)
     }
 
-    /// Whether a key is there that was not read yet.
+    /// Whether `key` is present and not read yet.
     pub(super) fn has(&self, key: &str) -> bool {
         self.entries.contains_key(key)
     }
@@ -117,7 +117,7 @@ impl<'a> Fields<'a> {
         found
     }
 
-    /// A map that `read` reads as a document of its own; a missing key is no fault.
+    /// Reads a nested map with `read`. A missing key is not an error.
     pub(super) fn record<T>(
         &mut self,
         key: &'static str,
@@ -136,14 +136,14 @@ impl<'a> Fields<'a> {
         found
     }
 
-    /// Notes a fault if a key that was not read yet is missing.
+    /// Records an error unless `key` is present and not read yet.
     pub(super) fn require(&mut self, key: &str) {
         if !self.has(key) {
             self.absent(key);
         }
     }
 
-    /// One text, or a list of them, with their lines.
+    /// Reads one string or a list of strings, with their lines.
     pub(super) fn one_or_more(&mut self, key: &'static str) -> Vec<(String, u32)> {
         let is_list = |entry: &Entry| matches!(entry.value.content, Content::List(_));
         match self.entries.get(key).is_some_and(is_list) {
@@ -167,7 +167,7 @@ impl<'a> Fields<'a> {
         self.fault(self.line, problem, "");
     }
 
-    /// Text with the line of its key; a missing key is no fault.
+    /// Reads a string, with the line of its key. A missing key is not an error.
     pub(super) fn text(&mut self, key: &'static str) -> Option<(String, u32)> {
         let entry = self.take(key)?;
         let text = self.scalar(&entry.value, &format!("`{key}`"))?;
@@ -193,7 +193,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Text that is only shown: without its line.
+    /// Reads a string without its line. A null `description`, `owner` or `category` is ignored.
     pub(super) fn words(&mut self, key: &'static str) -> Option<String> {
         // An empty key that affects results, such as `where`, stays an error.
         if ["description", "owner", "category"].contains(&key)
@@ -223,19 +223,19 @@ impl<'a> Fields<'a> {
         None
     }
 
-    /// A name under a key that must be there.
+    /// Reads a name from a required key.
     pub(super) fn required_name(&mut self, key: &'static str) -> Option<Name> {
         let (text, line) = self.required_text(key)?;
         self.name(&text, line)
     }
 
-    /// A name under a key that may be missing.
+    /// Reads a name, with its line, from an optional key.
     pub(super) fn optional_name(&mut self, key: &'static str) -> Option<(Name, u32)> {
         let (text, line) = self.text(key)?;
         self.name(&text, line).map(|name| (name, line))
     }
 
-    /// A text as a name.
+    /// Parses `text` as a name, or records an error.
     pub(super) fn name(&mut self, text: &str, line: u32) -> Option<Name> {
         match Name::new(text) {
             Ok(name) => Some(name),
@@ -247,7 +247,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A whole number of at least `least`.
+    /// Reads an integer from `least` to `most`, inclusive.
     pub(super) fn count(&mut self, key: &'static str, least: u32, most: u32) -> Option<u32> {
         let (text, line) = self.text(key)?;
         match text.parse::<u32>() {
@@ -287,7 +287,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// One of the words, as what it stands for.
+    /// Reads one of the words in `choices`, ignoring ASCII case, and returns its value.
     pub(super) fn choice<T: Copy>(
         &mut self,
         key: &'static str,
@@ -323,18 +323,18 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A list of texts.
+    /// Reads a list of strings.
     pub(super) fn texts(&mut self, key: &'static str) -> Vec<String> {
         let items = self.lines(key).into_iter();
         items.map(|(text, _)| text).collect()
     }
 
-    /// A list of texts with their lines.
+    /// Reads a list of strings, with their lines.
     pub(super) fn lines(&mut self, key: &'static str) -> Vec<(String, u32)> {
         let Some(entry) = self.take(key) else {
             return Vec::new();
         };
-        // `a, b` could be one item or two.
+        // Accept a scalar as one item only without separators: `a, b` could be one item or two.
         if let Content::Scalar(text, _) = &entry.value.content
             && !is_null(text)
             && !text.contains([',', '，', '、', ';', ' ', '\n'])
@@ -373,12 +373,12 @@ impl<'a> Fields<'a> {
         values
     }
 
-    /// A map of texts in written order, with the lines of its keys.
+    /// Reads a map of strings in written order, with the lines of its keys.
     pub(super) fn map(&mut self, key: &'static str) -> Option<Vec<(String, String, u32)>> {
         self.map_like(key, "for example {a: b, c: d}")
     }
 
-    /// [`Fields::map`] with what to write instead of something else.
+    /// As [`Fields::map`], with the hint to show if the value is not a map.
     pub(super) fn map_like(
         &mut self,
         key: &'static str,
@@ -467,7 +467,7 @@ impl<'a> Fields<'a> {
         self.entries.values()
     }
 
-    /// Refuses every key that was not asked for.
+    /// Records an error for every key that was not read.
     pub(super) fn finish(mut self) {
         let entries = std::mem::take(&mut self.entries);
         for entry in entries.into_values() {

@@ -1,4 +1,4 @@
-//! Flags as people type them: `true`, `yes` and `on`, or their opposites, in any case.
+//! Booleans as users type them: `true`, `yes` and `on`, or their opposites, in any letter case.
 
 use serde::{Deserialize, Deserializer, de::Error};
 use serde_json::Value;

@@ -245,7 +245,7 @@ impl Fields<'_> {
         })
     }
 
-    /// The mean if the key is absent or wrong.
+    /// Reads an RFM threshold. It defaults to the mean if the key is absent or invalid.
     fn threshold(&mut self, key: &'static str) -> Threshold {
         let Some((text, line)) = self.text(key) else {
             return Threshold::Mean;

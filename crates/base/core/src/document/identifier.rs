@@ -10,7 +10,7 @@ use crate::{
     },
 };
 
-/// The keys for which a hashed form follows its plain type.
+/// The keys that a hashed form inherits from its plain type.
 const INHERITED_KEYS: [&str; 7] = [
     "priority",
     "limit",
@@ -21,10 +21,10 @@ const INHERITED_KEYS: [&str; 7] = [
     "allowed",
 ];
 
-/// Priorities go from 1, the strongest.
+/// The maximum priority number. 1 is the strongest.
 const PRIORITY_MAX: u32 = 1_000;
 
-/// Greatest number of merges that a type can allow one value.
+/// Maximum value of `quarantine`.
 const QUARANTINE_MAX: u32 = 1_000_000;
 
 /// The sharing limit of a version 2 type whose document has none. It is above the size of a
@@ -45,7 +45,7 @@ pub enum SharingLimit {
     Values(u32),
 }
 
-/// An identifier type as its author declares it: the number is the catalog's to give.
+/// An identifier type as declared in a document. The catalog assigns its number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdentifierSpec {
     /// Its name.
@@ -56,19 +56,19 @@ pub struct IdentifierSpec {
     pub region: Option<String>,
     /// 1 is strongest; `None`: that of the existing type, or as proposed for a new one.
     pub priority: Option<u16>,
-    /// Values that never identify anybody, as written.
+    /// Values that never identify a person, as written.
     pub blocked: Vec<String>,
-    /// Regular expressions for whole normalised values that never identify anybody.
+    /// Regular expressions for whole normalized values that never identify a person.
     pub blocked_patterns: Vec<String>,
-    /// Values per person.
+    /// The limit of values per person.
     pub limit: Option<PersonLimit>,
-    /// Whether a person has at most one value, ever; `None`: likewise.
+    /// Whether a person has at most one value, ever; `None`: as in the existing type, or proposed.
     pub unique: Option<bool>,
-    /// Merges that one value may decide.
+    /// The maximum number of merges that one value may cause.
     pub quarantine: u32,
     /// The normalizer version, if the document specifies one.
     pub normalize_version: Option<u16>,
-    /// Values of one stronger type that one value may link.
+    /// The maximum number of values of one stronger type that one value may link.
     pub sharing_limit: SharingLimit,
     /// Built-in blocked values that identify a person in this type, as written.
     pub allowed: Vec<String>,
@@ -104,7 +104,7 @@ impl IdentifierSpec {
     }
 }
 
-/// As a document: `parse(print(spec)) = spec`; keys that say what is so anyway are left out.
+/// Prints a document, so that `parse(print(spec)) = spec`. Keys with default values are omitted.
 impl fmt::Display for IdentifierSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "identifier: {}", quoted(self.name.as_str()))?;
@@ -156,12 +156,12 @@ impl fmt::Display for IdentifierSpec {
     }
 }
 
-/// Text in double quotes: a string of JSON is one of YAML.
+/// The text as a JSON string, which is also a valid YAML string.
 fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-/// Reads the document; `None` where something is wrong, which is noted.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn identifier(fields: &mut Fields<'_>) -> Option<IdentifierSpec> {
     let name = fields.required_name("identifier");
     let normalize = fields.choice("normalize", &Normalizer::ALL.map(|one| (one.name(), one)));

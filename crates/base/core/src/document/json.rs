@@ -1,4 +1,4 @@
-//! One document as a JSON object, as editors send it.
+//! Parses one document from a JSON object, as the console's editors send it.
 
 use serde_json::Value;
 
@@ -49,7 +49,7 @@ fn values(json: &Value) -> usize {
     }
 }
 
-/// JSON has no lines to report, so all are 0.
+/// Converts JSON to a YAML tree. JSON values have no line numbers, so all are 0.
 fn tree(json: Value) -> Yaml {
     let content = match json {
         Value::String(text) => Content::Scalar(text, false),

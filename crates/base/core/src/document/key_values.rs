@@ -1,6 +1,6 @@
-//! What a definition says, key by key, in the words of its document: how two of them are compared.
+//! Lists a definition as its document's keys and values, so that two versions can be compared.
 //!
-//! Each definition is taken apart whole, so that a key that is added later cannot be forgotten.
+//! Each definition is destructured in full, so that a key that is added later cannot be forgotten.
 
 use std::collections::BTreeMap;
 
@@ -17,27 +17,27 @@ use crate::{
     sql_text::SqlDialect,
 };
 
-/// Keys with their values; what is not said is absent.
+/// The keys of a document with their values. Keys that are not set are omitted.
 pub type Said = Vec<(&'static str, String)>;
 
-/// A key whose value is another one.
+/// A key whose value differs between two versions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyChange {
     /// The key.
     pub key: &'static str,
-    /// What it said; `None`: nothing.
+    /// The old value; `None` if the key was not set.
     pub before: Option<String>,
-    /// What it says; `None`: nothing.
+    /// The new value; `None` if the key is not set.
     pub after: Option<String>,
 }
 
 /// A definition that can be compared key by key.
 pub trait Definition {
-    /// What it says, its name left out, in the order of its document.
+    /// Its keys and values in document order, without its name.
     fn said(&self) -> Said;
 }
 
-/// The keys that differ, in the order of `after`, then what only `before` says.
+/// The keys that differ, in the order of `after`, followed by those that only `before` has.
 pub fn key_changes(before: &Said, after: &Said) -> Vec<KeyChange> {
     let value = |said: &Said, key: &str| {
         let found = said.iter().find(|(known, _)| *known == key);
@@ -352,7 +352,7 @@ pub(super) fn said_by_keys(definition: &dyn ToDocument, keys: &[&'static str]) -
     said.collect()
 }
 
-/// The keys of a map, a line each.
+/// The entries of a map, one per line.
 fn entries(key: &'static str, map: &Node) -> Option<(&'static str, String)> {
     let Node::Map(entries) = map else {
         return None;
@@ -371,7 +371,7 @@ fn list(key: &'static str, items: &[impl ToString]) -> Option<(&'static str, Str
     (!items.is_empty()).then(|| (key, items.join(", ")))
 }
 
-/// A line each, so that only those are shown that differ.
+/// One item per line, so that a diff shows only the items that differ.
 fn lines(key: &'static str, items: &[String]) -> Option<(&'static str, String)> {
     (!items.is_empty()).then(|| (key, items.join("\n")))
 }

@@ -10,7 +10,7 @@ use crate::{
 
 const HINT: &str = "for example {per_person: 3, window: ever}";
 
-/// Windows by name; any other is a number of days.
+/// The named windows. Any other window is written as a number of days.
 const WINDOWS: [(&str, LimitWindow); 5] = [
     ("ever", LimitWindow::Ever),
     ("daily", LimitWindow::Days(1)),
@@ -19,14 +19,14 @@ const WINDOWS: [(&str, LimitWindow); 5] = [
     ("annually", LimitWindow::Days(365)),
 ];
 
-/// Greatest number of values of a limit.
+/// Maximum value of `per_person`.
 const PER_PERSON_MAX: u32 = 1_000_000;
 
-/// Greatest window: a hundred years.
+/// The longest window: a hundred years.
 const WINDOW_DAYS_MAX: u32 = 36_525;
 
 impl Fields<'_> {
-    /// Reads the key; `None` where it is absent or wrong, which is noted.
+    /// Reads `limit`. Returns `None` if it is absent, or after recording an error.
     pub(super) fn limit(&mut self) -> Option<PersonLimit> {
         let line = self.line_of("limit");
         let (mut per_person, mut window) = (None, LimitWindow::Ever);

@@ -14,7 +14,7 @@ use crate::business_event::{
 /// The keys that say what a metric computes.
 const METHODS: [&str; 4] = ["count", "sum", "distinct", "formula"];
 
-/// Reads the document. Faults are noted in `fields`.
+/// Reads the document, and records errors in `fields`.
 pub(super) fn metric(fields: &mut Fields<'_>) -> Option<Metric> {
     let name = fields.required_name("metric");
     let format = fields.choice("format", &MetricFormat::ALL.map(|one| (one.name(), one)));

@@ -1,7 +1,7 @@
 //! Documents: definitions, channels and campaigns, as YAML or JSON.
 //!
-//! Owns the words of the documents and their errors: file, document, line, and what to write
-//! instead. Needs no catalog: whether the names in them exist is decided where they are applied.
+//! This module defines their syntax, and errors that give the file, document, line and a hint.
+//! Parsing needs no catalog: the names that documents refer to are checked when they are applied.
 
 mod business_event;
 mod column_notes;

@@ -210,7 +210,7 @@ impl Fields<'_> {
     }
 }
 
-/// Only the built-in table has this prefix and no identifiers.
+/// The name of the outcomes table, which is the only one with this prefix and no identifiers.
 fn outcomes_table(tables: &[TableSchema]) -> Name {
     let built_in = tables.iter().find(|table| {
         table.name.as_str().starts_with(OUTCOMES_TABLE)

@@ -22,7 +22,7 @@ pub(super) fn next_file(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> O
     NextFile::named(chosen?, scope)
 }
 
-/// Checks that the table can be loaded as its `next_file`, on `line`, says.
+/// Checks that the table supports its `next_file`, which is declared on `line`.
 pub(super) fn check_next_file(fields: &mut Fields<'_>, table: &TableSchema, line: u32) {
     let has_dates = table.time.is_some() && table.parent.is_none();
     let problem = match &table.next_file {

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, Serializer};
 
-/// Words that YAML readers take for a boolean or for null.
+/// Words that YAML parsers interpret as a boolean or as null.
 const KEYWORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
 
 /// A part of a document.
@@ -136,7 +136,7 @@ fn fits_literal_block(text: &str) -> bool {
         && text.chars().all(|c| c == '\n' || !needs_escape(c))
 }
 
-/// The text without quotes if every YAML reader takes it for the same string.
+/// A YAML scalar for `text`. It is unquoted only if every parser would read the same string.
 fn scalar(text: &str, is_inline: bool) -> String {
     let is_special = |c: char| needs_escape(c) || ":#".contains(c);
     let is_flow = |c: char| ",[]{}?".contains(c);

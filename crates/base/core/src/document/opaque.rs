@@ -18,7 +18,7 @@ pub struct OpaqueDocument {
     pub json: String,
 }
 
-/// Reads the document whose type key is `kind`; `None` if its name is invalid, which is noted.
+/// Reads the document whose type key is `kind`. An invalid name records an error and gives `None`.
 pub(super) fn opaque(kind: &'static str, mut fields: Fields<'_>) -> Option<OpaqueDocument> {
     let mut keys = object(fields.remaining());
     let name = fields.required_name(kind)?;

@@ -15,7 +15,7 @@ const KEYS: [&str; 3] = ["sql", "rules", "source"];
 
 const RULES_HINT: &str = "each rule has the form {when: condition, value: value}";
 
-/// SQL, and what it was made of; or rules.
+/// The definition of a tag's values: SQL with the source or form it was derived from, or rules.
 #[derive(Debug, Default)]
 pub(super) struct Origin {
     pub(super) sql: String,
@@ -35,8 +35,8 @@ fn type_of(tables: &[TableSchema], table: &Name, column: &Name) -> Option<Column
 }
 
 impl Fields<'_> {
-    /// Reads or infers the kind, and reads the one key that defines the values. Each is `None`
-    /// where something is wrong, which is noted.
+    /// Reads or infers the kind, and reads the one key that defines the values. Either result is
+    /// `None` if it has an error, which is recorded.
     pub(super) fn origin(&mut self, tables: &[TableSchema]) -> (Option<TagKind>, Option<Origin>) {
         let keys = KEYS.into_iter().chain(FORM_KEYS);
         let given: Vec<&str> = keys.filter(|key| self.has(key)).collect();
@@ -103,7 +103,7 @@ impl Fields<'_> {
         inferred.ok()
     }
 
-    /// A form with its SQL.
+    /// Checks a form against the tag's kind, and derives its SQL.
     fn derived(&mut self, form: TagForm, kind: TagKind, line: u32) -> Option<Origin> {
         let key = form.key();
         if let Err(expected) = form.check_kind(kind) {
@@ -201,7 +201,7 @@ impl Fields<'_> {
         }
     }
 
-    /// Of a set tag one text or a list of them.
+    /// Reads a rule's `value`. For a set tag, it may be one string or a list.
     fn rule_value(&mut self, kind: Option<TagKind>) -> Option<Value> {
         let (is_there, line) = (self.has("value"), self.line_of("value"));
         let given = match kind {

@@ -91,7 +91,8 @@ impl TagPolicy {
     /// # Errors
     /// The first problem.
     pub fn from_json(json: &str) -> Result<Self, String> {
-        // Errors from a value have no position, which would refer to the JSON and not to the file.
+        // Decode via a `Value`, so that errors omit positions in the JSON, which are not the
+        // file's.
         let policy = serde_json::from_str(json).and_then(serde_json::from_value);
         let mut policy: Self = policy.map_err(|error| error.to_string())?;
         if policy.rules.len() > RULES_MAX {

@@ -1,4 +1,4 @@
-//! Files of documents.
+//! Parses files of documents, and dispatches each document by its type key.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ use crate::{
     segment::{SegmentDefinition, nearest},
 };
 
-/// The key that a document is known by; exactly one of them is there.
+/// The type keys. Every document has exactly one of them.
 const KINDS: [&str; 15] = [
     "identifier",
     "table",
@@ -54,7 +54,7 @@ pub enum Document {
     Tag(TagDefinition),
     /// A segment.
     Segment(SegmentDefinition),
-    /// What is shown of whom.
+    /// A profile template.
     Template(TemplateDefinition),
     /// A saved analysis.
     View(Box<ViewDefinition>),
@@ -79,7 +79,7 @@ pub enum Document {
 }
 
 impl Document {
-    /// The key that it is known by, such as `table` or `tag`.
+    /// Its type key, such as `table` or `tag`.
     pub fn kind_name(&self) -> &'static str {
         match self {
             Self::Identifier(_) => KINDS[0],
@@ -100,7 +100,7 @@ impl Document {
         }
     }
 
-    /// What it declares.
+    /// The name that it declares.
     pub fn name(&self) -> &Name {
         match self {
             Self::Identifier(spec) => &spec.name,
@@ -130,7 +130,7 @@ pub fn parse_documents(text: &str, file_name: &str) -> Result<Vec<Document>, Doc
     parse_documents_with(text, file_name, &Declarations::of(&[text]).relations())
 }
 
-/// The tables that a file declares. What is wrong with the file is ignored.
+/// The tables that a file declares. Errors in the file are ignored.
 pub fn declared_tables(text: &str) -> Vec<TableSchema> {
     let roots = documents(text, &mut Vec::new()).into_iter();
     let tables = roots.filter_map(|root| match root.tree.content {
@@ -219,7 +219,7 @@ pub(super) fn document(
         .collect();
     let kind = match kinds.as_slice() {
         [kind] => *kind,
-        // A segment has no key `tag`, but a typing error there is found by its own reader.
+        // No type key: the first key may be a misspelling of one.
         [] => {
             let first = entries.first().map_or("", |entry| entry.key.as_str());
             let hint = match nearest(first, KINDS) {

@@ -84,7 +84,7 @@ impl<'t> ParentClause<'t> {
         self.tables.iter().find(|table| table.name == *name)
     }
 
-    /// The child's kind. A document may repeat it.
+    /// The child's kind, which its link determines. A document may state it anyway.
     pub(super) fn kind(&self, fields: &mut Fields<'_>) -> TableKind {
         if self.is_array() {
             return TableKind::Events;
@@ -93,7 +93,7 @@ impl<'t> ParentClause<'t> {
         kind.unwrap_or(TableKind::Keyed)
     }
 
-    /// The child's key scope. A document may repeat it.
+    /// The child's key scope, which its link determines. A document may state it anyway.
     pub(super) fn key_scope(&self, fields: &mut Fields<'_>) -> Option<KeyScope> {
         let scope = fields.choice("key_scope", &[(KeyScope::Table.name(), KeyScope::Table)]);
         scope.or((!self.is_array()).then_some(KeyScope::Table))
@@ -130,7 +130,7 @@ impl<'t> ParentClause<'t> {
         }
     }
 
-    /// Makes `child` a child. If the parent is not among the tables, the catalog checks it later.
+    /// Links `child` to its parent. If the parent is not in `tables`, the catalog checks it later.
     pub(super) fn attach(&self, fields: &mut Fields<'_>, child: &mut TableSchema) -> Option<()> {
         let written = self.parent.as_ref()?;
         child.parent = Some(written.clone());
@@ -165,7 +165,7 @@ impl<'t> ParentClause<'t> {
     /// Whether `name` is `start`, or one of its ancestors.
     fn is_ancestor(&self, name: &Name, start: &Name) -> bool {
         let mut ancestor = start;
-        // The ancestors can have a cycle of their own.
+        // The loop is bounded because the ancestors may form a cycle without `name`.
         for _ in 0..=self.tables.len() {
             if ancestor == name {
                 return true;
@@ -178,7 +178,7 @@ impl<'t> ParentClause<'t> {
         false
     }
 
-    /// `None` if a map does not name exactly the parent's key.
+    /// The link in the order of the parent's key; `None` if an `on` map does not match that key.
     fn in_key_order(&self, link: &ParentLink, parent: &TableSchema) -> Option<ParentLink> {
         let own = match link {
             ParentLink::Key(own) if !self.targets.is_empty() => own,

@@ -7,7 +7,7 @@
 const SPECIAL_SPACES: [char; 2] = ['\u{a0}', '\u{3000}'];
 
 pub(super) fn repaired(text: &str) -> String {
-    // Among spaces, the width of a tab is unknown.
+    // If other lines are indented with spaces, a tab's width is unknown, so tabs are kept.
     let tab = if text.contains("\n ") { "\t" } else { "    " };
     let mut result = String::with_capacity(text.len());
     // The indentation of the key whose block of text is being read.

@@ -3,7 +3,7 @@
 use super::fields::Fields;
 use crate::segment::{SegmentDefinition, parse};
 
-/// Reads the document; `None` where something is wrong, which is noted.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn segment(fields: &mut Fields<'_>) -> Option<SegmentDefinition> {
     let name = fields.required_name("segment");
     let text = fields.required_text("expr");

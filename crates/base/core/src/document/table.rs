@@ -15,15 +15,15 @@ use crate::{
     segment::nearest,
 };
 
-/// Columns of a key, at most.
+/// The maximum number of columns in a key.
 const KEY_COLUMNS_MAX: usize = 16;
 
 /// Names under which the declared time and event columns can be read.
 const TIME_ALIAS: &str = "ts";
 const EVENT_ALIAS: &str = "event";
 
-/// Reads the document; `None` where something is wrong, which is noted. A parent is looked up in
-/// `tables`.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`. A parent is
+/// looked up in `tables`.
 pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TableSchema> {
     let name = fields.required_name("table");
     let parent = ParentClause::read(fields, tables);
@@ -186,7 +186,7 @@ fn columns(fields: &mut Fields<'_>) -> Vec<(Column, u32)> {
     columns
 }
 
-/// The column by which rows take values away has its meaning among attributes only.
+/// Checks that `_clear` is declared only as a text column of an `attributes` table.
 fn check_clear(fields: &mut Fields<'_>, columns: &[(Column, u32)], kind: Option<TableKind>) {
     let mut columns = columns.iter();
     let found = columns.find(|(column, _)| column.name.as_str() == CLEAR_COLUMN);
@@ -240,7 +240,7 @@ fn identifiers(fields: &mut Fields<'_>, kind: Option<TableKind>) -> Vec<Mapped> 
     mapped
 }
 
-/// The key, where rows of the kind have one, and the version.
+/// Reads `key` and `version`, which only keyed and reference tables may have.
 fn key_and_version(
     fields: &mut Fields<'_>,
     kind: Option<TableKind>,
@@ -343,9 +343,9 @@ fn key(
     key
 }
 
-/// Adds a column that has a role and is not among `columns`, with the type that the role implies. A
-/// name that is almost one of `named`, which the document lists or maps to identifiers, is a
-/// mistake, and an identifier column does not stay. Roles may be alike: `created_at`, `updated_at`.
+/// Adds a column that has a role but is not in `columns`, with the type that the role implies. It
+/// is not added if its name equals or resembles one of `named`, the listed and identifier columns:
+/// that is a dropped identifier or a likely typo. Implied columns may resemble each other.
 pub(super) fn imply(
     columns: &mut Vec<(Column, u32)>,
     named: &[Name],
@@ -362,7 +362,7 @@ pub(super) fn imply(
     }
 }
 
-/// What to write instead of a column that is not there.
+/// The hint for an unknown column: the most similar name if there is one, and `else_write`.
 fn instead(columns: &[(Column, u32)], name: &Name, else_write: &str) -> String {
     let known = columns.iter().map(|(column, _)| column.name.as_str());
     match nearest(name.as_str(), known) {
@@ -371,7 +371,7 @@ fn instead(columns: &[(Column, u32)], name: &Name, else_write: &str) -> String {
     }
 }
 
-/// A column that the key, the version or a pattern names: it is stored, and of a type that fits.
+/// Checks that a referenced column is stored, and that `fits` accepts its type.
 pub(super) fn check_column(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],
@@ -407,7 +407,7 @@ pub(super) fn check_column(
     }
 }
 
-/// The time or event column: it exists, has a fitting type, and its alias means nothing else.
+/// Checks that the time or event column exists, has a valid type, and alone uses its alias.
 fn check_role(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],
@@ -478,7 +478,7 @@ fn check_kept(fields: &mut Fields<'_>, columns: &[(Column, u32)], identifiers: &
     }
 }
 
-/// Identifier columns do not stay in the table unless they are asked to.
+/// Without `keep_ids`, identifier columns are not stored, so `columns` must not list them.
 fn check_dropped(fields: &mut Fields<'_>, columns: &[(Column, u32)], identifiers: &[Mapped]) {
     for ((_, source), line) in identifiers {
         if columns.iter().any(|(column, _)| column.name == *source) {

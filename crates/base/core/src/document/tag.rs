@@ -25,15 +25,15 @@ const SENSITIVITIES: [(&str, Sensitivity); 4] = [
 
 const MISSING: [OnMissing; 2] = [OnMissing::Empty, OnMissing::KeepLast];
 
-/// Versions that a tag can keep.
+/// The maximum number of versions that a tag can keep.
 const HISTORY_MAX: u32 = 10_000;
 
-/// Items of `values`.
+/// The maximum number of items in `values`.
 const VALUES_MAX: usize = 1_000;
 
 const VALUES_HINT: &str = "for example [new, loyal], or [{value: female, display: {zh: 女}}]";
 
-/// Reads the document; `None` where something is wrong, which is noted.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn tag(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<TagDefinition> {
     let name = fields.required_name("tag");
     let live = live(fields);
@@ -221,7 +221,7 @@ fn life_cycle(fields: &mut Fields<'_>) -> (TagStatus, Option<Name>) {
     (status, replacement.map(|(name, _)| name))
 }
 
-/// Whether the tag follows its rows. Whether SQL and rules can is checked when they are planned.
+/// Reads `live`. Whether the tag's SQL or rules can be live is checked when they are planned.
 fn live(fields: &mut Fields<'_>) -> bool {
     let Some((true, line)) = fields.flag("live") else {
         return false;

@@ -8,13 +8,13 @@ use crate::{
     segment::{Expr, parse},
 };
 
-/// Greatest number that says which template comes first.
+/// Maximum value of `priority`.
 const PRIORITY_MAX: u32 = 1_000_000;
 
 const SECTIONS_HINT: &str =
     "each section has the form {heading: text, tags: [a], tables: [b], segments: [c]}";
 
-/// Reads the document; `None` where something is wrong, which is noted.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn template(fields: &mut Fields<'_>) -> Option<TemplateDefinition> {
     let name = fields.required_name("template");
     let priority = fields.count("priority", 1, PRIORITY_MAX);
@@ -36,7 +36,7 @@ pub(super) fn template(fields: &mut Fields<'_>) -> Option<TemplateDefinition> {
     })
 }
 
-/// Whom it fits: everybody where nothing is said.
+/// Reads `when` as text and as an expression. Without it, the template matches all people.
 fn condition(fields: &mut Fields<'_>) -> Option<(Option<String>, Expr)> {
     let is_there = fields.has("when");
     let Some((text, line)) = fields.text("when") else {

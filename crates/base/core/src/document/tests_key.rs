@@ -20,7 +20,7 @@ impl Fields<'_> {
         self.records("tests", ("test", HINT), |fields| fields.tag_test(kind))
     }
 
-    /// Every key is read, so that one that is misplaced is named as such and no other is.
+    /// Reads one test. Every test key is consumed, so a misplaced one is not reported as unknown.
     fn tag_test(&mut self, kind: Option<TagKind>) -> Option<TagTest> {
         let given: Vec<&str> = KEYS.into_iter().filter(|key| self.has(key)).collect();
         let line = self.first_line();
@@ -141,7 +141,7 @@ impl Fields<'_> {
     }
 }
 
-/// A number of up to six digits after the point.
+/// Parses a number with up to six decimal places.
 fn part(text: &str) -> Result<Millionths, String> {
     let number = text.parse::<Decimal>().ok();
     let number = number.and_then(|number| number.rescale_exact(6));

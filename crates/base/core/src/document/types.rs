@@ -1,4 +1,4 @@
-//! Kinds of tags and types of columns as they are spelled.
+//! Parses the names of tag kinds and column types.
 
 use super::fields::Fields;
 use crate::{
@@ -6,7 +6,7 @@ use crate::{
     segment::nearest,
 };
 
-/// Digits of a decimal tag: what an Int64 always holds.
+/// The maximum precision of a decimal tag: an Int64 holds any 18 digits.
 const TAG_DIGITS: u8 = 18;
 const COLUMN_DIGITS: u8 = 38;
 
@@ -35,7 +35,7 @@ fn folded(text: &str) -> String {
 }
 
 impl Fields<'_> {
-    /// The kind of a tag; a missing key is a fault.
+    /// Reads a tag's `kind`. A missing key is an error.
     pub(super) fn tag_kind(&mut self) -> Option<TagKind> {
         let (text, line) = self.required_text("kind")?;
         let text = folded(&text);

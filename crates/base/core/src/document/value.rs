@@ -1,4 +1,4 @@
-//! Values of tags as documents spell them.
+//! Parses tag values as they are written in documents.
 
 use super::yaml::boolean;
 use crate::{
@@ -9,7 +9,7 @@ use crate::{
     value::Value,
 };
 
-/// The text as a value of a tag of that kind, of a set as one of its texts; else what to write.
+/// Parses `text` as a value of `kind`, or as one element for a set. The error is a hint.
 pub(super) fn value_of(kind: TagKind, text: &str) -> Result<Value, String> {
     match kind {
         TagKind::Bool => boolean(text)

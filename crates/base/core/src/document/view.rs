@@ -28,7 +28,7 @@ pub(super) const PERIODS: [(&str, DateUnit); 3] = [
     ("month", DateUnit::Month),
 ];
 
-/// Bytes of all keys and values of `options`.
+/// The maximum total size in bytes of the keys and values of `options`.
 const OPTIONS_BYTES_MAX: usize = 64 * 1024;
 
 const RETENTION_HINT: &str =
@@ -36,7 +36,7 @@ const RETENTION_HINT: &str =
 
 const PATHS_HINT: &str = "for example {path: \"path_step(3, events, event = 'view')\"}";
 
-/// Reads the document; `None` where something is wrong, which is noted.
+/// Reads the document. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn view(fields: &mut Fields<'_>) -> Option<ViewDefinition> {
     let name = fields.required_name("view");
     let display = fields.display();
@@ -117,7 +117,7 @@ pub(super) fn week_start(fields: &mut Fields<'_>) -> WeekStart {
     fields.choice("week_start", &choices).unwrap_or_default()
 }
 
-/// An expression that `fits` the `form` which errors name.
+/// Reads an expression that `fits` must accept. `form` describes the expected shape in errors.
 fn expression(
     fields: &mut Fields<'_>,
     key: &'static str,

@@ -1,4 +1,4 @@
-//! Definitions as documents again: reading the result gives the same definition.
+//! Writes definitions as documents. Parsing the result gives the same definition.
 //!
 //! Each definition is destructured in full, so that a key that is added later cannot be forgotten.
 
@@ -463,7 +463,7 @@ impl ToDocument for TableSchema {
         let identifiers = identifiers.iter().map(|(name, column)| (name, column));
         let columns = self.declared_columns();
         let columns = columns.map(|one| (&one.name, one.column_type));
-        // A child has these from its parent.
+        // A child inherits its time, time zone and maximum age, so its document omits them.
         let is_own = parent.is_none();
         let kind = self.parent_array().is_none().then_some(kind.name());
         let patterns = patterns.iter().map(|(column, pattern)| (column, pattern));

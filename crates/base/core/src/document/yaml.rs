@@ -13,10 +13,10 @@ use super::{
 };
 use crate::limits::DOCUMENTS_MAX;
 
-/// Levels of lists and maps in a document; a campaign needs nine.
+/// The maximum nesting depth of lists and maps. A campaign needs nine levels.
 const DEPTH_MAX: usize = 12;
 
-/// Scalars, lists and maps in a document.
+/// The maximum number of scalars, lists and maps in a document.
 pub(super) const VALUES_MAX: usize = 50_000;
 
 /// A node.
@@ -50,7 +50,7 @@ pub(super) struct Root {
     pub(super) tree: Yaml,
 }
 
-/// Reads all documents. Empty ones count, but are left out; broken ones are faults.
+/// Reads all documents. Empty ones are numbered but omitted, and malformed ones add errors.
 pub(super) fn documents(text: &str, faults: &mut Vec<Fault>) -> Vec<Root> {
     let is_valid = |roots: &[Root], found: &[Fault]| {
         found.is_empty()
@@ -229,7 +229,7 @@ impl Builder {
         self.node(line, Content::Scalar(text, plain))
     }
 
-    /// Puts a finished node where it belongs; a root is handed out.
+    /// Adds a finished node to the enclosing list or map, or returns it if it is a root.
     fn node(&mut self, line: u32, content: Content) -> Result<Option<Root>, Problem> {
         self.values += 1;
         if self.values > VALUES_MAX {
@@ -280,7 +280,7 @@ pub(super) fn too_many_values() -> String {
     format!("a document can have at most {VALUES_MAX} values")
 }
 
-/// Whether a scalar without quotes says that there is no value.
+/// Whether an unquoted scalar means null.
 pub(super) fn is_null(plain: &str) -> bool {
     matches!(plain, "" | "~" | "null" | "Null" | "NULL")
 }

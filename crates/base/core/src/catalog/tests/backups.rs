@@ -1,4 +1,4 @@
-//! Open backups, what they take, and what begins with them.
+//! Open backups, the objects that they copy, and the catalog of a restored cluster.
 
 use super::*;
 
@@ -112,7 +112,7 @@ fn every_object_that_something_readable_lies_in_is_named_once() {
     let expected = [
         ("identity/1-a/checkpoint", &Names::MapFiles(checkpoint)),
         ("journal/1", &Names::Nothing),
-        // What the list was is readable at older indexes.
+        // The list's earlier version is still readable at older indexes.
         ("list/1/a", &Names::Nothing),
         ("list/1/b", &Names::Nothing),
         ("shard/2/manifest", &Names::Runs(shard(2))),

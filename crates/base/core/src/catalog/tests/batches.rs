@@ -1,4 +1,4 @@
-//! Batches, loads and requests: each counts once.
+//! Batches, loads and requests are each applied exactly once.
 
 use super::*;
 
@@ -156,7 +156,7 @@ fn rows_of_loads_from_before_tables_were_counted_are_not_forgotten() {
     assert_eq!(log.catalog.rows_of(&name("u")), RowCount::default());
 }
 
-/// The position is committed with the rows that it stands for: both or neither.
+/// A source position is committed atomically with its rows.
 #[test]
 fn a_position_is_taken_with_its_batch_and_told_to_who_opens_next() {
     let mut log = Log::new();
@@ -190,13 +190,13 @@ fn a_position_is_taken_with_its_batch_and_told_to_who_opens_next() {
     };
     let taken = |outcome| assert!(matches!(outcome, Outcome::Batch(_)), "{outcome:?}");
     taken(log.apply(told(1, 0, 1, Some("10"))));
-    // A gap: refused, and its position with it.
+    // A gap in the sequence is rejected, together with its position.
     assert_eq!(
         refusal(log.apply(told(2, 3, 3, Some("30")))),
         ErrorKind::Conflict
     );
     assert_eq!(log.catalog.producers[&id].position, "10");
-    // Nothing told: it stands where it stood.
+    // A batch without a position leaves the previous one.
     taken(log.apply(told(2, 3, 2, None)));
     assert_eq!(open(&mut log), (id, epoch + 1, 2, "10".to_owned()));
     // The old epoch is fenced, its positions too.
@@ -232,7 +232,7 @@ fn producers_without_a_name_are_forgotten_once_nobody_uses_them() {
         Outcome::Producer { id, epoch: 1, .. } => id.0,
         other => panic!("{other:?} is no new producer"),
     };
-    // The batch with that number of the chain has a producer's next request.
+    // Builds batch number `chain`, with one request of `producer`.
     let write = |chain: u64, producer: u64, sequence: u64| {
         let request = BatchRequest {
             producer: ProducerId(producer),

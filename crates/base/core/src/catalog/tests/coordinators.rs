@@ -1,4 +1,4 @@
-//! Coordinators: numbers that are never given twice, and the way from one membership to another.
+//! Coordinators: node IDs are never reused, and membership changes step by step.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ fn seat(node: u64, address: &str, incarnation: u64) -> Command {
     }
 }
 
-/// A log with three coordinators that have taken their places.
+/// A log with three coordinators that are bound to their data directories.
 fn three() -> Log {
     let mut log = Log::new();
     for (node, address) in [(1, "a"), (2, "b"), (3, "c")] {
@@ -30,7 +30,7 @@ fn three() -> Log {
     log
 }
 
-/// What Raft has: who votes, who listens; `silent` do not answer.
+/// A Raft membership with these voters and learners. The nodes in `silent` are unreachable.
 fn seen(voters: &[u64], learners: &[u64], silent: &[u64]) -> Membership {
     let member = |votes| {
         move |node: &u64| Member {
@@ -59,7 +59,7 @@ fn a_number_is_given_once_and_stands_for_one_folder() {
     log.apply(Command::RemoveCoordinator { node: 4 });
     assert_eq!(refusal(log.apply(seat(4, "d", 14))), ErrorKind::Conflict);
     assert_eq!(log.apply(add("d", None)), Outcome::Coordinator(5));
-    // One that never spoke uses up its number all the same.
+    // Removing an unknown node still uses up its ID.
     log.apply(Command::RemoveCoordinator { node: 9 });
     assert_eq!(log.apply(add("e", None)), Outcome::Coordinator(10));
 }

@@ -1,10 +1,10 @@
-//! Dead letters: read again once, and kept for a time that the log tells.
+//! Dead letters are replayed once, and expire by the log's commit times.
 
 use super::*;
 
 const HOUR: i64 = 3_600_000_000;
 
-/// Opens a replay: its number and epoch.
+/// Opens a replay, and returns its producer ID and epoch.
 fn open(log: &mut Log) -> (ProducerId, u64) {
     match log.apply(Command::OpenLetterReplay) {
         Outcome::Producer { id, epoch, .. } => (id, epoch),
@@ -37,7 +37,7 @@ fn request(producer: ProducerId, epoch: u64, (rows, rejected): (u64, u64)) -> Ba
     }
 }
 
-/// A batch of one request, and whose letters its rows were.
+/// Applies a batch of one request. With `of`, its rows replay that producer's dead letters.
 fn take(log: &mut Log, chain: u64, request: BatchRequest, of: Option<ProducerId>) -> Outcome {
     let Command::Batch(mut one) = batch(chain, 0, vec![request]) else {
         panic!("no batch");
@@ -126,7 +126,7 @@ fn letters_expire_by_the_times_of_entries() {
     for index in 2..=50 {
         at(index, index.cast_signed(), Command::Barrier);
     }
-    // What is below the floor has its times still, by the hour.
+    // Entries below the floor keep their commit times, to the hour.
     at(51, 50, Command::AdvanceFloor { to: LogIndex(40) });
     let expire = Command::ExpireLetters {
         kept_us: 30 * HOUR,
@@ -139,7 +139,7 @@ fn letters_expire_by_the_times_of_entries() {
         after.old_stamps.get_min().map(|(index, _)| index.0),
         Some(21)
     );
-    // Less than a step later nothing more goes.
+    // Less than one expiry step later, nothing more expires.
     assert_eq!(after.due_letters(30 * HOUR, 50 * HOUR + HOUR / 2), None);
     let again = at(53, 72, expire);
     assert_eq!(again.letters_expired(LogIndex(52)), LogIndex(20));
@@ -161,11 +161,11 @@ fn which_letters_expire_is_the_entrys_word() {
             stamp,
         }),
     };
-    // By its own reckoning a coordinator would let go of everything, or of nothing.
+    // The entry's range applies, although `kept_us` alone would expire everything or nothing.
     assert_eq!(log.apply(expire(3, i64::MIN)), Outcome::Done);
     let after = LogIndex(log.index);
     assert_eq!(log.catalog.letters_expired(after), LogIndex(3));
-    // What another leader has decided before is not taken back.
+    // A smaller range from another leader does not undo the earlier expiry.
     assert_eq!(log.apply(expire(2, i64::MAX)), Outcome::Done);
     assert_eq!(
         log.catalog.letters_expired(LogIndex(log.index)),

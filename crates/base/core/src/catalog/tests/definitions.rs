@@ -1,4 +1,4 @@
-//! Definitions: what is refused, what stays.
+//! Applying definitions: which changes are rejected, and what is preserved.
 
 use std::collections::BTreeMap;
 
@@ -238,7 +238,7 @@ fn a_rule_that_stands_elsewhere_in_its_file_is_no_change() {
             ..Default::default()
         }
     };
-    // What is in the log has no lines any more.
+    // Rules in the log have no line numbers.
     log.apply(Command::Apply(Box::new(documents(1, 0))));
     let preview = log.catalog.preview(&documents(0, 7), &BTreeMap::new());
     let changes = preview.expect("can be applied").changes;
@@ -292,7 +292,7 @@ fn a_preview_tells_what_differs_and_changes_nothing() {
     };
     assert!(log.catalog.preview(&cycle, &BTreeMap::new()).is_err());
 
-    // What was planned is done upon the definitions that were seen, or not at all.
+    // A planned change applies only if the definitions are unchanged since the plan.
     let planned = apply(2, Some(defined), documents.segments.clone());
     assert!(!log.apply(planned).is_refusal());
     let again = apply(3, Some(defined), vec![segment("b", Expr::All)]);

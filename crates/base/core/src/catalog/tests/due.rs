@@ -1,4 +1,4 @@
-//! Due runs: once for each tag and instant, whoever fires them.
+//! Scheduled runs fire once per tag and time, whichever leader fires them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +38,7 @@ impl World {
         log.catalog.apply(LogIndex(log.index), Term(1), &entry)
     }
 
-    /// What is due at a second: (instant, tags, missed of the first).
+    /// The runs due at `second`, each as (scheduled second, tags, missed runs of the first tag).
     fn due(&self, second: i64) -> Vec<(i64, Vec<&str>, u32)> {
         let told = |run: DueRun| {
             let names = run.tags.iter().map(|due| {
@@ -111,7 +111,7 @@ fn an_instant_is_fired_once() {
     assert_eq!(refusal(world.fire(26, 10, &["a"])), ErrorKind::Conflict);
     let version = world.0.catalog.version_at("a", LogIndex(world.0.index));
     assert_eq!(version.map(|version| version.as_of.0), Some(10 * SECOND));
-    // 20 came while the run went on: it is not missed, only late.
+    // Second 20 passed during the run, so its run is late but not missed.
     assert_eq!(world.due(26), [(20, vec!["a", "b"], 0)]);
     let next = next_due(&world.0.catalog, "a", 26 * SECOND);
     assert_eq!(next.map(|next| next.0), Some(30 * SECOND));
@@ -176,7 +176,7 @@ fn tags_that_fail_together_run_one_by_one() {
     let catalog = &world.0.catalog;
     assert!(catalog.failing_at("a", catalog.applied).is_some());
     assert!(catalog.failing_at("b", catalog.applied).is_none());
-    // The next instant is theirs together again.
+    // At the next scheduled time, the tags run together again.
     assert_eq!(world.due(20), [(20, vec!["a", "b"], 0)]);
 }
 

@@ -1,4 +1,4 @@
-//! Kept lists: one at a time, never under a segment's feet, forgotten with their index.
+//! Static lists: concurrent changes conflict, lists in use stay, and old versions expire.
 
 use super::*;
 

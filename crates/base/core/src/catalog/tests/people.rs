@@ -1,4 +1,4 @@
-//! Merges and unmerges between decision and landing.
+//! Merges and unmerges, from their decision until their rows have moved.
 
 use super::*;
 
@@ -22,7 +22,7 @@ fn a_merge_lands_once_and_only_while_it_is_pending() {
         log.catalog.pending_merges.get(&person(1)),
         Some(&decided_at)
     );
-    // Decided twice, landed without a decision: nothing of either entry counts.
+    // A repeated decision, or a move without a decision, rejects the whole entry.
     assert_eq!(
         refusal(log.apply(change(2, &[2], &[]))),
         ErrorKind::Conflict
@@ -40,8 +40,8 @@ fn a_merge_lands_once_and_only_while_it_is_pending() {
     assert_eq!(log.catalog.journal.len(), 3);
 }
 
-/// A batch is resolved long before its entry comes: an identifier that was taken from somebody in
-/// between would come back with it.
+/// A batch is resolved well before it is committed, so it could restore an identifier that was
+/// unbound in between.
 #[test]
 fn a_batch_that_was_resolved_before_people_changed_is_refused() {
     let mut log = Log::new();
@@ -55,7 +55,7 @@ fn a_batch_that_was_resolved_before_people_changed_is_refused() {
     assert!(!log.apply(unbind.clone()).is_refusal());
     let resolved_before = log.apply(batch(2, 3, vec![]));
     assert_eq!(refusal(resolved_before), ErrorKind::Conflict);
-    // Nor does the change count by what people were before a batch.
+    // Likewise, a change that was prepared before a batch is rejected.
     assert!(!log.apply(batch(3, 3, vec![])).is_refusal());
     assert_eq!(refusal(log.apply(unbind)), ErrorKind::Conflict);
 }
@@ -190,7 +190,7 @@ fn rows_come_back_only_while_the_unmerge_is_pending_and_nothing_has_moved_since_
     let moved = unmerge.log.index;
     assert_eq!(unmerge.log.catalog.rows_moved, LogIndex(moved));
     assert!(!unmerge.log.catalog.pending_unmerges.is_empty());
-    // Read before the portion moved.
+    // These rows were read before the partial move.
     assert_eq!(
         refusal(unmerge.bring_back(true, moved - 1)),
         ErrorKind::Conflict
@@ -232,8 +232,8 @@ fn a_merge_whose_rows_are_on_their_way_is_not_undone() {
     assert!(!unmerge.decide().is_refusal());
 }
 
-/// Whoever had rows that came back may be merged away itself: read before they left, they would go
-/// to their person a second time.
+/// The holder in an unmerge may itself be merged away. If that merge read its rows before they were
+/// moved back, it would move them a second time.
 #[test]
 fn a_landing_whose_rows_were_read_before_others_came_back_is_refused() {
     for is_all in [true, false] {

@@ -1,4 +1,4 @@
-//! Placement: where shards end up, and that somebody answers for each on the way there.
+//! Shard placement: the final layout, and that every shard is served at each step toward it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,20 +9,20 @@ use super::*;
 /// More steps than any change takes.
 const STEPS_MAX: usize = 64;
 
-/// A cluster whose workers do at once what they are told.
+/// A cluster whose workers follow each placement immediately.
 struct Cluster {
     log: Log,
     live: BTreeSet<NodeId>,
     placer: Placer,
 }
 
-/// The steps that somebody finds who remembers nothing.
+/// The steps that a placer without a cached layout computes.
 fn place(catalog: &Catalog, seen: &Seen) -> Vec<ShardPlacement> {
     Placer::default().place(catalog, seen)
 }
 
 impl Cluster {
-    /// Shards without workers.
+    /// A cluster with this many shards and no workers.
     fn new(shards: u16) -> Self {
         let mut log = Log {
             catalog: Catalog::default(),
@@ -74,7 +74,7 @@ impl Cluster {
         }
     }
 
-    /// Takes steps until there is none; how many moves of a shard to a worker that had it not.
+    /// Applies steps until none is left. Returns how often a worker had to open a new shard.
     fn settle(&mut self) -> usize {
         let mut opened = 0;
         for _ in 0..STEPS_MAX {
@@ -104,7 +104,7 @@ impl Cluster {
         holders.collect()
     }
 
-    /// Workers that live and are not drained.
+    /// The live workers that are not draining.
     fn takers(&self) -> BTreeMap<NodeId, &Worker> {
         let workers = self.log.catalog.workers.iter();
         let takers = workers.filter(|(id, w)| self.live.contains(*id) && w.state.is_member());
@@ -129,7 +129,7 @@ impl Cluster {
         loads
     }
 
-    /// What holds wherever a cluster has come to rest.
+    /// Checks the invariants of a cluster whose placement has converged.
     fn check(&self) {
         let takers = self.takers();
         if takers.is_empty() {

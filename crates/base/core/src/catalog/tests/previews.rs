@@ -1,4 +1,4 @@
-//! Previews: who reads what changes, and what only a run can tell.
+//! Previews: the readers of a change, and which tag values are known only after a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ fn of_rules(text: &str, when: Expr) -> TagDefinition {
     }
 }
 
-/// `base` is read by the SQL of `sum` and the rules of `stage`; that by `near`; that by `far`.
+/// `base` is read by the SQL of `sum` and the rules of `stage`, `stage` by `near`, `near` by `far`.
 fn world() -> (Log, BTreeMap<Name, SqlReads>) {
     let mut log = Log::new();
     let template = TemplateDefinition {
@@ -136,7 +136,7 @@ fn rules_that_read_their_tag_through_a_segment_are_not_known_before_they_run() {
     assert_eq!(awaited(&through_near, "near"), [Vec::new(), stage]);
 }
 
-/// A sum of tags of rules is a case for each way in which these can fall.
+/// A sum of rule tags expands to one case for each combination of their values.
 #[test]
 fn what_would_be_too_many_cases_only_the_run_can_tell() {
     let mut names: Vec<String> = (0..40).map(|number| format!("stage{number}")).collect();

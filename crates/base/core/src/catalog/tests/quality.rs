@@ -1,4 +1,4 @@
-//! What is kept of finished loads.
+//! The quality statistics that are kept for finished loads.
 
 use super::*;
 use crate::{
@@ -108,7 +108,7 @@ fn a_finished_load_keeps_its_profile_and_what_was_found_in_its_rows() {
     );
     assert!(log.catalog.load_counts.is_empty());
 
-    // Closed again, it is the same load.
+    // Closing the load again changes nothing.
     assert!(state(log.apply(close(&load, 2, Some(7)))).finished);
     assert_eq!(log.catalog.load_quality.get("t"), Some(&kept));
     let bytes = codec::encode_catalog(&log.catalog);

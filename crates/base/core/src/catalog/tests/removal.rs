@@ -1,10 +1,10 @@
-//! Whole sets of documents: what they do not name goes with them, and nothing else.
+//! Pruning removes the definitions that a complete set of documents omits, and nothing else.
 
 use std::collections::BTreeMap;
 
 use super::*;
 
-/// All that there is to be: tags and segments of everybody.
+/// A pruning set of documents with these tags, and these segments of all people.
 fn whole(log: &Log, tags: &[&str], segments: &[&str]) -> ApplyDocuments {
     let everybody = |text: &&str| segment(text, Expr::All);
     let mut documents = ApplyDocuments {

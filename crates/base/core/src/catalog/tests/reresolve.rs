@@ -1,4 +1,4 @@
-//! People resolved anew: once at a time, and rules rest meanwhile.
+//! Only one re-resolution runs at a time, and identity rules cannot change during it.
 
 use super::*;
 
@@ -44,7 +44,7 @@ fn resolving_anew_is_begun_and_ended_once_and_counts_in_between() {
     let done = log.catalog.reresolution.expect("there was one");
     assert_eq!(done.finished.map(|at| at.0), Some(begun.0 + 5));
     assert_eq!((done.people.merged, done.people.kept), (4, 1));
-    // 10 lived before: 8 have changed.
+    // Of the 10 people before, 8 have changed.
     assert_eq!(done.people.unchanged(done.population), 2);
     assert_eq!(log.apply(Command::BeginReresolve), Outcome::Done);
 }

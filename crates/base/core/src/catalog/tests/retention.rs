@@ -1,4 +1,4 @@
-//! What is kept for whom: journal, versions, commit times.
+//! How long the journal, tag versions and commit times are retained.
 
 use super::*;
 

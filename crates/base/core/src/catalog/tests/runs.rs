@@ -101,7 +101,7 @@ fn what_a_run_has_published_is_told_by_its_job() {
         live: Default::default(),
         model_inputs: Default::default(),
     }));
-    // Its values come back as another version, which no run has published.
+    // A rollback republishes the values as a new version, which belongs to no run.
     log.apply(Command::RollbackTag {
         name: name("t"),
         version: TagVersion(1),
@@ -111,7 +111,7 @@ fn what_a_run_has_published_is_told_by_its_job() {
     assert_eq!((versions[0].version, versions[0].rows), (TagVersion(1), 1));
 }
 
-/// `keeping` keeps last values, `reader` reads it, `second` reads that one, and `other` nobody.
+/// `keeping` is `keep_last`, `reader` reads it, `second` reads `reader`, and `other` reads no tag.
 const KEEPING: [&str; 4] = ["keeping", "reader", "second", "other"];
 
 fn with_keeping() -> Log {
@@ -279,7 +279,7 @@ fn a_tag_whose_values_are_not_taken_keeps_its_version_and_says_why() {
     );
     assert!(failing(&log, "good").is_none());
     assert!(log.catalog.is_concluded(job));
-    // A run has to say what became of each of its tags.
+    // A run must report a result for each of its tags.
     let (job, unfinished) = run(&mut log, &["good"], &[]);
     assert_eq!(refusal(unfinished), ErrorKind::Invalid);
     log.apply(Command::FailJob {

@@ -1,4 +1,4 @@
-//! Shards: where they live, and whose manifest counts.
+//! Shard assignment, and which manifests are accepted.
 
 use super::*;
 

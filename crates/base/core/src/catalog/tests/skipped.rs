@@ -1,4 +1,4 @@
-//! Shards that go on without a damaged entry.
+//! Shards that skip a corrupt journal entry.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Tags that are deleted, and others that have their names afterwards.
+//! Deleted tags, and later tags that reuse their names.
 
 use super::*;
 use crate::{catalog::Needed, schema::TagRule, value::Value};
@@ -51,7 +51,7 @@ fn publish(log: &mut Log, job: JobId, text: &str) -> Outcome {
     }))
 }
 
-/// The version that is read at an index, and the kind of the tag that it is of.
+/// The number and kind of the version of tag `t` that is read at `index`.
 fn read(log: &Log, index: LogIndex) -> Option<(u64, TagKind)> {
     let published = log.catalog.version_at("t", index)?;
     Some((published.version.0, published.definition.kind))
@@ -170,7 +170,7 @@ fn a_deleted_tag_is_read_where_it_was_and_the_next_of_its_name_has_nothing_of_it
     ];
     assert_eq!(seen, expected);
 
-    // The mark of the deletion goes with the floor, and all that was before it.
+    // Advancing the floor drops the deletion marker and everything before it.
     log.apply(Command::AdvanceFloor { to: new });
     assert_eq!(read(&log, new), Some((1, TagKind::Category)));
     assert_eq!(log.catalog.tags["t"].versions.len(), 1);

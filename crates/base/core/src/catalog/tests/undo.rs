@@ -1,4 +1,4 @@
-//! Loads that are undone, and where their rows lie.
+//! Undoing loads, and the `_seq` ranges of their rows.
 
 use super::*;
 
@@ -33,7 +33,7 @@ impl World {
         }
     }
 
-    /// A batch of requests: (producer, sequence, rows, letters).
+    /// Applies a batch of requests, each as (producer, sequence, rows, dead letters).
     fn take(&mut self, requests: &[(ProducerId, u64, u64, u64)]) -> u64 {
         let requests = requests.iter().map(|request| BatchRequest {
             producer: request.0,

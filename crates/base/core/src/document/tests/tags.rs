@@ -248,7 +248,7 @@ fn a_tag_says_who_may_see_it() {
         let tag = read(word);
         assert_eq!(tag.sensitivity.name(), word);
         let kept = serde_json::to_value(&tag).expect("json");
-        // Definitions of before this key have none, and are internal.
+        // The default is not stored, so older definitions without the key read as internal.
         assert_eq!(kept.get("sensitivity").is_some(), word != "internal");
         let back: TagDefinition = serde_json::from_value(kept).expect("just written");
         assert_eq!(back, tag);

@@ -331,7 +331,7 @@ fn is_not_null(column: &Name) -> String {
     format!("{} IS NOT NULL", quoted(column))
 }
 
-/// A value in the type of the tag, where a cast is needed and cannot surprise.
+/// Casts a value to the tag's type if that is text or decimal. Other kinds are not cast.
 fn converted(value: &str, kind: TagKind) -> String {
     match kind {
         TagKind::Category | TagKind::Text | TagKind::Set => format!("CAST({value} AS TEXT)"),

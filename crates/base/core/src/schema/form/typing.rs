@@ -109,7 +109,7 @@ impl RowForm {
                 EventValue::Time => (kind == TagKind::Timestamp, "timestamp"),
                 EventValue::Date => (kind == TagKind::Date, "date"),
                 EventValue::DaysSince => (kind == TagKind::Int, "int"),
-                // The type check of the SQL decides.
+                // The kind is checked when the derived SQL is type-checked.
                 EventValue::Column(_) => return Ok(()),
             },
             Computation::Preference(form) if form.top > 1 => (kind == TagKind::Set, "set"),

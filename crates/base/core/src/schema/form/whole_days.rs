@@ -1,4 +1,4 @@
-//! Rewrites a row condition for SQL, in which a date that meets a timestamp is only its midnight.
+//! Rewrites a row condition for SQL, which compares a date with a timestamp as its midnight.
 //!
 //! The result has the meaning that the binder gives the condition: a date is its whole day.
 

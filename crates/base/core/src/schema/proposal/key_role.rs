@@ -2,12 +2,12 @@
 
 use crate::schema::{KeyScope, Name, TableSchema};
 
-/// What ends the name of a column of IDs, separated by spaces like the following lists.
+/// The suffixes of ID column names. This list and the following ones are separated by spaces.
 const ID_SUFFIXES: &str = "uuid guid number num code key ref id no nr sn 编号 编码 号码 号 码";
 const RECORDS: &str = "order transaction txn trade invoice receipt payment bill ticket booking \
                        appointment reservation purchase sale refund shipment visit event message \
                        record bestell 单 流水 交易 票 单据 预约 消息 记录";
-/// The records that belong to one customer, unlike an event, a message or a second visit.
+/// Words for records that always belong to one customer, unlike events, messages or visits.
 const SALES: &str = "order transaction txn trade invoice receipt bestell 订单 流水 交易";
 const LINES: &str = "line lineitem position 行 明细";
 const SHARED: &str = "sku spu product item goods variant article store shop branch 品 货 项目 \
@@ -31,7 +31,7 @@ pub enum KeyRole {
     Shared,
     /// A person, a period, an amount or a row number.
     Unfit,
-    /// Nothing.
+    /// The name suggests nothing.
     Unknown,
 }
 
@@ -44,7 +44,7 @@ impl KeyRole {
         let split = suffixes.find_map(|suffix| Some((flat.strip_suffix(suffix)?, suffix)));
         let (subject, suffix) = split.unwrap_or((&flat, ""));
         let is_about = |words: &str| ends_with(subject, words) || ends_with(&flat, words);
-        // `paid` and `casino` are no IDs.
+        // The suffix must be a whole word: `paid` and `casino` are not IDs.
         let is_word = name.rsplit('_').next() == Some(suffix) || !suffix.is_ascii();
         let is_row_number = subject.is_empty() && matches!(suffix, "no" | "nr" | "num" | "number");
         let mut titles = ["name", "title", "名称", "名"].into_iter();
@@ -66,7 +66,7 @@ impl KeyRole {
         }
     }
 
-    /// The number of rows from which being unique is no coincidence; `None`: it is never a key.
+    /// How many unique rows make the column a plausible key; `None` if it is never a key by itself.
     pub fn rows_min(self) -> Option<usize> {
         match self {
             Self::Record => Some(2),
@@ -78,8 +78,8 @@ impl KeyRole {
 }
 
 impl TableSchema {
-    /// The scope of a new key without any rows to check it. A key that people share would hide
-    /// their rows under `table`, so that needs the number of a sale or the table's own `id`.
+    /// The scope for a new key when there are no rows to check it. `table` would hide rows if
+    /// people shared a key, so it is proposed only for a computed key, a sale's number or `id`.
     pub fn proposed_key_scope(&self) -> KeyScope {
         let is_record = |name: &Name| {
             let is_sale = SALES.split(' ').any(|word| name.as_str().contains(word));

@@ -1,5 +1,5 @@
-//! What a new table or identifier type gets unless its author says otherwise. Imports, loads,
-//! uploads and documents all take their defaults from here.
+//! The defaults for a new table or identifier type. Imports, loads, uploads and documents all take
+//! their defaults from here.
 
 mod key_role;
 mod normalization;

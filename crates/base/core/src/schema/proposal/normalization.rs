@@ -8,7 +8,7 @@ use crate::{
     schema::{Name, Normalizer, looks_sensitive},
 };
 
-/// A column holds contacts if one in so many values is one. The others can be masked or missing.
+/// A column holds contacts if at least one in this many values is valid. Others may be masked.
 const CONTACTS_ONE_IN: usize = 5;
 
 /// Whether a value is a mobile number in China. A North American number with its country code
@@ -51,11 +51,12 @@ pub struct ProposedNormalization {
 }
 
 impl ProposedNormalization {
-    /// For a type with this name. `values` are some of its values, if any are known. `region`
-    /// applies to phone numbers that show none; empty: it is unknown.
+    /// Proposes the normalization for a type with this name. `values` is a sample, and may be
+    /// empty. `region` is the default for phone numbers without a country code, or empty if
+    /// unknown.
     ///
     /// # Errors
-    /// Phone numbers whose region is unknown.
+    /// The type holds phone numbers whose region is unknown.
     pub fn of_type(name: &Name, values: &[&str], region: &str) -> Result<Self, Message> {
         let plain = |normalizer| Self {
             normalizer,
@@ -88,7 +89,7 @@ impl ProposedNormalization {
         })
     }
 
-    /// For these phone numbers. `None` if they need a region, and `region` is empty.
+    /// Proposes the normalization for phone numbers. `None` if they need `region`, and it is empty.
     pub fn of_phones(values: &[&str], region: &str) -> Option<Self> {
         let count = |test: fn(&str) -> bool| values.iter().filter(|value| test(value)).count();
         let region = if count(is_chinese_mobile) * 2 > values.len() {

@@ -2,16 +2,16 @@
 
 use crate::schema::{IdentifierType, Name, Normalizer};
 
-/// Parts of the names of contacts, without underscores.
+/// Name fragments that indicate a phone number or e-mail address. Underscores are ignored.
 const CONTACTS: &str = "phone mobile mail 手机 电话 邮箱";
-/// Likewise, of what several people can use.
+/// Name fragments that indicate a device or session, which several people can share.
 const DEVICES: &str =
     "device cookie anonymous distinct visitor session idfa oaid imei 设备 访客 匿名";
-/// Likewise, of the accounts on a platform, of which one person can have several.
+/// Name fragments that indicate a platform account, of which one person can have several.
 const ACCOUNTS: &str = "openid unionid externaluserid wechat 微信";
-/// Likewise, of the numbers that outrank the types before them. Any other can be that of a till.
+/// Name fragments that indicate a member number. Other numbers may be local to a cash register.
 const MEMBERS: &str = "member customer user crm card 会员 客户 用户 卡";
-/// A member can have several cards, so another number is preferred.
+/// Name fragments that indicate a card. A member can have several, so other numbers are preferred.
 const CARDS: &str = "card 卡";
 
 /// The priority of a device. The gap is for the types of later tables.
@@ -83,10 +83,10 @@ pub struct IdentifierRanking {
     pub priorities: Vec<(Name, u16)>,
     /// The likeliest member number.
     pub member_number: Option<Name>,
-    /// Whether its name says so. Otherwise it was only listed first.
+    /// Whether its name indicates a member number. Otherwise it was chosen for being listed first.
     pub is_named: bool,
-    /// Whether that is new and stronger than the identifiers that people share. Otherwise `unique`
-    /// would drop the member number from a row, and keep the shared identifier.
+    /// Whether the member number is a new type and outranks the identifiers that people share.
+    /// Otherwise `unique` would drop it from a row, and keep the shared identifier.
     pub can_be_unique: bool,
 }
 
