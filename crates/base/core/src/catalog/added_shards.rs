@@ -11,7 +11,7 @@ use crate::id::{LogIndex, ShardEpoch, ShardId};
 /// Adds shards. It is part of the chain, so no later entry was built for fewer shards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddShards {
-    /// Next number of the chain.
+    /// The next sequence number of the chain.
     pub chain: u64,
     /// The shards, whose numbers must follow the existing ones without a gap.
     pub shards: Vec<NewShard>,

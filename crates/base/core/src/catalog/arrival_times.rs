@@ -18,10 +18,10 @@ const AHEAD_MAX_MICROS: i64 = 48 * HOUR_MICROS;
 /// A longer gap between two entries may mean that the clock jumped.
 const GAP_MAX_MICROS: i64 = 7 * 24 * HOUR_MICROS;
 
-/// Minutes with writes that are kept: 30 days, if rows arrive all the time.
+/// The maximum number of per-minute times: 30 days' worth, if rows arrive continuously.
 const MINUTES_MAX: usize = 30 * 24 * 60;
 
-/// Commit times in UTC microseconds. Each stands for the entries up to the next one.
+/// Commit times in UTC microseconds. Each applies to all entries before the next recorded one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArrivalTimes {
     minutes: OrdMap<LogIndex, i64>,
@@ -32,7 +32,7 @@ pub struct ArrivalTimes {
 /// The dead letters that have expired by their arrival time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expired {
-    /// Those that arrived up to this index.
+    /// The dead letters that arrived up to this index have expired.
     pub through: LogIndex,
     /// The cutoff time for dead letters, in UTC microseconds. Only younger ones were kept.
     pub stamp: i64,

@@ -154,7 +154,7 @@ pub enum Command {
         producer: ProducerId,
         /// Its epoch.
         epoch: u64,
-        /// Requests sent in all.
+        /// The total number of requests sent.
         sequences: u64,
         /// The profile of the file's contents, if the client sent one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -184,7 +184,7 @@ pub enum Command {
     CommitManifest(CommitManifest),
     /// A new identity checkpoint.
     CommitCheckpoint {
-        /// Replaces an older one.
+        /// The checkpoint, which replaces the current one.
         checkpoint: CheckpointRef,
     },
     /// Starts a tag run. It reads the rows at this entry's index, which stays pinned.
@@ -236,7 +236,7 @@ pub enum Command {
         /// UTC microseconds.
         expires_at: i64,
     },
-    /// Changes nothing: once it is applied, the outcome of everything before it is known.
+    /// A no-op. Once it is applied, the outcomes of all earlier entries are known.
     Barrier,
     /// Ends a pin.
     Unpin {
@@ -318,7 +318,7 @@ pub enum Command {
 /// The settings of a new cluster. The time zone and the number of shards can change later.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateCluster {
-    /// Random name that every node checks.
+    /// The cluster's random ID, which every node checks.
     pub cluster_id: String,
     /// Shards, 1 to 32,767.
     pub shard_count: u16,
@@ -344,7 +344,7 @@ pub struct Batch {
     pub sections: Vec<(ShardId, SectionRef)>,
     /// The location of the identity layer; `None` if no identifier is new.
     pub identity: Option<SectionRef>,
-    /// People created, ascending by shard.
+    /// The people created, sorted by shard.
     pub created: Vec<CreatedPeople>,
     /// People whom the batch merges away, and whose rows have not moved yet.
     #[serde(default)]
@@ -440,9 +440,9 @@ impl RuleCounts {
 pub struct CreatedPeople {
     /// Their shard.
     pub shard: ShardId,
-    /// The first one's ordinal: the shard's next.
+    /// The first new ordinal, which must be the shard's next free one.
     pub first: Ordinal,
-    /// How many, ≥ 1.
+    /// The number of new people, at least 1.
     pub count: u32,
 }
 
@@ -461,7 +461,7 @@ pub struct BatchRequest {
     pub rows: u64,
     /// Rows that went to the dead letters.
     pub rejected: u64,
-    /// People that it created.
+    /// The number of people that it created.
     pub created: u64,
 }
 

@@ -221,7 +221,8 @@ impl Catalog {
         (last > since && meaning(since) != meaning(last)).then_some(last)
     }
 
-    /// Metrics can read each other, so a condition that has one depends on all of them.
+    /// Whether an event or metric that `expr` reads was redefined after `since`. Metrics can read
+    /// each other, so an expression with any metric depends on all of them.
     fn reads_redefined_event(&self, expr: &Expr, since: LogIndex) -> bool {
         let mut tables = expr.tables().into_iter();
         let mut metrics = self.metrics.keys();

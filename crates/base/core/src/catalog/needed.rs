@@ -6,7 +6,7 @@
 //! | key | dead when |
 //! | --- | --- |
 //! | `journal/{term}/{chain}-…` | no entry references it, and its term or chain number has passed |
-//! | `identity/{index}-{nonce}/…` | the current checkpoint is at least as new, and does not use it |
+//! | `identity/{index}-{nonce}/…` | the current checkpoint is no older, and does not use it |
 //! | `tag/{job}/…` | the job is closed, and no retained version or open run uses its values |
 //! | `list/{term}/…` | no static list references it, and the term is over or a list dropped it |
 //! | `delivery/{term}/…` | no record references it, and the term is over or a record dropped it |

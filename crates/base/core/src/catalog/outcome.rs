@@ -20,7 +20,7 @@ pub enum Outcome {
     Refused(Refusal),
     /// The worker's node ID.
     Worker(NodeId),
-    /// The batch is in the journal: what each request did, in the batch's order.
+    /// The batch was committed. This has the outcome of each request, in the batch's order.
     Batch(Vec<Recorded>),
     /// The change of each definition in document order, followed by the removals.
     Applied(Vec<Change>),
@@ -77,7 +77,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// A rejection of a kind.
+    /// A rejection with this error kind and message.
     pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
         let Message { text, diagnostic } = message.into();
         Self {
@@ -172,7 +172,7 @@ impl Outcome {
         Self::Refused(refusal.with_diagnostic(Diagnostic::in_use(kind, name, readers)))
     }
 
-    /// A refusal.
+    /// An outcome that rejects the entry.
     pub(crate) fn refused(kind: ErrorKind, message: impl Into<Message>) -> Self {
         Self::Refused(Refusal::new(kind, message))
     }

@@ -33,7 +33,7 @@ pub struct Seen {
 /// until one of its inputs changes.
 #[derive(Debug, Default)]
 pub struct Placer {
-    known: Option<(Grounds, Holders)>,
+    known: Option<(LayoutInputs, Holders)>,
 }
 
 /// The target holders of each shard, owner first.
@@ -41,7 +41,7 @@ type Holders = BTreeMap<ShardId, Vec<NodeId>>;
 
 /// What a layout depends on.
 #[derive(Debug, PartialEq, Eq)]
-struct Grounds {
+struct LayoutInputs {
     /// The number of shards, and the last entry that placed one.
     placed: (usize, LogIndex),
     workers: OrdMap<NodeId, Worker>,
@@ -81,14 +81,14 @@ impl Placer {
     }
 
     fn layout(&mut self, catalog: &Catalog, seen: &Seen) -> &Holders {
-        let grounds = Grounds::new(catalog, seen);
+        let grounds = LayoutInputs::new(catalog, seen);
         self.known.take_if(|(known, _)| *known != grounds);
         let find = || (grounds, lay_out(catalog, seen));
         &self.known.get_or_insert_with(find).1
     }
 }
 
-impl Grounds {
+impl LayoutInputs {
     fn new(catalog: &Catalog, seen: &Seen) -> Self {
         let placed = catalog.shards.values().map(|now| now.since).max();
         Self {

@@ -78,7 +78,7 @@ impl DefinitionKind {
 /// A reference to a definition by kind and name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DefinitionRef {
-    /// What it is.
+    /// The kind of the definition.
     pub kind: DefinitionKind,
     /// Its name.
     pub name: Name,

@@ -103,7 +103,7 @@ pub struct Catalog {
     pub declared_shards: u16,
     /// The owner, replicas and manifest of each shard.
     pub shards: OrdMap<ShardId, Assignment>,
-    /// Data entries that some follower may still need.
+    /// The journal entries that a shard or the identity map may still need to apply.
     pub journal: OrdMap<LogIndex, JournalRef>,
     /// The journal entries that some shards skip.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
@@ -157,7 +157,7 @@ pub struct Catalog {
     /// Producers that were opened without a name, and when each was last used, UTC microseconds.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub unnamed_producers: OrdMap<ProducerId, i64>,
-    /// How many of them, and of old dumps, were removed. Their numbers are not reused.
+    /// The number of unnamed producers and old loads that were removed. Their IDs are not reused.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub forgotten_producers: u64,
     /// The quality counts of unfinished loads.
@@ -171,9 +171,9 @@ pub struct Catalog {
     /// The most recently ended runs, newest last.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub ended_runs: Vector<EndedRun>,
-    /// Why the last runs failed, newest last.
+    /// The errors of the most recently failed runs, newest last.
     pub failed_jobs: Vector<(JobId, String)>,
-    /// Indexes kept readable, by number.
+    /// The pins that keep indexes readable, by pin ID.
     pub pins: OrdMap<u64, Pin>,
     /// Open backups by number, and when each expires, UTC microseconds: while there is one, no
     /// object is deleted.
@@ -269,7 +269,7 @@ pub struct RowCount {
 /// The identity and settings of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterInfo {
-    /// Random name that every node checks.
+    /// The cluster's random ID, which every node checks.
     pub cluster_id: String,
     /// Shards, 1 to 32,767.
     pub shard_count: u16,
@@ -310,7 +310,7 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-/// A data entry's object.
+/// A reference to a journal entry's object and its sections.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalRef {
     /// The object.
@@ -414,7 +414,7 @@ pub struct FailedTest {
 pub struct Published {
     /// Its number.
     pub version: TagVersion,
-    /// Index from which it is read.
+    /// The index from which queries read it.
     pub index: LogIndex,
     /// Index whose rows it was computed from.
     pub source_index: LogIndex,
@@ -536,7 +536,7 @@ impl SettledPeople {
     }
 }
 
-/// What one request did.
+/// The outcome of one request in a batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recorded {
     /// The batch's index.

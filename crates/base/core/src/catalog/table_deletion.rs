@@ -15,7 +15,7 @@ use crate::{
     schema::{Name, TableSchema},
 };
 
-/// A deletion is repaired under an ID, like a load. Its IDs start here, above those of producers.
+/// A deletion's identity repair has an ID, like a load's. These IDs start above all producer IDs.
 const FIRST_DELETION_ID: u64 = 1 << 62;
 
 /// The first step of a deletion.

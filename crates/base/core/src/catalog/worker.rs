@@ -8,7 +8,7 @@ use crate::id::{LogIndex, NodeId, ShardEpoch, ShardId};
 /// A worker process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Worker {
-    /// Stable name.
+    /// The worker's name, which stays the same across restarts.
     pub name: String,
     /// Where coordinators reach it.
     pub address: String,

@@ -177,7 +177,7 @@ fn names(fields: &mut Fields<'_>, key: &'static str) -> Vec<Name> {
     names
 }
 
-/// No error quotes a value, because a secret may have been written in the wrong place.
+/// Reads `destination`. Errors never quote a value, which could be a misplaced secret.
 fn destination(fields: &mut Fields<'_>) -> Option<ExportDestination> {
     fields.require("location");
     let line = fields.line_of("location");

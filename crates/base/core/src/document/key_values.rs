@@ -332,7 +332,7 @@ impl Definition for ViewDefinition {
     }
 }
 
-/// These top-level keys of a definition's document.
+/// The values of the top-level `keys` in a definition's document.
 pub(super) fn said_by_keys(definition: &dyn ToDocument, keys: &[&'static str]) -> Said {
     let Node::Map(written) = definition.to_document() else {
         return Said::new();

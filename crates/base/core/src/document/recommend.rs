@@ -63,7 +63,8 @@ impl Fields<'_> {
         })
     }
 
-    /// A mistyped placeholder would reach customers, so braces have no other use.
+    /// Reads a reason's text. Other braces are rejected, since a mistyped placeholder would reach
+    /// customers.
     fn reason_text(&mut self, key: &'static str, placeholders: &[&str]) -> Option<String> {
         let (text, line) = self.text(key)?;
         let known = placeholders.iter();

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-/// The keys that no child has, because its parent decides them.
+/// The keys that a child table may not have, because it inherits them from its parent.
 const PARENT_KEYS: [&str; 6] = [
     "identifiers",
     "keep_ids",

@@ -1,4 +1,4 @@
-//! What a tag stands for in the business, so that templates and profiles need not know its name.
+//! The business meaning of a tag, by which templates and profiles find it without knowing its name.
 
 use serde::{Deserialize, Serialize};
 
@@ -69,7 +69,7 @@ impl Concept {
         }
     }
 
-    /// Whether a tag of this kind can stand for it.
+    /// Whether a tag of this kind can have this concept.
     pub fn fits(self, kind: TagKind) -> bool {
         match self {
             Self::Balance | Self::RemainingSessions => {

@@ -32,7 +32,7 @@ pub enum Derivation {
     Unowned {
         /// The table.
         table: TableSchema,
-        /// Which of its rows.
+        /// Selects its guests' rows or its waiting rows.
         owners: Owners,
     },
     /// A row for each element of a JSON array: the parent's time and key, `position` from 1, and
@@ -49,7 +49,7 @@ pub enum Derivation {
     Facts {
         /// The table.
         rows: TableSchema,
-        /// At least one.
+        /// The facts to add, at least one.
         facts: Vec<OrderFacts>,
     },
 }

@@ -40,7 +40,7 @@ impl Name {
         })
     }
 
-    /// The folded text.
+    /// The name, in lower case.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -33,7 +33,7 @@ pub fn cleared_names(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', ' ']).filter(|name| !name.is_empty())
 }
 
-/// How rows of a table combine.
+/// The kind of a table, which decides how its rows replace or add to each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TableKind {
@@ -248,7 +248,7 @@ pub struct Column {
 pub struct TableSchema {
     /// Its name.
     pub name: Name,
-    /// How rows combine.
+    /// How its rows replace or add to each other.
     pub kind: TableKind,
     /// The stored columns in declared order, without hidden columns and dropped identifiers.
     pub columns: Vec<Column>,

@@ -17,7 +17,7 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// What a tag's values are.
+/// The type of a tag's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TagKind {
@@ -82,7 +82,7 @@ impl fmt::Display for TagKind {
     }
 }
 
-/// Where a tag stands between raw data and business meaning.
+/// A tag's level of abstraction, from raw data to business meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TagLevel {
@@ -205,7 +205,7 @@ impl TagStatus {
 pub struct TagDefinition {
     /// Its name.
     pub name: Name,
-    /// What its values are.
+    /// The type of its values.
     pub kind: TagKind,
     /// `SELECT oneid, … AS value`, after the declaration of its [`SqlDialect`] if it has one; empty
     /// for a tag of rules.

@@ -406,7 +406,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// A list may have been deleted since the documents were checked.
+    /// Rejects references to unknown lists: one may have been deleted since validation.
     fn refuse_unknown_lists(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         let segments = documents.segments.iter().map(|segment| &segment.expr);
         let rules = documents.tags.iter().flat_map(|tag| tag.conditions());

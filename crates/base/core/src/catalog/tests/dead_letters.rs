@@ -161,7 +161,7 @@ fn which_letters_expire_is_the_entrys_word() {
             stamp,
         }),
     };
-    // The entry's range applies, although `kept_us` alone would expire everything or nothing.
+    // The entry's range applies, although `kept_us` alone would expire everything.
     assert_eq!(log.apply(expire(3, i64::MIN)), Outcome::Done);
     let after = LogIndex(log.index);
     assert_eq!(log.catalog.letters_expired(after), LogIndex(3));

@@ -27,13 +27,13 @@ pub const RFM_CLASSES: [&str; 8] = [
 /// A computation over the rows of one table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowForm {
-    /// The rows that count.
+    /// The rows that the computation reads.
     pub rows: RowSelection,
     /// How a person's rows become a value.
     pub computation: Computation,
 }
 
-/// Some rows of one table.
+/// A selection of one table's rows by event, filter and time window.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowSelection {
     /// The table.
@@ -42,7 +42,7 @@ pub struct RowSelection {
     pub events: Vec<String>,
     /// A condition on the row in the segment language, as written.
     pub filter: Option<String>,
-    /// The window: so many days up to `now()`. Over a business event, they are calendar days.
+    /// The time window, in days up to `now()`. Over a business event, they are calendar days.
     pub days: Option<u32>,
     /// Set if `table` is a business event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
