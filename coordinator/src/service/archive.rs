@@ -1,4 +1,4 @@
-//! This coordinator's writers of the archive and of the mirror, and the waits for them.
+//! This coordinator's writers of the archive and of its mirror, and functions that wait for them.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -52,7 +52,7 @@ impl tagma_archive::Host for ArchiveHost<'_> {
     }
 }
 
-/// Call it before requests are served.
+/// Enables the archive and sets the mirror's store. Call it before requests are served.
 pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>) {
     let state = context.state::<ArchiveState>();
     if archives {
@@ -63,13 +63,13 @@ pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>
     }
 }
 
-/// The second location of the erasure log and the refusals. A copy has none, because a restore of
-/// the original would take its refusals for the latest.
+/// The second location of the erasure log and the consent refusals. A cluster that is a copy has
+/// none, because a restore of the original would mistake the copy's refusals for the latest.
 pub(crate) fn mirror(context: &Context) -> Option<Arc<Mirror>> {
     configured_mirror(context).filter(|_| !context.catalog().provenance().is_copy)
 }
 
-/// As [`mirror`], also on a copy, which may only read it.
+/// As [`mirror`], but also on a cluster that is a copy, which must only read it.
 pub(in crate::service) fn configured_mirror(context: &Context) -> Option<Arc<Mirror>> {
     context.state::<ArchiveState>().mirror.get().cloned()
 }
@@ -108,7 +108,8 @@ pub(crate) async fn sync_mirror(context: &Context) -> Result<()> {
     }
 }
 
-/// The leader's jobs repeat the write, and report the cause of a failure to the operator.
+/// Waits for `write` for up to [`SYNC_TIMEOUT`]. The cause of a failure is dropped here: the
+/// leader's jobs retry the write and report it to the operator.
 async fn in_time(write: BoxFuture<'_, Result<()>>) -> Result<()> {
     if matches!(timeout(SYNC_TIMEOUT, write).await, Ok(Ok(()))) {
         return Ok(());
@@ -121,13 +122,14 @@ async fn in_time(write: BoxFuture<'_, Result<()>>) -> Result<()> {
     Err(Error::new(ErrorKind::Unavailable, message))
 }
 
-/// Those of the unreferenced objects `keys` that the archive does not need either.
+/// Filters the unreferenced objects `keys` down to those that the archive does not need either.
 #[boxed]
 pub(crate) async fn deletable(context: &Context, mut keys: Vec<String>) -> Result<Vec<String>> {
     if !keys.is_empty()
         && let Err(error) = sync(context).await
     {
-        // A full store accepts no write until something is deleted.
+        // A full store accepts no write until something is deleted, so fall back on the state that
+        // was last archived.
         let archived = archiver(context)
             .and_then(|archiver| archiver.archived())
             .ok_or(error)?;
@@ -137,7 +139,7 @@ pub(crate) async fn deletable(context: &Context, mut keys: Vec<String>) -> Resul
     Ok(keys)
 }
 
-/// One pass of the leader's job.
+/// Archives new log entries; one pass of the leader's archive job.
 #[boxed]
 pub(crate) async fn advance(context: &Context) -> Result<()> {
     if let Some(archiver) = archiver(context) {
@@ -159,7 +161,8 @@ pub(crate) fn lag(context: &Context) -> Duration {
     since.map_or(Duration::ZERO, |since| since.elapsed())
 }
 
-/// Deletes what the last catalog has replaced, unless its index is `pruned`. Returns that index.
+/// Deletes the archive objects that the latest archived catalog supersedes, unless that was already
+/// done up to `pruned`. Returns the index of that catalog.
 #[boxed]
 pub(crate) async fn prune(context: &Context, pruned: LogIndex) -> Result<LogIndex> {
     let state = context.state::<ArchiveState>();
@@ -197,7 +200,7 @@ pub(crate) async fn rewrite(context: &Context) -> Result<()> {
     let Some(archiver) = archiver(context) else {
         return Ok(());
     };
-    // The new catalog needs a key of its own.
+    // Advance the log index, so that the new catalog gets an object key of its own.
     propose_accepted(&context.raft, Command::Barrier, None).await?;
     archiver.rewrite(&ArchiveHost(context)).await
 }

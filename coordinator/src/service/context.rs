@@ -1,4 +1,4 @@
-//! What every use-case stands on.
+//! [`Context`]: the coordinator's components and the caller, which every use case receives.
 
 use std::{ops::Deref, sync::Arc, time::Duration};
 
@@ -32,17 +32,17 @@ use crate::{
     service::authn::{Access, Caller},
 };
 
-/// Time that a new leader has to apply what came before its term.
+/// How long to wait for a leader to be elected and ready, or for the feature level to rise.
 const LEADS_PATIENCE: Duration = Duration::from_secs(5);
 
-/// Silence of leaders after which nothing is answered: what is known here may be out of date, and
-/// a person asked about may be erased.
+/// Time without contact with a leader after which queries are rejected: the local state may be
+/// stale, and could return a person who has since been erased.
 const LEADER_SILENCE: Duration = Duration::from_secs(5);
 
-/// Pause before the next leader is asked.
+/// Delay before a failed request for the read index is retried.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
-/// Time that an index asked for is waited for: a follower may be a little behind.
+/// How long to wait for a requested log index, since a follower may lag a little.
 pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
 
 /// A running coordinator, acting for a caller. Every request clones it several times, so all
@@ -63,7 +63,7 @@ pub(crate) struct Components {
     pub(crate) journal: Arc<JournalCache>,
     /// Age at which a journal entry is overdue for deletion.
     pub(crate) keep_journal: Duration,
-    /// Whom kept lists mean.
+    /// Resolves static lists to their members.
     pub(crate) lists: Arc<Lists>,
     pub(crate) served: Arc<Served>,
     /// An index that held everything committed before this node started; see
@@ -71,17 +71,18 @@ pub(crate) struct Components {
     pub(crate) committed_at_start: Arc<OnceCell<LogIndex>>,
     pub(crate) sequencer: SequencerHandle,
     pub(crate) router: Router,
-    /// Whether there is room for what is written.
+    /// Tracks whether there is enough free disk space for writes.
     pub(crate) room: Arc<DiskSpace>,
-    /// How much is worked on at once.
+    /// The concurrency limits of each class of request.
     pub(crate) gates: Arc<Gates>,
     /// Files that clients have staged here.
     pub(crate) uploads: Arc<Uploads>,
-    /// Plans SQL, and runs what takes everybody.
+    /// Plans SQL, and runs the coordinator's part of global SQL.
     pub(crate) sql: Arc<SqlThreads>,
-    /// This node's number.
+    /// This node's ID.
     pub(crate) node: u64,
-    /// Cancelled when this node is about to stop: who follows it without end is to follow another.
+    /// Cancelled when this node is about to stop, so that clients of endless streams move to
+    /// another.
     pub(crate) leaving: CancellationToken,
     /// Authentication and the audit log; `None`: the server is open.
     pub(crate) access: Option<Arc<Access>>,
@@ -100,7 +101,7 @@ impl Deref for Context {
 }
 
 impl Context {
-    /// A coordinator that acts for itself.
+    /// Creates a context whose caller is the coordinator itself.
     pub(crate) fn new(components: Components) -> Self {
         Self {
             components: Arc::new(components),
@@ -108,7 +109,8 @@ impl Context {
         }
     }
 
-    /// The components, to replace one in this context alone.
+    /// Mutable access to the components. They are copied on write, so other contexts are
+    /// unaffected.
     pub(crate) fn components_mut(&mut self) -> &mut Components {
         Arc::make_mut(&mut self.components)
     }
@@ -149,7 +151,7 @@ impl Context {
         }
     }
 
-    /// Refuses where no leader has been heard of lately, and where this node was removed.
+    /// Checks that this node has had recent contact with a leader and has not been removed.
     ///
     /// # Errors
     /// Unavailable.
@@ -158,10 +160,10 @@ impl Context {
         judge_silence(self.raft.leader_silence())
     }
 
-    /// The cluster, once it has been created.
+    /// The cluster's ID and settings.
     ///
     /// # Errors
-    /// Unavailable before, and where this node was removed from it.
+    /// Unavailable before the cluster is created, or if this node was removed from it.
     pub(crate) fn cluster(&self) -> Result<ClusterInfo> {
         takes_part(&self.raft)?;
         self.catalog().cluster.clone().ok_or_else(|| {
@@ -173,14 +175,15 @@ impl Context {
         })
     }
 
-    /// Waits until the catalog here holds everything of earlier terms: a new leader must not judge
-    /// a request by less. Does nothing on a node that does not lead: proposing says so.
+    /// Waits until this leader has applied all entries of earlier terms, so that it does not
+    /// validate a request against a stale catalog. Returns at once on a follower, where the later
+    /// proposal fails with NotLeader.
     pub(crate) async fn leads(&self) {
         leads(self.raft.leadership()).await;
     }
 
-    /// Waits until kinds of entries of this feature level are taken: a new cluster comes to it
-    /// within moments. Where somebody does not know them, proposing says who.
+    /// Waits briefly for the cluster to reach feature level `level`, as a new cluster does within
+    /// moments. If it does not, the later proposal fails with the reason.
     pub(super) async fn reaches(&self, level: u32) {
         let mut applied = self.raft.applied();
         let risen =
@@ -202,11 +205,11 @@ impl Context {
         Err(Error::new(ErrorKind::Unavailable, message))
     }
 
-    /// Waits until everything that was committed before this node started is served, so that a
-    /// restart never takes an answer back.
+    /// Waits until everything that was committed before this node started is served, so that a read
+    /// after a restart never returns older data than one before it.
     ///
     /// # Errors
-    /// Unavailable where that takes longer than `patience`; those of a linearizable read.
+    /// Unavailable if that takes longer than `patience`; those of a linearizable read.
     pub(crate) async fn caught_up(&self, patience: Duration) -> Result<()> {
         let ask = || self.read_index();
         let index = self.committed_at_start.get_or_try_init(ask).await?;
@@ -227,11 +230,11 @@ impl Context {
         self.in_touch()
     }
 
-    /// An index that holds everything acknowledged before the call; a change of leaders is waited
-    /// for.
+    /// Returns an index that includes every write acknowledged before the call. Retries during a
+    /// leader election.
     ///
     /// # Errors
-    /// NotLeader, Unavailable where nobody leads for a long time.
+    /// NotLeader or Unavailable if no leader is elected in time.
     #[tagma_macros::boxed]
     pub(crate) async fn read_index(&self) -> Result<LogIndex> {
         read_index(&self.raft).await
@@ -240,7 +243,7 @@ impl Context {
     /// Waits until reads at `index` are possible.
     ///
     /// # Errors
-    /// Unavailable where that takes longer than `patience`.
+    /// Unavailable if that takes longer than `patience`.
     #[tagma_macros::boxed]
     pub(crate) async fn served_at(&self, index: LogIndex, patience: Duration) -> Result<()> {
         let mut served = self.served.watch();
@@ -277,7 +280,7 @@ async fn read_index(raft: &RaftNode) -> Result<LogIndex> {
     }
 }
 
-/// Refuses on a node that was removed from the cluster.
+/// Checks that this node has not been removed from the cluster.
 ///
 /// # Errors
 /// Unavailable.
@@ -290,7 +293,7 @@ pub(super) fn takes_part(raft: &RaftNode) -> Result<()> {
 
 pub(super) async fn leads(mut leadership: watch::Receiver<Leadership>) {
     let known = leadership.wait_for(|now| !now.is_leader || now.first_index_of_term.is_some());
-    // Without a quorum this does not come; proposing then says what is wrong.
+    // Without a quorum this times out, and the later proposal reports the problem.
     let _gave_up = tokio::time::timeout(LEADS_PATIENCE, known).await;
 }
 
@@ -306,7 +309,7 @@ fn judge_silence(silence: Option<Duration>) -> Result<()> {
     Err(Error::new(ErrorKind::Unavailable, message))
 }
 
-/// Refuses an index that is kept no more.
+/// Checks that `index` is still readable.
 ///
 /// # Errors
 /// Expired.

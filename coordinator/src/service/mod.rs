@@ -1,7 +1,7 @@
 //! The use cases, by area: domain types in, domain types out; no wire type, no transport.
 //!
 //! An area imports only from earlier ones in tidy's `service_areas.rs`, and uses no re-export but
-//! [`Context`]. Only the base, which ends with `authz`, adds methods to that.
+//! [`Context`]. Only the base areas, up to and including `authz`, add methods to `Context`.
 
 pub(crate) mod access;
 mod approval;

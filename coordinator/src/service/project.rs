@@ -60,7 +60,7 @@ pub(crate) struct TemplateChoices {
     pub(crate) template: String,
     /// The chosen tables and columns, by key.
     pub(crate) targets: BTreeMap<String, String>,
-    /// Empty: that of the data.
+    /// The language of the documents. Empty: the language of the data.
     pub(crate) language: String,
 }
 

@@ -36,7 +36,7 @@ pub(super) fn progress(context: &Context, current: u16) -> String {
     )
 }
 
-/// Declares the number of shards, unless that is done.
+/// Declares the desired number of shards, unless it is already declared.
 ///
 /// # Errors
 /// Invalid for a number that is out of range; those of proposing.
@@ -72,20 +72,22 @@ pub(crate) async fn grow(context: &Context, count: u16) -> Result<()> {
     let prepared = stream::iter(preparations).buffered(CONCURRENT_SHARDS);
     let shards: Vec<NewShard> = prepared.try_collect().await?;
     let index = context.sequencer.add_shards(shards).await?;
-    // Without people, the new shards would not flush, and would keep the journal that they inherit.
+    // The new shards have no people, so without this request they would not flush, and would
+    // prevent truncation of the journal that they inherit.
     *Integrity::shared(context).flush_through.lock() = index;
     info!(shards = count, log_index = index.0, "shards added");
     Ok(())
 }
 
-/// Copies what every shard has from `source`, a manifest of the first shard.
+/// Stores a new shard's first manifest, with copies of the runs that are common to all shards.
+/// `source` is a manifest of the first shard.
 async fn prepare(
     context: &Context,
     shard: ShardId,
     source: Option<&ManifestRef>,
 ) -> Result<NewShard> {
     let store = &context.store;
-    // A cluster that this one has replaced may have left objects there.
+    // A cluster that this one has replaced may have left objects under the shard's prefix.
     let epochs = store.list_children(&shard.object_prefix()).await?;
     let epoch = epochs
         .iter()

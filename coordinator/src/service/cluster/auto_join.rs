@@ -1,4 +1,4 @@
-//! Decides about coordinator pods that run with `--auto-join`.
+//! Decides whether to admit coordinator pods that run with `--auto-join`.
 //!
 //! A pod with an empty data directory always gets a node ID that has never voted. It replaces the
 //! previous holder of its ordinal only if the leader cannot reach that holder.
@@ -81,7 +81,7 @@ pub(super) async fn record_ordinal(context: &Context, application: &JoinApplicat
     }
 }
 
-/// Decides about the application of the pod with this ordinal.
+/// Decides how to respond to the join request of the pod with this ordinal.
 pub(super) fn judge_pod(
     application: &JoinApplication,
     ordinal: u32,
@@ -93,8 +93,8 @@ pub(super) fn judge_pod(
     let holders = catalog.coordinators_of_pod(ordinal, &application.address);
     let is_removed = |node| catalog.coordinators.get(&node).is_some_and(|c| c.removed);
     if let Some(node) = application.assigned_node {
-        // The pod discards its log and its vote when it hears of its removal, so it must not hear
-        // of it while a quorum may still depend on them.
+        // The pod discards its log and its vote when it learns of its removal, so it must not be
+        // notified while a quorum may still depend on them.
         return JoinDecision::Answer(if !is_removed(node) || raft.needed.contains(&node) {
             Admission::Admitted(node)
         } else if is_surplus || !holders.is_empty() {

@@ -1,4 +1,5 @@
-//! Backups: the catalog as it is, and every object that it names, while none is deleted.
+//! Backups: a client copies a catalog snapshot and the objects that it references. No object is
+//! deleted while a backup is open.
 
 use std::time::Duration;
 
@@ -19,24 +20,24 @@ use crate::{
     service::{Context, context::INDEX_PATIENCE},
 };
 
-/// For how long a backup is open of which nothing is heard.
+/// How long a backup stays open unless the client extends it.
 const OPEN_FOR: Duration = Duration::from_secs(10 * 60);
 
-/// Most bytes of an object that are answered at once.
+/// The maximum number of bytes of an object in one response.
 const PIECE_BYTES: u64 = 8 * 1024 * 1024;
 
-/// Lets others copy what is stored.
+/// Opens, serves and closes backups, and lifts the restrictions of a restored cluster.
 #[derive(Clone)]
 pub(crate) struct BackupService {
     context: Context,
 }
 
-/// A backup that others can copy.
+/// An open backup, which the client can now copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BegunBackup {
-    /// Its number.
+    /// The backup's ID: the index of the entry that opened it.
     pub(crate) backup: LogIndex,
-    /// Everything up to here is in.
+    /// The last log index that the backup includes.
     pub(crate) index: LogIndex,
     /// Commit time of that index.
     pub(crate) as_of: AsOf,
@@ -51,7 +52,7 @@ impl BackupService {
         Self { context }
     }
 
-    /// Begins a backup; it expires after the answered time unless it is extended.
+    /// Opens a backup. Also returns the time after which it expires unless it is extended.
     ///
     /// # Errors
     /// Those of proposing and of the store.
@@ -61,7 +62,7 @@ impl BackupService {
         let opened = Command::OpenBackup { expires_at };
         self.context.reaches(opened.level()).await;
         let opened = propose_accepted(&self.context.raft, opened, None).await?;
-        // From the entry on nothing is deleted: whatever this one names is there.
+        // No object is deleted after that entry, so all that this catalog references exist.
         let catalog = self.context.catalog();
         let (backup, index) = (opened.index, catalog.applied);
         let as_of = catalog.commit_time(index).unwrap_or(AsOf(catalog.stamp));
@@ -103,10 +104,10 @@ impl BackupService {
         Ok(Some(key))
     }
 
-    /// A backup goes on: the time after which it expires unless it is extended again.
+    /// Keeps a backup open, and returns the time after which it expires unless extended again.
     ///
     /// # Errors
-    /// NotFound where it has ended; those of proposing.
+    /// NotFound if it has ended; those of proposing.
     pub(crate) async fn extend(&self, backup: LogIndex) -> Result<Duration> {
         let expires_at = expires_at();
         let extended = Command::ExtendBackup { backup, expires_at };
@@ -114,10 +115,10 @@ impl BackupService {
         Ok(OPEN_FOR)
     }
 
-    /// Bytes of an object from `offset` on, and its size.
+    /// Returns a piece of an object that starts at `offset`, and the object's total size.
     ///
     /// # Errors
-    /// NotFound where the backup has ended, or there is no such object; those of the store.
+    /// NotFound if the backup has ended, or there is no such object; those of the store.
     pub(crate) async fn read(
         &self,
         backup: LogIndex,
@@ -143,7 +144,7 @@ impl BackupService {
         Ok((content, bytes))
     }
 
-    /// Whether this node applies an entry in time: a follower may be a little behind.
+    /// Waits briefly for this node to apply `index`, since a follower may lag. False on timeout.
     async fn has_applied(&self, index: LogIndex) -> bool {
         let mut applied = self.context.raft.applied();
         let waited = timeout(INDEX_PATIENCE, applied.wait_for(|at| *at >= index)).await;
@@ -166,8 +167,8 @@ impl BackupService {
         Ok(was_held)
     }
 
-    /// Lets a copy reach outside, and returns whether the cluster was one. It first adopts the
-    /// refusals that its original has mirrored since.
+    /// Promotes a copy to a full cluster, which may contact outside services, and returns whether
+    /// it was a copy. It first adopts the refusals that the original has mirrored since the backup.
     ///
     /// # Errors
     /// Those of the mirror and of proposing. The cluster then stays a copy.
@@ -186,10 +187,10 @@ impl BackupService {
         Ok(was_copy)
     }
 
-    /// Ends a backup; what was stored for it goes with the next clean-up.
+    /// Closes a backup. The next garbage collection deletes the objects that were stored for it.
     ///
     /// # Errors
-    /// NotFound where it has ended already; those of proposing.
+    /// NotFound if it has already ended; those of proposing.
     pub(crate) async fn end(&self, backup: LogIndex) -> Result<()> {
         let closed = Command::CloseBackup { backup };
         propose_accepted(&self.context.raft, closed, None).await?;

@@ -1,6 +1,6 @@
-//! Coordinators come and go: what operators ask for, and who may take which place.
+//! Coordinator membership: adding and removing coordinators, and assigning node IDs on join.
 //!
-//! Says only who is to take part; `tasks/members.rs` brings it about.
+//! This module only records the desired membership; `tasks/members.rs` applies it to Raft.
 
 use std::time::Duration;
 
@@ -19,20 +19,20 @@ use crate::{
     service::Context,
 };
 
-/// Time for writes under way to end before another coordinator takes over.
+/// How long to wait for in-flight writes before leadership is transferred.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(5);
 
-/// What a coordinator that looks for its place tells.
+/// A coordinator's request to join the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct JoinApplication {
     pub(crate) cluster_id: String,
-    /// The number in its settings; 0: none.
+    /// The node ID in its settings; 0: none.
     pub(crate) node: u64,
-    /// Where others reach it.
+    /// The address at which other nodes reach it.
     pub(crate) address: String,
-    /// Random number of its folder, never 0.
+    /// The random ID of its data directory, never 0.
     pub(crate) incarnation: u64,
-    /// The newest feature level that it knows.
+    /// The highest feature level that it supports.
     pub(crate) feature_level: u32,
     /// The ordinal of its pod, if it runs with `--auto-join`.
     pub(crate) ordinal: Option<u32>,
@@ -40,42 +40,42 @@ pub(crate) struct JoinApplication {
     pub(crate) assigned_node: Option<u64>,
 }
 
-/// What it is answered.
+/// The response to a [`JoinApplication`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// Its number in the cluster.
+    /// It is a member, with this node ID.
     Admitted(u64),
-    /// It has none, and somebody has to act.
+    /// It has no node ID yet and must retry. The text says why, or what the operator must do.
     Wait(String),
-    /// It had one, and never gets one again.
+    /// It was removed from the cluster, and cannot rejoin with this data directory.
     Removed(String),
     /// It was removed, but its ordinal is vacant: its pod can join as a new member.
     MayRejoin(String),
 }
 
-/// How another coordinator is asked.
+/// Sends join requests to other coordinators.
 #[async_trait]
 pub(crate) trait AdmissionClient: Send + Sync {
-    /// Asks the coordinator at `address`.
+    /// Sends `application` to the coordinator at `address`.
     ///
     /// # Errors
-    /// Unavailable, NotLeader, Timeout; Incompatible where it has to be upgraded; Invalid for
+    /// Unavailable, NotLeader, Timeout; Incompatible if the applicant must be upgraded; Invalid for
     /// another cluster.
     async fn ask(&self, address: &str, application: &JoinApplication) -> Result<Admission>;
 }
 
-/// The use-cases.
+/// Adds, removes and admits coordinators.
 #[derive(Clone)]
 pub(crate) struct CoordinatorService {
     context: Context,
 }
 
-/// What follows from an application before anything is written down.
+/// The decision about a join request, before anything is committed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum JoinDecision {
-    /// That is the answer.
+    /// Respond with this; nothing needs to be committed.
     Answer(Admission),
-    /// The place with this number is free for it.
+    /// The applicant can claim this node ID, which is reserved for it.
     Claim(u64),
     /// It becomes a new member.
     Admit(AdmitCoordinator),
@@ -86,17 +86,18 @@ impl CoordinatorService {
         Self { context }
     }
 
-    /// Where coordinators are reached that take part now.
+    /// The addresses of the current Raft members.
     pub(crate) fn addresses(&self) -> Vec<String> {
         let members = self.context.raft.members().into_iter();
         members.map(|member| member.address).collect()
     }
 
-    /// Lets a coordinator take part, in the place of `replaces` where that is given; its number.
+    /// Reserves a node ID for a coordinator at `address`, and returns it. The new coordinator
+    /// replaces the node `replaces`, if one is given.
     ///
     /// # Errors
-    /// Invalid for no address, NotFound for nobody to replace, AlreadyExists where another one is
-    /// at the address; those of proposing.
+    /// Invalid for a malformed address, NotFound if `replaces` is unknown, AlreadyExists if another
+    /// coordinator has the address; those of proposing.
     pub(crate) async fn add(
         &self,
         address: String,
@@ -148,10 +149,10 @@ impl CoordinatorService {
         }
     }
 
-    /// Lets a coordinator take no part any more.
+    /// Removes a coordinator from the cluster.
     ///
     /// # Errors
-    /// NotFound; Conflict where the others would be no majority; those of proposing.
+    /// NotFound; Conflict if the remaining voters would have no quorum; those of proposing.
     pub(crate) async fn remove(&self, node: u64) -> Result<()> {
         self.context.leads().await;
         let members = self.context.raft.members();
@@ -167,8 +168,8 @@ impl CoordinatorService {
         Ok(())
     }
 
-    /// Lets another coordinator lead where `node` is this one and leads: it cannot remove itself
-    /// without an election.
+    /// Transfers leadership if `node` is this node and leads, since removing the leader would force
+    /// an election.
     pub(crate) async fn make_way(&self, node: u64) {
         if node == self.context.node {
             hand_over(&self.context).await;
@@ -180,7 +181,7 @@ impl CoordinatorService {
         crate::store_check::check_key(&self.context.catalog(), fingerprint)
     }
 
-    /// Answers a coordinator that looks for its place, and gives it the one that waits for it.
+    /// Handles a join request, and assigns the applicant a node ID if it is entitled to one.
     ///
     /// # Errors
     /// Invalid for another cluster, Incompatible for a version that is too old, those of proposing.
@@ -214,8 +215,8 @@ impl CoordinatorService {
         let (node, command) = match decision {
             JoinDecision::Answer(answer) => return Ok(answer),
             JoinDecision::Claim(node) => {
-                // The log's level waits for what a founder knows, and a founder's place for the
-                // level.
+                // Record the applicant's feature level first. The cluster's level rises only once
+                // those of all initial members are known, and this command needs the higher level.
                 self.context.raft.introduce(node, application.feature_level);
                 let command = Command::SeatCoordinator {
                     node,
@@ -236,7 +237,8 @@ impl CoordinatorService {
             }
         };
         let seated = propose_accepted(&self.context.raft, command, None).await;
-        // Whatever it is, it passes: a new cluster, for one, gives places after a second.
+        // Report every failure as retryable: a new cluster, for example, accepts these commands
+        // only after about a second.
         seated.map_err(|error| Error::new(ErrorKind::Unavailable, error.to_string()))?;
         Ok(Admission::Admitted(node))
     }
@@ -251,8 +253,8 @@ impl CoordinatorService {
     }
 }
 
-/// Ends what is under way and lets another coordinator lead; does nothing where this one does not,
-/// or no other one that votes answers.
+/// Drains in-flight work and transfers leadership. Does nothing if this node is not the leader, or
+/// no other voter is reachable.
 pub(crate) async fn hand_over(context: &Context) {
     if context.raft.successor().is_none() {
         return;
@@ -263,13 +265,13 @@ pub(crate) async fn hand_over(context: &Context) {
     } else {
         crate::service::delivery::LeaderEngine::drain(context).await
     };
-    // The sequencer takes nothing new until this is dropped: the next leader gets it.
+    // The sequencer accepts no new write until this guard is dropped; the next leader gets them.
     let still = tokio::time::timeout(DRAIN_PATIENCE, context.sequencer.still()).await;
     context.raft.hand_over().await;
     drop(still);
 }
 
-/// Why a voter cannot go, and what to do about it.
+/// The error that explains why a voter cannot be removed, and what to do about it.
 fn cannot_lose(node: u64, members: &[MemberState]) -> Error {
     let others = members.iter().filter(|m| m.votes && m.node != node);
     let silent = others.filter(|member| !member.is_alive());
@@ -345,7 +347,7 @@ pub(super) fn reserved_id(
     if let Some((node, _)) = free {
         return Some(*node);
     }
-    // One of those that found the cluster may come late, unless it has been there.
+    // An initial member may join late, unless it has already run with another data directory.
     let founder = members.iter().find(|member| {
         let is_new = member.introduction.is_none_or(|told| {
             told.incarnation == 0 || told.incarnation == application.incarnation
@@ -356,7 +358,7 @@ pub(super) fn reserved_id(
     founder.filter(|node| !catalog.coordinators.contains_key(node))
 }
 
-/// What a coordinator is told that was removed.
+/// The message for a coordinator that was removed.
 pub(crate) fn removal_notice(node: u64) -> String {
     format!(
         "coordinator {node} has been removed from the cluster: stop it, and delete its data \

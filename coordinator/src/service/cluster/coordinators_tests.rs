@@ -1,4 +1,4 @@
-//! Who may take which place.
+//! Tests of which node ID a joining coordinator gets.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ fn application(node: u64, address: &str, incarnation: u64) -> JoinApplication {
     }
 }
 
-/// A voter that has told which folder it has; 0: it has told nothing.
+/// A voter that has reported this incarnation; 0: it has never responded.
 fn member(node: u64, address: &str, incarnation: u64) -> MemberState {
     let told = Introduction {
         feature_level: 1,
@@ -77,7 +77,7 @@ fn add(address: &str, replaces: Option<u64>) -> Command {
     })
 }
 
-/// What somebody is told who has to wait.
+/// The reason in a decision that the applicant must wait.
 fn told_to_wait(judged: JoinDecision) -> String {
     match judged {
         JoinDecision::Answer(Admission::Wait(reason)) => reason,
@@ -115,7 +115,7 @@ fn who_was_added_takes_the_place_that_waits_for_it() {
     assert!(stranger.contains("add-coordinator d"), "{stranger}");
     let added = catalog([seats(), vec![add("d", None)]].concat());
     assert_eq!(judge(&new, &added, &members), JoinDecision::Claim(4));
-    // An empty folder at an address that is known, once it was decided to replace what was there.
+    // An empty data directory at a known address is admitted once the old node is being replaced.
     let emptied = application(2, "b", 99);
     let replaced = catalog([seats(), vec![add("b", Some(2))]].concat());
     assert_eq!(judge(&emptied, &replaced, &members), JoinDecision::Claim(4));
@@ -135,7 +135,7 @@ fn who_was_removed_is_told_so() {
         let is_removed = matches!(judged, JoinDecision::Answer(Admission::Removed(_)));
         assert!(is_removed, "{judged:?}");
     }
-    // The same machine with an emptied folder is a stranger.
+    // The same machine with an empty data directory counts as an unknown node.
     let back = told_to_wait(judge(&application(2, "b", 99), &gone, &members));
     assert!(back.contains("add-coordinator b"), "{back}");
 }

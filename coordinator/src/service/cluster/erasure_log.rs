@@ -33,7 +33,7 @@ use crate::{
     },
 };
 
-/// What this process knows to be written.
+/// How far this process has written the erasure log.
 #[derive(Default)]
 struct LogState {
     /// The index up to which the log and its mirror are complete; `None` before the first [`sync`].
@@ -55,7 +55,7 @@ pub(super) fn written_keys(context: &Context) -> Result<Vec<String>> {
         .collect())
 }
 
-/// Makes the next [`sync`] bring the whole mirror up to date, which a copy has not written.
+/// Makes the next [`sync`] update the whole mirror, which the cluster did not write as a copy.
 pub(super) async fn mirror_again(context: &Context) {
     let state = context.state::<LogState>();
     *state.synced.lock().await = None;
@@ -171,8 +171,8 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Omits the identifiers that belong to somebody else in the backup, as a reassigned phone number
-/// does: a person with none of the logged OneIDs, and with an identifier that is not logged.
+/// Omits the identifiers that belong to another person in the backup, such as a reassigned phone
+/// number. That is a person with none of the logged OneIDs, and with an unlogged identifier.
 async fn without_reassigned(context: &Context, entry: &LoggedErasure) -> Result<LoggedErasure> {
     let applied = context.catalog().applied;
     context.directory.reached_soon(applied).await?;

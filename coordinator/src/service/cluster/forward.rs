@@ -1,4 +1,4 @@
-//! Where a command must go: to this node, or to another one.
+//! Locates the leader, to decide whether a request is handled here or forwarded.
 
 use tagma_proto::channel::Connector;
 use tokio::sync::watch;
@@ -9,18 +9,18 @@ use crate::{
     service::context::{leads, takes_part},
 };
 
-/// Who leads.
+/// Where the leader is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Leader {
     /// This node.
     Here,
     /// The node at this address.
     At(String),
-    /// Nobody is known.
+    /// No leader is known.
     Unknown,
 }
 
-/// Knows who leads.
+/// Reports the current leader and the addresses of other coordinators.
 #[derive(Clone)]
 pub(crate) struct LeaderService {
     raft: RaftNode,
@@ -31,10 +31,10 @@ impl LeaderService {
         Self { raft }
     }
 
-    /// Who leads now.
+    /// The current leader.
     ///
     /// # Errors
-    /// Unavailable where this node was removed from the cluster. NotLeader for a job whose term is
+    /// Unavailable if this node was removed from the cluster. NotLeader for a job whose term is
     /// over, so that its requests are not forwarded to the next leader.
     pub(crate) fn leader(&self) -> Result<Leader> {
         takes_part(&self.raft)?;
@@ -45,12 +45,12 @@ impl LeaderService {
         Ok(leader)
     }
 
-    /// Waits until this node can act as the leader, where it is.
+    /// If this node is the leader, waits until it has applied the entries of earlier terms.
     pub(crate) async fn leads(&self) {
         leads(self.raft.leadership()).await;
     }
 
-    /// Where the coordinator `node` is reached; `None` if it is this one, or not a member.
+    /// The address of the coordinator `node`; `None` if it is this one, or not a member.
     pub(crate) fn address_of_other(&self, node: u64) -> Option<String> {
         let is_other = node != self.raft.settings().node_id;
         let mut members = self.raft.members().into_iter();
@@ -58,7 +58,7 @@ impl LeaderService {
         member.map(|member| member.address)
     }
 
-    /// Name of the cluster.
+    /// The cluster's ID.
     pub(crate) fn cluster(&self) -> &str {
         &self.raft.settings().cluster_id
     }
@@ -68,7 +68,7 @@ impl LeaderService {
         &self.raft.settings().connector
     }
 
-    /// Who leads, as it changes.
+    /// A receiver of leadership changes.
     pub(crate) fn changes(&self) -> watch::Receiver<Leadership> {
         self.raft.leadership()
     }

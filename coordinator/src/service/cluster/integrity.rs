@@ -1,4 +1,5 @@
-//! Verification of stored objects: the host of `tagma-integrity`, and what the leader has found.
+//! Verifies stored objects: implements the host of `tagma-integrity`, and records the corruption
+//! that the leader has found.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,10 +26,10 @@ use crate::{
     service::{Context, archive},
 };
 
-/// The key under which damage anywhere in the archive is reported.
+/// The key under which corruption anywhere in the archive is reported.
 const ARCHIVE: &str = "archive";
 
-/// The same for the markers that name the cluster, and the fences of its predecessors.
+/// The key under which a corrupt cluster marker, or fence of a predecessor, is reported.
 const MARKER: &str = "cluster";
 
 /// The format of shard manifests, which belongs to the worker.
@@ -98,7 +99,7 @@ pub struct StoredRun {
 pub(crate) struct Integrity {
     pub(crate) manifests: OnceLock<&'static dyn ShardManifests>,
     pub(crate) checkpoints: OnceLock<Checkpoints>,
-    /// The known damage, by key.
+    /// The objects known to be corrupt or missing, by key.
     pub(crate) damaged: Mutex<BTreeMap<String, Damage>>,
     /// The index through which a repair wants the shards flushed and the identity map checkpointed.
     pub(crate) flush_through: Mutex<LogIndex>,
@@ -200,7 +201,7 @@ pub(crate) async fn verify(context: &Context, after: &str, time: Duration) -> Re
     Ok(page)
 }
 
-/// Checks one object, and updates the known damage.
+/// Checks one object, and updates the list of corrupt and missing objects.
 pub(crate) async fn examine(context: &Context, key: &str) -> Result<Option<Damage>> {
     let found = match key {
         ARCHIVE | MARKER => examine_unreferenced(context, key).await?,
@@ -251,7 +252,7 @@ async fn examine_unreferenced(context: &Context, key: &str) -> Result<Option<Dam
     }))
 }
 
-/// Looks for damage that keeps a shard or the identity map from opening.
+/// Looks for corrupt or missing objects that keep a shard or the identity map from opening.
 pub(crate) async fn check_unopened(context: &Context) -> Result<()> {
     let catalog = context.catalog();
     for root in catalog.named_objects() {

@@ -40,7 +40,7 @@ pub(super) fn last_entry(catalog: &Catalog) -> LogIndex {
     started(catalog).map_or(LogIndex::ZERO, |(_, entry)| entry)
 }
 
-/// The last entry that has reached each worker's disk cache, if it has one.
+/// The last purge entry that each worker has applied to its disk cache; `None`: it has no cache.
 #[derive(Default)]
 struct PurgedDiskCaches(Mutex<BTreeMap<NodeId, Option<LogIndex>>>);
 
@@ -53,7 +53,8 @@ pub(super) fn report_disk_cache(context: &Context, worker: NodeId, purged: Optio
         .insert(worker, purged);
 }
 
-/// Only live workers count: a cache ends with its process, and an isolated worker empties its own.
+/// Whether all disk caches are purged up to `entry`. Only live workers count: a cache ends with its
+/// process, and an isolated worker empties its own.
 fn are_disk_caches_purged(context: &Context, entry: LogIndex) -> bool {
     let live = context.served.live_workers();
     let state = context.state::<PurgedDiskCaches>();
@@ -62,7 +63,8 @@ fn are_disk_caches_purged(context: &Context, entry: LogIndex) -> bool {
     purged.all(|purged| purged >= entry)
 }
 
-/// Starts the step, or checks on it. The catalog must not quote the erased people any more.
+/// Starts the log purge, or reports its progress. The catalog must already be free of the erased
+/// people's data.
 ///
 /// # Errors
 /// Unavailable while a coordinator is unreachable; those of proposing and of the store.

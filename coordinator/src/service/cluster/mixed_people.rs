@@ -1,4 +1,4 @@
-//! Keeps a repeated erasure from taking along people whom a backup links to the erased person.
+//! Keeps a replayed erasure from also erasing people whom a backup links to the erased person.
 //!
 //! The erasure log has all OneIDs and identifiers that a person had when they were erased. Whatever
 //! else they have in the backup was taken from them in between. A merge with another OneID is

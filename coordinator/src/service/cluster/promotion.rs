@@ -1,4 +1,4 @@
-//! Gives a copy, before it is promoted, the refusals that its original has mirrored since.
+//! Before a copy is promoted, gives it the consent refusals that its original has mirrored since.
 
 use tagma_archive::refusals::RefusalCopy;
 use tagma_core::catalog::{
@@ -12,8 +12,8 @@ use crate::{
     service::{Context, archive::configured_mirror, delivery::LeaderEngine, host::NodeHost},
 };
 
-/// Adopts the mirrored suppressions, and returns the changes that adopt the statements and the
-/// consent columns. For any other later refusal, `provenance` holds sending.
+/// Adopts the mirrored suppressions, and returns the changes that adopt the consent statements and
+/// consent columns. If a later refusal cannot be adopted, marks `provenance` to block sending.
 ///
 /// # Errors
 /// Those of the mirror and of the store.

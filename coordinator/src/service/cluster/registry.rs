@@ -1,4 +1,4 @@
-//! The workers' line home: who they are, what they have applied, what they hold.
+//! The calls that workers make: registration, heartbeats and manifest commits.
 
 use std::time::Duration;
 
@@ -26,22 +26,22 @@ use crate::{
 /// How long a registration waits for the list of the most used tags.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Registration, heartbeats, manifests.
+/// Handles the registrations, heartbeats and manifest commits of workers.
 #[derive(Clone)]
 pub(crate) struct RegistryService {
     context: Context,
 }
 
-/// A worker as it announces itself.
+/// A worker's registration request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct WorkerRegistration {
     /// Stable name.
     pub(crate) name: String,
     /// Where coordinators reach it.
     pub(crate) address: String,
-    /// What it may be lost together with; empty: not told.
+    /// Its failure domain, such as a rack or an availability zone; empty: not specified.
     pub(crate) zone: String,
-    /// How many shards it takes beside others, at least 1.
+    /// Its weight in shard placement, relative to other workers; at least 1.
     pub(crate) capacity: u32,
     /// Whether the name of a removed worker gets a new node ID instead of being rejected.
     pub(crate) auto_join: bool,
@@ -49,7 +49,7 @@ pub(crate) struct WorkerRegistration {
     pub(crate) feature_level: u32,
 }
 
-/// What a worker tells.
+/// A worker's periodic report.
 #[derive(Debug, Clone)]
 pub(crate) struct WorkerHeartbeat {
     /// The worker.
@@ -64,31 +64,31 @@ pub(crate) struct WorkerHeartbeat {
     pub(crate) health: NodeHealth,
     /// The last [`Ownership::purge`] that has reached its disk cache; `None`: it has no cache.
     pub(crate) cache_purged: Option<LogIndex>,
-    /// What it holds.
+    /// The shards that it holds, with the progress of each.
     pub(crate) shards: Vec<(ShardId, Progress)>,
 }
 
-/// A shard to hold: its epoch, key of the manifest, the manifest's flushed index.
+/// An assigned shard: its ID, its epoch, the key of its manifest, and the manifest's flushed index.
 pub(crate) type AssignedShard = (ShardId, ShardEpoch, Option<String>, LogIndex);
 
-/// What a worker holds.
+/// The response to a heartbeat: the worker's shards, and the cluster state that it needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Ownership {
-    /// The catalog's index of this answer.
+    /// The catalog index that this response reflects.
     pub(crate) applied: LogIndex,
     /// Oldest index that must stay readable.
     pub(crate) oldest_kept: LogIndex,
-    /// Dead letters that arrived up to this index are read at none any more.
+    /// Dead letters that arrived up to this index have expired at every readable index.
     pub(crate) letters_expired: LogIndex,
     /// Whether a backup is being made, so that no object may be deleted.
     pub(crate) keep_objects: bool,
-    /// For how long no leader has been heard of here; `None`: never heard of one.
+    /// Time since this coordinator's last contact with a leader; `None`: it has had none.
     pub(crate) leader_silence: Option<Duration>,
     /// Shards that it owns.
     pub(crate) owned: Vec<AssignedShard>,
-    /// Shards that it answers for beside their owner.
+    /// Shards of which it is a replica.
     pub(crate) replicas: Vec<AssignedShard>,
-    /// Other workers that can take shards from it.
+    /// The number of other workers that could take over its shards.
     pub(crate) takers: usize,
     /// Whether its node ID was removed.
     pub(crate) is_removed: bool,
@@ -111,7 +111,7 @@ impl RegistryService {
         Self { context }
     }
 
-    /// Gives a worker its number; answers it with the cluster's name.
+    /// Registers a worker, and returns its node ID and the cluster's ID.
     ///
     /// # Errors
     /// Invalid for a worker that was removed, is outside the declared size or is too old for the
@@ -128,7 +128,7 @@ impl RegistryService {
         if let Some((id, _)) = known {
             return Ok((id, cluster.cluster_id));
         }
-        // Whoever was removed asks again and again: that is no entry each time.
+        // A removed worker retries forever, so reject it here, without a log entry per attempt.
         catalog.check_worker_ordinal(&worker.name)?;
         let command = match catalog.check_worker_name(&worker.name) {
             Ok(()) => Command::RegisterWorker {
@@ -170,11 +170,11 @@ impl RegistryService {
         listed.ok().flatten().unwrap_or_default()
     }
 
-    /// Takes a worker's report, answers what it holds.
+    /// Records a worker's heartbeat, and returns its shard assignments.
     ///
     /// # Errors
-    /// NotFound for a number that was not given, Invalid for another cluster and for a worker that
-    /// is too old for the feature level, or was removed and does not run with `--auto-join`.
+    /// NotFound for an unknown node ID. Invalid for another cluster, and for a worker that is too
+    /// old for the feature level, or was removed and does not run with `--auto-join`.
     pub(crate) fn heartbeat(&self, cluster_id: &str, beat: WorkerHeartbeat) -> Result<Ownership> {
         self.check_cluster(cluster_id)?;
         let catalog = self.context.catalog();
@@ -227,7 +227,7 @@ impl RegistryService {
         })
     }
 
-    /// Replaces a shard's manifest; answers the entry's index.
+    /// Replaces a shard's manifest, and returns the entry's index.
     ///
     /// # Errors
     /// Conflict for an old epoch or another base, and those of proposing.
@@ -267,7 +267,7 @@ impl RegistryService {
     }
 }
 
-/// The last placement of a shard that `node` owns, or 0 if one of them has a replica.
+/// The index of the latest placement among the shards that `node` owns, or 0 if one has a replica.
 fn sole_holder_since<'a>(shards: impl Iterator<Item = &'a Assignment>, node: NodeId) -> LogIndex {
     let mut owned = shards.filter(|shard| shard.owner == Some(node));
     let since = owned.try_fold(LogIndex::ZERO, |since, shard| {

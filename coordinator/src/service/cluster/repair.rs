@@ -1,4 +1,5 @@
-//! Repairs a damaged object: from a copy, from what running nodes hold, or by giving up its data.
+//! Repairs a corrupt or missing object: from a copy, from the state of running nodes, or by giving
+//! up its data.
 
 use std::time::Duration;
 
@@ -39,7 +40,7 @@ pub(crate) enum Repair {
     Unrepaired(String),
 }
 
-/// Receives a part of a copy. The last part replaces the object, if that is damaged.
+/// Receives a part of a copy. The last part replaces the object, if that is corrupt or missing.
 ///
 /// # Errors
 /// Conflict if earlier parts are missing, Corrupt if the copy is not intact; those of the store.
@@ -85,7 +86,8 @@ fn append(upload: &mut (String, Vec<u8>), key: &str, offset: u64, part: &[u8]) -
     Ok(())
 }
 
-/// A stalled shard reads the journal again once it has missed an epoch.
+/// Raises the epoch of each stalled shard by two. A shard that has missed an epoch is reopened, and
+/// reads the journal again.
 async fn reopen_stalled_shards(context: &Context) -> Result<()> {
     let mut owners = Vec::new();
     for (shard, now) in &context.catalog().shards {
@@ -104,7 +106,7 @@ async fn reopen_stalled_shards(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Rebuilds a damaged object. If that fails and `accepts_loss`, gives up its data.
+/// Rebuilds a corrupt or missing object. If that fails and `accepts_loss`, gives up its data.
 ///
 /// # Errors
 /// Those of the store and of proposing.
@@ -242,7 +244,8 @@ async fn drop_history(
         Command::AdvanceFloor { to },
         Command::ReplaceObjects(Box::new(expired)),
     ];
-    // No history is given up unless that frees the object.
+    // Try the commands on a copy of the catalog, so that history is dropped only if that frees the
+    // object.
     for command in commands.clone() {
         let entry = Entry {
             stamp: trial.stamp,

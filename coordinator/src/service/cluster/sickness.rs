@@ -1,4 +1,4 @@
-//! Whether this coordinator has stepped aside, because it is sick and the leader is healthy.
+//! Whether this coordinator is unhealthy and leaves its clients to a healthy leader.
 
 use tokio::sync::watch;
 
@@ -12,7 +12,7 @@ pub(crate) struct Sickness {
 }
 
 impl Sickness {
-    /// Returns once this coordinator has stepped aside.
+    /// Returns once this coordinator leaves its clients to the leader.
     pub(crate) async fn stepped_aside(&self) {
         let mut substitute = self.substitute.subscribe();
         // It cannot fail, because `self` has the sender.

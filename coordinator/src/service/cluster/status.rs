@@ -1,4 +1,5 @@
-//! The cluster as SREs see it, and what they say of its workers.
+//! The cluster's status, and operator commands: drain or remove a worker, set the replication
+//! factor, skip a corrupt journal entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +20,16 @@ use crate::{
     service::Context,
 };
 
-/// Status of the cluster.
+/// Reports the cluster's status, and runs operator commands.
 #[derive(Clone)]
 pub(crate) struct ClusterService {
     pub(super) context: Context,
 }
 
-/// What a node's role is called where it is a coordinator.
+/// The role name of a coordinator in [`NodeStatus`].
 pub(crate) const COORDINATOR: &str = "coordinator";
 
-/// Nodes, shards, indexes.
+/// The cluster's nodes, shards, indexes and settings, as one coordinator sees them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ClusterStatus {
     pub(crate) cluster_id: String,
@@ -60,7 +61,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) jobs: BTreeMap<&'static str, JobStatus>,
 }
 
-/// A process.
+/// The status of a coordinator or worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NodeStatus {
     pub(crate) id: u64,
@@ -68,25 +69,25 @@ pub(crate) struct NodeStatus {
     pub(crate) name: String,
     pub(crate) address: String,
     pub(crate) alive: bool,
-    /// Why it is sick.
+    /// Why its health checks fail, if they do.
     pub(crate) fault: Option<String>,
     /// Of a coordinator: voter, learner, or joining; empty for workers.
     pub(crate) membership: &'static str,
-    /// End of a coordinator's log, as far as it is known here.
+    /// A coordinator's last log index, as far as this node knows.
     pub(crate) last: LogIndex,
-    /// The newest level that a coordinator knows, as far as it is known here.
+    /// The highest feature level that a coordinator supports, if this node knows it.
     pub(crate) feature_level: Option<u32>,
-    /// Of a worker: what it may be lost together with; empty: not told.
+    /// A worker's failure domain; empty: not specified.
     pub(crate) zone: String,
-    /// Of a worker: how many shards it takes beside others.
+    /// A worker's weight in shard placement, relative to other workers.
     pub(crate) capacity: u32,
-    /// Of a worker: whether it loses what it has to others.
+    /// Whether a worker's shards are being moved to other workers.
     pub(crate) is_draining: bool,
     /// Of a coordinator that runs with `--auto-join`: the ordinal of its pod.
     pub(crate) ordinal: Option<u32>,
 }
 
-/// A shard.
+/// The status of a shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ShardStatus {
     pub(crate) shard: ShardId,
@@ -95,18 +96,18 @@ pub(crate) struct ShardStatus {
     pub(crate) applied: LogIndex,
     pub(crate) flushed: LogIndex,
     pub(crate) people: u64,
-    /// Why it stands still.
+    /// Why it is stalled, if it is.
     pub(crate) stopped: Option<String>,
-    /// Who answers for it, its owner first, and what each has applied; 0 where one does not answer.
+    /// The workers that serve it, owner first, each with its applied index; 0 without a report.
     pub(crate) holders: Vec<(NodeId, LogIndex)>,
 }
 
 /// How far a worker is drained.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Drained {
-    /// Index of the newest entry that it holds for.
+    /// The log index at which this state was observed or committed.
     pub(crate) index: LogIndex,
-    /// Shards that it still holds, or that no other worker can answer for yet.
+    /// The number of shards that it still holds, or that no other worker is ready to serve.
     pub(crate) shards_left: usize,
     /// Whether there is a worker that can take them.
     pub(crate) has_takers: bool,
@@ -150,8 +151,8 @@ impl ClusterService {
         })
     }
 
-    /// Moves every shard of a worker to others, or ends that; how many are left. Only the leader
-    /// can.
+    /// Starts moving a worker's shards to other workers, or stops that with `undo`. Returns the
+    /// progress. Leader only.
     ///
     /// # Errors
     /// NotFound, and those of proposing.
@@ -179,7 +180,7 @@ impl ClusterService {
         })
     }
 
-    /// Shards that a worker holds, and those that nobody else can answer for.
+    /// Counts the shards that `node` holds, or that no other worker is ready to serve.
     fn held_by_it_alone(&self, catalog: &Catalog, node: NodeId) -> usize {
         let seen = self.context.served.seen(catalog);
         let is_left = |(shard, now): &(&ShardId, &Assignment)| {
@@ -190,7 +191,7 @@ impl ClusterService {
         catalog.shards.iter().filter(is_left).count()
     }
 
-    /// Forgets a worker for ever; the entry's index. Only the leader can.
+    /// Removes a worker permanently, and returns the entry's index. Leader only.
     ///
     /// # Errors
     /// NotFound, Conflict while it holds shards, and those of proposing.
@@ -198,14 +199,14 @@ impl ClusterService {
         self.context.leads().await;
         let catalog = self.context.catalog();
         if catalog.check_worker_name(name).is_err() {
-            // Asked again: it is done.
+            // The worker is already removed, so a repeated request succeeds.
             return Ok(catalog.applied);
         }
         let (worker, _) = worker_named(&catalog, name)?;
         self.take(Command::RemoveWorker { worker }).await
     }
 
-    /// Says how many workers hold each shard; the entry's index. Only the leader can.
+    /// Sets how many workers hold each shard, and returns the entry's index. Leader only.
     ///
     /// # Errors
     /// Invalid for 0, and those of proposing.
@@ -213,12 +214,12 @@ impl ClusterService {
         self.take(Command::SetReplication { holders }).await
     }
 
-    /// Lets the shards that stand still before a damaged entry go on without its rows; the index
-    /// from which they do, and those shards. Only the leader can.
+    /// Lets the shards that are stalled at a corrupt journal entry continue without its rows.
+    /// Returns the index from which they do, and those shards. Leader only.
     ///
     /// # Errors
-    /// NotFound; Conflict where no shard stands still before it, or it does more than bring rows;
-    /// Corrupt where nothing of it can be read; those of proposing.
+    /// NotFound; Conflict if no shard is stalled at the entry, or it does more than add rows;
+    /// Corrupt if no part of it can be read; those of proposing.
     pub(crate) async fn skip(&self, entry: LogIndex) -> Result<(LogIndex, Vec<ShardId>)> {
         self.context.leads().await;
         let catalog = self.context.catalog();
@@ -231,7 +232,7 @@ impl ClusterService {
         let shards: Vec<ShardId> = shards.collect();
         if shards.is_empty() {
             if let Some(known) = catalog.skipped.get(&entry) {
-                // Asked again: it is done.
+                // The entry is already skipped, so a repeated request succeeds.
                 let shards = known.instead.iter().map(|(shard, _)| *shard);
                 return Ok((catalog.applied, shards.collect()));
             }
@@ -244,8 +245,8 @@ impl ClusterService {
         Ok((self.take(skip).await?, shards))
     }
 
-    /// Says that the rows of a skipped entry are there again, or not missed; the index of that
-    /// word. Only the leader can.
+    /// Clears the warning about a skipped entry, once its rows are reloaded or not needed. Returns
+    /// the index of the new entry. Leader only.
     ///
     /// # Errors
     /// NotFound, and those of proposing.
@@ -254,8 +255,8 @@ impl ClusterService {
         self.take(Command::SettleSkipped { entry }).await
     }
 
-    /// Whether a holder of the shard stands still right before an entry, and none has taken it: who
-    /// has it will store it, and the others read it there.
+    /// Whether a holder of the shard is stalled at `entry`, and no holder has applied it. One that
+    /// has applied it will flush its rows, and the others can then read them from the store.
     fn stands_before(&self, catalog: &Catalog, shard: ShardId, entry: LogIndex) -> bool {
         let holders = catalog.shards.get(&shard).into_iter();
         let holders = holders.flat_map(Assignment::holders);
@@ -265,7 +266,7 @@ impl ClusterService {
         told.iter().any(stands) && told.iter().all(|one| one.applied < entry)
     }
 
-    /// Proposes what an operator says; the entry's index.
+    /// Commits an operator's command, and returns the entry's index.
     pub(super) async fn take(&self, command: Command) -> Result<LogIndex> {
         self.context.reaches(command.level()).await;
         let applied = propose_accepted(&self.context.raft, command, None).await?;
@@ -315,7 +316,8 @@ impl ClusterService {
         coordinators.chain(joining).chain(workers).collect()
     }
 
-    /// A coordinator as it is seen from here: a follower hears the leader alone.
+    /// The status of a coordinator as this node sees it. A follower has contact only with the
+    /// leader.
     fn coordinator(&self, member: MemberState) -> NodeStatus {
         let leadership = self.context.raft.leadership().borrow().clone();
         let leads = leadership.leader.is_some_and(|(id, _)| id == member.node);

@@ -1,4 +1,4 @@
-//! Raises the feature level, and finalizes an upgrade whose level is held.
+//! Raises the feature level, and finalizes an upgrade that is held at the old level.
 
 use tagma_core::{
     ErrorKind,
@@ -82,8 +82,8 @@ impl ClusterService {
         upgrade_review::stored(&catalog)
     }
 
-    /// Commits a higher level. What would reach other people at that level is paused first, so that
-    /// a change of leader in between sends nothing.
+    /// Commits a higher feature level. Campaigns and deliveries whose audience would change at that
+    /// level are paused first, so that nothing is sent if the leader changes in between.
     ///
     /// # Errors
     /// NotLeader, and those of [`Self::upgrade_changes`].

@@ -2,8 +2,8 @@
 //! marketing can newly reach. It pauses the campaigns and deliveries concerned, and a user confirms
 //! the change by resuming them.
 //!
-//! Tags and segments are judged by their definitions, so one can be named whose result is the same
-//! on today's data.
+//! Tags and segments are checked by their definitions alone, so one may be listed although its
+//! result is the same on the current data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -138,7 +138,7 @@ pub(super) async fn review(context: &Context, saves_lists: bool) -> Result<Vec<U
     Ok(changes)
 }
 
-/// For each channel with any, who can newly get its marketing. The empty name is for staff tasks.
+/// The people whom marketing can newly reach, by channel. The empty name is for staff tasks.
 async fn newly_reachable(
     context: &Context,
     catalog: &Catalog,
@@ -157,7 +157,7 @@ fn list_name(channel: &str) -> Result<Name> {
     Name::new(&name).map_err(|error| Error::wrap(ErrorKind::Internal, &error))
 }
 
-/// It replaces the list of an attempt that was interrupted.
+/// Saves `people` as a static list, replacing one that an interrupted attempt has left.
 async fn save_list(context: &Context, name: Name, people: Vec<OneId>) -> Result<()> {
     let catalog = context.catalog();
     let earlier = catalog.list_at(name.as_str(), catalog.applied);
@@ -194,7 +194,7 @@ pub(super) async fn pause(context: &Context, changes: &[UpgradeChange]) -> Resul
     Ok(())
 }
 
-/// The change that keeps `changes` for [`stored`].
+/// The record change that saves `changes`, which [`stored`] reads back.
 pub(super) fn record(changes: &[UpgradeChange]) -> RecordChange {
     let body = serde_json::to_string(changes).expect("the changes have no fallible field");
     RecordChange::put(RECORD_KEY, Expected::Any, body)

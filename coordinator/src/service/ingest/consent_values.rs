@@ -1,4 +1,4 @@
-//! The stored values of a consent column, and the new spellings of a source.
+//! Reads the stored values of a consent column, and detects new spellings in incoming rows.
 
 use std::collections::BTreeSet;
 
@@ -90,7 +90,8 @@ pub(in crate::service) async fn new_spellings(
     Ok(values)
 }
 
-/// Why `rows` are held, if a new spelling leaves none of them agreeing in a bound column.
+/// The reason to hold back `rows`, if a bound consent column has a new spelling in them and no
+/// value that agrees.
 ///
 /// # Errors
 /// Those of the query.

@@ -1,9 +1,9 @@
-//! Dead letters that are read again by today's tables: those that are rows now go there.
+//! Replays dead letters against the current table definitions, and stores those that are now valid.
 //!
-//! Owns that each goes once, whoever asks how often. Before letters are read, an entry fences every
-//! earlier replay, and they are read at an index that has that entry: whatever an earlier one took
-//! is seen to be gone, and what it did not take it cannot take any more. A row and the end of its
-//! letter are one entry.
+//! Each dead letter is replayed at most once, even with repeated or concurrent requests. A replay
+//! first commits an entry that fences all earlier replays, and then reads at that entry's index. So
+//! it does not see what an earlier replay has stored, and the earlier one can store no more. A
+//! single entry both adds a row and removes its dead letter.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -23,42 +23,42 @@ use crate::{
     service::Context,
 };
 
-/// Letters of a page that does not say how many: a page takes a few seconds at most.
+/// The default number of dead letters per page, which takes a few seconds at most.
 const PAGE: usize = 2_000;
 
-/// How often a page begins anew that another replay, or an undone load, has fenced.
+/// The maximum number of attempts at a page that another replay, or an undone load, fences.
 const ATTEMPTS: usize = 5;
 
-/// What became of a page of letters.
+/// The result of replaying a page of dead letters.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct ReplayedPage {
-    /// Letters that are rows of their table now.
+    /// The number of dead letters that became rows of their table.
     pub(crate) rows: u64,
-    /// Letters that stay, perhaps for another reason.
+    /// The number that remain dead letters, possibly with a new reason.
     pub(crate) staying: u64,
     /// People whom the rows created.
     pub(crate) created: u64,
-    /// The last letter of the page, where there are more after it.
+    /// The last dead letter of the page, if more follow.
     pub(crate) next: Option<RowSeq>,
-    /// The index from which all this is so.
+    /// The log index from which these changes are visible.
     pub(crate) index: LogIndex,
 }
 
-/// The producer that sends letters again, under an epoch of its own.
+/// The producer that writes replayed dead letters, with a new epoch for each replay.
 struct Replay {
     producer: ProducerId,
     epoch: u64,
     last_sequence: u64,
-    /// Letters are read at it.
+    /// The index of the entry that opened this replay, at which the dead letters are read.
     index: LogIndex,
 }
 
 impl DeadLetterService {
-    /// Reads the first letters that `wanted` asks for again.
+    /// Replays the first page of dead letters that match `wanted`.
     ///
     /// # Errors
-    /// NotFound for an unknown table or load; those of the sequencer. What was taken until then is
-    /// taken; the same call again goes on.
+    /// NotFound for an unknown table or load; those of the sequencer. Rows stored before the error
+    /// stay stored, and repeating the call continues with the rest.
     pub(crate) async fn replay(&self, mut wanted: DeadLetterFilter) -> Result<ReplayedPage> {
         if wanted.letters.limit == 0 {
             wanted.letters.limit = PAGE;
@@ -96,7 +96,8 @@ impl DeadLetterService {
         Ok(())
     }
 
-    /// Letters by table and by what they came of. What was no row at all can be none now: it stays.
+    /// Groups dead letters by table, producer and source. Those that cannot be parsed as a row are
+    /// counted as staying.
     fn grouped(&self, page: Page, done: &mut ReplayedPage) -> Vec<(String, ReplayedLetters)> {
         let catalog = self.context.catalog();
         let sources = Sources::new(&catalog);
@@ -135,7 +136,7 @@ impl DeadLetterService {
 }
 
 impl Replay {
-    /// Fences every earlier one, and waits until its entry can be read.
+    /// Opens a replay that fences all earlier ones, and waits until its entry is served.
     async fn open(context: &Context) -> Result<Self> {
         context.room.check()?;
         let applied = propose_accepted(&context.raft, Command::OpenLetterReplay, None).await?;
@@ -158,7 +159,7 @@ impl Replay {
         })
     }
 
-    /// Sends letters of a table as rows; `None`: nothing is to change.
+    /// Writes dead letters of one table as rows; `None` if that would change nothing.
     async fn send(
         &mut self,
         context: &Context,
@@ -197,7 +198,7 @@ impl Replay {
     }
 }
 
-/// What letters came of.
+/// Finds the producer that a dead letter came from.
 struct Sources<'a> {
     catalog: &'a Catalog,
     /// Loads by the name of their file.
@@ -215,7 +216,7 @@ impl<'a> Sources<'a> {
         Self { catalog, loads }
     }
 
-    /// The load that had the row, else the stream of that name.
+    /// The load that contained the row, or else the stream named by the dead letter's source.
     fn of(&self, letter: &DeadLetter) -> Option<ProducerId> {
         let loads = self.loads.get(letter.source.as_str());
         let mut loads = loads.into_iter().flatten().copied();

@@ -1,7 +1,7 @@
-//! Rows that went to no table: pages of them, over all shards.
+//! Lists dead letters (rejected rows) in pages, across all shards.
 //!
-//! Owns which letters are there: not those of an undone load, which the shards know, nor those that
-//! have expired, which the catalog knows.
+//! The shards omit the dead letters of undone loads. This module omits those that have expired
+//! according to the catalog.
 
 use std::{io::Cursor, sync::Arc, time::Duration};
 
@@ -22,9 +22,9 @@ use crate::{
     service::{Context, authn::Caller},
 };
 
-/// Letters of a page that does not say how many.
+/// The default number of dead letters per page.
 const PAGE: usize = 1_000;
-/// Letters of a page at most.
+/// The maximum number of dead letters per page.
 pub(super) const PAGE_MAX: usize = 10_000;
 
 /// Maximum size of the rows of a page that has more than one letter.
@@ -33,24 +33,24 @@ const PAGE_BYTES_MAX: usize = 16 << 20;
 /// How long a read waits for the shards to reach its index.
 pub(super) const SERVED_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Reads dead letters, and reads them again.
+/// Lists and replays dead letters.
 #[derive(Clone)]
 pub(crate) struct DeadLetterService {
     pub(in crate::service) context: Context,
-    /// Held while a page is read again: another one would fence it.
+    /// Held during the replay of a page, because a concurrent replay would fence it.
     pub(super) replaying: Arc<Mutex<()>>,
 }
 
-/// Which letters are wanted.
+/// Selects dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct DeadLetterFilter {
-    /// What shards look for; its limit 0 stands for a usual page.
+    /// The filter that the shards apply. A limit of 0 means the default page size.
     pub(crate) letters: Letters,
-    /// Those of this load alone.
+    /// Restricts the result to this load.
     pub(crate) load: Option<ProducerId>,
 }
 
-/// A row that went to no table.
+/// A rejected row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DeadLetter {
     /// The shard that keeps it.
@@ -59,24 +59,24 @@ pub(crate) struct DeadLetter {
     pub(crate) letter: RowSeq,
     /// The table that it was meant for.
     pub(crate) table: String,
-    /// File or producer.
+    /// The name of the file or producer that it came from.
     pub(crate) source: String,
-    /// Row in it.
+    /// Its row number in that source.
     pub(crate) source_row: u64,
-    /// Why.
+    /// Why it was rejected.
     pub(crate) reason: Message,
-    /// The row.
+    /// The row as it was received.
     pub(crate) original: String,
-    /// Commit time, where it is still known.
+    /// Commit time, if it is still known.
     pub(crate) at: Option<AsOf>,
 }
 
-/// Letters in order of arrival.
+/// A page of dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Page {
-    /// The letters.
+    /// The dead letters, in order of arrival.
     pub(crate) letters: Vec<DeadLetter>,
-    /// The last one, where there are more after it.
+    /// The last one, if more follow.
     pub(crate) next: Option<RowSeq>,
 }
 
@@ -117,17 +117,18 @@ impl DeadLetterService {
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 
-    /// The first letters at `index` that `wanted` asks for.
+    /// The first page of dead letters at `index` that match `wanted`.
     ///
     /// # Errors
-    /// NotFound for an unknown table or load; Unavailable where a shard cannot be asked.
+    /// NotFound for an unknown table or load; Unavailable if a shard cannot be reached.
     pub(crate) async fn list(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
         self.authorize(&wanted).await?;
         let erasure = self.context.catalog().erasures.last;
         if erasure <= index {
             return self.page(wanted, index).await;
         }
-        // An erasure cannot search the letters that were replayed, undone or expired before it.
+        // An erasure misses dead letters that were replayed, undone or expired before it, and older
+        // indexes still show those. So read at the erasure's index.
         self.context.served_at(erasure, SERVED_TIMEOUT).await?;
         let mut page = self.page(wanted, erasure).await?;
         page.keep(&[(0, RowSeq::end_of(index).0)]);
@@ -191,8 +192,8 @@ impl DeadLetterService {
 }
 
 impl Page {
-    /// The earliest letters of all shards: none beyond where a shard's part ends though it has
-    /// more.
+    /// Merges the shards' pages, each with a flag for whether the shard has more. The result stops
+    /// at the earliest end of such a partial page, so that no dead letter is skipped.
     fn of(parts: Vec<(Vec<DeadLetter>, bool)>, limit: usize) -> Self {
         let ends = parts.iter().filter(|(_, more)| *more);
         let ends = ends.filter_map(|(letters, _)| letters.last());
@@ -216,7 +217,7 @@ impl Page {
         }
     }
 
-    /// Leaves out letters outside of half-open ranges, ascending and apart.
+    /// Keeps only the dead letters in `rows`: half-open ranges, ascending and disjoint.
     fn keep(&mut self, rows: &[(i64, i64)]) {
         let has = |letter: &DeadLetter| {
             let next = rows.partition_point(|(_, end)| *end <= letter.letter.0);
@@ -229,7 +230,7 @@ impl Page {
     }
 }
 
-/// File and rows of a load, letters included.
+/// A load's file name, and the ranges of sequence numbers of its rows and dead letters.
 fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64)>)> {
     let known = catalog.producers.get(&load);
     let known = known.and_then(|producer| producer.load.as_ref());

@@ -21,7 +21,7 @@ use crate::{
     service::{Context, identity::erase::erase},
 };
 
-/// Whether a dead letter is wanted.
+/// A predicate that selects dead letters.
 type LetterTest = dyn Fn(&Catalog, &IdentifierScanner, &DeadLetter) -> Result<bool> + Send + Sync;
 
 /// The dead letters that name one of `identifiers`, in order of arrival.

@@ -18,7 +18,7 @@ use crate::{
 
 pub(super) const NOTES_PREFIX: &str = "load-notes/";
 
-/// The loads that a record keeps. The oldest are dropped.
+/// The maximum number of loads in a record. The oldest are dropped.
 const NOTES_MAX: usize = 100;
 
 /// What is known about a load apart from its rows.

@@ -1,4 +1,4 @@
-//! Rows in: loads, producers, writes.
+//! Ingestion: opens and closes loads and producers, and commits their writes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,19 +39,19 @@ use crate::{
     },
 };
 
-/// Time for merges to land once all rows of a load are in.
+/// How long to wait for merges to be applied once all rows of a load are committed.
 const SETTLING_PATIENCE: Duration = Duration::from_secs(60);
 
 /// Longest time for which one call waits for merges.
 const SETTLING_STEP: Duration = Duration::from_secs(2);
 
-/// Longest time for which a request waits until workers have stored what came before.
+/// How long a request waits for workers to flush their backlog of earlier writes.
 const STORING_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Writes of one stream that are prepared at the same time.
 const STREAM_PREPARING: usize = 4;
 
-/// Writes of one stream that wait for their outcome; further ones are not read from the line.
+/// Writes of one stream that may await their outcome. At this limit, the stream is not read.
 const STREAM_IN_FLIGHT: usize = 16;
 
 /// Runs before a prepared write is committed, and can fail it.
@@ -74,13 +74,13 @@ pub(crate) struct Load {
     /// The digests that identify it within its table.
     pub(crate) content: String,
     pub(crate) mapping: String,
-    /// From this index on every merge that a finished load decided has landed; 0: not waited for.
+    /// The index from which all merges of a finished load are applied; 0: they were not awaited.
     pub(crate) settled: LogIndex,
-    /// From this index on it is as if it had never been; 0: it was not undone.
+    /// The index at which the load was undone; 0: it was not.
     pub(crate) undone: LogIndex,
     /// Those of its rows that were stored as guests.
     pub(crate) guests: u64,
-    /// Of its table and that table's children; known once it is `settled`.
+    /// The child rows without a parent in its table and that table's children; set with `settled`.
     pub(crate) waiting: Vec<WaitingRows>,
 }
 
@@ -107,10 +107,10 @@ pub(crate) struct LoadPage {
     pub(crate) notes: BTreeMap<u64, LoadNote>,
 }
 
-/// What closing a load does about the merges that its rows decided.
+/// Whether closing a load waits for the merges that its rows caused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MergeWait {
-    /// It returns when they have landed.
+    /// It returns once they are applied.
     AreAwaited,
     /// It does not wait.
     AreLeft,
@@ -120,11 +120,11 @@ fn term_of(raft: &RaftNode) -> Term {
     raft.leadership().borrow().term
 }
 
-/// An answer of the leader of `term`, if this node still is it. A leader that was replaced and does
-/// not know it yet judges by an old catalog: what it refuses may be right.
+/// Passes on `answer`, but a Conflict or NotFound only if this node is still the leader of `term`.
+/// A deposed leader validates against a stale catalog, and may reject a valid request.
 ///
 /// # Errors
-/// NotLeader in place of such a refusal.
+/// NotLeader in place of such a rejection.
 async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<T> {
     let refusal = answer.as_ref().err().map(Error::kind);
     if !matches!(refusal, Some(ErrorKind::Conflict | ErrorKind::NotFound)) {
@@ -142,24 +142,24 @@ async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<
     }
 }
 
-/// Whether merges have landed.
+/// Whether merges have been applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MergeProgress {
-    /// All have, from this index on, and child rows are with their parents, except for these.
+    /// All are applied from this index on. Child rows are with their parents, except those listed.
     Done(LogIndex, Vec<WaitingRows>),
-    /// So many have not.
+    /// This many are still pending.
     Pending(u64),
 }
 
-/// Where a producer that was just opened stands.
+/// The state of a producer that was just opened, from which its client resumes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OpenedProducer {
     pub(crate) producer: ProducerId,
-    /// As its dead letters tell it.
+    /// Its name, which is also the source of its dead letters.
     pub(crate) name: String,
     pub(crate) epoch: u64,
     pub(crate) last_sequence: u64,
-    /// Empty: none was told.
+    /// The last source position that it committed; empty: none.
     pub(crate) position: String,
     /// The cluster's feature level.
     pub(crate) level: u32,
@@ -179,7 +179,7 @@ impl IngestService {
         &self.context
     }
 
-    /// Announces a file.
+    /// Opens or resumes the load of a file.
     ///
     /// # Errors
     /// NotFound for an unknown table, and those of proposing.
@@ -208,7 +208,7 @@ impl IngestService {
         }
     }
 
-    /// Announces a producer; answers where it stands. Without a name it is another one each time.
+    /// Opens a producer, and returns its state. An empty name creates a new producer each time.
     ///
     /// # Errors
     /// Invalid for a long name, and those of proposing.
@@ -245,7 +245,7 @@ impl IngestService {
         name.unwrap_or_default().to_owned()
     }
 
-    /// Takes a producer's next rows.
+    /// Validates and commits a producer's next write.
     ///
     /// # Errors
     /// Invalid rows, and those of the sequencer.
@@ -262,10 +262,9 @@ impl IngestService {
         confirmed(&self.context.raft, term, write.await).await
     }
 
-    /// Takes a producer's next rows as they come, several at a time; answers sequence and outcome
-    /// of each in order. Whoever reads the answers should stop at the first error. A full queue,
-    /// workers that do not keep up, or answers that are not read keep further writes from being
-    /// read.
+    /// Commits a stream of writes in a pipeline, and yields the sequence number and outcome of each
+    /// in order. The caller should stop at the first error. A full queue, lagging workers or unread
+    /// results apply backpressure to `writes`.
     pub(crate) fn write_all(
         &self,
         writes: impl Stream<Item = Result<RawWrite>> + Send + 'static,
@@ -285,7 +284,7 @@ impl IngestService {
         });
         let (sequencer, raft) = (self.context.sequencer.clone(), self.context.raft.clone());
         let term = term_of(&raft);
-        // One after the other, so that none overtakes another on the way to the sequencer.
+        // Enqueue one at a time, so that the writes reach the sequencer in order.
         let queued = prepared.buffered(STREAM_PREPARING).then(move |prepared| {
             let sequencer = sequencer.clone();
             async move {
@@ -327,7 +326,7 @@ impl IngestService {
     /// Producers of streams, by name.
     ///
     /// # Errors
-    /// Unavailable where no leader is heard of.
+    /// Unavailable without recent contact with a leader.
     pub(crate) fn list_producers(&self) -> Result<Vec<(ProducerId, Producer)>> {
         self.context.in_touch()?;
         let catalog = self.context.catalog();
@@ -340,10 +339,10 @@ impl IngestService {
             .collect())
     }
 
-    /// Marks a load as complete; keeps its quality where the client tells what its file held.
+    /// Marks a load as complete, and records its quality if the client sends a `profile`.
     ///
     /// # Errors
-    /// Conflict where requests are missing, and those of proposing.
+    /// Conflict if some of its writes are missing, and those of proposing.
     pub(crate) async fn close_load(
         &self,
         producer: ProducerId,
@@ -366,12 +365,12 @@ impl IngestService {
         }
     }
 
-    /// Waits for a while until merges decided up to `through` have landed, and child rows have
-    /// followed their parents. Answers the index from which they have, or how many merges have not.
-    /// `table` was written to; empty: any.
+    /// Waits briefly until the merges decided up to `through` are applied, and child rows have
+    /// followed their parents. Returns the index from which that holds, or the number of pending
+    /// merges. `table` is the table that was written to; empty: any.
     ///
     /// # Errors
-    /// Unavailable where this node is going down.
+    /// Unavailable if this node is shutting down.
     pub(crate) async fn await_merges(
         &self,
         table: &str,
@@ -403,8 +402,8 @@ impl IngestService {
         }
     }
 
-    /// The index at which no merge or split decided up to `through` is pending; `None` where the
-    /// node stops.
+    /// Waits until no merge or split decided up to `through` is pending, and returns that index;
+    /// `None` if the node shuts down.
     async fn landed(&self, through: LogIndex) -> Option<LogIndex> {
         let _waiting = MergeWaiters::shared(&self.context).wait();
         splits_applied(&self.context, through).await?;
@@ -431,11 +430,11 @@ impl IngestService {
         landed.ok().flatten().ok_or_else(pending)
     }
 
-    /// A finished load once every merge that its rows decided has landed, and child rows have
-    /// followed their parents.
+    /// Waits until the merges of a finished load are applied and child rows have followed their
+    /// parents, and records the result in `load`.
     ///
     /// # Errors
-    /// Unavailable where that takes too long: the rows are in all the same.
+    /// Unavailable if that takes too long. The rows are committed nevertheless.
     async fn settled(&self, mut load: Load) -> Result<Load> {
         let landed = self.landed(load.state.last_index);
         let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
@@ -472,7 +471,7 @@ impl IngestService {
     /// One page of the loads, newest first.
     ///
     /// # Errors
-    /// Unavailable where no leader is heard of.
+    /// Unavailable without recent contact with a leader.
     pub(crate) fn list_loads(&self, filter: &LoadFilter) -> Result<LoadPage> {
         self.context.in_touch()?;
         let catalog = self.context.catalog();

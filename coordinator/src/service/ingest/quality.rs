@@ -1,4 +1,4 @@
-//! The quality of sources: what is kept of finished loads, how each differs from the one before.
+//! Source quality: the statistics of finished loads, and how each differs from the one before.
 
 use tagma_core::{
     ErrorKind, LogIndex, Message,
@@ -25,11 +25,11 @@ pub(crate) struct QualityService {
 pub(crate) struct EvaluatedLoad {
     /// The table.
     pub(crate) table: Name,
-    /// What is kept of it.
+    /// Its recorded statistics.
     pub(crate) quality: LoadQuality,
-    /// The load before it, and its file; `None`: none is kept.
+    /// The previous load and its file name; `None` if no earlier one is recorded.
     pub(crate) previous: Option<(ProducerId, String)>,
-    /// What is flagged.
+    /// The differences from the previous load that are flagged as drift.
     pub(crate) drift: Vec<Drift>,
 }
 
@@ -38,10 +38,10 @@ impl QualityService {
         Self { context }
     }
 
-    /// Loads of a table, newest first; of no table: the last load of each, by table.
+    /// The loads of `table`, newest first. If `table` is empty, the last load of every table.
     ///
     /// # Errors
-    /// NotFound for an unknown table, Unavailable where no leader is heard of.
+    /// NotFound for an unknown table, Unavailable without recent contact with a leader.
     pub(crate) async fn list(&self, table: &str) -> Result<Vec<EvaluatedLoad>> {
         self.context.in_touch()?;
         let catalog = self.context.listed_catalog().await;
@@ -74,7 +74,7 @@ impl QualityService {
         warnings
     }
 
-    /// The open columns that look sensitive, as `table.column`. An empty `table` means all tables.
+    /// The unrestricted columns that look sensitive, as `table.column`. An empty `table` means all.
     pub(crate) async fn proposed_sensitive(&self, table: &str) -> Vec<String> {
         let caller = &self.context.caller;
         // Without authentication, a sensitivity hides nothing.
@@ -113,14 +113,14 @@ impl QualityService {
         load_effect(&self.context, table, subject, at_least).await
     }
 
-    /// A load that was just finished; `None` where its quality is not kept.
+    /// Evaluates one finished load; `None` if its quality is not recorded.
     pub(crate) async fn of_load(&self, table: &Name, load: ProducerId) -> Option<EvaluatedLoad> {
         let mut loads = judged(self.context.view().await.visible(), table).into_iter();
         loads.find(|judged| judged.quality.load == load)
     }
 }
 
-/// Versions in a table's last load that probably let the wrong row win.
+/// Warnings about version values in a table's last load that probably let the wrong row win.
 fn version_warnings(catalog: &Catalog, table: &Name) -> Option<Vec<Message>> {
     let schema = catalog.table_at(table.as_str(), catalog.applied)?;
     let version = schema.version.as_ref()?;
@@ -153,7 +153,7 @@ fn version_warnings(catalog: &Catalog, table: &Name) -> Option<Vec<Message>> {
     Some(warnings)
 }
 
-/// What may be kept of a profile of a load's file: nothing that is an identifier of its table.
+/// The part of a file's profile that may be stored, which excludes the values of identifiers.
 pub(in crate::service) fn admitted(
     catalog: &Catalog,
     load: ProducerId,
@@ -166,7 +166,7 @@ pub(in crate::service) fn admitted(
     Some(profile)
 }
 
-/// Loads of a table that are kept, oldest first.
+/// The recorded loads of a table, oldest first, each compared with the one before.
 fn judged(catalog: &Catalog, table: &Name) -> Vec<EvaluatedLoad> {
     let schema = catalog.table_at(table.as_str(), catalog.applied);
     // Such a file covers any period, from the whole history to a day, so its size shows nothing.

@@ -32,7 +32,7 @@ const NEWER_KEPT_MICROS: i64 = 7 * MICROS_PER_DAY;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ReplaceOutcome {
     pub(crate) replacement: Replacement,
-    /// The index from which the replaced rows are gone; zero if it is held.
+    /// The index from which the replaced rows are gone; zero if the replacement is held back.
     pub(crate) index: LogIndex,
     /// Why nothing was deleted.
     pub(crate) held: Option<String>,
@@ -40,9 +40,9 @@ pub(crate) struct ReplaceOutcome {
     pub(crate) rejected: u64,
     /// Whether an earlier request had carried it out.
     pub(crate) was_replaced: bool,
-    /// The keys that stay as they are because the dump is older.
+    /// The number of keys that stay unchanged because the dump is older than their rows.
     pub(crate) kept: u64,
-    /// When the last row between the two dumps arrived that no version protects.
+    /// The arrival time of the last row between the two dumps that no version protects.
     pub(crate) last_change: Option<AsOf>,
 }
 

@@ -10,7 +10,7 @@ use crate::{
     service::Context,
 };
 
-/// Stored keys depend on it.
+/// Derives the secret of `_row_key`. Stored keys depend on it, so the derivation must not change.
 fn secret(context: &Context) -> String {
     let secret = context.directory.key().derive("tagma computed row keys v1");
     blake3::Hash::from_bytes(secret).to_string()

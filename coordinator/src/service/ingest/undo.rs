@@ -1,7 +1,7 @@
-//! Undoing a load: asked of the sequencer, and waited for until people are settled.
+//! Undoes a load: submits the retraction to the sequencer, and waits for identities to be repaired.
 //!
-//! Owns how many people are still to be looked at, for whoever waits. Settling is
-//! `tasks::undo`'s, and goes on whether or not anybody does.
+//! This module also holds the repair's progress for waiting callers. The repair itself runs in
+//! `tasks::undo`, whether or not a caller waits.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -25,7 +25,7 @@ use crate::{
 /// Longest time for which one call waits.
 const SETTLING_STEP: Duration = Duration::from_secs(2);
 
-/// People who are still to be looked at, by load; known on the leader.
+/// The number of people whose identity is still to be repaired, by load. Only the leader has it.
 #[derive(Debug, Default)]
 pub(crate) struct UndoProgress(Mutex<BTreeMap<ProducerId, u64>>);
 
@@ -35,7 +35,7 @@ impl UndoProgress {
         context.state()
     }
 
-    /// So many are left; 0: none.
+    /// Records how many people remain for `load`; 0 removes its entry.
     pub(crate) fn set(&self, load: ProducerId, people: u64) {
         let mut left = self.0.lock();
         match people {
@@ -44,32 +44,32 @@ impl UndoProgress {
         };
     }
 
-    /// People who are left; `None` if the repair has not started or has finished.
+    /// The number of people who remain; `None` if the repair has not started or has finished.
     pub(crate) fn of(&self, load: ProducerId) -> Option<u64> {
         self.0.lock().get(&load).copied()
     }
 }
 
-/// A load that is undone, perhaps not all people settled yet.
+/// An undone load, whose identity repair may still be in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UndoneLoad {
     pub(crate) load: Load,
     /// Whether it had been undone before.
     pub(crate) was_undone: bool,
     pub(crate) undone: Undone,
-    /// People who are still to be looked at.
+    /// The number of people whose identity is still to be repaired.
     pub(crate) people_left: u64,
 }
 
 impl IngestService {
-    /// Undoes a load where it is not undone yet, and waits for a while until people are settled.
+    /// Undoes a load unless it is already undone, and waits briefly for the identity repair.
     ///
     /// # Errors
-    /// NotFound, Invalid and Conflict where it cannot be undone; those of the sequencer.
+    /// NotFound, Invalid or Conflict if it cannot be undone; those of the sequencer.
     pub(crate) async fn undo_load(&self, id: ProducerId) -> Result<UndoneLoad> {
         let context = self.context();
         context.leads().await;
-        // Merges that are on their way land first, and at once.
+        // Pending merges must be applied first. Registering as a waiter removes their delay.
         let _waiting = MergeWaiters::shared(context).wait();
         let started = tokio::time::Instant::now();
         let was_undone = self.undone(id).is_some();
@@ -78,7 +78,7 @@ impl IngestService {
             let request = RequestId(format!("undo-{}", tagma_store::Nonce::random()));
             let retract = PeopleChange::Retract(id);
             let retracted = context.sequencer.change(retract, request).await;
-            // Somebody who asked at the same time may have been quicker.
+            // Ignore the error if a concurrent request has undone the load first.
             if self.undone(id).is_none() {
                 retracted?;
             }
@@ -89,7 +89,7 @@ impl IngestService {
                 .is_none_or(|undone| undone.settled.is_some())
         };
         let settled = applied.wait_for(|_| is_settled());
-        // Not yet is an answer, too.
+        // A timeout is not an error: the response then reports the progress.
         let _ = tokio::time::timeout(SETTLING_STEP, settled).await;
         if !is_settled() {
             UndoDamage::check(context, started)?;
@@ -117,7 +117,7 @@ impl IngestService {
                 Some(_) => 0,
                 // Only child rows are still moving.
                 None if is_repaired => 1,
-                // Nobody has begun to look.
+                // Until the repair has started, count all people as remaining.
                 None => UndoProgress::shared(context)
                     .of(id)
                     .unwrap_or(context.catalog().people.created),

@@ -14,10 +14,10 @@ use crate::{
     sql_queue::{QueryEntry, QueryTicket},
 };
 
-/// The characters of a statement that are listed.
+/// The maximum number of characters of a statement in the list.
 const SQL_CHARS_MAX: usize = 2_000;
 
-/// Waits for the turn of the caller's query. All tokens of a user share one queue.
+/// Waits until the caller's query is admitted. All tokens of a user share one queue.
 ///
 /// # Errors
 /// Exhausted if the queue is full, or the query is canceled.

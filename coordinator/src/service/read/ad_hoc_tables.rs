@@ -1,4 +1,4 @@
-//! What only ad-hoc SQL sees: a table for each saved segment, and the comments of catalogs.
+//! What only ad hoc SQL sees: a table for each saved segment, and comments on tables and columns.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,11 +14,12 @@ use tagma_core::{
 use super::{global_sql::SqlSnapshot, point::ReadPoint, selections::sql_audience};
 use crate::{error::Result, service::Context};
 
-/// A query without any of these reads no catalog, so it needs neither comments nor all segments.
+/// A query without any of these words reads no system catalog, so it needs neither the comments nor
+/// all segments.
 const CATALOG_WORDS: [&str; 4] = ["information_schema", "pg_", "_description", "regclass"];
 
 impl SqlSnapshot {
-    /// What `sql` can refer to; without it, everything.
+    /// A snapshot with what `sql` can refer to; with everything if `sql` is `None`.
     pub(super) fn ad_hoc(point: &ReadPoint, sql: Option<&str>) -> Self {
         let mut snapshot = Self::at(
             &point.catalog,

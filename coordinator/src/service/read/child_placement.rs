@@ -35,7 +35,7 @@ pub(crate) struct WaitingRows {
     pub(crate) detached: u64,
 }
 
-/// The result of the last pass that a request waited for. It stays true in later terms.
+/// The result of the last pass that a request waited for. It remains valid after a leader change.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PlacedChildren {
     /// Child rows have followed every change up to this index, and their copies are served.
@@ -92,7 +92,7 @@ struct PlacedVersion {
     since: LogIndex,
 }
 
-/// Connects requests to the job.
+/// Lets requests wake the job that places child rows, and wait for its results.
 #[derive(Debug, Default)]
 pub(crate) struct ChildPlacement {
     /// The highest index that a request has waited for.
@@ -114,7 +114,7 @@ impl ChildPlacement {
         *self.requested.borrow() > placed
     }
 
-    /// Returns once a request waits.
+    /// Returns once a request is waiting for the job.
     pub(crate) async fn until_awaited(&self) {
         let placed = self.placed.borrow().through;
         let mut requested = self.requested.subscribe();

@@ -20,7 +20,7 @@ use crate::{
     service::Context,
 };
 
-/// Why one of `reads` would mix currencies, with the remedy. It takes no permit.
+/// Explains why one of `reads` would mix currencies, with the remedy. It acquires no permit.
 ///
 /// # Errors
 /// Those of the workers.

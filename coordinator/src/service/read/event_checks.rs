@@ -51,7 +51,7 @@ pub(super) struct Findings {
     pub(super) unclassified: Vec<ExcludedLines>,
     pub(super) without_time: Vec<ExcludedLines>,
     pub(super) order_problems: Vec<OrderProblem>,
-    /// Why they may be incomplete or outdated.
+    /// Why the findings may be incomplete or outdated.
     pub(super) incomplete: Option<EventWarning>,
 }
 
@@ -102,13 +102,13 @@ impl EventCheck {
 
 type LastChecks = BTreeMap<Name, Arc<EventCheck>>;
 
-/// Connects reads and loads to [`check_events`].
+/// The state that reads and loads share with [`check_events`].
 #[derive(Default)]
 struct EventChecks {
     last: watch::Sender<LastChecks>,
     /// For each event, the last write that a finished load has seen.
     loaded: Mutex<BTreeMap<Name, LogIndex>>,
-    /// The same for loads that wait for the check.
+    /// As `loaded`, but only for loads that wait for the check.
     awaited: Mutex<BTreeMap<Name, LogIndex>>,
     wake: Notify,
 }
@@ -165,8 +165,8 @@ pub(in crate::service) fn stored_rows(catalog: &Catalog, event: &BusinessEvent) 
     tables.map(|name| catalog.rows_of(name).rows).sum()
 }
 
-/// The findings of the last check of `event`, which hides nothing. They describe the newest checked
-/// rows, whatever the index of `point` is.
+/// The findings of the last check of `event`, which must be the unredacted definition. They
+/// describe the newest checked rows, whatever the index of `point` is.
 pub(super) async fn last_findings(
     context: &Context,
     point: &ReadPoint,
@@ -193,7 +193,7 @@ pub(super) async fn last_findings(
     let Some(check) = applicable() else {
         return Findings::without_figures(pending);
     };
-    // A stream is always ahead of the check, which matters only if that reports figures.
+    // A stream is always ahead of the check. That is only worth a warning if there are problems.
     let expected = if check.findings.has_problems() {
         last_write(catalog, event)
     } else {
@@ -206,8 +206,8 @@ pub(super) async fn last_findings(
     findings
 }
 
-/// Reports that a load into a table of the event `name` has finished by `point`. Until the next
-/// check ends, results say so. With `waits`, that check starts now, and this returns at its end.
+/// Records that a load into a table of the event `name` has finished by `point`. Until the next
+/// check ends, results warn of unchecked rows. With `waits`, starts that check and awaits it.
 pub(in crate::service) async fn check_after_load(
     context: &Context,
     point: &ReadPoint,

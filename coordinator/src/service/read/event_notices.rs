@@ -1,4 +1,4 @@
-//! What results report about their business events. `event_checks` has found it before the read.
+//! The notices about business events in query results, from the findings of `event_checks`.
 
 use std::collections::BTreeSet;
 

@@ -14,7 +14,7 @@ use tagma_core::{
     sql_text::string_literal,
 };
 
-/// The groups of lines that one notice reports.
+/// The maximum number of groups of lines in one notice.
 const GROUPS_MAX: usize = 20;
 
 /// The columns that [`narrowed`] and [`groups_sql`] need.

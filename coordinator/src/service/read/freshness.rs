@@ -14,7 +14,7 @@ use tagma_tag_health::{Freshness, RefreshGraph, StaleCause};
 use super::point::ReadPoint;
 use crate::{clock::now_micros, service::Context};
 
-/// With fewer tags, a request hardly waits for their SQL to be planned.
+/// With fewer tags, planning their SQL is fast enough to be left to the first request.
 const PREPARED_TAGS_MIN: usize = 64;
 
 /// The last change of definitions, and the feature level.
@@ -26,7 +26,7 @@ struct State {
     graph: Mutex<Option<(GraphKey, Arc<RefreshGraph>)>>,
 }
 
-/// The graph of a whole catalog.
+/// The cached refresh graph of `catalog`, which must not be filtered for a caller.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn tag_graph(
     context: &Context,

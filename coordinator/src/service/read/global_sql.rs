@@ -1,5 +1,5 @@
-//! SQL over everybody at an index: the shards' rows come here, and what needs all of them is
-//! computed here.
+//! Global (cross-shard) SQL at one log index: the shards stream their rows to this coordinator,
+//! which computes the part that needs all of them.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -39,34 +39,34 @@ use crate::{
     },
 };
 
-/// What SQL sees.
+/// The tables, tags and settings that a SQL query sees at one log index.
 #[derive(Debug, Clone)]
 pub(in crate::service) struct SqlSnapshot {
-    /// The cluster's name.
+    /// The cluster's ID.
     pub(in crate::service) cluster_id: String,
-    /// The index.
+    /// The log index that is read.
     pub(in crate::service) index: LogIndex,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub(in crate::service) as_of: AsOf,
-    /// The cluster's zone.
+    /// The cluster's time zone.
     pub(in crate::service) cluster_zone: String,
     /// Every table of the catalog.
     pub(in crate::service) tables: Vec<TableSchema>,
-    /// The tables of orders, guests and waiting rows. A query gets only those that it names, so
-    /// catalogs omit them.
+    /// The tables of orders, guests and waiting rows. A query gets only those that it names, so the
+    /// system catalogs omit them.
     pub(in crate::service) derived: Vec<TableSchema>,
     /// The views of `events` and of saved segments, which planners list as tables.
     pub(in crate::service) views: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
     /// Every tag.
     pub(in crate::service) published: Vec<TagSlot>,
-    /// Of each the manifest object of its version; empty: never published.
+    /// For each tag in `published`, the manifest key of its version; empty: never published.
     pub(in crate::service) manifests: Vec<String>,
     /// The only people whose rows are seen; `None`: all people.
     pub(in crate::service) within: Option<SqlRowScope>,
     /// The only shard that is queried, if the SQL selects no other shard's people; `None`: all.
     pub(in crate::service) shard: Option<ShardId>,
-    /// Whose threads and memory its queries use.
+    /// Selects the thread pool and memory budget of its queries.
     pub(in crate::service) workload: Workload,
     /// Whether the rows of a tag need to be ordered only within each shard.
     pub(in crate::service) interleaves_shards: bool,
@@ -82,7 +82,7 @@ pub(in crate::service) struct SqlSnapshot {
     pub(super) has_identifiers: bool,
     /// The members of those `views` that are saved segments, if the query reads them.
     pub(super) segments: Vec<(Name, SqlRowScope)>,
-    /// The comments of catalogs, by `table` or `table.column`.
+    /// The comments in the system catalogs, by `table` or `table.column`.
     pub(super) comments: BTreeMap<String, String>,
 }
 
@@ -183,12 +183,12 @@ impl SqlSnapshot {
         tables
     }
 
-    /// Answers `sql` in the calendar `own_zone`; `tag`: as rows of such a tag. The work runs on
-    /// threads of its own, and ends when the answer is dropped.
+    /// Runs a query. `asked` is its SQL, its time zone and, if it computes a tag, the tag's kind.
+    /// The work runs on the SQL threads, and stops when the result is dropped.
     ///
     /// # Errors
-    /// Those of the SQL; Timeout after `limit` or the time that every query has; Unavailable where
-    /// a shard has no worker.
+    /// Those of the SQL; Timeout after `limit` or the general query timeout; Unavailable if a shard
+    /// has no worker.
     pub(in crate::service) async fn ask(
         &self,
         context: &Context,
@@ -319,7 +319,7 @@ impl SqlSnapshot {
         Ok((planned, summary))
     }
 
-    /// The columns of the answer to `sql` in the calendar `own_zone`. Nothing is run for them.
+    /// Plans `sql` in the time zone `own_zone`, without running it, and returns its result schema.
     ///
     /// # Errors
     /// Those of the SQL.
@@ -412,7 +412,7 @@ fn may_mix_versions(context: &Context) -> bool {
     workers.any(|worker| context.served.level_of(worker) != FEATURE_LEVEL)
 }
 
-/// A question to the shards as it is planned on this node.
+/// Converts a request for the shards into the form that this node's planner takes.
 fn planned_here(question: SqlQuestion) -> Result<Question> {
     let own_zone = zone(&question.zone);
     let published = question.published.into_iter();
@@ -427,7 +427,7 @@ fn planned_here(question: SqlQuestion) -> Result<Question> {
     })
 }
 
-/// An error of SQL, in its own words and those of its causes.
+/// Converts a SQL error to a service error, keeping its causes and its diagnostic.
 pub(in crate::service) fn failed(error: global::Error) -> Error {
     Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
 }

@@ -34,7 +34,7 @@ use crate::{
     service::Context,
 };
 
-/// Results that a coordinator keeps.
+/// The maximum number of cached results on a coordinator.
 const CACHED_MAX: usize = 256;
 
 const SEQ: &str = "_seq";
@@ -283,7 +283,7 @@ impl Search {
         select_unscoped(&self.context, point, &snapshot, &sql).await
     }
 
-    /// Most events exclude nothing. Counting the lines first shows that without reading amounts.
+    /// Counts the lines first: most events exclude none, and a count need not read amounts.
     async fn may_have_lines(
         &self,
         branch: &Branch,

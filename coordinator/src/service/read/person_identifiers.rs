@@ -25,7 +25,7 @@ const VIEW_COLUMNS: [(&str, ColumnType); 2] =
 const HISTORY_COLUMNS: [(&str, ColumnType); 2] =
     [("source_row", ColumnType::Int), ("_seq", ColumnType::Int)];
 
-/// The newest row of an identifier decides, and one without `source_row` unbinds it.
+/// The view's SQL. An identifier's newest row decides, and a row without `source_row` unbinds it.
 const QUERY: &str = "SELECT oneid, \"type\", \"value\" FROM identities \
                      GROUP BY oneid, \"type\", \"value\" \
                      HAVING max(_seq) = max(CASE WHEN source_row IS NOT NULL THEN _seq END)";

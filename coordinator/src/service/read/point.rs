@@ -34,25 +34,25 @@ use crate::{
     },
 };
 
-/// Time that `at_least` waits.
+/// How long a read waits for `at_least`, or another required index, to be served.
 const AT_LEAST_PATIENCE: Duration = Duration::from_secs(30);
 
-/// At which state of the world to answer.
+/// The caller's choice of the snapshot to read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ReadRequest {
-    /// A readable index; the served one where absent.
+    /// The log index to read; `None`: the served index.
     pub(crate) index: Option<LogIndex>,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub(crate) as_of: Option<AsOf>,
-    /// Wait until this is served.
+    /// Wait until this index is served.
     pub(crate) at_least: Option<LogIndex>,
-    /// Zone of the expression's calendar.
+    /// The time zone in which expressions are evaluated; `None`: the cluster's.
     pub(crate) zone: Option<String>,
-    /// Read what was committed before the call.
+    /// Whether the read must include everything that was committed before the call.
     pub(crate) linearizable: bool,
 }
 
-/// A read request that has been decided.
+/// A resolved [`ReadRequest`]: a readable snapshot, as one caller sees it.
 #[derive(Clone)]
 pub(in crate::service) struct ReadPoint {
     /// The definitions that the caller may see.
@@ -66,13 +66,13 @@ pub(in crate::service) struct ReadPoint {
     pub(in crate::service) is_present: bool,
     pub(in crate::service) index: LogIndex,
     pub(in crate::service) as_of: AsOf,
-    /// Of the expression's calendar.
+    /// The time zone in which expressions are evaluated.
     pub(in crate::service) zone: String,
     pub(in crate::service) cluster_zone: String,
 }
 
 impl ReadRequest {
-    /// What `now()` means where the request alone says it: the same for ever at an index.
+    /// The value of `now()` if the request determines it: `as_of`, or the commit time of `index`.
     fn as_of(&self, catalog: &Catalog) -> Option<AsOf> {
         let stamped = || catalog.commit_time(self.index?);
         self.as_of.or_else(stamped)
@@ -80,7 +80,7 @@ impl ReadRequest {
 }
 
 impl ReadPoint {
-    /// Decides at which state of the world to answer, and waits until that is possible.
+    /// Chooses the snapshot for `read`, and waits until it is served.
     ///
     /// # Errors
     /// Expired, NotFound or Unavailable indexes.
@@ -102,7 +102,7 @@ impl ReadPoint {
         if index > served {
             wait_for(context, index).await?;
         }
-        // Again: waiting may have taken long.
+        // Check again, because the waits above may have taken long.
         context.in_touch()?;
         let view = context.view().await;
         check_readable(view.whole(), index)?;
@@ -135,7 +135,7 @@ impl ReadPoint {
         }
     }
 
-    /// The same snapshot with another calendar.
+    /// The same snapshot with another time zone.
     pub(in crate::service) fn in_zone(self, zone: String) -> Self {
         Self { zone, ..self }
     }
@@ -159,8 +159,8 @@ impl ReadPoint {
         self.bind_each(&exprs)
     }
 
-    /// Binds each expression by its own names, together with the caller's row scope. The scope
-    /// uses the current time and segment definitions, so that a request cannot widen it.
+    /// Binds each expression in its own name scope, together with the caller's row scope. The row
+    /// scope uses the current time and segment definitions, so that a request cannot widen it.
     pub(in crate::service) fn bind_each(&self, exprs: &[(&Expr, &dyn Scope)]) -> Result<Bound> {
         for (expr, _) in exprs {
             check_feature_level(expr, self.whole.level)?;
@@ -186,8 +186,8 @@ impl ReadPoint {
         Ok(bound)
     }
 
-    /// Shards trust that table-wide keys are ranked at the index. A planned or outdated schema for
-    /// which they are not is read with keys per person.
+    /// Clears the table-wide key scope of a planned or outdated schema whose keys are not ranked at
+    /// this index, since shards assume that they are. The table is then read with keys per person.
     pub(in crate::service) fn reset_unranked_scope(&self, table: &mut TableSchema) {
         table.change_stored(&|table| {
             let stored = self.whole.table_at(table.name.as_str(), self.index);
@@ -270,10 +270,10 @@ impl ReadPoint {
         Question::new(&self.whole, self.index, &shard_plan(bound))
     }
 
-    /// Slots of tags that are only shown, added where the expression does not read them.
+    /// Returns the slots of tags whose values are to be shown, and adds those that `bound` lacks.
     ///
     /// # Errors
-    /// NotFound for a tag that there is not, with the nearest name.
+    /// NotFound for an unknown tag, with the nearest name.
     pub(in crate::service) fn add_tags(
         &self,
         bound: &mut Bound,
@@ -291,7 +291,7 @@ impl ReadPoint {
         Ok(self.add_slots(bound, &tags))
     }
 
-    /// The same for tags that were already found in [`Self::catalog`].
+    /// As [`Self::add_tags`], for tags that were already found in [`Self::catalog`].
     pub(in crate::service) fn add_slots(&self, bound: &mut Bound, tags: &[TagSlot]) -> Vec<u32> {
         let mut positions = HashMap::with_capacity(bound.tags.len() + tags.len());
         positions.extend(bound.tags.iter().zip(0..));
@@ -337,7 +337,7 @@ pub(super) fn shard_plan(bound: &Bound) -> ShardPlan {
     }
 }
 
-/// Waits a moment for an index that is not served yet; one that no entry has is not found.
+/// Waits briefly for an index to be served. One beyond the end of the log is NotFound.
 async fn wait_for(context: &Context, index: LogIndex) -> Result<()> {
     let Err(error) = context.served_at(index, INDEX_PATIENCE).await else {
         return Ok(());

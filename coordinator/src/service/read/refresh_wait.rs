@@ -51,7 +51,7 @@ impl AwaitedTags {
         tags.keys().cloned().collect()
     }
 
-    /// Forgets the tags of a run that starts, so that the next change has its usual delay.
+    /// Removes the tags of a run that is starting, so that the next change has its usual delay.
     pub(in crate::service) fn serve(&self, tags: &[Name]) {
         self.tags.lock().retain(|tag, _| !tags.contains(tag));
     }
@@ -73,8 +73,8 @@ impl PlannedRead {
         }
     }
 
-    /// Adds the tags and segments that a query may read. This compares words, because a tag too
-    /// many only has its refresh brought forward.
+    /// Adds the tags and segments that a query may read. Matching words is precise enough: a false
+    /// match only brings that tag's refresh forward.
     pub(crate) fn add_sql(&mut self, catalog: &Catalog, sql: &str) {
         let sql = sql.to_lowercase();
         let words = sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
@@ -144,7 +144,7 @@ impl RefreshWait {
         let freshness = Freshness::new(&graph, &catalog, now, &mut self.tags.iter());
         let mut tags = freshness.awaited(self.since, self.coverage);
         let awaited = self.context.state::<AwaitedTags>();
-        // A message must not leave with old values, but a query returns them with a warning.
+        // A send must not use old values, but a query returns them with a warning.
         let is_paused = |tag: &Name| awaited.paused.lock().contains(tag);
         if self.coverage == Coverage::EndedChanges && tags.iter().any(is_paused) {
             return false;

@@ -1,5 +1,5 @@
-//! Who refuses a purpose. Everything that must leave those people out calls [`refusing`].
-//! Only the decisions of slots, which must be fast, use a shared plan for the segment.
+//! Finds the people who refuse a purpose. Every feature that must exclude them calls [`refusing`],
+//! except slot decisions, which must be fast and use a shared plan for the purpose's segment.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ use crate::{
 ///
 /// # Errors
 /// Conflict if the purpose's segment cannot be evaluated; those of reading. The caller must then
-/// not use anybody's data for the purpose.
+/// not use any person's data for the purpose.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn refusing(
     context: &Context,
@@ -201,7 +201,8 @@ pub(in crate::service) async fn matching(
     Ok(members)
 }
 
-/// The cause may name definitions that the caller must not see, so it is only logged.
+/// Replaces an error of the purpose's segment by a generic one, because the original may name
+/// definitions that the caller must not see.
 fn segment_error(purpose: Purpose, error: Error) -> Error {
     if !matches!(error.kind(), ErrorKind::Invalid | ErrorKind::NotFound) {
         return error;
@@ -217,7 +218,7 @@ fn segment_error(purpose: Purpose, error: Error) -> Error {
     Error::new(ErrorKind::Conflict, message)
 }
 
-/// How many members of a set, which may name `held` people, are among `people`.
+/// Counts the members of `set` who are among `people`. `held` has the people that `set` refers to.
 ///
 /// # Errors
 /// Those of counting.

@@ -1,7 +1,7 @@
-//! `list()`, `top()` and `sample()` in bound questions: who is in them, no shard knows alone.
+//! Resolves `list()`, `top()` and `sample()` in bound queries, which no shard can evaluate alone.
 //!
-//! Owns the rounds of counting. What to count, and who is chosen, is
-//! `tagma_core::segment::Decision`; whom a list means, [`crate::lists`] knows.
+//! This module runs the counting rounds. `tagma_core::segment::Decision` decides what to count and
+//! who is chosen, and [`crate::lists`] resolves a list to its members.
 
 use futures::StreamExt;
 use tagma_core::{
@@ -26,8 +26,8 @@ use crate::{
     service::Context,
 };
 
-/// The question for shards. People stand in the place of every list, then those who are chosen in
-/// the place of every selection, the inner ones decided first, and equal ones once.
+/// Builds the request for the shards. Each list is replaced by its members, and then each selection
+/// by the chosen people. Inner selections are resolved first, and equal ones only once.
 ///
 /// # Errors
 /// Invalid for amounts that mix currencies; those of finding the people of lists, and of counting.
@@ -40,7 +40,7 @@ pub(in crate::service) async fn question(
     question_naming(context, point, bound, &[]).await
 }
 
-/// The same for sets that name people already.
+/// As [`question`], for predicates that already refer to the sets of people in `named`.
 ///
 /// # Errors
 /// As [`question`].
@@ -55,7 +55,8 @@ pub(in crate::service) async fn question_naming(
     Ok(point.question(&bound).naming(&held))
 }
 
-/// Counts each set within those before it. With a row scope, the population is the scope's size.
+/// Counts each set intersected with the earlier ones. With a row scope, the population is the
+/// scope's size.
 ///
 /// # Errors
 /// As [`question`].
@@ -78,7 +79,7 @@ pub(in crate::service) async fn count(
     let mut answer = context.router.count(&question).await?;
     answer.population = answer.counts.first().copied().unwrap_or(0);
     answer.counts.drain(..answer.counts.len().min(1));
-    // They say which values nobody has, which is a fact about people outside the scope too.
+    // The warnings name values that no person has, which reveals facts from outside the scope.
     answer.warnings.clear();
     Ok(answer)
 }
@@ -224,8 +225,8 @@ fn intersection(scope: &Predicate, set: Predicate) -> Predicate {
     }
 }
 
-/// Puts people in the place of every list, as `set` says them. A partner audience omits the people
-/// who refuse sharing.
+/// Replaces each list in `sets` by the predicate that `set` builds from its members. A partner
+/// audience omits the people who refuse sharing.
 ///
 /// # Errors
 /// Those of finding them.

@@ -1,4 +1,4 @@
-//! Ad-hoc questions in SQL.
+//! Ad hoc SQL queries.
 
 use std::{
     collections::BTreeSet,
@@ -41,31 +41,31 @@ use crate::{
     service::Context,
 };
 
-/// Answers SQL over the tables and `people`.
+/// Runs SQL over the tables and `people`.
 #[derive(Clone)]
 pub(crate) struct SqlService {
     context: Context,
 }
 
-/// What is asked.
+/// An ad hoc SQL query and its limits.
 #[derive(Debug, Clone)]
 pub(crate) struct SqlQuery {
     pub(crate) sql: String,
     pub(crate) read: ReadRequest,
-    /// Rows at most.
+    /// The maximum number of rows to return.
     pub(crate) rows_max: Option<u64>,
-    /// How long it may run, if that is less than every query may.
+    /// Its time limit, which applies only if it is shorter than the general query timeout.
     pub(crate) time_max: Option<Duration>,
 }
 
-/// Some rows; the last ones say whether there were more.
+/// A batch of result rows. `cut` is set on the last batch if the row limit truncated the result.
 #[derive(Debug, Clone)]
 pub(crate) struct SqlRows {
     pub(crate) rows: RecordBatch,
     pub(crate) cut: bool,
 }
 
-/// Rows, and what they are a function of.
+/// The result of a query, with the log index and `as_of` time that determine it.
 pub(crate) struct SqlAnswer {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
@@ -74,8 +74,8 @@ pub(crate) struct SqlAnswer {
     pub(crate) rows: BoxStream<'static, Result<SqlRows>>,
 }
 
-/// What is known of an answer before the question runs; asked of the same index, instant and zone,
-/// it has this one.
+/// The snapshot and result schema of a query that has not run yet. Running it with the same index,
+/// time and zone gives this schema.
 pub(crate) struct SqlOutline {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
@@ -83,7 +83,7 @@ pub(crate) struct SqlOutline {
     pub(crate) schema: SchemaRef,
 }
 
-/// What is known of a statement whose parameters have no values yet.
+/// The parameter types and result schema of a statement whose parameters have no values yet.
 pub(crate) struct SqlDescription {
     pub(crate) parameter_types: Vec<ParameterType>,
     pub(crate) schema: SchemaRef,
@@ -95,11 +95,11 @@ impl SqlService {
         Self { context }
     }
 
-    /// Answers one SELECT. Dropping the answer ends the work, here and on the workers.
+    /// Runs one SELECT. Dropping the result stops the work, here and on the workers.
     ///
     /// # Errors
-    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Timeout and Exhausted where it takes
-    /// more than it may. Later rows may be an error, too: those before it are no answer then.
+    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Timeout or Exhausted beyond its
+    /// limits. The row stream can also fail later, and the rows before that are then incomplete.
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
         self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
@@ -135,7 +135,7 @@ impl SqlService {
         if seen.reads_identifiers(&summary) {
             self.context.caller.note_reveal();
         }
-        // The recorded text of a long query ends before its tables.
+        // Record the tables separately, since the recorded text of a long query is truncated.
         let tables = Vec::from_iter(summary.tables.iter().map(Name::as_str));
         self.context.caller.note("tables", tables.join(","));
         warnings.extend(answer.warnings.into_iter().map(Message::from));
@@ -209,11 +209,11 @@ impl SqlService {
         warnings.iter().map(ToMessage::to_message).collect()
     }
 
-    /// Decides which state one SELECT is about, and tells the columns of its answer. Planning is
-    /// work, too: it has a place for as long as it takes, and waits for nobody meanwhile.
+    /// Resolves the snapshot of one SELECT and returns its result schema. Planning counts against
+    /// the concurrency limit, but the snapshot is awaited first, without a permit.
     ///
     /// # Errors
-    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Exhausted where too much is asked.
+    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Exhausted if the queue is full.
     pub(crate) async fn outline(&self, sql: &str, read: &ReadRequest) -> Result<SqlOutline> {
         let point = ReadPoint::resolve(&self.context, read).await?;
         let ticket = admit(&self.context, sql).await?;
@@ -335,7 +335,7 @@ fn rejected(error: guard::Error) -> Error {
     Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic())
 }
 
-/// The first `rows_max` rows. Whoever waits for more than that is told, and the rest is dropped.
+/// Limits a stream to its first `rows_max` rows, and sets `cut` on the last batch if it had more.
 fn first(
     rows: BoxStream<'static, Result<RecordBatch>>,
     rows_max: Option<u64>,

@@ -35,7 +35,7 @@ pub(in crate::service) struct TableCheck {
     /// The index that was read by the last check that changed the record.
     pub(in crate::service) checked: LogIndex,
     pub(in crate::service) open: Vec<Finding>,
-    /// The IDs of the last settled problems, oldest first.
+    /// The IDs of the most recently accepted problems, oldest first.
     pub(in crate::service) settled: Vec<String>,
 }
 
@@ -57,9 +57,9 @@ pub(in crate::service) struct Finding {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(in crate::service) enum Cause {
-    /// So many rows equal earlier ones; an estimate if people were sampled.
+    /// This many rows equal earlier ones; an estimate if people were sampled.
     Repeats { rows: u64 },
-    /// `new` has taken the place of `old`.
+    /// The spelling `new` has replaced `old`.
     Respelling { old: String, new: String },
     /// The number of rows in effect has fallen.
     Rows { before: u64, after: u64 },
@@ -96,7 +96,7 @@ impl Finding {
     }
 
     pub(in crate::service) fn id(&self) -> String {
-        // Each check finds the projects again, so they are settled once for all rows.
+        // Every check finds the projects again, so use a fixed ID that needs accepting only once.
         if self.cause == Cause::Projects {
             return SECOND_PROJECT.to_owned();
         }
@@ -233,7 +233,7 @@ pub(in crate::service) fn was_replaced(
     replacements.any(|(at, _)| after < *at && *at <= through)
 }
 
-/// The unsettled problems of those `tables` that the caller may see. It reads only the catalog.
+/// The open problems of those `tables` that the caller may see. It reads only the catalog.
 pub(in crate::service) fn table_problems(
     point: &ReadPoint,
     tables: &BTreeSet<Name>,

@@ -1,4 +1,4 @@
-//! Entries of a list as they come in: texts, of which only hashes stay.
+//! Collects the entries of an uploaded list. Identifiers are kept only as hashes.
 
 use std::collections::BTreeMap;
 
@@ -12,30 +12,30 @@ use crate::{
     service::identity::lookup::type_rule,
 };
 
-/// Entries that identify nobody and are told one by one.
+/// The maximum number of rejected entries that are reported individually.
 const SAMPLE_MAX: usize = 10;
 
-/// The type of people by number.
+/// The type name for entries that are OneIDs.
 const ONEID: &str = "oneid";
 
-/// Entries so far.
+/// The entries received so far.
 #[derive(Default)]
 pub(crate) struct ListDraft {
     rules: BTreeMap<String, TypeRule>,
     identifiers: Vec<IdentifierHash>,
     digests: Vec<IdentifierHash>,
     people: Vec<OneId>,
-    /// How many identified nobody.
+    /// The number of entries that cannot identify a person.
     pub(crate) rejected: u64,
     /// The first of them, with the reason.
     pub(crate) sample: Vec<(String, Message)>,
 }
 
 impl ListDraft {
-    /// Takes texts of one type; those that identify nobody are counted.
+    /// Adds values of one identifier type. Those that cannot identify a person count as rejected.
     ///
     /// # Errors
-    /// NotFound for an unknown type, Invalid where there are too many.
+    /// NotFound for an unknown type, Invalid if there are too many.
     pub(in crate::service) fn take(
         &mut self,
         (catalog, key): (&Catalog, &HashKey),
@@ -73,7 +73,7 @@ impl ListDraft {
         Ok(())
     }
 
-    /// The entries, each once.
+    /// The entries, without duplicates.
     pub(super) fn into_entries(self) -> Entries {
         Entries::new(self.identifiers, self.people).with_digests(self.digests)
     }

@@ -48,7 +48,8 @@ pub(in crate::service) async fn purge(
     }
 }
 
-/// The key and size of the object that has replaced a version's entries, if one has.
+/// Rewrites one version of a list without erased people. Returns the key and size of the new
+/// object, if one was needed.
 async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(String, u64)>> {
     let term = context.raft.leadership().borrow().term;
     let before = context.lists.read_uncached(list).await?;
@@ -76,7 +77,7 @@ async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(Str
     Ok(Some((new.key, new.bytes)))
 }
 
-/// `changed` is when the entries were written, in UTC microseconds.
+/// Removes the entries of erased people. `changed` is when they were written, in UTC microseconds.
 fn without_erased(entries: &Entries, map: &IdentityMap, changed: i64) -> Result<Entries> {
     let remaining = |hashes: &[IdentifierHash]| -> Result<Vec<IdentifierHash>> {
         let mut remaining = Vec::with_capacity(hashes.len());

@@ -1,4 +1,4 @@
-//! Kept lists: made, changed, frozen, removed.
+//! Static lists: creating, changing, listing and deleting them, and freezing a segment into one.
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,22 +26,22 @@ use crate::{
     },
 };
 
-/// Makes lists and tells what they are.
+/// Manages static lists.
 #[derive(Clone)]
 pub(crate) struct ListService {
     pub(crate) context: Context,
 }
 
-/// What happens to a list.
+/// How uploaded entries change a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ListChange {
-    /// It is new.
+    /// They form a new list.
     Create,
-    /// Entries come to it.
+    /// They are added to the list.
     Add,
-    /// Entries leave it.
+    /// They are removed from the list.
     Remove,
-    /// It has other entries from now on.
+    /// They replace the list's entries.
     Replace,
 }
 
@@ -53,10 +53,10 @@ impl ListService {
         Self { context }
     }
 
-    /// Takes entries as texts.
+    /// Adds values of one identifier type to `draft`.
     ///
     /// # Errors
-    /// NotFound for an unknown type, Invalid where there are too many.
+    /// NotFound for an unknown type, Invalid if there are too many.
     pub(crate) fn take(
         &self,
         draft: &mut ListDraft,
@@ -67,11 +67,11 @@ impl ListService {
         draft.take((&catalog, self.context.directory.key()), type_name, values)
     }
 
-    /// Changes a list; the index from which it is so.
+    /// Creates or changes a list, and returns the entry's index and the list.
     ///
     /// # Errors
-    /// NotFound and AlreadyExists for the name, Conflict for a frozen segment or where somebody
-    /// else was faster, those of the store and of proposing.
+    /// NotFound and AlreadyExists for the name, Conflict for a frozen segment or a concurrent
+    /// change, those of the store and of proposing.
     pub(crate) async fn write(
         &self,
         (name, change): (&str, ListChange),
@@ -110,7 +110,7 @@ impl ListService {
         self.keep(name, replaces, (&entries, None), request).await
     }
 
-    /// Keeps the people of a segment as they are, under a name that is free.
+    /// Saves the members of a segment as a new static list.
     ///
     /// # Errors
     /// AlreadyExists, those of [`SegmentService::members`], of the store and of proposing.
@@ -147,7 +147,7 @@ impl ListService {
     /// Lists as they were at an index, by name; `None`: as they are now.
     ///
     /// # Errors
-    /// Expired; Unavailable where no leader is heard of.
+    /// Expired; Unavailable without recent contact with a leader.
     pub(crate) async fn lists(&self, index: Option<LogIndex>) -> Result<Vec<NamedList>> {
         let (catalog, index) = self.context.defined_at(index).await?;
         let mut lists = Vec::new();
@@ -190,8 +190,7 @@ impl ListService {
     /// Removes a list.
     ///
     /// # Errors
-    /// NotFound with the nearest name, Conflict where a segment or tag names it, those of
-    /// proposing.
+    /// NotFound with the nearest name, Conflict if a segment or tag uses it, those of proposing.
     pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
         self.context.leads().await;
         let name = list_name(name)?;
@@ -221,8 +220,8 @@ impl ListService {
         Ok((index, self.sized_for_caller((name, kept), index).await?))
     }
 
-    /// Stores entries, then names them in the log. Their object is this term's, and so is the
-    /// entry: what a later term finds unnamed nobody will name.
+    /// Stores the entries as an object, then commits a reference to it. Both are bound to this
+    /// term, so a later leader can safely delete an object that is still unreferenced.
     pub(in crate::service) async fn store(
         &self,
         name: Name,
@@ -267,10 +266,10 @@ impl ListService {
     }
 }
 
-/// Everybody in the one set of `bound`, ascending.
+/// All members of the only set of `bound`, ascending.
 ///
 /// # Errors
-/// Those of asking the shards.
+/// Those of querying the shards.
 pub(in crate::service) async fn members_of(
     context: &Context,
     point: &ReadPoint,

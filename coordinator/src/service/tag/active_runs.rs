@@ -1,7 +1,7 @@
-//! Which tag runs this process is carrying out, and how far they are.
+//! The tag runs that this process is executing, and their progress.
 //!
-//! A run lives in the process that opened it and nowhere else: an open job that is not listed here
-//! on the leader has lost its runner.
+//! A run executes only in the process that opened it. So an open job that the leader does not list
+//! here is an orphan.
 
 use std::{
     collections::BTreeMap,
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::service::Context;
 
-/// The runs.
+/// The registry of this coordinator's tag runs.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveRuns {
     known: Mutex<Known>,
@@ -28,18 +28,18 @@ pub(crate) struct ActiveRuns {
 
 #[derive(Debug, Default)]
 struct Known {
-    /// Runs whose job has no number yet.
+    /// The number of runs whose job has no ID yet.
     opening: usize,
     jobs: BTreeMap<JobId, Arc<Progress>>,
 }
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    /// The name that its client gave to the request.
+    /// The ID that the client gave to the run's request.
     request: OnceLock<String>,
     shards_done: AtomicU32,
-    /// The tag over everybody that is being computed.
+    /// The global tag that is being computed, if any.
     over_everybody: Mutex<Option<Name>>,
     stop: CancellationToken,
 }
@@ -64,14 +64,14 @@ impl ActiveRuns {
         context.state()
     }
 
-    /// A run begins; to be called before its job is proposed.
+    /// Registers a run that is starting. Call it before the job is proposed.
     pub(crate) fn opening(self: &Arc<Self>) -> Opening {
         self.known.lock().opening += 1;
         Opening { runs: self.clone() }
     }
 
-    /// Open jobs of `catalog` that nobody here carries out; none for certain while a run of unknown
-    /// number is being opened.
+    /// The open jobs of `catalog` that this process is not executing. Empty while a run is being
+    /// opened, because its job ID is not known yet.
     pub(crate) fn orphans(&self, catalog: &Catalog) -> Vec<JobId> {
         let known = self.known.lock();
         if known.opening > 0 {
@@ -81,16 +81,16 @@ impl ActiveRuns {
         open.filter(|job| !known.jobs.contains_key(job)).collect()
     }
 
-    /// How far a run is; `None`: it is not carried out here.
+    /// The progress of a run; `None` if this process is not executing it.
     pub(crate) fn progress(&self, job: JobId) -> Option<Arc<Progress>> {
         self.known.lock().jobs.get(&job).cloned()
     }
 }
 
 impl Progress {
-    /// Notes the name that the client gave to its request.
+    /// Records the ID that the client gave to the run's request.
     pub(crate) fn is_of(&self, request: String) {
-        // It is given once, right after the job was opened.
+        // It is set only once, right after the job is opened.
         let _known = self.request.set(request);
     }
 
@@ -106,7 +106,7 @@ impl Progress {
         self.shards_done.load(Ordering::Relaxed)
     }
 
-    /// Notes which tag over everybody is being computed.
+    /// Records which global tag is being computed.
     pub(crate) fn is_over_everybody(&self, tag: Option<Name>) {
         *self.over_everybody.lock() = tag;
     }
@@ -115,7 +115,7 @@ impl Progress {
         self.over_everybody.lock().clone()
     }
 
-    /// Ends the work on a run; its job is closed by then.
+    /// Stops the work on a run. Its job must already be closed.
     pub(crate) fn stop(&self) {
         self.stop.cancel();
     }
@@ -126,7 +126,7 @@ impl Progress {
 }
 
 impl Opening {
-    /// The job is open.
+    /// Registers the run under the ID of its newly opened job.
     pub(crate) fn opened(self, job: JobId) -> Running {
         let progress = Arc::<Progress>::default();
         let mut known = self.runs.known.lock();

@@ -1,8 +1,8 @@
-//! What stands between the values of a run and their publication: statistics that take all shards
-//! to know, and the tests of the tags.
+//! The steps between computing a run's values and publishing them: statistics that need all shards,
+//! and the tags' tests.
 //!
-//! Owns how the values are asked about before anybody else can read them: at the run's index, by
-//! the draft of their manifest. When a test fails is `tagma_core::gate`'s.
+//! The unpublished values are queried at the run's index, through a draft of their manifest.
+//! `tagma_core::gate` decides whether a test fails.
 
 use std::io::Cursor;
 
@@ -24,7 +24,7 @@ use crate::{
     query::{Question, Router},
 };
 
-/// People whom a failed test names.
+/// The maximum number of people that a failed test lists as examples.
 const EXAMPLES: usize = 3;
 
 /// The tags of one decile query, and the size of their sections, which workers hold in memory.
@@ -32,19 +32,19 @@ const EXAMPLES: usize = 3;
 const DECILE_BATCH_TAGS: usize = 512;
 const DECILE_BATCH_BYTES: u64 = 64 * 1024 * 1024;
 
-/// Asks about the values of a run.
+/// Queries the unpublished values of a run.
 pub(super) struct PublicationChecks<'a> {
     pub(super) router: &'a Router,
     pub(super) cluster_id: &'a str,
     pub(super) index: LogIndex,
     pub(super) as_of: AsOf,
-    /// The object that says where the values lie.
+    /// The key of the draft manifest, which locates the values.
     pub(super) draft: &'a str,
     /// The cluster's feature level.
     pub(super) level: u32,
 }
 
-/// The version that is live: its manifest object and its statistics.
+/// A tag's currently published version: its manifest key and its statistics.
 pub(super) struct LiveVersion {
     pub(super) manifest: String,
     pub(super) stats: TagStats,
@@ -148,7 +148,8 @@ impl PublicationChecks<'_> {
         Ok(failed)
     }
 
-    /// Texts of a set tag that a test of accepted ones does not name; `None`: too many to tell.
+    /// For an `accepted` test of a set tag, the stored strings that it does not accept; `None` if
+    /// there are too many distinct values to list.
     async fn others(&self, tag: &TagDefinition, test: &TagTest) -> Result<Option<Vec<String>>> {
         let TagTest::Accepted(accepted) = test else {
             return Ok(Some(Vec::new()));
@@ -183,7 +184,7 @@ impl PublicationChecks<'_> {
             return Ok(None);
         };
         if tag.kind.is_ordered() && last.stats.deciles.is_empty() {
-            // Nobody had a value, or the version is older than this statistic.
+            // No person had a value, or the version is older than this statistic.
             return Ok(None);
         }
         let manifests = [last.manifest.as_str(), self.draft];
@@ -195,7 +196,7 @@ impl PublicationChecks<'_> {
         })
     }
 
-    /// Everybody by the values that the tag has in each of the manifests.
+    /// Counts all people by the tag's value, once for each of `manifests`.
     async fn tally(
         &self,
         tag: &TagDefinition,
@@ -255,7 +256,7 @@ impl PublicationChecks<'_> {
     }
 }
 
-/// The sets of a tally: the one that is asked about, and the population.
+/// The two sets of a tally over all people: the target set, and the population.
 fn everybody() -> Vec<Predicate> {
     vec![Predicate::All, Predicate::All]
 }
@@ -268,7 +269,7 @@ fn slot(tag: &TagDefinition) -> TagSlot {
     }
 }
 
-/// The first column of an Arrow IPC stream.
+/// The first OneIDs of each batch in an Arrow IPC stream, from its first column.
 fn people(stream: &[u8]) -> Result<Vec<OneId>, ArrowError> {
     let mut people = Vec::new();
     for batch in StreamReader::try_new(Cursor::new(stream), None)? {

@@ -1,7 +1,7 @@
 //! Deleting a tag that nothing reads.
 //!
-//! Owns the search for readers in SQL, which the catalog cannot understand: it takes the deletion
-//! only if the definitions are still those that were searched.
+//! The catalog cannot parse SQL, so this module searches for the SQL tags that read it. The catalog
+//! accepts the deletion only if no definition has changed since that search.
 
 use tagma_core::{
     Diagnostic, ErrorKind, LogIndex,
@@ -19,14 +19,14 @@ use crate::{
     },
 };
 
-/// How often definitions may change while somebody looks who reads a tag.
+/// The maximum number of attempts if definitions change during the search for readers.
 const ATTEMPTS: u32 = 5;
 
 impl TagService {
-    /// Removes a tag. Its versions are read as long as indexes are at which there was one.
+    /// Deletes a tag. Its versions stay readable at earlier indexes, as long as those are retained.
     ///
     /// # Errors
-    /// NotFound, Conflict where something reads it, and those of proposing.
+    /// NotFound, Conflict if something reads it, and those of proposing.
     pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
         let name = Name::new(name).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         self.context.leads().await;
@@ -43,7 +43,8 @@ impl TagService {
         let mut attempt = 1;
         loop {
             let catalog = self.context.catalog();
-            // Where there is no such tag, the catalog says so, or that this request has deleted it.
+            // For a missing tag, the catalog returns NotFound, or the result of this request's
+            // earlier attempt.
             if catalog.tag_at(name.as_str(), catalog.applied).is_some() {
                 self.refuse_used(&catalog, &name).await?;
                 refuse_unapproved(&self.context, &catalog, &name).await?;
@@ -83,7 +84,7 @@ impl TagService {
     }
 }
 
-/// Whether the catalog has refused a deletion because others changed definitions meanwhile.
+/// Whether the catalog has rejected a deletion because definitions changed concurrently.
 fn is_overtaken(error: &Error, has_moved: bool) -> bool {
     has_moved && error.kind() == ErrorKind::Conflict
 }

@@ -1,4 +1,4 @@
-//! Which due tags run next, in an order that lets them see each other's values.
+//! Chooses the next scheduled tag run, so that a tag runs after the due tags that it reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use crate::{
     clock::now_micros, error::Result, query::CatalogScope, service::staging::tag_rules::rule_plans,
 };
 
-/// Looks what is due.
+/// Finds the scheduled tag runs that are due.
 pub(crate) struct DueTags {
     context: Context,
 }
@@ -26,7 +26,7 @@ impl DueTags {
         Self { context }
     }
 
-    /// The next run to fire; `None`: nothing is due, or what is waits for a run that goes on.
+    /// The next run to start; `None` if nothing is due, or all due runs wait for a run in progress.
     ///
     /// # Errors
     /// Unavailable before there is a cluster.
@@ -35,7 +35,7 @@ impl DueTags {
         let mut due = agenda(&catalog, now_micros());
         let awaited = awaited(&catalog, &due);
         let reads = match due.len() + awaited.len() {
-            // Who is alone waits for nobody.
+            // A single run has nothing to wait for, so its inputs need not be planned.
             0 | 1 => BTreeMap::new(),
             _ => self.reads(&catalog, &due).await?,
         };

@@ -1,4 +1,4 @@
-//! The end of a tag run that has no answer: closed, unless it turns out to have been published.
+//! Finalizes a tag run that ended with an error: closes its job, unless it was published after all.
 
 use std::time::Duration;
 
@@ -14,14 +14,14 @@ use crate::{
     raft::RaftNode,
 };
 
-/// Time for the next leader to close what this one could not.
+/// How long to wait for the next leader to close a job that this one could not.
 const DECIDED_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Settles a job whose run ended with `error`: closes it, so that it pins nothing. Does nothing
-/// where it was published after all, as by a proposal whose outcome was unknown.
+/// Closes a job whose run ended with `error`, so that it pins nothing. Returns `Ok` if the run was
+/// published after all, for example by a proposal whose outcome was unknown.
 ///
 /// # Errors
-/// `error`, where no version has changed; Timeout where that cannot be told.
+/// `error` if no version has changed; Timeout if that cannot be determined.
 pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<()> {
     let command = Command::FailJob {
         job,
@@ -30,7 +30,7 @@ pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<
     };
     match propose(raft, command, None, None).await {
         Ok(applied) if !applied.outcome.is_refusal() => return Err(definite(error)),
-        // It is closed: the catalog says how.
+        // The job was already closed; the catalog shows whether it was published.
         Ok(_) => {}
         Err(also) => {
             tracing::warn!(
@@ -51,7 +51,7 @@ pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<
     }
 }
 
-/// Whose fault an error is: that of the tags, unless something around them broke off.
+/// Classifies an error: `Lost` for an interruption in the cluster, else `Failed` (the tags' fault).
 fn end_of(error: &Error) -> JobEnd {
     match error.kind() {
         ErrorKind::Unavailable
@@ -63,7 +63,7 @@ fn end_of(error: &Error) -> JobEnd {
     }
 }
 
-/// Waits until the job is closed, by whomever.
+/// Waits until the job is closed, by this leader or the next.
 async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
     let mut applied = raft.applied();
     let closed = applied.wait_for(|_| !raft.catalog().jobs.contains_key(&job));
@@ -155,7 +155,7 @@ mod tests {
             .expect_err("failed");
         assert_eq!(error, wrong);
         assert!(node.raft.catalog().jobs.is_empty());
-        // Again: it is closed, and was not published.
+        // Repeating it gives the same error: the job is closed, and was not published.
         assert_eq!(settle(&node.raft, job, wrong.clone()).await, Err(wrong));
     }
 }

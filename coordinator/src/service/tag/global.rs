@@ -1,9 +1,9 @@
 //! Tags of a run with global SQL (ranks, thresholds by an average), and those that train a model.
 //!
-//! Owns their order: each is computed after the tags of the run that it reads, whose new values
-//! are computed for it in a **step**, a run over some tags that publishes nothing. Then the shards
-//! compute the run as if these values had always been there. What lies in the store meanwhile is
-//! deleted when the run has ended.
+//! Each is computed after the tags of the run that it reads. Their new values are first computed in
+//! a **step**: a run over some tags that publishes nothing. The shards then compute the whole run,
+//! with the global tags' values as precomputed input. The temporary objects are deleted when the
+//! run ends.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,10 +38,10 @@ use crate::{
     },
 };
 
-/// How often a tag is computed where a worker goes away meanwhile.
+/// The maximum number of attempts to compute a tag if a worker becomes unavailable.
 const ATTEMPTS: u32 = 3;
 
-/// Values that are there before the shards begin.
+/// The values and models that are computed before the shards start the run.
 #[derive(Debug, Default)]
 pub(super) struct GlobalTags {
     pub(super) tags: Vec<GivenTag>,
@@ -55,7 +55,7 @@ pub(super) struct GlobalTags {
 }
 
 impl GlobalTags {
-    /// Deletes what nobody reads any more; what stays goes with the run.
+    /// Deletes the temporary objects. Any that remain are garbage-collected with the run's objects.
     pub(super) async fn forget(&self, context: &Context) {
         for key in &self.objects {
             if let Err(error) = context.store.delete(key).await {
@@ -65,10 +65,10 @@ impl GlobalTags {
     }
 }
 
-/// Computes those tags of the run that take everybody; none where there are none.
+/// Computes the run's global tags and trains its models, if it has any.
 ///
 /// # Errors
-/// Those of their SQL; Invalid where tags read each other in a circle.
+/// Those of their SQL; Invalid for a circular dependency between tags.
 pub(super) async fn given_tags(
     context: &Context,
     catalog: &Catalog,
@@ -134,7 +134,7 @@ fn reads_within(spec: &TagJobSpec, reads: &RunReads) -> BTreeMap<Name, BTreeSet<
     within.collect()
 }
 
-/// The tags of the run that must have been computed before `tag`, itself where there is a circle.
+/// The tags of the run that must be computed before `tag`; includes `tag` if it is in a cycle.
 fn behind<'a>(found: &'a BTreeMap<Name, BTreeSet<Name>>, tag: &Name) -> BTreeSet<&'a Name> {
     let reads = |name: &Name| found.get(name).into_iter().flatten();
     let mut behind = BTreeSet::new();
@@ -147,13 +147,13 @@ fn behind<'a>(found: &'a BTreeMap<Name, BTreeSet<Name>>, tag: &Name) -> BTreeSet
     behind
 }
 
-/// A run whose tags over everybody are being computed.
+/// A run whose global tags are being computed.
 struct Run<'a> {
     context: &'a Context,
     job: JobId,
-    /// With the new values of those tags that a step has computed.
+    /// The SQL snapshot, with the new values of the tags that a step has computed.
     seen: SqlSnapshot,
-    /// With those new values as if they were published.
+    /// A copy of the catalog in which those new values appear as published.
     catalog: Catalog,
     /// Manifests as they were published before the run.
     base: Vec<String>,
@@ -162,14 +162,14 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Tells whoever looks which tag is being computed.
+    /// Reports which global tag is being computed in the run's progress.
     fn tell(&self, tag: Option<&Name>) {
         if let Some(progress) = ActiveRuns::shared(self.context).progress(self.job) {
             progress.is_over_everybody(tag.cloned());
         }
     }
 
-    /// Computes `needed` on every shard, for those who read them.
+    /// Computes the tags `needed` on every shard, so that global tags can read their new values.
     async fn step(&mut self, needed: &BTreeSet<&Name>) -> Result<()> {
         if needed.is_empty() {
             return Ok(());
@@ -341,7 +341,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Computes a tag over everybody, again where a worker goes away meanwhile.
+    /// Computes a global tag, and retries if a worker becomes unavailable.
     async fn compute(&mut self, tag: &TagDefinition) -> Result<()> {
         let own_zone = tag.timezone.clone();
         let own_zone = own_zone.unwrap_or_else(|| self.seen.cluster_zone.clone());
@@ -352,7 +352,7 @@ impl Run<'_> {
                 tag = tag.name,
                 error
             );
-            // That nothing came of it is certain, as it is of what takes too much memory.
+            // Timeout would suggest an unknown outcome, but nothing was published.
             let kind = match error.kind() {
                 ErrorKind::Timeout => ErrorKind::Exhausted,
                 kind => kind,

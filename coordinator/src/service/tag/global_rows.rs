@@ -1,5 +1,5 @@
-//! Values of a tag that took everybody, on their way to the shards: objects in the store, so that a
-//! shard that moves meanwhile reads them at its new owner.
+//! Passes the values of a global tag to the shards as objects in the store, so that a shard that
+//! moves during the run can still read them on its new owner.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -20,7 +20,8 @@ use crate::{
     service::read::global_sql::failed,
 };
 
-/// Bytes of rows at which the objects of all shards end, and at which buffered objects are stored.
+/// The size at which the pending rows of all shards are encoded as objects, and at which buffered
+/// objects are stored.
 const OBJECT_BYTES: usize = 16 * 1024 * 1024;
 
 /// The maximum number of objects that are stored concurrently.
@@ -31,13 +32,13 @@ pub(super) struct RowWriter<'a> {
     store: &'a Store,
     job: JobId,
     kind: TagKind,
-    /// Rows that are in no object yet.
+    /// The rows that are not yet encoded in an object, by shard.
     held: BTreeMap<ShardId, Vec<RecordBatch>>,
     /// The size of those rows.
     bytes: usize,
     /// Objects that are not stored yet. Those of small shards are stored concurrently.
     buffered: Vec<RowObject>,
-    /// What has been written.
+    /// The shard and key of each object, in order of creation.
     written: &'a mut Vec<(ShardId, String)>,
 }
 
@@ -48,7 +49,8 @@ struct RowObject {
 }
 
 impl<'a> RowWriter<'a> {
-    /// Notes in `written` each object as soon as it may be there.
+    /// Each object is added to `written` before it is stored, so that it can be cleaned up on
+    /// error.
     pub(super) fn new(
         store: &'a Store,
         job: JobId,
@@ -66,10 +68,10 @@ impl<'a> RowWriter<'a> {
         }
     }
 
-    /// Takes all rows of an answer.
+    /// Stores all rows of a query result.
     ///
     /// # Errors
-    /// Those of the answer and of the store; Internal for a row of nobody.
+    /// Those of the query and of the store; Internal for a row without a valid OneID.
     pub(super) async fn write(mut self, mut answer: Answer) -> Result<()> {
         while let Some(batch) = answer.rows.try_next().await.map_err(failed)? {
             let batch = match self.kind {
@@ -164,7 +166,7 @@ fn same_shard(batch: &RecordBatch, start: usize) -> Result<(ShardId, usize)> {
     let shard = first.ok_or_else(nobody)?.shard();
     let last = OneId::new(shard, u32::MAX).get();
     let values = &oneids.values()[start..];
-    // Nulls come last, and are looked at when it is their turn.
+    // Nulls sort last. They are left out here, and fail the call that starts at the first of them.
     let there = oneids.len() - oneids.null_count() - start;
     Ok((
         shard,

@@ -29,7 +29,7 @@ use crate::{
 /// What the SQL or the rules of a tag read.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TagReads {
-    /// Of the catalog. A derived table stands for those that it reads.
+    /// The catalog's tables. A derived table is replaced by the tables that it reads.
     pub(super) tables: BTreeSet<Name>,
     pub(super) tags: BTreeSet<Name>,
     /// Whether its SQL needs the data of all shards.
@@ -42,7 +42,7 @@ pub(super) struct TagReads {
 /// what is wrong with it.
 pub(super) type RunReads = BTreeMap<Name, TagReads>;
 
-/// Spells out what the forms of a run's tags mean, for workers and for the fingerprints.
+/// Resolves the defaults in the forms of a run's tags, for workers and for the fingerprints.
 pub(super) fn resolve_forms(catalog: &Catalog, index: LogIndex, tags: &mut [TagDefinition]) {
     if catalog.level < SAFE_DEFAULTS_LEVEL {
         return;

@@ -23,11 +23,11 @@ use crate::{
     },
 };
 
-/// How long a requested run waits for a refresh of its tags, which may be a runaway.
+/// The longest time that a requested run waits for a refresh of its tags, which may never end.
 const REFRESH_END_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Held exclusively from the choice of a refresh until it is open, and shared by other runs while
-/// they open. A refresh therefore never starts beside a run of its tags.
+/// they open. A refresh therefore never starts concurrently with a run of its tags.
 #[derive(Default)]
 struct OpeningLock(Arc<RwLock<()>>);
 

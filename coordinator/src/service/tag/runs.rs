@@ -1,4 +1,4 @@
-//! Runs of tags: which go on and how far they are, how the last ones ended, and their end by hand.
+//! Lists open and recently ended tag runs, and cancels open ones.
 
 use std::sync::Arc;
 
@@ -19,24 +19,24 @@ use crate::{
     proposal::propose_accepted,
 };
 
-/// Tells of runs, and cancels them.
+/// Lists and cancels tag runs.
 #[derive(Clone)]
 pub(crate) struct TagRunService {
     context: Context,
 }
 
-/// A run that goes on.
+/// A run that is in progress.
 #[derive(Debug, Clone)]
 pub(crate) struct OpenTagRun {
     pub(crate) job: JobId,
-    /// The first tags.
+    /// Its first tags; `tag_count` has the total.
     pub(crate) tags: Vec<Name>,
     pub(crate) tag_count: u32,
     pub(crate) as_of: AsOf,
     pub(crate) is_due: bool,
     pub(crate) opened: i64,
     pub(crate) shards: u32,
-    /// `None`: nobody carries it out any more, it is about to end.
+    /// `None`: this node is not executing it. On the leader, it is then about to be closed.
     pub(crate) progress: Option<Arc<Progress>>,
 }
 
@@ -45,11 +45,11 @@ impl TagRunService {
         Self { context }
     }
 
-    /// Runs that go on, and the last ones that have ended, newest first each. How far they are is
-    /// known to the leader alone.
+    /// The open runs and the recently ended ones, each newest first. Only the leader knows their
+    /// progress.
     ///
     /// # Errors
-    /// Unavailable where no leader is heard of.
+    /// Unavailable without recent contact with a leader.
     pub(crate) async fn list(&self) -> Result<(Vec<OpenTagRun>, Vec<EndedRun>)> {
         self.context.in_touch()?;
         let catalog = self.context.listed_catalog().await;
@@ -72,10 +72,10 @@ impl TagRunService {
         Ok((open.collect(), ended.collect()))
     }
 
-    /// Ends a run: it publishes nothing and leaves nothing behind.
+    /// Cancels a run, which then publishes nothing and deletes its objects.
     ///
     /// # Errors
-    /// NotFound where it is not open, and those of proposing.
+    /// NotFound if it is not open, and those of proposing.
     pub(crate) async fn cancel(&self, job: JobId) -> Result<LogIndex> {
         self.context.leads().await;
         let progress = ActiveRuns::shared(&self.context).progress(job);
@@ -96,7 +96,7 @@ impl TagRunService {
             reason: "cancelled".to_owned(),
             end: JobEnd::Cancelled,
         };
-        // Refused where it has ended in the meantime: then what it has published stays.
+        // This is rejected if the run has ended meanwhile, and what it has published then stays.
         let applied = propose_accepted(&self.context.raft, command, None).await?;
         if let Some(progress) = progress {
             progress.stop();

@@ -129,7 +129,7 @@ impl ChangeDetector<'_> {
         reads: &TagReads,
         computed: &BTreeSet<&Name>,
     ) -> Option<String> {
-        // Who refuses can change without a change of the inputs.
+        // The people who refuse personalization can change without a change of the tag's inputs.
         let refusals = self.catalog.refusals_revision(Purpose::Personalization);
         let has_refusals = refusals.is_some();
         if self.catalog.level < TAG_REUSE_LEVEL

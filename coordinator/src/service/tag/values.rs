@@ -1,4 +1,4 @@
-//! Values of tags: a run opens, computes on every shard, and publishes once or not at all.
+//! Tag runs: a run is opened, computed on every shard, and published atomically or not at all.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,14 +52,14 @@ use crate::{
     },
 };
 
-/// What a run has come to.
+/// The outcome of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RunAnswer {
     pub(crate) job: JobId,
-    /// Index of the entry that says so.
+    /// The index of the entry that concluded the run.
     pub(crate) index: LogIndex,
     pub(crate) versions: Vec<PublishedVersion>,
-    /// Tags whose values were not taken: their last version stays.
+    /// The tags whose new values were not published. They keep their last version.
     pub(crate) failures: Vec<(Name, TagFailure)>,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct OpenRun {
     started: Instant,
     /// Whether tags whose definitions and inputs are unchanged are skipped.
     may_skip: bool,
-    /// While this lives, nobody takes the job for one that was left behind.
+    /// While this guard lives, the job is not closed as an orphan.
     running: Running,
 }
 
@@ -100,8 +100,8 @@ struct PreparedRun {
 type ShardResults = Vec<(ShardId, String, bytes::Bytes)>;
 
 impl TagService {
-    /// Opens a run of tags at the current index; to be carried out. `request` is the client's name
-    /// for it. A run without `names` skips unchanged tags, unless `force` is set.
+    /// Opens a run at the current index, for [`Self::carry_out`]. `request` is the client's ID for
+    /// it. A run without `names` covers all tags, and skips unchanged ones unless `force` is set.
     ///
     /// # Errors
     /// NotFound for an unknown tag, and those of proposing.
@@ -133,10 +133,10 @@ impl TagService {
         Ok(run)
     }
 
-    /// Opens the run of tags that are due; to be carried out.
+    /// Opens a scheduled run, for [`Self::carry_out`].
     ///
     /// # Errors
-    /// Conflict where they have been fired already, and those of proposing.
+    /// Conflict if it has already been started, and those of proposing.
     pub(crate) async fn fire(&self, due: DueRun) -> Result<OpenRun> {
         let command = Command::FireTags {
             as_of: due.as_of.0,
@@ -152,7 +152,7 @@ impl TagService {
         let opened = propose_accepted(&self.context.raft, command, None).await?;
         let job = JobId(opened.index.0);
         let running = opening.opened(job);
-        // The run would copy them, or compute from them.
+        // Remove erased people's values first, or the run would copy them or compute from them.
         super::purge::drop_values_of_former_holders(&self.context).await?;
         let catalog = self.context.catalog();
         let tags = catalog
@@ -177,8 +177,8 @@ impl TagService {
     /// Computes the tags of an open run and publishes them in one entry.
     ///
     /// # Errors
-    /// Invalid for SQL that cannot run, Conflict where the run was cancelled, and those of
-    /// proposing. After an error no version has changed. Values that fail a test are no error.
+    /// Invalid for SQL that cannot run, Conflict if the run was cancelled, and those of proposing.
+    /// After an error no version has changed. A failed test is not an error.
     pub(crate) async fn carry_out(&self, run: OpenRun) -> Result<RunAnswer> {
         let worked = tokio::select! {
             worked = self.compute_and_publish(&run) => worked,
@@ -292,7 +292,7 @@ impl TagService {
         Ok(failed)
     }
 
-    /// What has become of each of a run's tags.
+    /// Reads the outcome of each of a run's tags from the catalog.
     async fn concluded(&self, run: &OpenRun) -> Result<RunAnswer> {
         let catalog = self.context.catalog();
         let found = catalog.published_by(run.job);
@@ -405,7 +405,7 @@ impl TagService {
         results
     }
 
-    /// The conditions of the tags of rules, with everybody said who is in a list.
+    /// Binds the conditions of the run's rule tags, and replaces each list by its members.
     async fn rules(&self, run: &OpenRun, live: &LiveRun, zone: &str) -> Result<Vec<RulePlan>> {
         let scope = CatalogScope::new(&run.catalog, run.index, zone);
         let mut rules = rule_plans(&run.tags, &scope, run.as_of, &live.times(), zone)?;
@@ -442,7 +442,7 @@ async fn drift_baseline(
         return Ok(None);
     };
     let stats = match manifests.entry(live).await {
-        // Running the tag is how a damaged version is replaced.
+        // Skip the comparison: a new run is how a corrupt version gets replaced.
         Err(error) if matches!(error.kind(), ErrorKind::Corrupt | ErrorKind::NotFound) => {
             return Ok(None);
         }
@@ -479,7 +479,7 @@ fn wanted(catalog: &Catalog, names: &[String]) -> Result<Vec<Name>> {
 }
 
 impl OpenRun {
-    /// What is told of a tag that was deleted meanwhile; `None`: it was not.
+    /// The failure to report for a tag that was deleted during the run; `None` if it was not.
     fn deleted(&self, catalog: &Catalog, tag: &Name) -> Option<TagFailure> {
         let is_there = catalog.is_same_tag_since(tag, self.index);
         (!is_there).then(|| TagFailure {
@@ -494,7 +494,7 @@ impl OpenRun {
     }
 }
 
-/// Which others of the run each of its tags was computed from.
+/// For each tag of the run, the other tags of the run that it was computed from.
 fn reads_in_run(manifest: &TagManifest) -> BTreeMap<Name, BTreeSet<Name>> {
     let names: BTreeSet<&Name> = manifest.tags.iter().map(|tag| &tag.name).collect();
     let reads = manifest.tags.iter().map(|tag| {
@@ -508,8 +508,8 @@ fn reads_in_run(manifest: &TagManifest) -> BTreeMap<Name, BTreeSet<Name>> {
     reads.filter(|(_, others)| !others.is_empty()).collect()
 }
 
-/// Deletes what a cancelled run has stored: its job is closed, so that nothing will ever name it.
-/// What a shard stores at this very moment goes with the next clean-up.
+/// Deletes the objects of a cancelled run. Its job is closed, so nothing will reference them.
+/// Garbage collection deletes any that a shard is still writing.
 async fn discard(store: &Store, job: JobId) {
     // Workers of release 0.5.0 do not pad the number.
     for folder in [format!("tag/{}", job.0), format!("tag/{:020}", job.0)] {
@@ -541,7 +541,7 @@ fn manifest_of(
         for ((entry, stats), tag) in entries.zip(result.tags) {
             entry.population += result.population;
             entry.shards.push(tag.placed(shard, &pack));
-            // Every shard says the same.
+            // Every shard returns the same value.
             entry.live = entry.live.take().or(tag.live);
             stats.push(tag.stats);
         }

@@ -1,4 +1,4 @@
-//! Tags and their versions: listed, shown with their past, brought back.
+//! Lists tags, shows their version history, and rolls them back.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -24,13 +24,13 @@ use crate::{
     service::{approval::rules::refuse_unapproved, read::freshness::tag_graph},
 };
 
-/// Runs tags and tells their versions.
+/// Runs, lists, rolls back and deletes tags.
 #[derive(Clone)]
 pub(crate) struct TagService {
     pub(super) context: Context,
 }
 
-/// A published version with what its manifest says.
+/// A published version with the statistics and inputs from its manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PublishedVersion {
     pub(crate) published: Published,
@@ -45,9 +45,9 @@ pub(crate) struct PublishedVersion {
 pub(crate) struct ListedTag {
     pub(crate) definition: TagDefinition,
     pub(crate) newest: Option<Published>,
-    /// The last run, where its values were not taken.
+    /// The failure of its last run, if that run's values were not published.
     pub(crate) failing: Option<TagFailure>,
-    /// How far its schedule was followed; `None`: it has none.
+    /// The state of its schedule; `None`: it has no schedule.
     pub(crate) due: Option<Due>,
     /// When it is due next.
     pub(crate) next_due: Option<AsOf>,
@@ -63,7 +63,7 @@ pub(crate) struct ListedTag {
     pub(crate) label: Label,
 }
 
-/// A tag with its past, newest first.
+/// A tag with its retained versions and failures, newest first.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ShownTag {
     pub(crate) tag: ListedTag,
@@ -76,11 +76,11 @@ impl TagService {
         Self { context }
     }
 
-    /// The tags of an index by name, with their newest version there; `None`: as they are now.
-    /// `only` selects some of them, unless it is empty.
+    /// The tags at `index` (`None`: the latest), sorted by name, each with its newest version. If
+    /// `only` is not empty, only those tags are listed.
     ///
     /// # Errors
-    /// Expired; Unavailable where no leader is heard of.
+    /// Expired; Unavailable without recent contact with a leader.
     pub(crate) async fn list(
         &self,
         index: Option<LogIndex>,
@@ -111,16 +111,16 @@ impl TagService {
         }
     }
 
-    /// The newest index that questions are answered at: live tags hold every row up to it.
+    /// The served index. Live tags include every row up to it.
     pub(crate) fn served(&self) -> LogIndex {
         *self.context.served.watch().borrow()
     }
 
-    /// A tag and its kept versions, newest first.
+    /// A tag and its retained versions, newest first.
     ///
     /// # Errors
-    /// NotFound for an unknown tag, Corrupt where a manifest is damaged, Unavailable where no
-    /// leader is heard of.
+    /// NotFound for an unknown tag, Corrupt if a manifest is, Unavailable without recent contact
+    /// with a leader.
     pub(crate) async fn show(&self, name: &str) -> Result<ShownTag> {
         self.context.in_touch()?;
         let catalog = self.context.listed_catalog().await;
@@ -148,10 +148,10 @@ impl TagService {
         })
     }
 
-    /// Makes an older version's values the newest version; `None`: those before the newest.
+    /// Republishes the values of an older `version` as the newest; `None`: the previous version.
     ///
     /// # Errors
-    /// NotFound where there is no such version.
+    /// NotFound if there is no such version.
     pub(crate) async fn rollback(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! How much reading the figures and the checks of a load may cost.
+//! Limits on the queries that compute a load's figures and checks.
 
 use std::time::Duration;
 

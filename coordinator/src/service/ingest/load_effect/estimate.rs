@@ -1,4 +1,4 @@
-//! The values that figures would have after unsent rows. Nothing is written.
+//! Estimates the figures after a load from rows that are not loaded yet. Nothing is written.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -56,7 +56,7 @@ pub(crate) struct LoadFigure {
 }
 
 impl LoadFigure {
-    /// A figure that counts only what the load does.
+    /// A figure that counts an effect of the load itself, and so has no `before` value.
     pub(super) fn of_load(name: &'static str, count: u64) -> Self {
         Self {
             name,

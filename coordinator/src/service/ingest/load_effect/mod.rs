@@ -1,5 +1,5 @@
 //! Figures before and after a load: measured for finished loads, estimated for unsent rows.
-//! Also the checks that hold unsent rows which would make figures wrong.
+//! Also the checks that block a load whose rows would make figures wrong.
 
 mod budget;
 mod estimate;

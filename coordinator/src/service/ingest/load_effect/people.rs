@@ -29,7 +29,7 @@ enum Node {
     NewIdentifier([u8; 16]),
 }
 
-/// Whose the rows would be.
+/// The people to whom the rows would belong.
 #[derive(Debug, Default)]
 pub(super) struct PeopleEstimate {
     /// For each row: a OneID, a negative number for a new person, or `None` for no person.
@@ -91,7 +91,7 @@ pub(super) fn resolve_people(
     Ok(estimate)
 }
 
-/// Each row lists its identifiers by priority.
+/// Groups rows into people by their shared identifiers. Each row lists its identifiers by priority.
 fn group(rows: &[Vec<KnownIdentifier>]) -> PeopleEstimate {
     let mut sets = DisjointSets::default();
     let mut nodes: Vec<Vec<usize>> = Vec::new();

@@ -54,7 +54,8 @@ pub(crate) struct RowVerdict {
     pub(crate) uncompared: Option<String>,
 }
 
-/// A check that fails or is too slow holds nothing: the table's check covers the rows afterwards.
+/// Checks a sample of a file. A check that fails or times out does not block the load, since the
+/// table check covers the rows afterwards.
 ///
 /// # Errors
 /// NotFound for an unknown table; Invalid for a malformed or long sample.
@@ -136,7 +137,7 @@ async fn limited<T>(check: impl Future<Output = Result<T>>) -> Result<T> {
     timeout(CHECK_TIMEOUT, check).await.map_err(slow)?
 }
 
-/// `None` if `ipc` is empty.
+/// Decodes a sample, and checks its size. `None` if `ipc` is empty.
 fn decode(table: &TableSchema, ipc: Bytes) -> Result<Option<RecordBatch>> {
     if ipc.is_empty() {
         return Ok(None);

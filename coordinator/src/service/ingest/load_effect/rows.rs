@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// The literals of one query, and their size. Both keep it within the limits of SQL texts.
+/// The maximum number and size of the literals in one query, to stay within the SQL text limits.
 const LITERALS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 128 * 1024;
 
@@ -185,7 +185,7 @@ impl<'t> RowLayout<'t> {
         (owner, row.values[..self.table.key.len()].to_vec())
     }
 
-    /// A deletion without a version wins over every row.
+    /// Whether `row` has a lower version than `other`. A deletion without a version is never older.
     fn is_older(&self, row: &EffectRow, other: &EffectRow) -> bool {
         let version = self.table.version.as_ref();
         version

@@ -161,7 +161,7 @@ fn totals_sql(lines: &str) -> String {
     )
 }
 
-/// Subqueries that together have `rows`. The lines of one order are in the same one.
+/// SQL subqueries that together contain `rows`. The lines of one order are in the same subquery.
 pub(super) fn relations(
     layout: &RowLayout<'_>,
     branch: &Branch,

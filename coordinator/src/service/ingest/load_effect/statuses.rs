@@ -1,5 +1,5 @@
 //! Finds the statuses of unsent rows that a business event has no class for. The event's own
-//! expansion runs over the rows, so rows outside its `where` need none.
+//! expansion runs over the rows, so rows that its `where` excludes need no class.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -35,7 +35,7 @@ use crate::{
 /// The number of statuses that a message names.
 const NAMED_MAX: usize = 10;
 
-/// Further distinct values of a column are ignored, because it cannot be a status.
+/// The maximum number of distinct values read from a column. One with more is not a status.
 const DISTINCT_MAX: usize = 1_000;
 
 /// The columns of a table that decide the statuses of its rows.

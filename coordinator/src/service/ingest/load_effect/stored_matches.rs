@@ -29,10 +29,10 @@ use crate::{
     },
 };
 
-/// The literals of one query, which keep it within the limits of SQL texts.
+/// The maximum number of literals in one query, to stay within the SQL text limits.
 const LITERALS_MAX: usize = 2_000;
 
-/// The stored rows that one query returns.
+/// The maximum number of stored rows that one query returns.
 const STORED_MAX: usize = 50_000;
 
 const MINUTE_US: i64 = 60_000_000;
@@ -71,7 +71,7 @@ impl RowLookup<'_> {
         Ok(planned)
     }
 
-    /// Stored rows in the same form, among which are those that correspond to `planned`.
+    /// Reads stored rows in the layout of `planned`: a superset of those that correspond to it.
     async fn stored(
         &self,
         context: &Context,
@@ -248,8 +248,9 @@ pub(super) async fn replaced_rows(
     Ok(found)
 }
 
-/// The number of `rows` that an events table has, unless chance explains them. A row is the same if
-/// it has the same person, time, event name and store, and the same `key` or else other values.
+/// Counts the `rows` that an events table already has; 0 if the matches may be coincidence. Rows
+/// match if they have the same person, time, event name and store, and the same `key` or, without a
+/// key, the same other values.
 #[tagma_macros::boxed]
 pub(super) async fn repeated_rows(
     context: &Context,

@@ -31,10 +31,10 @@ use crate::{
     },
 };
 
-/// The loads of one check that are searched for repeats, from the last one.
+/// The maximum number of loads, newest first, that one check searches for repeated rows.
 const LOADS_MAX: usize = 4;
 
-/// The text columns of one check.
+/// The maximum number of text columns that one check compares.
 const COLUMNS_MAX: usize = 12;
 
 /// Above this number of rows, the search for repeats samples people.
@@ -43,13 +43,14 @@ const COMPARED_ROWS_MAX: u64 = 200_000;
 /// Above this number of earlier rows, values are not compared.
 const COUNTED_ROWS_MAX: u64 = 20_000_000;
 
-/// New events are compared with those of so many days before the first of them.
+/// New events are compared with those of this many days before the first of them.
 const EARLIER_DAYS: i64 = 90;
 
-/// New events are compared with those of so many days for their Sensors project.
+/// The number of days before the new events that are searched for a second Sensors project.
 const PROJECT_DAYS: i64 = 7;
 
-/// A value of fewer people may be personal data, which an erasure would not remove from a record.
+/// A value shared by fewer people may be personal data. It is not stored in a finding, because an
+/// erasure would not remove it from there.
 const PEOPLE_MIN: u64 = 5;
 
 const DAY_US: i64 = 86_400_000_000;
@@ -169,7 +170,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// Searches each load for rows that came before it, and then the whole span.
+    /// Searches each load, and then the whole span, for rows that repeat earlier ones.
     async fn repeats(&self) -> Result<Vec<Finding>> {
         let span = self.span;
         let name = &self.table.name;
@@ -212,7 +213,8 @@ impl<'a> Comparison<'a> {
         Ok(found)
     }
 
-    /// The number of rows of some entries that equal an earlier row; 0 if too few were sampled.
+    /// Estimates how many rows in the entries from `after` (exclusive) to `through` equal an
+    /// earlier row; 0 if the sample has too few.
     async fn repeated_rows(
         &self,
         after: LogIndex,
@@ -312,7 +314,8 @@ impl<'a> Comparison<'a> {
                 found.push(self.finding(amount, cause));
             }
         }
-        // Without arrivals, all rows are compared, and a few cannot replace a frequent value.
+        // Without arrival numbers, all rows are compared, and a few new ones cannot displace a
+        // frequent value.
         let is_minor = span.rows.saturating_mul(FREQUENT_ONE_IN) < earlier.rows;
         if span.rows < ROWS_MIN || (is_minor && !self.has_arrivals()) {
             return Ok(found);
@@ -329,7 +332,8 @@ impl<'a> Comparison<'a> {
         Ok(found)
     }
 
-    /// Compares the values of those `columns` whose labels allow them in a record.
+    /// Finds respelled values in those `columns` whose labels allow values to be stored in a
+    /// record.
     async fn respellings(
         &self,
         mut columns: Vec<Name>,
@@ -368,7 +372,7 @@ impl<'a> Comparison<'a> {
         Ok(found)
     }
 
-    /// Whether a value is that of too many people to describe one of them, or of none.
+    /// Whether a value is safe to store: enough people share it, or the table is not about people.
     async fn is_common(&self, at: LogIndex, column: &Name, value: &str) -> Result<bool> {
         if !self.table.kind.is_of_people() {
             return Ok(true);
@@ -404,7 +408,7 @@ impl<'a> Comparison<'a> {
         own.any(|note| note.confirms_deletions)
     }
 
-    /// Whether `old` has the column, and it was text or no text then as now.
+    /// Whether `old` has the column, and the column has not changed between text and another type.
     fn is_unchanged(&self, old: &TableSchema, column: &Name) -> bool {
         let is_text = |table: &TableSchema| {
             let found = table.column(column.as_str());
@@ -413,7 +417,7 @@ impl<'a> Comparison<'a> {
         is_text(old) == is_text(self.table)
     }
 
-    /// The last file's profile rules out a column with many values without a scan.
+    /// False if the last file's profile shows that the column has many values, which saves a scan.
     fn may_have_few_values(&self, column: &Name) -> bool {
         let loads = self.catalog.load_quality.get(&self.table.name);
         let last = loads.and_then(|loads| loads.last());
@@ -440,7 +444,7 @@ impl<'a> Comparison<'a> {
         time.filter(|_| table.kind == TableKind::Events)
     }
 
-    /// Whether a row in effect is one that has arrived, and not a combination of several.
+    /// Whether each visible row has its own arrival number, rather than combining several rows.
     fn has_arrivals(&self) -> bool {
         matches!(self.table.kind, TableKind::Events | TableKind::Keyed)
     }
@@ -530,7 +534,7 @@ impl<'a> Comparison<'a> {
         Ok(counts.collect())
     }
 
-    /// Runs SQL at an index, with guests. If the table has arrivals, it also has the column `_seq`.
+    /// Runs SQL at an index, with guests. If the table has arrival numbers, they are in `_seq`.
     async fn select(&self, index: LogIndex, sql: &str) -> Result<Vec<Row>> {
         let point = self.point;
         let mut snapshot = SqlSnapshot::at(self.catalog, (index, point.as_of), &point.cluster_zone);

@@ -24,11 +24,11 @@ use crate::{
     },
 };
 
-/// The open problems and the settled IDs that a record keeps. The oldest are dropped.
+/// The maximum numbers of open problems and accepted IDs in a record. The oldest are dropped.
 const OPEN_MAX: usize = 20;
 const SETTLED_MAX: usize = 100;
 
-/// The unsettled problems of a table, or of all tables if `table` is empty.
+/// The open problems of a table, or of all tables if `table` is empty.
 pub(crate) async fn list_problems(context: &Context, table: &str) -> Vec<TableProblem> {
     let view = context.view().await;
     let catalog = view.whole();
@@ -79,8 +79,8 @@ pub(crate) async fn settle_problems(
     Ok((store(context, catalog, table, check).await?, settled))
 }
 
-/// Adds the findings that are neither known nor settled. A stream's problem that is still open
-/// also stands for its later occurrences.
+/// Adds the findings that are neither open nor accepted. An open problem of a stream also covers
+/// its later occurrences.
 pub(super) fn add_findings(check: &mut TableCheck, found: Vec<Finding>) {
     for new in found {
         let id = new.id();

@@ -150,8 +150,8 @@ fn is_being_loaded(catalog: &Catalog, table: &Name) -> bool {
     producers.any(|one| one.last_index > recent && is_load_of(one, table))
 }
 
-/// The span of some entries in which a table has received `rows`. It starts before its first load,
-/// because a table with half of a replacement has more rows than before and after it.
+/// Builds the span of the entries in which a table has received `rows`. It is extended to start
+/// before its first load, since a half-replaced table has more rows than before and after.
 fn span(catalog: &Catalog, table: &Name, after: LogIndex, through: LogIndex, rows: u64) -> Span {
     let loads = catalog.producers.iter().filter(|(_, one)| {
         let is_finished = one.load.as_ref().is_some_and(|load| load.finished);
@@ -172,8 +172,8 @@ fn span(catalog: &Catalog, table: &Name, after: LogIndex, through: LogIndex, row
     }
 }
 
-/// Ends the problems whose cause is gone, and adds those of `spans`. It reads all rows and
-/// columns, whoever the caller is.
+/// Closes the problems whose cause is gone, and adds those found in `spans`. It reads all rows and
+/// columns, regardless of the caller's permissions.
 #[boxed]
 async fn check_table(
     context: &Context,

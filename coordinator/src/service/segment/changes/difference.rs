@@ -1,4 +1,4 @@
-//! Who enters, who leaves, who stays: two sets over the same people at the same moment.
+//! Compares two segments: how many people enter, leave and stay.
 
 use tagma_core::{
     AsOf, ErrorKind, LogIndex,
@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// Sizes of two sets and of what they share.
+/// The sizes of two sets and of their intersection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Difference {
     pub(crate) before: u64,
@@ -28,14 +28,14 @@ pub(crate) struct Difference {
     pub(crate) stayed: u64,
 }
 
-/// A segment at a moment of its own.
+/// A segment expression, and the snapshot at which it is evaluated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentAt {
     pub(crate) expr: ExpressionInput,
     pub(crate) read: ReadRequest,
 }
 
-/// A difference, and when each side was read.
+/// A [`Difference`], with the index and time at which each side was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Diffed {
     pub(crate) sizes: Difference,
@@ -44,17 +44,17 @@ pub(crate) struct Diffed {
 }
 
 impl Difference {
-    /// People of the second set alone.
+    /// The number of people who are only in the second set.
     pub(crate) fn entered(&self) -> u64 {
         self.after - self.stayed
     }
 
-    /// People of the first set alone.
+    /// The number of people who are only in the first set.
     pub(crate) fn left(&self) -> u64 {
         self.before - self.stayed
     }
 
-    /// Counts the two sets of `bound`; `held` are people whom they name.
+    /// Counts the two sets of `bound`. `held` has the sets of people that they refer to.
     ///
     /// # Errors
     /// Those of counting; Internal for another number of sets.
@@ -69,7 +69,7 @@ impl Difference {
         };
         let alone = bound.asking(vec![after.clone()]);
         let alone = counts(context, point, (&alone, held)).await?;
-        // Each count is that of the set within those before it.
+        // Each count is of the set intersected with the earlier ones.
         let both = bound.asking(vec![before.clone(), after.clone()]);
         let both = counts(context, point, (&both, held)).await?;
         let size = |counts: &[u64], place: usize| counts.get(place).copied().unwrap_or(0);
@@ -91,9 +91,9 @@ async fn counts(
 }
 
 impl SegmentService {
-    /// How many enter, leave and stay from one segment to another; people of the first are those
-    /// whom they are at the moment of the second. Where neither side names an index, both are read
-    /// at the same one.
+    /// Counts the people who enter, leave and stay from `before` to `after`. The members of
+    /// `before` are mapped to their OneIDs at the snapshot of `after`. If neither side names an
+    /// index, both are read at the same one.
     ///
     /// # Errors
     /// As [`SegmentService::count`].
@@ -126,7 +126,8 @@ impl SegmentService {
         })
     }
 
-    /// The people of a segment at its moment, as they are at `point`; with that moment.
+    /// The members of a segment at its own snapshot, mapped to their OneIDs at `point`. Also
+    /// returns that snapshot's index and time.
     ///
     /// # Errors
     /// As [`SegmentService::members`].
@@ -150,7 +151,7 @@ impl SegmentService {
     }
 }
 
-/// `read`, which waits for what the other side waits for, too.
+/// Adds the consistency requirements of `other` to `read`, unless either names an index.
 fn with_waits(read: ReadRequest, other: &ReadRequest) -> ReadRequest {
     if read.index.is_some() || other.index.is_some() {
         return read;
@@ -162,8 +163,7 @@ fn with_waits(read: ReadRequest, other: &ReadRequest) -> ReadRequest {
     }
 }
 
-/// A side that names no index, at the index that the other one is read at; a moment of its own
-/// stays.
+/// Pins a request without an index to the other side's snapshot, but keeps its own `as_of`.
 fn at_index_of(read: ReadRequest, (index, as_of): (LogIndex, AsOf)) -> ReadRequest {
     if read.index.is_some() {
         return read;

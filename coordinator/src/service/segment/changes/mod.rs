@@ -1,4 +1,4 @@
-//! Who enters and who leaves a segment: between two moments, or as they come.
+//! Changes of a segment's members: between two snapshots, or as a continuous stream.
 
 mod difference;
 mod polls;

@@ -1,7 +1,7 @@
-//! Looks at watched segments: one at a time for each segment, however many watch it.
+//! Polls watched segments, with one polling task per segment that all its watchers share.
 //!
-//! Owns how many may watch, and when a segment is no longer looked at. Must not know how people
-//! are found.
+//! This module limits the number of watchers, and ends a task when its last watcher leaves. The
+//! caller supplies the function that evaluates the segment.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -26,20 +26,20 @@ use crate::{
     service::Context,
 };
 
-/// Least time between two looks.
+/// The minimum time between two polls.
 pub(super) const PACE: Duration = Duration::from_secs(1);
 
-/// Time after which a segment is looked at though nothing was written: `now()` moves people, too,
-/// and a moment that is too old cannot be gone on from.
+/// The time after which a segment is polled even without writes: members can depend on `now()`, and
+/// a client cannot resume from a snapshot that is too old.
 pub(super) const CLOCK_PACE: Duration = Duration::from_secs(60);
 
-/// Those who may watch at the same time: each keeps a connection, and may be told of everybody.
+/// The maximum number of watchers. Each holds a connection, and may be sent all people.
 const WATCHERS_MAX: usize = 1_000;
 
-/// Segments that are looked at: each look costs what `tagma members` does.
+/// The maximum number of polled segments. Each poll costs as much as `tagma members`.
 const SEGMENTS_MAX: usize = 100;
 
-/// Who is in a segment at a moment.
+/// The members of a segment at one snapshot.
 #[derive(Debug, Clone)]
 pub(super) struct SegmentPoll {
     pub(super) moment: Moment,
@@ -55,10 +55,10 @@ pub(super) struct WatchedSegment {
     pub(super) row_scope: Option<String>,
 }
 
-/// The last look at a segment, told to all who watch it.
+/// Broadcasts the latest poll of a segment to its watchers.
 type LatestPoll = Sender<Option<Result<SegmentPoll>>>;
 
-/// A place among those who watch; it is free again once this is dropped.
+/// Counts one watcher against the limit, until it is dropped.
 pub(super) struct WatchPermit {
     _permit: OwnedSemaphorePermit,
 }
@@ -84,7 +84,7 @@ impl SegmentPolls {
         context.state()
     }
 
-    /// A place for one more who watches.
+    /// Acquires a permit for one more watcher.
     ///
     /// # Errors
     /// Exhausted.
@@ -100,11 +100,12 @@ impl SegmentPolls {
         Ok(WatchPermit { _permit: permit })
     }
 
-    /// The looks at a segment. Where nobody watches it yet, `look` is called again and again from
-    /// here on, with the last moment and when it was looked at, until nobody does or it fails.
+    /// Subscribes to the polls of a segment. The first watcher starts a task that calls `look`
+    /// repeatedly, with the last snapshot and when it was polled, until it fails or no watcher is
+    /// left.
     ///
     /// # Errors
-    /// Exhausted where too many segments are watched.
+    /// Exhausted if too many segments are watched.
     pub(super) fn join<F, R>(
         looks: &Arc<Self>,
         segment: WatchedSegment,
@@ -151,7 +152,7 @@ impl SegmentPolls {
             if let Some(Ok(look)) = &looked {
                 last = Some((look.moment, Instant::now()));
             }
-            // Whoever joins does so under the same lock: nobody is left without looks.
+            // `join` takes the same lock, so no watcher can subscribe to a task that is ending.
             let mut segments = self.segments.lock();
             if let Some(looked) = looked {
                 told.send_replace(Some(looked));
@@ -180,7 +181,7 @@ mod tests {
         }
     }
 
-    /// Joins those who watch a segment; looks are counted, and the third one fails.
+    /// Subscribes to a segment whose polls are counted; the third one fails.
     fn join(
         looks: &Arc<SegmentPolls>,
         segment: &str,

@@ -1,9 +1,9 @@
-//! Standing segments: who enters and who leaves, moment after moment.
+//! Watches a standing segment: streams the people who enter and leave it.
 //!
-//! A moment is an index and what `now()` means. Who was in the segment then is a function of both,
-//! so nothing is kept for those who watch: whoever comes back with the last moment that it took
-//! goes on from there, on any node, and is told nothing twice. All who watch one segment here see
-//! the same looks at it ([`SegmentPolls`]).
+//! A [`Moment`] is a log index and a value of `now()`, which together determine the members. So no
+//! state is stored for a watcher: a client resumes from the last moment that it processed, on any
+//! node, and receives no change twice. The watchers of one segment on this node share its polls
+//! ([`SegmentPolls`]).
 
 use std::sync::Arc;
 
@@ -29,14 +29,14 @@ use crate::{
     },
 };
 
-/// A moment of a segment.
+/// The snapshot at which a segment is evaluated: a log index and the value of `now()`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Moment {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
 
-/// What has changed since the moment before.
+/// The people who have entered and left since the previous moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Moved {
     pub(crate) moment: Moment,
@@ -46,22 +46,23 @@ pub(crate) struct Moved {
     pub(crate) left: Vec<OneId>,
 }
 
-/// Somebody who watches a segment.
+/// The state of one client's watch.
 struct Watcher {
     looks: Receiver<Option<Result<SegmentPoll>>>,
     last: Option<Moment>,
-    /// Who was in it at the last moment, ascending.
+    /// The members at the last moment, ascending.
     people: Arc<Vec<OneId>>,
-    /// Held for as long as this one watches.
+    /// Held for the duration of the watch.
     _place: WatchPermit,
 }
 
 impl SegmentService {
-    /// What changes in a standing segment after `since`; from nobody on where that is absent.
+    /// Streams the changes of a standing segment after `since`. Without it, all current members are
+    /// first reported as entering.
     ///
     /// # Errors
     /// NotFound; Invalid for a segment that is not standing; Expired for a moment that is too old;
-    /// Exhausted where too many watch.
+    /// Exhausted if there are too many watchers.
     pub(crate) async fn watch(
         &self,
         segment: &str,
@@ -98,7 +99,7 @@ impl SegmentService {
             let moved = watcher.next().await?;
             Ok::<_, Error>(Some((moved, watcher)))
         });
-        // Whoever watches goes on at another node from the last moment that it has taken.
+        // End the stream at shutdown. The client resumes on another node from its last moment.
         let leaving = self.context().leaving.clone();
         Ok(moments.take_until(leaving.cancelled_owned()).boxed())
     }
@@ -133,7 +134,7 @@ impl SegmentService {
         members_of(self.context(), &point, &bound).await
     }
 
-    /// The look after `last`.
+    /// Waits until the poll after `last` is due, and evaluates the segment.
     async fn look(&self, segment: &Name, last: Option<(Moment, Instant)>) -> Result<SegmentPoll> {
         let moment = self.next_moment(last).await?;
         self.check_standing(segment).await?;
@@ -142,7 +143,7 @@ impl SegmentService {
         Ok(SegmentPoll { moment, people })
     }
 
-    /// Waits until something was written after the last look, or time alone may have moved people.
+    /// Waits for a write after the last poll, or for [`CLOCK_PACE`], and returns the new moment.
     async fn next_moment(&self, last: Option<(Moment, Instant)>) -> Result<Moment> {
         let Some((last, at)) = last else {
             // A node that has just started may have nothing to read yet.
@@ -153,19 +154,19 @@ impl SegmentService {
         let mut served = self.context().served.watch();
         sleep_until(at + PACE).await;
         let newer = served.wait_for(|served| *served > last.index);
-        // Without news the moment is another one all the same.
+        // A timeout also gives a new moment, with a later `now()`.
         drop(timeout_at(at + CLOCK_PACE, newer).await);
         let index = *served.borrow();
         Ok(Moment {
             index: last.index.max(index),
-            // The clock may have been put back.
+            // The clock may have been set back.
             as_of: last.as_of.max(AsOf(now_micros())),
         })
     }
 }
 
 impl Watcher {
-    /// The next moment at which somebody has moved, or at which it is time for one.
+    /// The next moment at which the members have changed, or an empty update after [`CLOCK_PACE`].
     async fn next(&mut self) -> Result<Moved> {
         let told = Instant::now();
         loop {
@@ -185,8 +186,8 @@ impl Watcher {
         }
     }
 
-    /// The next look after the last moment: the one that came from another node may have been
-    /// ahead of this one's index and clock.
+    /// Waits for a poll that is later than the last moment. A moment from another node may be ahead
+    /// of this node's index and clock.
     async fn look(&mut self) -> Result<SegmentPoll> {
         let last = self.last;
         let looked = self.looks.wait_for(|look| is_news(look.as_ref(), last));
@@ -198,7 +199,7 @@ impl Watcher {
     }
 }
 
-/// Whether a look is one after the moment that was taken last; an error always is.
+/// Whether a poll is later than the moment `last`. An error always counts as new.
 fn is_news(look: Option<&Result<SegmentPoll>>, last: Option<Moment>) -> bool {
     match (look, last) {
         (None, _) => false,

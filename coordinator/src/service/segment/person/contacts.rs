@@ -1,4 +1,4 @@
-//! Which tags and identifier types say who a person is: the display name and the phone numbers.
+//! Finds a person's display name and phone numbers, from name tags and phone identifier types.
 
 use std::cmp::Reverse;
 

@@ -39,7 +39,7 @@ pub(crate) struct PreparedSlot {
     pub(crate) slot: Slot,
     /// `None` for a draft.
     pub(in crate::service) revision: Option<LogIndex>,
-    /// Whether something that it reads is above its sensitivity. It then gives only its default.
+    /// Whether it reads something above its own sensitivity. It then returns only its default.
     pub(in crate::service) is_blocked: bool,
 }
 

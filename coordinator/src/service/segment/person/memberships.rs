@@ -19,47 +19,47 @@ use crate::{
     },
 };
 
-/// Expressions of one question.
+/// The maximum number of expressions in one request.
 const EXPRESSIONS_MAX: usize = 100;
 
-/// People of one question.
+/// The maximum number of people in one request.
 pub(super) const PEOPLE_MAX: usize = 1_000;
 
-/// Answers of one question: a cluster may have more saved segments than a question may write.
+/// The maximum of people times segments. A cluster may have more saved segments than a request may
+/// have expressions.
 pub(super) const RESULTS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
 
-/// People whom the audit record of one request names.
+/// The maximum number of people that the audit record of one request lists.
 const NOTED_PEOPLE_MAX: usize = 100;
 
-/// What a name means, and where that person is.
+/// The result for one requested person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Membership {
-    /// For each segment whether the person is in it; an error says why that has no answer.
+    /// The OneID and, for each segment, whether the person is in it, or why that is unknown.
     Of(OneId, Vec<Result<bool, Message>>),
-    /// Nobody has the name.
+    /// No person in the caller's row scope has the identifier or OneID.
     Nobody,
-    /// Nobody can have the name, and why: a masked or blocked value.
+    /// Why the value can never identify a person, for example because it is masked or blocked.
     NoName(String),
 }
 
-/// What many people are in, all at one index.
+/// The segment memberships of several people, all at one index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Memberships {
     /// In the order of the names.
     pub(crate) people: Vec<Membership>,
-    /// The saved segments that were asked about; none where expressions were given.
+    /// The saved segments that were evaluated; empty if expressions were given.
     pub(crate) segments: Vec<Name>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
 
 impl SegmentService {
-    /// For each person the segments that it is in: those of `exprs`, or all saved ones where there
-    /// are none.
+    /// Tests each person against `exprs`, or against all saved segments if `exprs` is empty.
     ///
     /// # Errors
-    /// Invalid for too many, or for an expression that is none; NotFound for an unknown type of
-    /// identifiers. What is wrong with one person alone is told of that person.
+    /// Invalid beyond the limits, or for an invalid expression; NotFound for an unknown identifier
+    /// type. A problem with a single person is reported in that person's result.
     pub(crate) async fn memberships(
         &self,
         exprs: Vec<ExpressionInput>,
@@ -92,7 +92,7 @@ impl SegmentService {
             return Err(Error::new(ErrorKind::Invalid, message));
         }
         if segments.is_empty() {
-            // What somebody has written is refused as a whole; a saved segment fails alone.
+            // An invalid expression fails the whole request; a saved segment fails only itself.
             point.bind(&exprs.iter().collect::<Vec<_>>())?;
         }
         let _place = self.context().gates.counts.enter().await?;

@@ -1,4 +1,4 @@
-//! Questions about people, one or many: which segments they are in, and all that is known of one.
+//! Queries about individual people: segment memberships, tag lookups, profiles and timelines.
 
 mod contacts;
 mod contains;

@@ -14,7 +14,7 @@ use crate::{
 
 const PEOPLE_MAX: usize = 1_000;
 
-/// OneIDs that one audit record lists.
+/// The maximum number of OneIDs that one audit record lists.
 const NOTED_PEOPLE_MAX: usize = 50;
 
 impl ProfileService {
@@ -53,7 +53,7 @@ impl ProfileService {
             }
         }
         if shown.is_empty() {
-            // Nothing is disclosed, and consoles ask on most screens.
+            // Skip the audit record: nothing is disclosed, and most console screens make this call.
             context.caller.skip_outcome();
         }
         self.disclose(&shown).await?;

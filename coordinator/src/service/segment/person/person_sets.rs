@@ -1,5 +1,5 @@
-//! Several sets that are asked about people, each by itself: one that cannot be asked, or has no
-//! answer for somebody, keeps no other out.
+//! Tests individual people against several sets independently: a set that cannot be bound, or that
+//! fails for one person, does not affect the others.
 
 use std::collections::BTreeMap;
 
@@ -22,33 +22,33 @@ use crate::{
     },
 };
 
-/// Sets that are ready to be asked.
+/// A prepared query for the memberships and tag values of individual people.
 pub(super) struct PersonSetQuery {
     question: Question,
-    /// For each set its place in the question, or why it has none.
+    /// For each set, its position in `question`, or why it could not be included.
     places: Vec<Result<usize, Message>>,
-    /// Slots of the tags that are told.
+    /// The slots of the tags whose values are returned.
     slots: Vec<usize>,
     bound: Bound,
     /// The warnings about stale tags, found once for all requests that share the plan.
     stale: OnceCell<Vec<Warning>>,
 }
 
-/// Somebody, and the answer of each set; an error says why it has none.
+/// One person's result for each set, or the error that prevented it, and their tag values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PersonResults {
     pub(crate) holds: Vec<Result<bool, Message>>,
-    /// Per tag that is told the value as text.
+    /// The value of each requested tag, as text.
     pub(crate) values: Vec<Option<String>>,
     /// By tag slot, the strings of each set whose text cannot be split at `;`.
     ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
 impl PersonSetQuery {
-    /// `sets`, and tags whose values are told with them.
+    /// Prepares a query for `sets` and for the values of `tags`.
     ///
     /// # Errors
-    /// Those of counting, where that is no fault of a set.
+    /// Those of counting, unless a single set causes them.
     pub(super) async fn new(
         context: &Context,
         point: &ReadPoint,
@@ -56,7 +56,7 @@ impl PersonSetQuery {
         tags: &[TagSlot],
     ) -> Result<Self> {
         let mut places: Vec<Result<usize, Message>> = Vec::with_capacity(sets.len());
-        // Everybody stands first: a question has at least one set.
+        // The first set is all people, so that the request always has at least one.
         let mut asked = vec![&Expr::All];
         for set in sets {
             places.push(match point.bind_saved(&[set]) {
@@ -141,11 +141,11 @@ impl PersonSetQuery {
         }
     }
 
-    /// What each of `people` is in; those who are not alive, or of no shard that there is, are left
-    /// out.
+    /// Evaluates the query for the `requested` people. It omits those who do not exist at the
+    /// index, or are outside the caller's row scope.
     ///
     /// # Errors
-    /// Those of asking their shards; Invalid if the results are too large, repeats included.
+    /// Those of querying their shards; Invalid if the results are too large, repeats included.
     pub(super) async fn ask(
         &self,
         context: &Context,
@@ -163,7 +163,7 @@ impl PersonSetQuery {
             point.note_shown(&self.bound);
         }
         let found = context.router.people(&self.question, &people, with_values);
-        // The first set is everybody within the caller's row scope.
+        // The first set is all people within the caller's row scope.
         let is_visible = |sets: &PersonSets| sets.alive && sets.holds.first() == Some(&Ok(true));
         let mut found = found.await?;
         found.retain(|_, sets| is_visible(sets));
@@ -218,8 +218,8 @@ impl PersonSetQuery {
     }
 }
 
-/// Puts nobody in the place of each set that fails alone. Who is chosen by `top()` takes all
-/// shards, and has no answer where somebody there has none.
+/// Replaces each set that fails on its own by the empty set, and records its error. `top()` is
+/// resolved across all shards, so it fails if it cannot be evaluated for any one person.
 async fn leave_out_failing(
     context: &Context,
     point: &ReadPoint,
@@ -244,7 +244,7 @@ async fn leave_out_failing(
     Ok(())
 }
 
-/// Whether an error is one of what is asked, and no trouble of the cluster.
+/// Whether an error is caused by the set itself, rather than by the cluster.
 fn is_of_a_set(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::Invalid | ErrorKind::NotFound)
 }

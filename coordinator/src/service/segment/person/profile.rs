@@ -1,4 +1,4 @@
-//! Everything that is known of one person, at one index; a template says what of it is shown.
+//! A person's profile at one log index. A template selects which parts of it are shown.
 
 use std::collections::BTreeMap;
 
@@ -28,19 +28,19 @@ use crate::{
     },
 };
 
-/// Rows of each table unless told otherwise.
+/// The default number of rows per table.
 const ROWS_DEFAULT: u32 = 10;
 
-/// Rows of each table at most.
+/// The maximum number of rows per table.
 const ROWS_MAX: u32 = 100;
 
-/// Shows people.
+/// Serves profiles, lookups and searches of people.
 #[derive(Clone)]
 pub(crate) struct ProfileService {
     pub(super) context: Context,
 }
 
-/// Who is wanted, and what of that person.
+/// Which person to show, and which parts of the profile.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ProfileQuery {
     pub(crate) person: String,
@@ -49,11 +49,11 @@ pub(crate) struct ProfileQuery {
     pub(crate) template: Option<String>,
     /// Whether to show everything, even if a template fits.
     pub(crate) without_template: bool,
-    /// Rows of each table.
+    /// The number of rows per table.
     pub(crate) rows: Option<u32>,
 }
 
-/// What is known of somebody.
+/// A person's identifiers, merges, tags, recent rows and segments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Profile {
     pub(crate) oneid: OneId,
@@ -62,7 +62,7 @@ pub(crate) struct Profile {
     pub(crate) tags: Vec<TagOfPerson>,
     /// The newest rows of each table.
     pub(crate) tables: Vec<(Name, Vec<RecentRow>)>,
-    /// Segments that the person is in, and those without an answer.
+    /// The segments that the person is in, and those that could not be evaluated.
     pub(crate) segments: Vec<SegmentOfPerson>,
     pub(crate) template: Option<TemplateDefinition>,
     /// What is wrong with templates.
@@ -84,7 +84,7 @@ pub(crate) struct TagOfPerson {
     pub(crate) display: Display,
     /// As text.
     pub(crate) value: Option<String>,
-    /// The version that was read, and what `now()` meant in it.
+    /// The version that was read, and its value of `now()`.
     pub(crate) version: Option<(TagVersion, AsOf)>,
 }
 
@@ -93,7 +93,7 @@ pub(crate) struct TagOfPerson {
 pub(crate) struct SegmentOfPerson {
     pub(crate) name: Name,
     pub(crate) display: Display,
-    /// Why it has no answer.
+    /// Why it could not be evaluated.
     pub(crate) problem: Option<Message>,
 }
 
@@ -109,7 +109,7 @@ impl ProfileService {
         Self { context }
     }
 
-    /// What is known of one person.
+    /// Reads one person's profile.
     ///
     /// # Errors
     /// As [`SegmentService::contains`]; NotFound for an unknown template.
