@@ -1,4 +1,4 @@
-//! A reference in a process of its own: ClickHouse, DuckDB, or Python's model libraries.
+//! A reference implementation in its own process: ClickHouse, DuckDB, or Python's model libraries.
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -18,10 +18,10 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// What a machine lacks on which it cannot be started, for the `skipped:` line.
+    /// What a machine needs to run a peer, for the `skipped:` line.
     pub const NEEDS: &str = "python3 with venv and pip";
 
-    /// Starts ClickHouse; the first time on a machine installs it. `None` where that has no Python.
+    /// Starts ClickHouse, installing it on first use. `None` if the machine has no usable Python.
     ///
     /// # Errors
     /// It cannot be installed, or does not start.
@@ -67,7 +67,7 @@ impl Peer {
         let mut answers = BufReader::new(answers).lines();
         if answers.next().is_none() {
             return match child.wait()?.code() {
-                // The script's word for a machine without environments.
+                // The script exits with 3 if Python cannot create virtual environments.
                 Some(3) => Ok(None),
                 code => bail!("{script} ended with {code:?}"),
             };
@@ -79,7 +79,7 @@ impl Peer {
         }))
     }
 
-    /// The answer to a statement: lines of fields between tabs.
+    /// Runs a statement, and returns its result as tab-separated lines.
     ///
     /// # Errors
     /// The peer rejects it, or has ended.
@@ -91,7 +91,7 @@ impl Peer {
         }
     }
 
-    /// Sends one line of JSON, and returns the line that follows.
+    /// Sends one line of JSON, and returns the parsed response line.
     ///
     /// # Errors
     /// The peer has ended.

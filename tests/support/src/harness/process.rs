@@ -1,4 +1,4 @@
-//! One server process: started, watched, killed, started again with the same arguments.
+//! One server process, which a test can start, signal, kill and restart with the same arguments.
 
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
@@ -9,17 +9,17 @@ use anyhow::{Context, Result, anyhow, ensure};
 use super::binary::{VARIABLE, binary};
 use super::wait::wait_until;
 
-/// How much of a log an error shows.
+/// The number of log lines that an error shows.
 const TAIL_LINES: usize = 25;
 
-/// How a process is started, each time.
+/// The configuration with which a process is started and restarted.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// What an error calls it.
+    /// Its name in error messages.
     pub name: String,
     /// Arguments of `tagma`.
     pub arguments: Vec<String>,
-    /// Variables of its environment, beyond those of the test.
+    /// Environment variables in addition to the test's own.
     pub variables: Vec<(String, String)>,
     /// Where its standard error goes; restarts append.
     pub log: PathBuf,
@@ -61,10 +61,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts it; `crash_points` is a setting of `TAGMA_FAILPOINTS`.
+    /// Starts the program. `crash_points` is a value for `TAGMA_FAILPOINTS`.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// Its log cannot be opened, or it cannot be started.
     pub fn start(program: &Program, crash_points: Option<&str>) -> Result<Self> {
         let log = OpenOptions::new()
             .create(true)
@@ -90,23 +90,23 @@ impl Process {
         Ok(Self { program, child })
     }
 
-    /// Its number.
+    /// Its process ID.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Whether it has ended, and how.
+    /// Its exit status, or `None` while it runs.
     ///
     /// # Errors
-    /// Where the system does not tell.
+    /// The status cannot be read.
     pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
         Ok(self.child.try_wait()?)
     }
 
-    /// An error if it has ended.
+    /// Checks that it is still running.
     ///
     /// # Errors
-    /// See above; with the end of its log.
+    /// It has exited. The error includes the end of its log.
     pub fn check_running(&mut self) -> Result<()> {
         match self.ended()? {
             None => Ok(()),
@@ -117,17 +117,17 @@ impl Process {
     /// `kill -9`.
     ///
     /// # Errors
-    /// Where the system refuses.
+    /// It cannot be killed.
     pub fn kill(&mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
     }
 
-    /// SIGSTOP: it lives and does nothing until [`Process::resume`].
+    /// Pauses it with SIGSTOP until [`Process::resume`].
     ///
     /// # Errors
-    /// Where the system refuses.
+    /// The signal cannot be sent.
     pub fn pause(&self) -> Result<()> {
         self.signal("-STOP")
     }
@@ -135,7 +135,7 @@ impl Process {
     /// SIGCONT after [`Process::pause`].
     ///
     /// # Errors
-    /// Where the system refuses.
+    /// The signal cannot be sent.
     pub fn resume(&self) -> Result<()> {
         self.signal("-CONT")
     }
@@ -147,10 +147,10 @@ impl Process {
         Ok(())
     }
 
-    /// SIGTERM where it still runs, and waits: how it ended, by itself or asked.
+    /// Sends SIGTERM if it is still running, waits, and returns its exit status.
     ///
     /// # Errors
-    /// Where it goes on.
+    /// It does not exit in time.
     pub fn end(&mut self) -> Result<ExitStatus> {
         if self.ended()?.is_none() {
             self.signal("-TERM")?;
@@ -158,10 +158,10 @@ impl Process {
         self.wait()
     }
 
-    /// As [`Process::end`], and it has to end well.
+    /// As [`Process::end`], but requires a clean exit.
     ///
     /// # Errors
-    /// Any end but exit code 0.
+    /// It does not exit with code 0.
     pub fn stop(&mut self) -> Result<()> {
         let status = self.end()?;
         match status.success() {
@@ -173,7 +173,7 @@ impl Process {
     /// Waits until it has ended.
     ///
     /// # Errors
-    /// Where it goes on.
+    /// It does not exit in time.
     pub fn wait(&mut self) -> Result<ExitStatus> {
         let what = format!("{} ends", self.program.name);
         let child = &mut self.child;
@@ -181,7 +181,7 @@ impl Process {
             .map_err(|error| self.failure(&error.to_string()))
     }
 
-    /// All that it has logged, before restarts, too.
+    /// Its whole log, including the output from before restarts.
     pub fn log(&self) -> String {
         let log = fs::read(&self.program.log).unwrap_or_default();
         String::from_utf8_lossy(&log).into_owned()

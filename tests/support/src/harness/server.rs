@@ -12,10 +12,10 @@ use super::ports::free_address;
 use super::process::{Process, Program};
 use super::wait::wait_until;
 
-/// Arguments before the flags of a test.
+/// The number of arguments before a test's own flags.
 const OWN_ARGUMENTS: usize = 7;
 
-/// A server with its folder, both gone when dropped.
+/// A server and its directory. Dropping it kills the process and deletes the directory.
 #[derive(Debug)]
 pub struct Server {
     program: Program,
@@ -25,10 +25,10 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts one over an empty directory and waits until it answers.
+    /// Starts a server on an empty directory, and waits until it is ready.
     ///
     /// # Errors
-    /// Where it does not.
+    /// It does not become ready.
     pub fn start() -> Result<Self> {
         Self::start_with(&[])
     }
@@ -36,17 +36,17 @@ impl Server {
     /// As [`Server::start`], with more flags of `tagma up`, which restarts keep.
     ///
     /// # Errors
-    /// Where it does not answer.
+    /// It does not become ready.
     pub fn start_with(flags: &[&str]) -> Result<Self> {
         let mut server = Self::launch_with(flags, None)?;
         server.wait_ready()?;
         Ok(server)
     }
 
-    /// Starts one with crash points set; waits for nothing.
+    /// Starts a server with these crash points, without waiting for it.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn launch(crash_points: Option<&str>) -> Result<Self> {
         Self::launch_with(&[], crash_points)
     }
@@ -54,15 +54,15 @@ impl Server {
     /// As [`Server::launch`], with more flags of `tagma up`, which restarts keep.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn launch_with(flags: &[&str], crash_points: Option<&str>) -> Result<Self> {
         Self::launch_in(flags, Vec::new(), crash_points)
     }
 
-    /// As [`Server::launch_with`], with variables of its environment.
+    /// As [`Server::launch_with`], with extra environment variables.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn launch_in(
         flags: &[&str],
         variables: Vec<(String, String)>,
@@ -71,11 +71,11 @@ impl Server {
         Self::launch_on((flags, variables), crash_points, |_| Ok(()))
     }
 
-    /// Starts one on what `prepare` makes of its data directory, which is not there yet, and waits
-    /// until it answers.
+    /// Calls `prepare` with the path of the data directory, which does not exist yet. Then starts a
+    /// server on it, and waits until it is ready.
     ///
     /// # Errors
-    /// Those of `prepare`; where it does not answer.
+    /// `prepare` fails, or the server does not become ready.
     pub fn start_on(prepare: impl FnOnce(&Path) -> Result<()>) -> Result<Self> {
         Self::start_configured(&[], Vec::new(), None, prepare)
     }
@@ -83,7 +83,7 @@ impl Server {
     /// As [`Server::start_on`], with flags, environment variables, and a token for its client.
     ///
     /// # Errors
-    /// Those of `prepare`; the server does not respond.
+    /// `prepare` fails, or the server does not become ready.
     pub fn start_configured(
         flags: &[&str],
         variables: Vec<(String, String)>,
@@ -124,47 +124,47 @@ impl Server {
         })
     }
 
-    /// Other flags from the next start on, instead of those that it was started with.
+    /// Replaces the test's flags, from the next start on.
     pub fn set_flags(&mut self, flags: &[&str]) {
         self.program.arguments.truncate(OWN_ARGUMENTS);
         let flags = flags.iter().map(|flag| (*flag).to_owned());
         self.program.arguments.extend(flags);
     }
 
-    /// A figure of `/metrics`, of all its labels together; 0 where it is not there (yet).
+    /// The value of a metric in `/metrics`, summed over its labels; 0 if it is absent.
     ///
     /// # Errors
-    /// Where nothing is answered.
+    /// The request fails.
     pub fn metric(&self, name: &str) -> Result<f64> {
         let address = self.program.arguments.get(OWN_ARGUMENTS - 1);
         let address = address.context("no address of metrics")?;
         metric_at(address, name)
     }
 
-    /// Kills it where it still runs, and starts it again on the same data and ports; waits for
-    /// nothing.
+    /// Kills it if it is running, and restarts it on the same data and ports, without waiting.
     ///
     /// # Errors
-    /// Where it cannot be started.
+    /// It cannot be started.
     pub fn relaunch(&mut self, crash_points: Option<&str>) -> Result<()> {
         self.process.kill()?;
         self.process = Process::start(&self.program, crash_points)?;
         Ok(())
     }
 
-    /// Starts it again and waits until it answers.
+    /// Restarts it and waits until it is ready.
     ///
     /// # Errors
-    /// Where it does not.
+    /// It does not become ready.
     pub fn restart(&mut self) -> Result<()> {
         self.relaunch(None)?;
         self.wait_ready()
     }
 
-    /// Waits until all shards answer; plainly, so that a first answer that is out of date shows.
+    /// Waits until a count succeeds. It is not linearizable, so that tests can catch a stale first
+    /// result.
     ///
     /// # Errors
-    /// Where the process ends, or is not ready in time.
+    /// The process exits, or is not ready in time.
     pub fn wait_ready(&mut self) -> Result<()> {
         let (client, process) = (self.client.with_timeout("1s"), &mut self.process);
         let waited = wait_until("the server answers", || {
@@ -179,10 +179,10 @@ impl Server {
         }
     }
 
-    /// Waits until it answers, or has ended: whether it answers.
+    /// Waits until it is ready or has exited, and returns whether it is ready.
     ///
     /// # Errors
-    /// Where neither happens.
+    /// Neither happens in time.
     pub fn ready_or_ended(&mut self) -> Result<bool> {
         match self.wait_ready() {
             Ok(()) => Ok(true),
@@ -196,7 +196,7 @@ impl Server {
         &mut self.process
     }
 
-    /// Asks it.
+    /// A client of this server.
     pub fn client(&self) -> &Client {
         &self.client
     }

@@ -1,8 +1,8 @@
-//! A disk of a cluster's own whose power can be cut, and which can be full.
+//! A disk for one test cluster, on which power cuts and a full disk can be simulated.
 //!
-//! A file with an ext4 file system, mounted through a loop device. A cut is the file system's own:
-//! what was not fsynced is lost, the journal's tail included, and whoever writes on gets an error.
-//! What lies between file system and platter is not modelled: a drive that lies about its cache.
+//! It is an ext4 image mounted through a loop device. A power cut shuts the file system down:
+//! whatever was not fsynced is lost, including the journal's tail, and later writes fail. Faults
+//! below the file system, such as a drive that ignores cache flushes, are not modelled.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -19,20 +19,20 @@ use super::wait::wait_until;
 /// for an hour, so a run of 45 minutes stores over 3 GiB.
 const BYTES: u64 = 8 << 30;
 
-/// Where disks lie if there is room: what a cut loses is the same, and six processes that share one
-/// disk do not spend the run waiting for each other's fsyncs.
+/// Where disk images are stored if there is space. A power cut loses the same data in memory, and
+/// six processes that share one disk do not spend the run waiting for each other's fsyncs.
 const MEMORY: &str = "/dev/shm";
 
-/// The least that a file takes.
+/// The file system's block size, the smallest allocation.
 const BLOCK: u64 = 4_096;
 
-/// The file that takes all room of a full disk.
+/// The name of the file that fills the disk.
 const BALLAST: &str = "ballast";
 
-/// How folders of disks begin; then comes the process that has made them.
+/// The prefix of a volume's directory name. The ID of the process that created it follows.
 const PREFIX: &str = "tagma-volume-";
 
-/// Ends the file system as a power cut does: `EXT4_IOC_SHUTDOWN` without a flush of its log.
+/// A script that simulates a power cut: `EXT4_IOC_SHUTDOWN` without flushing the journal.
 const CUT: &str = "import fcntl, os, struct, sys
 folder = os.open(sys.argv[1], os.O_RDONLY)
 fcntl.ioctl(folder, 0x8004587D, struct.pack('I', 2))";
@@ -44,13 +44,13 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// What a machine lacks that cannot have one, for the `skipped:` line.
+    /// What a machine needs for a volume, for the `skipped:` line.
     pub const NEEDS: &str = "Linux, root, loop devices, mkfs.ext4 and python3";
 
     /// An empty disk; `None` where this machine cannot mount one.
     ///
     /// # Errors
-    /// There is no room for it.
+    /// The disk image cannot be created.
     pub fn new() -> Result<Option<Self>> {
         remove_left();
         let own = format!("{PREFIX}{}-", std::process::id());
@@ -63,7 +63,7 @@ impl Volume {
         Ok((made && can_be_cut && volume.mount()).then_some(volume))
     }
 
-    /// Where files are put.
+    /// The mount point.
     pub fn path(&self) -> PathBuf {
         self.folder.path().join("mount")
     }
@@ -78,10 +78,10 @@ impl Volume {
         Ok(())
     }
 
-    /// Power is back: what was saved can be read. No process may have files of it open.
+    /// Remounts the disk after a power cut. No process may have files on it open.
     ///
     /// # Errors
-    /// Somebody has; the file system is damaged.
+    /// The disk stays busy, or its file system is corrupt.
     pub fn restore(&self) -> Result<()> {
         wait_until("the disk is free", || {
             Ok(self.unmount().then_some(()).ok_or("it is busy".to_owned()))
@@ -90,8 +90,8 @@ impl Volume {
         mounted.context("the disk cannot be mounted after a power cut")
     }
 
-    /// Takes all room that there is, and has become free since the last call: whoever wants more
-    /// gets `ENOSPC`.
+    /// Allocates all free space, so that writes get `ENOSPC`. Call it again to fill space that has
+    /// been freed since.
     ///
     /// # Errors
     /// Any other error of the disk.
@@ -120,7 +120,7 @@ impl Volume {
         Ok(fallocate(&ballast, FallocateFlags::empty(), 0, size)?)
     }
 
-    /// Gives back what [`Volume::fill`] has taken, so that no power cut undoes it.
+    /// Frees the space that [`Volume::fill`] allocated, durably, so that no power cut undoes it.
     ///
     /// # Errors
     /// It was not filled.
@@ -150,7 +150,7 @@ impl Drop for Volume {
     }
 }
 
-/// The folder of new disks.
+/// The directory for new disk images.
 fn home() -> PathBuf {
     let room = statvfs(MEMORY).map_or(0, |told| told.f_bavail * told.f_frsize);
     match room >= BYTES {
@@ -159,7 +159,7 @@ fn home() -> PathBuf {
     }
 }
 
-/// Removes disks of processes that were killed before they could.
+/// Removes the volumes that killed test processes left behind.
 fn remove_left() {
     let homes = [MEMORY.into(), std::env::temp_dir()].map(fs::read_dir);
     for folder in homes.into_iter().flatten().flatten().flatten() {
@@ -177,7 +177,7 @@ fn remove_left() {
     }
 }
 
-/// Whether a command is there and succeeds.
+/// Runs a command, and returns whether it exists and succeeded.
 fn is_done(program: &str, arguments: &[&Path]) -> bool {
     let mut command = Command::new(program);
     command

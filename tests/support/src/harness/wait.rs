@@ -1,22 +1,22 @@
-//! Waiting for what should happen: bounded, and clear about what did not.
+//! Polls for a condition with a timeout, and reports the last state if it never holds.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-/// Longest wait for anything. Only a test that fails takes this long, also on a busy machine.
+/// The default timeout of a wait. Only a failing test takes this long, even on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
 /// The pause between two polls grows with the wait, because most polls start a process.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 
-/// Looks until `look` finds something. `Ok(Err(why))` is "not yet"; `why` of the last look is
-/// part of the error.
+/// Polls `look` until it returns a value. `Ok(Err(why))` means "not yet", and the last `why` is
+/// part of the timeout error.
 ///
 /// # Errors
-/// Those of `look`, which end the wait; nothing found within [`PATIENCE`].
+/// `look` fails, or has no value within [`PATIENCE`].
 pub fn wait_until<T>(
     what: &str,
     look: impl FnMut() -> Result<std::result::Result<T, String>>,
@@ -24,7 +24,7 @@ pub fn wait_until<T>(
     wait_within(PATIENCE, what, look)
 }
 
-/// As [`wait_until`], with a patience of its own: for what is known never to come.
+/// As [`wait_until`], with the given timeout. Use it when the condition may never hold.
 ///
 /// # Errors
 /// As [`wait_until`].

@@ -1,8 +1,8 @@
-//! Why the oracle has no answer: the expression is an error by its meaning.
+//! The errors that the language's semantics define for an expression.
 
 use tagma_core::{OneId, schema::Name};
 
-/// An expression, or its value for some person, is an error.
+/// An expression is invalid, or evaluating it fails for some person.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OracleError {
     /// No such tag.
@@ -11,7 +11,7 @@ pub enum OracleError {
     /// No such table.
     #[error("no table `{0}`")]
     UnknownTable(Name),
-    /// No such column in the tables of a subquery, or one in both.
+    /// The column is in neither table of a subquery, or is ambiguous.
     #[error("no column `{0}` is meant")]
     UnknownColumn(Name),
     /// No such saved segment at the index.
@@ -23,13 +23,13 @@ pub enum OracleError {
     /// A saved segment that reads itself.
     #[error("segment `{0}` reads itself")]
     Cycle(Name),
-    /// Not alive at the index.
+    /// The person is not alive at the index.
     #[error("{0} is not in the population")]
     NotInPopulation(OneId),
-    /// Operands of two families, or an operator that the family does not have.
+    /// The operands' types are incompatible, or the operator does not support them.
     #[error("types do not fit: {0}")]
     Mismatch(String),
-    /// A text that is not a value of the type that it meets.
+    /// A string literal cannot be parsed as the type that its context requires.
     #[error("`{text}` is not a {wanted}")]
     BadLiteral {
         /// The text.

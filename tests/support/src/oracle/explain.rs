@@ -1,6 +1,6 @@
-//! Waterfall and why: how an expression comes to its answer.
+//! Explanations of an expression's result: the waterfall, and why a person is in it or not.
 //!
-//! Owns their shapes. Must not evaluate anything by itself.
+//! It defines their types, and leaves all evaluation to `eval`.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ pub struct WaterfallStep {
     pub remaining: u64,
 }
 
-/// What one leaf says about one person.
+/// The result of one leaf for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeafWhy {
     /// The leaf: anything but AND, OR and NOT.
@@ -32,7 +32,7 @@ pub struct LeafWhy {
     /// The tags that the leaf reads, in order of name, with the person's values. Empty for a nested
     /// segment.
     pub values: Vec<(Name, Value)>,
-    /// What it asks about rows, with the answers. Empty for a nested segment.
+    /// The leaf's row subqueries with their results. Empty for a nested segment.
     pub subqueries: Vec<(Scalar, Value)>,
     /// SQL's value of the leaf: `None` is NULL. The person is in the leaf where it is `Some(true)`.
     pub truth: Option<bool>,
@@ -98,7 +98,7 @@ pub(super) fn why(
     leaves.into_iter().map(explain).collect()
 }
 
-/// What a leaf asks about rows, each once.
+/// The distinct row subqueries of a leaf.
 fn subqueries_of(scalar: &Scalar) -> Vec<&Scalar> {
     match scalar {
         Scalar::Subquery(_)

@@ -1,6 +1,6 @@
-//! Insights by counting people one by one, and their figures by the textbook.
+//! Reference insights: counts people one by one, and computes statistics by textbook formulas.
 //!
-//! Of core it takes how a group is written down, nothing that computes one.
+//! From `tagma-core` it takes the type of a group, but no code that computes one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,34 +11,35 @@ use super::World;
 /// How the values of a tag are grouped.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Groups {
-    /// Each value.
+    /// One group per value.
     Each,
     /// Each value if there are at most 32, else ten bins of equally many people.
     FewOrTen,
-    /// So many bins of equally many people.
+    /// This many bins of equally many people.
     Quantiles(usize),
-    /// `[a, b)`, the last one closed.
+    /// Bins `[a, b)` between these edges. The last bin includes its upper edge.
     Edges(Vec<Value>),
 }
 
-/// People of a set: with a value, with any value of the tag, all.
+/// Three counts of one set: people with the value, people with any value of the tag, and all
+/// people.
 pub type Part = [u64; 3];
 
-/// What follows from the counts of one value.
+/// The statistics of one value.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Figures {
     /// Target group index.
     pub tgi: Option<f64>,
-    /// The same among all people.
+    /// The index with shares taken of all people, not only of those who have the tag.
     pub tgi_of_all: Option<f64>,
-    /// Ratio of target to rest, with its interval.
+    /// The ratio of the target's share to the rest's, and the ends of its 95% confidence interval.
     pub ratio: Option<[f64; 3]>,
-    /// Test of target against rest: z, p.
+    /// The two-proportion test of target against rest: z and p.
     pub test: Option<[f64; 2]>,
 }
 
 impl World {
-    /// People by their value of a tag, by each text of a set; those without one are left out.
+    /// Counts people by their value of a tag, or by each string of a set. NULLs are omitted.
     fn by_value(
         &self,
         tag: &Name,
@@ -59,7 +60,7 @@ impl World {
         counts
     }
 
-    /// The groups of a tag's values, as those of `people` decide.
+    /// The groups of a tag's values, derived from the values that `people` have.
     pub fn groups(
         &self,
         tag: &Name,
@@ -132,7 +133,7 @@ fn quantile_bins(values: &BTreeMap<Value, u64>, count: usize) -> Vec<Group> {
     }
 }
 
-/// What the counts of one value say.
+/// Computes the statistics of one value from its counts.
 pub fn figures(target: Part, baseline: Part, rest: Part) -> Figures {
     let index = |of: usize| {
         let defined = target[of] > 0 && baseline[of] > 0 && baseline[0] > 0;
@@ -173,15 +174,15 @@ fn tails(z: f64) -> f64 {
         }
         return 1.0 - 2.0 / pi.sqrt() * sum;
     }
-    // The continued fraction of Laplace, from its end.
+    // Laplace's continued fraction, evaluated from the innermost term.
     let fraction = (1..400)
         .rev()
         .fold(x, |rest, n| x + f64::from(n) / 2.0 / rest);
     (-x * x).exp() / pi.sqrt() / fraction
 }
 
-/// The false discovery rate of each test by its definition: of all tests that are no less
-/// significant than some threshold from it on, the least `p · tests / discoveries`.
+/// The false discovery rate of each test, by definition: the minimum of `threshold · tests /
+/// discoveries` over all p-values at or above its own, taken as thresholds.
 pub fn discovery_rates(p: &[f64]) -> Vec<f64> {
     let rate = |own: &f64| {
         let thresholds = p.iter().filter(|threshold| *threshold >= own);

@@ -1,8 +1,8 @@
 //! A brute-force model of what segments mean, in plain Rust collections.
 //!
-//! Written from the meaning of the language alone: it is given people, published values and
-//! expression *trees*, and answers sets. It must not use the parser, the binder, the exact numbers
-//! or the calendar of `tagma-core`, nor anything of the engine: of core it takes plain data types.
+//! It is written from the language's semantics alone: given people, published values and expression
+//! *trees*, it returns sets. It must not use the parser, the binder, the exact numbers or the
+//! calendar of `tagma-core`, nor anything of the engine. It takes only data types from core.
 //!
 //! ```text
 //! World::new(zone) → add_person, mean, kill, add_tag, publish, follow, save_segment

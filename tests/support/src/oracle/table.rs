@@ -1,4 +1,4 @@
-//! Tables as the oracle has them: rows in order of arrival, nothing combined.
+//! The oracle's tables: raw rows in order of arrival, combined only when they are read.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use tagma_core::{
     schema::{Name, TableKind, TagKind},
 };
 
-/// A table with everything that ever came to it.
+/// A table with every row that was ever loaded into it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Table {
     /// How its rows combine.
@@ -29,25 +29,25 @@ pub struct Table {
 /// A row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableRow {
-    /// To whom it came; `None` in a reference table. Who that is at an index the world knows.
+    /// The person it was loaded for, before any merge; `None` in a reference table.
     pub person: Option<OneId>,
-    /// The index at which it came.
+    /// The index at which it was loaded.
     pub index: LogIndex,
-    /// The first index at which it is there no longer: its load was undone.
+    /// The index at which its load was undone, if any.
     pub until: Option<LogIndex>,
     /// A value per column.
     pub values: Vec<Value>,
 }
 
 impl TableRow {
-    /// Whether it counts at an index.
+    /// Whether it is visible at `index`.
     pub fn is_there_at(&self, index: LogIndex) -> bool {
         self.index <= index && self.until.is_none_or(|until| index < until)
     }
 }
 
 impl Table {
-    /// The place of a column.
+    /// The index of a column.
     pub fn place(&self, name: &Name) -> Option<usize> {
         self.columns.iter().position(|(own, _)| own == name)
     }
@@ -64,8 +64,8 @@ impl Table {
         }
     }
 
-    /// Those of a person's rows (or of nobody's) that count, in order of time, then arrival; rows
-    /// without a time come last.
+    /// The effective rows among those of one person or of a reference table: the newest per key, if
+    /// there is a key. They are ordered by time, then arrival; rows without a time come last.
     pub(super) fn counting<'r>(&self, rows: Vec<&'r [Value]>) -> Vec<&'r [Value]> {
         let mut rows = match self.kind.has_key() {
             true => self.newest(&rows),
@@ -78,7 +78,7 @@ impl Table {
         rows
     }
 
-    /// Of each key the row with the greatest version; of equal ones the last.
+    /// For each key, the row with the highest version; on a tie, the last to arrive.
     fn newest<'r>(&self, rows: &[&'r [Value]]) -> Vec<&'r [Value]> {
         let key: Vec<usize> = self
             .key
@@ -96,8 +96,8 @@ impl Table {
         newest.map(|place| rows[place]).collect()
     }
 
-    /// The one row that the rows of a person are in a table of attributes: of each column the value
-    /// that is not null of the latest row that has one.
+    /// Combines a person's rows in an attributes table into one, with each column's latest non-null
+    /// value.
     pub(super) fn latest(&self, rows: &[&[Value]]) -> Option<Vec<Value>> {
         let time = self.time.as_ref().and_then(|time| self.place(time));
         let mut ordered = rows.to_vec();

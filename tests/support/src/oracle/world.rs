@@ -1,6 +1,6 @@
-//! The world that expressions are asked about: people, published tag values, saved segments.
+//! The data on which the oracle evaluates expressions: people, tags, tables, segments and lists.
 //!
-//! Owns the state over the log index. Must not know how an expression is evaluated.
+//! It holds their state at every log index, and must not know how an expression is evaluated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use super::{
     table::Table,
 };
 
-/// Life of one person.
+/// The lifetime of one person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Person {
     /// First index at which the person is alive.
@@ -41,17 +41,17 @@ pub struct Tag {
     pub kind: TagKind,
     /// Publication index → values. Never holds `Value::Null`: no value is no entry.
     pub versions: BTreeMap<LogIndex, BTreeMap<OneId, Value>>,
-    /// Of a live tag: from each index on what its SQL gives over the rows there. It shows once the
-    /// tag has a version.
+    /// For a live tag: its values from each index on. They are visible once the tag has a published
+    /// version.
     pub live: BTreeMap<LogIndex, BTreeMap<OneId, Value>>,
 }
 
-/// What a saved segment is from some index on.
+/// One definition of a saved segment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SegmentDefinition {
     /// The expression.
     pub expr: Expr,
-    /// Zone of its calendar; `None` is the cluster's.
+    /// Its time zone; `None` means the cluster's.
     pub zone: Option<Tz>,
 }
 
@@ -60,18 +60,19 @@ pub struct SegmentDefinition {
 pub struct World {
     /// The cluster's zone.
     pub zone: Tz,
-    /// Everybody who ever lived.
+    /// Every person who was ever created.
     pub people: BTreeMap<OneId, Person>,
-    /// From each index on who somebody is who was merged away once; see [`World::meaning`].
+    /// For each person who was ever merged: their survivor from each index on. See
+    /// [`World::meaning`].
     pub meanings: BTreeMap<OneId, BTreeMap<LogIndex, OneId>>,
     /// Declared tags.
     pub tags: BTreeMap<Name, Tag>,
-    /// Tables with all rows that ever came.
+    /// The tables, with every row that was ever loaded.
     pub tables: BTreeMap<Name, Table>,
     /// Saved segments: from each index on the definition, `None` where it was deleted.
     pub segments: BTreeMap<Name, BTreeMap<LogIndex, Option<SegmentDefinition>>>,
-    /// Kept lists: from each index on the people whom their entries mean, whether they live then or
-    /// not; `None` where the list was deleted. Merges and new identifiers are changes here, too.
+    /// Static lists: from each index on, the people their entries resolve to, whether alive or not;
+    /// `None` once the list is deleted. Merges and new identifiers also add a version.
     pub lists: BTreeMap<Name, BTreeMap<LogIndex, Option<BTreeSet<OneId>>>>,
 }
 
@@ -101,7 +102,8 @@ impl World {
         }
     }
 
-    /// From `index` on a person is part of `meant`, or of its own again. Its rows go with it.
+    /// From `index` on, `person` and their rows are merged into `meant`. Pass `person` itself to
+    /// unmerge.
     pub fn mean(&mut self, person: OneId, index: LogIndex, meant: OneId) {
         self.meanings
             .entry(person)
@@ -109,7 +111,7 @@ impl World {
             .insert(index, meant);
     }
 
-    /// Who somebody is at `index`: itself unless it was merged away.
+    /// The survivor into whom `person` is merged at `index`, or else `person` itself.
     pub fn meaning(&self, person: OneId, index: LogIndex) -> OneId {
         let history = self.meanings.get(&person);
         let last = history.and_then(|history| history.range(..=index).next_back());
@@ -149,7 +151,7 @@ impl World {
         Ok(())
     }
 
-    /// What a live tag is from `index` on; NULLs are left out.
+    /// Sets a live tag's values from `index` on. NULLs are omitted.
     ///
     /// # Errors
     /// [`OracleError::UnknownTag`].
@@ -177,18 +179,18 @@ impl World {
         history.insert(index, definition);
     }
 
-    /// From `index` on the entries of a list mean these people; `None`: there is no such list.
+    /// Sets the members of a static list from `index` on. `None` deletes the list.
     pub fn keep_list(&mut self, name: Name, index: LogIndex, people: Option<BTreeSet<OneId>>) {
         self.lists.entry(name).or_default().insert(index, people);
     }
 
-    /// Whom the entries of a list mean at `index`.
+    /// The people to whom a list's entries resolve at `index`.
     pub fn list(&self, name: &Name, index: LogIndex) -> Option<&BTreeSet<OneId>> {
         let history = self.lists.get(name)?;
         history.range(..=index).next_back()?.1.as_ref()
     }
 
-    /// The lists that there are at `index`, by name.
+    /// The names of the lists that exist at `index`.
     pub fn lists_at(&self, index: LogIndex) -> Vec<Name> {
         let there = self.lists.keys();
         let there = there.filter(|name| self.list(name, index).is_some());
@@ -201,8 +203,8 @@ impl World {
         people.filter(|id| self.lives(*id, index)).collect()
     }
 
-    /// The tag's newest version published at or before `index`: its publication index, its values.
-    /// Of a live tag what it is since the last change of rows.
+    /// The publication index and values of the tag's newest version at or before `index`. For a
+    /// live tag, those of its latest update.
     pub fn version(
         &self,
         tag: &Name,
@@ -235,11 +237,11 @@ impl World {
         history.range(..=index).next_back()?.1.as_ref()
     }
 
-    /// Who is in `expr` at `index`, where `now()` is `as_of` and `zone` is the calendar of `expr`.
+    /// The members of `expr` at `index`, with `as_of` as `now()` and `zone` as the time zone.
     ///
     /// # Errors
-    /// The expression is an error, or its value for somebody in the population is one. Branches of
-    /// CASE and COALESCE that are not taken cannot fail; every operand of AND and OR can.
+    /// The expression is invalid, or fails for a person in the population. Branches of CASE and
+    /// COALESCE that are not taken cannot fail; every operand of AND and OR can.
     pub fn evaluate(
         &self,
         expr: &Expr,
@@ -281,7 +283,7 @@ impl World {
         Ok(one.values(scalar)?.pop().unwrap_or(Value::Null))
     }
 
-    /// The values of a scalar of rows for the rows of one person that `rows` names.
+    /// The values of a scalar for each of one person's rows in the source `rows`.
     ///
     /// # Errors
     /// As [`Self::evaluate`], for these rows alone.
@@ -311,8 +313,8 @@ impl World {
         explain::waterfall(&Evaluator::new(self, index, as_of, zone, Mode::Lazy), expr)
     }
 
-    /// Every leaf of `expr` in written order with what it says about `person`; nested segments are
-    /// one leaf each.
+    /// Every leaf of `expr` in written order, with its result for `person`. A nested segment is one
+    /// leaf.
     ///
     /// # Errors
     /// As [`Self::evaluate`], for this person alone; `NotInPopulation`.
@@ -334,7 +336,7 @@ impl World {
     /// The same world with other OneIDs, e.g. spread over another number of shards.
     ///
     /// # Panics
-    /// Where `names` lacks somebody or gives two people one OneID.
+    /// If `names` lacks a person, or gives two people the same OneID.
     pub fn renamed(&self, names: &BTreeMap<OneId, OneId>) -> Self {
         let people: BTreeMap<_, _> = self.people.iter().map(|(id, p)| (names[id], *p)).collect();
         assert_eq!(people.len(), self.people.len(), "two people with one OneID");

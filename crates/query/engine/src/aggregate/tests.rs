@@ -1,4 +1,4 @@
-//! Counts over random shards against people who are counted one by one.
+//! Compares tallies over random shards with person-by-person counts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,7 +24,7 @@ use crate::{
     },
 };
 
-/// A shard whose sets are bool tags; everybody below `dead` has gone.
+/// A shard whose sets are bool tags. The people with ordinals below `dead` have been removed.
 struct World {
     population: u32,
     dead: u32,
@@ -57,7 +57,7 @@ impl World {
 
     fn holds(&self, set: usize, ordinal: u32) -> bool {
         match set.checked_sub(self.sets) {
-            // The last one is everybody.
+            // The last set is the whole population.
             Some(_) => true,
             None => self.tags[set].2.get(&ordinal) == Some(&Value::Bool(true)),
         }
@@ -113,7 +113,7 @@ impl World {
         (0..self.sets).map(of_set).collect()
     }
 
-    /// People of each set by value, of a set tag by each text.
+    /// The number of people in each set by value, or by each string for a set tag.
     fn by_value(&self, slot: usize) -> BTreeMap<Value, Vec<u64>> {
         let mut values: BTreeMap<Value, Vec<u64>> = BTreeMap::new();
         for ordinal in self.alive() {
@@ -162,7 +162,7 @@ impl World {
     }
 }
 
-/// What a person counts under.
+/// The groups in which a value is counted: itself, or each string of a set.
 fn each(value: &Value) -> Vec<Value> {
     match value {
         Value::Set(texts) => texts.iter().cloned().map(Value::Text).collect(),
@@ -189,7 +189,7 @@ fn raw(value: &Value) -> i64 {
     }
 }
 
-/// A way to count a tag; cuts go through some of its values.
+/// A random grouping for a tag. Cuts are placed at some of its values.
 fn grouping(random: &mut Random, world: &World, slot: usize) -> Grouping {
     let (kind, _, model) = &world.tags[slot];
     if matches!(
@@ -309,7 +309,7 @@ fn tally(world: &World, spec: &TallySpec) -> Tally {
     tally_with(world, spec, &mut [])
 }
 
-/// Counted chunk by chunk, then added up.
+/// Counts chunk by chunk, and adds the counts up.
 fn tally_with(world: &World, spec: &TallySpec, baselines: &mut [Option<Arc<Baseline>>]) -> Tally {
     let (view, tallier) = (world.view(), Tallier::new(spec));
     let mut evaluator = Evaluator::new(&view);
@@ -330,7 +330,7 @@ fn tally_with(world: &World, spec: &TallySpec, baselines: &mut [Option<Arc<Basel
 #[test]
 fn overlaps_are_those_of_people_one_by_one() {
     for_seeds(12, |random| {
-        // The first set holds the others elsewhere; here it is one more.
+        // The first set is normally the population that contains the others; here it is random too.
         let sets = random.between(2, 10) as usize;
         let world = World::new(random, sets);
         let spec = TallySpec {

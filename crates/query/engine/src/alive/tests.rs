@@ -1,4 +1,4 @@
-//! Live state against a list of sets, one for each index.
+//! Compares [`LiveBitmap`] with a model that has one plain set per index.
 
 use std::collections::BTreeSet;
 
@@ -196,7 +196,7 @@ fn entries_come_in_order() {
     assert_eq!(live.len_at(LogIndex(9)), Ok(3));
 }
 
-/// Format 1 as it was first written: it reads the same for ever.
+/// Golden test: format 1 must always decode and encode the same.
 #[test]
 fn state_of_format_1_reads_and_is_written_as_ever() {
     let mut live = LiveBitmap::new();
@@ -211,7 +211,7 @@ fn state_of_format_1_reads_and_is_written_as_ever() {
     assert_eq!(LiveBitmap::decode(file, "golden"), Ok(live));
 }
 
-/// Loading in many batches: a batch costs a change, not a bitmap.
+/// With many appended batches, each costs one change record, not a bitmap.
 #[test]
 fn dense_appends_stay_a_length() {
     let mut live = LiveBitmap::new();

@@ -1,4 +1,4 @@
-//! Working and stored sets against a BTreeSet.
+//! Compares [`ChunkSet`] and [`Container`] with a `BTreeSet`.
 
 use std::collections::BTreeSet;
 

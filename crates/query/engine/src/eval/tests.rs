@@ -1,4 +1,4 @@
-//! Random plans over random shards against the definition: everybody asked one by one.
+//! Compares the evaluation of random plans over random shards with person-by-person evaluation.
 
 mod calendar;
 mod errors;
@@ -19,7 +19,7 @@ use self::{
 use super::*;
 use crate::testing::{Random, for_seeds};
 
-/// The living people in a set, by the definition.
+/// The living people in a set, evaluated one by one.
 fn members(world: &World, set: &Predicate) -> Vec<u32> {
     let inside = |ordinal: &u32| {
         let set = set.about(world.one_id(*ordinal));

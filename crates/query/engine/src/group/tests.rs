@@ -1,4 +1,4 @@
-//! Group tables against a person-by-person computation.
+//! Compares group tables with a person-by-person computation.
 
 use std::{collections::BTreeMap, sync::Arc};
 

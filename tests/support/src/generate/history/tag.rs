@@ -13,7 +13,7 @@ pub(super) struct TagPlan {
     pub(super) name: Name,
     pub(super) kind: TagKind,
     pub(super) from: From,
-    /// Whether its values follow the rows as they come.
+    /// Whether it is a live tag, updated as rows arrive.
     pub(super) is_live: bool,
 }
 

@@ -1,8 +1,7 @@
-//! The local calendar: instants to local time and back, midnights, steps.
+//! The local calendar: conversions between instants and local times, and interval arithmetic.
 //!
-//! A local time that a zone has twice is the earlier instant; one that it skips is read with the
-//! offset in force before the gap. Days, instants and local times lie in years 1 to 9999; where one
-//! would not, there is no value but an error.
+//! An ambiguous local time means the earlier instant, and a skipped one is read with the offset in
+//! force before the gap. A day, instant or local time outside the years 1 to 9999 is an error.
 
 use chrono::{DateTime, Datelike, Days, MappedLocalTime, Months, NaiveDate, NaiveDateTime};
 use chrono::{Offset, TimeDelta, TimeZone};
@@ -11,10 +10,10 @@ use tagma_core::segment::Interval;
 
 use crate::oracle::OracleError;
 
-/// 1970-01-01 in days from the calendar's first of January of year 1, plus one.
+/// The day number of 1970-01-01, counting 0001-01-01 as day 1.
 const EPOCH_FROM_CE: i32 = 719_163;
 
-/// The day with that number; chrono's range is far wider than years 0 to 10000.
+/// The date `day` days after 1970-01-01. Chrono's range is far wider than years 0 to 10000.
 pub(super) fn day_to_date(day: i32) -> Option<NaiveDate> {
     NaiveDate::from_num_days_from_ce_opt(day.checked_add(EPOCH_FROM_CE)?)
 }
@@ -40,7 +39,7 @@ pub(super) fn checked_instant(micros: i64) -> Result<i64, OracleError> {
     }
 }
 
-/// What clocks in `zone` show at an instant; they show no year but 1 to 9999.
+/// The local time in `zone` at an instant. It is an error outside the years 1 to 9999.
 pub(super) fn to_local(micros: i64, zone: Tz) -> Result<NaiveDateTime, OracleError> {
     let utc = DateTime::from_timestamp_micros(micros).ok_or(OracleError::OutOfTime)?;
     let local = utc.with_timezone(&zone).naive_local();
@@ -72,7 +71,7 @@ fn offset_before_gap(local: NaiveDateTime, zone: Tz) -> i32 {
     }
 }
 
-/// Months on the calendar (the end of a month clamps), then days.
+/// Adds an interval's months, clamping to the end of the month, and then its days.
 pub(super) fn step(local: NaiveDateTime, by: Interval) -> Result<NaiveDateTime, OracleError> {
     let months = Months::new(by.months.unsigned_abs());
     let days = Days::new(u64::from(by.days.unsigned_abs()));

@@ -66,7 +66,8 @@ impl Evaluator<'_> {
         places.iter().map(|place| people[*place]).collect()
     }
 
-    /// The values for those who are asked; in eager mode everybody's must exist.
+    /// Evaluates a branch for the people in `asked`. In eager mode, it must also succeed for
+    /// `everybody`.
     pub(super) fn branch(
         &self,
         scalar: &Scalar,
@@ -77,7 +78,7 @@ impl Evaluator<'_> {
         if self.mode == Mode::Eager {
             self.column(scalar, want, everybody)?;
         }
-        // A literal that cannot be read as `want` harms nobody who does not get it.
+        // A literal that cannot be read as `want` is no error if no person takes this branch.
         if asked.is_empty() {
             return Ok(Column::new());
         }

@@ -1,4 +1,4 @@
-//! People chosen by rank and by lot: by sorting everybody.
+//! Top-N selections, samples and hash buckets. Selections sort the whole population.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::oracle::OracleError;
 type People = BTreeSet<OneId>;
 
 impl Evaluator<'_> {
-    /// Those of the people asked about who are among the greatest.
+    /// The evaluated people who are among the top `amount` of `within` by `metric`.
     pub(super) fn top(
         &self,
         metric: &Scalar,
@@ -31,7 +31,7 @@ impl Evaluator<'_> {
         self.first(ranked.collect(), amount, &everybody.members(within)?)
     }
 
-    /// Those of the people asked about who are drawn.
+    /// The evaluated people who are in the hash sample of `within`.
     pub(super) fn sample(
         &self,
         amount: Amount,
@@ -43,7 +43,7 @@ impl Evaluator<'_> {
         self.first(lots.collect(), amount, &within)
     }
 
-    /// Those of the people asked about who are in one of so many parts.
+    /// The evaluated people who are in hash bucket `number` of `of`.
     pub(super) fn bucket(&self, number: u32, of: u32, seed: u32) -> People {
         let is_in =
             |person: &OneId| (lot(seed, *person) * i128::from(of)) >> 64 == i128::from(number);
@@ -77,7 +77,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// All values of one column have the same scale.
+/// A value's sort key. Unscaled digits suffice, as all values of a column have the same scale.
 fn rank(value: &Value) -> Option<i128> {
     match value {
         Value::Int(number) => Some(*number),
@@ -88,7 +88,7 @@ fn rank(value: &Value) -> Option<i128> {
     }
 }
 
-/// The documented hash, by arithmetic modulo 2⁶⁴.
+/// The documented sampling hash, computed with explicit arithmetic modulo 2⁶⁴.
 fn lot(seed: u32, person: OneId) -> i128 {
     const MODULUS: u128 = 1 << 64;
     const STEP: u128 = 0x9e37_79b9_7f4a_7c15;

@@ -1,5 +1,5 @@
-//! Growth: current ÷ base, compared as `current op k × base`, without a value where the base is not
-//! above 0.
+//! Growth: current ÷ base, compared as `current op k × base`. It is NULL if the base is not above
+//! 0, except that with `infinite` a positive current value then exceeds every number.
 
 use tagma_core::{
     OneId, Value,
@@ -24,7 +24,7 @@ fn is_positive(value: &Value) -> bool {
 }
 
 impl Evaluator<'_> {
-    /// The quotient, for those who have a base.
+    /// The quotient for people whose base is positive, and NULL for the others.
     pub(super) fn growth(
         &self,
         current: &Scalar,
@@ -110,7 +110,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// `a op b` as `b op a`.
+/// The operator that gives the same result with the operands swapped.
 fn turned(op: CompareOp) -> CompareOp {
     match op {
         CompareOp::Lt => CompareOp::Gt,

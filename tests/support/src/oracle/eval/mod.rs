@@ -1,7 +1,7 @@
-//! Evaluation of expression trees, a column of values over people at a time.
+//! Evaluates expression trees, one column of values (a value per person) at a time.
 //!
-//! Owns the meaning of `Expr`: sets over the population. `scalar` and what stands below it own the
-//! values of one person. Must not use a parser or binder.
+//! This file defines the meaning of `Expr`, as sets of people. `scalar` and the modules that it
+//! calls define each person's values. Must not use a parser or binder.
 
 mod calendar;
 mod choice;
@@ -35,16 +35,16 @@ pub use self::tree::scalar_parts;
 use self::{rows::RowSet, types::Type};
 use super::{OracleError, World};
 
-/// What may fail.
+/// Whether an error in a branch that is not taken counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
-    /// A branch that is not taken cannot.
+    /// Only branches that are taken can fail.
     Lazy,
-    /// Everything can.
+    /// Every branch can fail.
     Eager,
 }
 
-/// One question's surroundings.
+/// The context in which one query is evaluated.
 #[derive(Debug, Clone)]
 pub(super) struct Evaluator<'w> {
     world: &'w World,
@@ -52,11 +52,11 @@ pub(super) struct Evaluator<'w> {
     as_of: AsOf,
     zone: Tz,
     mode: Mode,
-    /// Who is asked about, a part of the population, ascending.
+    /// The people to evaluate: a subset of the population, ascending.
     people: Vec<OneId>,
-    /// Nested segments that are being read.
+    /// The stack of saved segments being evaluated, to detect cycles.
     reading: Vec<Name>,
-    /// In a subquery: the rows that are asked about, as if each were a person.
+    /// Inside a subquery: its rows, each of which is evaluated as if it were a person.
     rows: Option<Rc<RowSet>>,
 }
 
@@ -76,7 +76,7 @@ impl<'w> Evaluator<'w> {
         }
     }
 
-    /// The same question about one person, or nobody where the person is not alive.
+    /// An evaluator for one person, or for no one if that person is not alive.
     pub(super) fn for_person(
         world: &'w World,
         person: OneId,
@@ -104,7 +104,7 @@ impl<'w> Evaluator<'w> {
         }
     }
 
-    /// Who of the people asked about is in `expr`.
+    /// The evaluated people who are in `expr`.
     pub(super) fn members(&self, expr: &Expr) -> Result<BTreeSet<OneId>, OracleError> {
         let everybody = || self.people.iter().copied().collect::<BTreeSet<_>>();
         match expr {
@@ -147,7 +147,7 @@ impl<'w> Evaluator<'w> {
         parts.iter().map(|part| self.members(part)).collect()
     }
 
-    /// A saved segment by its definition at the index, in its own calendar.
+    /// The members of a saved segment, by its definition at the index and in its own time zone.
     fn nested(&self, name: &Name) -> Result<BTreeSet<OneId>, OracleError> {
         if self.reading.contains(name) {
             return Err(OracleError::Cycle(name.clone()));
@@ -160,7 +160,7 @@ impl<'w> Evaluator<'w> {
         inner.members(&definition.expr)
     }
 
-    /// The three-valued truth of a leaf for everybody.
+    /// The three-valued truth of a leaf for each evaluated person.
     fn leaf(&self, scalar: &Scalar) -> Result<Vec<Value>, OracleError> {
         let found = self.type_of(scalar)?;
         if found != Type::Bool && found != Type::Null {
@@ -170,7 +170,7 @@ impl<'w> Evaluator<'w> {
         self.column(scalar, Type::Bool, &self.people)
     }
 
-    /// The truth of a leaf for the one person asked about; `None` is NULL.
+    /// The truth of a leaf for the single evaluated person; `None` is NULL.
     pub(super) fn truth(&self, scalar: &Scalar) -> Result<Option<bool>, OracleError> {
         let truths = self.leaf(scalar)?;
         Ok(match truths.first() {
@@ -179,7 +179,7 @@ impl<'w> Evaluator<'w> {
         })
     }
 
-    /// The values of a scalar for the people asked about.
+    /// The value of a scalar for each evaluated person.
     pub(super) fn values(&self, scalar: &Scalar) -> Result<Vec<Value>, OracleError> {
         self.column(scalar, self.type_of(scalar)?, &self.people)
     }

@@ -16,7 +16,7 @@ use crate::oracle::OracleError;
 /// Digits after the point of a quotient.
 pub(super) const QUOTIENT_SCALE: u8 = 9;
 
-/// Digits that a number may have, also after the point.
+/// The maximum number of digits of a number, and therefore the maximum scale.
 const DIGITS_MAX: u8 = 38;
 
 impl Evaluator<'_> {
@@ -47,7 +47,7 @@ pub(super) fn parts(value: &Value) -> Option<(i128, u8)> {
     }
 }
 
-/// Order of two numbers. Anything else is equal to nothing: the types forbid it.
+/// Compares two numbers. Other values, which type checking excludes, compare as `Less`.
 pub(super) fn compare(left: &Value, right: &Value) -> Ordering {
     let (Some((a, a_scale)), Some((b, b_scale))) = (parts(left), parts(right)) else {
         return Ordering::Less;
@@ -81,7 +81,7 @@ pub(super) fn result_scale(op: ArithmeticOp, left: u8, right: u8) -> Result<u8, 
     Ok(scale)
 }
 
-/// A number with at least so many digits after the point; anything else as it is.
+/// Raises a number's scale to at least `scale`. Other values are returned unchanged.
 pub(super) fn at_scale(value: Value, scale: u8) -> Result<Value, OracleError> {
     let Some((unscaled, from)) = parts(&value).filter(|(_, from)| *from < scale) else {
         return Ok(value);

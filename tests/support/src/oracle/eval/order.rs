@@ -1,4 +1,4 @@
-//! Questions about the order of rows: which rows a person has, what each satisfies.
+//! Evaluates sequences and funnels: collects each person's rows and the conditions they satisfy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +14,17 @@ use crate::oracle::{
     order::{Event, funnel_level, has_sequence},
 };
 
-/// Rows of a table as a question about their order asks for them.
+/// The table and conditions of a sequence or funnel.
 struct Asked<'q> {
     table: &'q Name,
-    /// Others are not there.
+    /// Rows that fail this filter are ignored.
     filter: Option<&'q Scalar>,
     conditions: &'q [Scalar],
     exclusion: Option<&'q Scalar>,
 }
 
 impl Evaluator<'_> {
-    /// Whether the rows of each person hold the pattern.
+    /// Whether each person's rows match the pattern.
     pub(super) fn sequence(
         &self,
         sequence: &Sequence,
@@ -41,7 +41,7 @@ impl Evaluator<'_> {
         Ok(events.map(|events| Value::Bool(holds(events))).collect())
     }
 
-    /// How far each person came.
+    /// The number of funnel steps that each person reached.
     pub(super) fn funnel_step(
         &self,
         funnel: &FunnelStep,
@@ -53,7 +53,7 @@ impl Evaluator<'_> {
             conditions: &funnel.steps,
             exclusion: funnel.exclusion.as_ref(),
         };
-        // In the language, a row is never two steps.
+        // In the segment language, one row never counts as two steps.
         let mut rule = funnel.rule.clone();
         rule.modes.insert(FunnelMode::Once);
         let level = |events: Vec<Event>| funnel_level(&rule, &events);
@@ -63,7 +63,7 @@ impl Evaluator<'_> {
             .collect())
     }
 
-    /// The rows of each of `people` in order; those without a time are in none.
+    /// The rows of each of `people` in time order, omitting rows without a time.
     fn events(&self, asked: &Asked<'_>, people: &[OneId]) -> Result<Vec<Vec<Event>>, OracleError> {
         let rows = Rows {
             table: asked.table.clone(),
@@ -100,7 +100,7 @@ impl Evaluator<'_> {
         Ok(people.iter().map(own).collect())
     }
 
-    /// Of which rows a condition is TRUE.
+    /// For each of `rows`, whether the condition is TRUE.
     pub(super) fn truths(
         &self,
         condition: &Scalar,
@@ -114,7 +114,7 @@ impl Evaluator<'_> {
         Ok(rows.iter().map(|row| holding.contains(row)).collect())
     }
 
-    /// The declared time under the name that every table has for it.
+    /// A reference to the table's declared time column, by its alias `ts`.
     pub(super) fn time_of(&self, table: &Name) -> Result<ColumnRef, OracleError> {
         let declared = &self.world.tables[table].time;
         let timeless = || OracleError::Mismatch(format!("rows of `{table}` have no time"));
@@ -125,7 +125,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// Whether a question about order means something, whoever is asked about.
+    /// Type-checks the table and conditions of a sequence or funnel, without evaluating any row.
     pub(super) fn check_order(
         &self,
         table: &Name,

@@ -42,7 +42,8 @@ impl Evaluator<'_> {
         self.compare_as(op, [left, right], met, people)
     }
 
-    /// Compares two values as type `met`. A timestamp that meets a date stands for its local day.
+    /// Compares two values as type `met`. A timestamp compared with a date is reduced to its local
+    /// day.
     fn compare_as(
         &self,
         op: CompareOp,
@@ -56,7 +57,7 @@ impl Evaluator<'_> {
             (sides[1], sides[0], op.mirrored()),
         ] {
             let mut column = self.column(own, met, people)?;
-            // No time of day is before its day's start, so these two need no conversion.
+            // `<` and `>=` give the same result without truncating the timestamp to its day.
             if met == Type::Timestamp
                 && !matches!(op, CompareOp::Lt | CompareOp::GtEq)
                 && self.is_day(other)?
@@ -96,7 +97,7 @@ impl Evaluator<'_> {
         tag.is_some_and(|tag| tag.kind == tagma_core::schema::TagKind::Category)
     }
 
-    /// SQL's IN: TRUE where something equals, else NULL where something is NULL, else FALSE.
+    /// SQL's IN: TRUE if an item is equal, else NULL if the value or an item is NULL, else FALSE.
     pub(super) fn is_in(
         &self,
         value: &Scalar,

@@ -1,4 +1,4 @@
-//! Literals: a string is read as the type that it meets.
+//! Reads literals. A string literal is parsed as the type that its context requires.
 
 use chrono::{NaiveDate, NaiveDateTime, NaiveTime};
 use tagma_core::{Value, segment::Literal};
@@ -7,8 +7,8 @@ use super::{Evaluator, calendar, types::Type};
 use crate::oracle::OracleError;
 
 impl Evaluator<'_> {
-    /// The value of a literal that is read as `want`; a date stays one where a timestamp is
-    /// wanted, and is lifted for each person who is asked about.
+    /// The value of a literal read as `want`. A date stays a date even if a timestamp is wanted: it
+    /// is converted later, for each evaluated person.
     pub(super) fn read(&self, literal: &Literal, want: Type) -> Result<Value, OracleError> {
         Ok(match literal {
             Literal::Null => Value::Null,

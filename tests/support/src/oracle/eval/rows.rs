@@ -1,5 +1,4 @@
-//! Rows that a subquery speaks of: each is asked about as if it were a person with the columns as
-//! its tags.
+//! The rows of a subquery. Each row is evaluated as if it were a person whose tags are its columns.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -20,9 +19,9 @@ use crate::oracle::{OracleError, Table};
 #[derive(Debug)]
 pub(super) struct RowSet {
     columns: Vec<RowColumn>,
-    /// By number of the row.
+    /// The values of each row, by row number.
     values: Vec<Vec<Value>>,
-    /// Whose each row is.
+    /// The person of each row.
     owners: Vec<OneId>,
 }
 
@@ -31,20 +30,20 @@ struct RowColumn {
     table: Name,
     name: Name,
     kind: TagKind,
-    /// Place in the row's values.
+    /// The column's index in a row's values.
     place: usize,
-    /// A date that is read as the time: its midnight where the table is at home.
+    /// Whether it is a date column read as `ts`, which gives its midnight in the cluster's zone.
     is_lifted: bool,
 }
 
-/// A row as if it were a person.
+/// The fake OneID that represents a row during evaluation.
 fn row_id(number: usize) -> OneId {
     let number = u32::try_from(number).expect("few rows");
     OneId::new(ShardId::new(1).expect("1 is a shard"), number)
 }
 
 impl RowSet {
-    /// Whose a row is.
+    /// The person to whom a row belongs.
     pub(super) fn owner(&self, row: OneId) -> OneId {
         self.owners[row.ordinal() as usize]
     }
@@ -91,7 +90,8 @@ impl RowSet {
 }
 
 impl Evaluator<'_> {
-    /// An evaluator about the rows of `people` that `rows` names, its condition left out.
+    /// An evaluator over the rows that `people` have in the source `rows`. Its filter is not
+    /// applied.
     pub(super) fn about_rows(&self, rows: &Rows, people: &[OneId]) -> Result<Self, OracleError> {
         let table = self.table(&rows.table)?;
         if self.rows.is_some() || table.kind == TableKind::Reference {
@@ -170,7 +170,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// The rows asked about.
+    /// The current subquery's rows; an error outside a subquery.
     pub(super) fn row_set(&self) -> Result<&RowSet, OracleError> {
         let outside = || OracleError::Mismatch("a column outside of a subquery".to_owned());
         self.rows.as_deref().ok_or_else(outside)
@@ -187,7 +187,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// Whether reading the column computes something that may fail.
+    /// Whether reading the column converts a date to a timestamp, which may fail.
     pub(super) fn is_lifted(&self, column: &ColumnRef) -> Result<bool, OracleError> {
         Ok(self.row_set()?.find(column)?.is_lifted)
     }
@@ -222,13 +222,13 @@ impl Evaluator<'_> {
 
 /// A reference table at an index.
 struct Joined<'r> {
-    /// Places of equal columns: (own, of the reference table).
+    /// The indexes of the joined columns: (in the subquery's table, in the reference table).
     on: Vec<(usize, usize)>,
     rows: Vec<&'r [Value]>,
 }
 
 impl Joined<'_> {
-    /// The row whose key is that of `row`; NULL is equal to nothing.
+    /// The reference row whose key matches `row`. A NULL key matches nothing.
     fn partner(&self, row: &[Value]) -> Option<&[Value]> {
         let fits = |partner: &&&[Value]| {
             let mut pairs = self

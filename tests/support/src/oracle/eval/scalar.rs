@@ -5,11 +5,12 @@ use tagma_core::{OneId, Value, segment::Scalar};
 use super::{Evaluator, types::Type};
 use crate::oracle::OracleError;
 
-/// A value for each person asked about, in their order.
+/// One value for each evaluated person, in the same order.
 pub(super) type Column = Vec<Value>;
 
 impl Evaluator<'_> {
-    /// The values of `scalar` for `people`, read as `want`, a type that `type_of(scalar)` meets.
+    /// The values of `scalar` for `people`, coerced to `want`, which must be compatible with its
+    /// type.
     pub(super) fn column(
         &self,
         scalar: &Scalar,
@@ -98,7 +99,7 @@ impl Evaluator<'_> {
         Ok(nulls.collect())
     }
 
-    /// Dates that meet timestamps are local midnights.
+    /// If a timestamp is wanted, converts dates to their local midnights.
     fn as_wanted(&self, column: Column, want: Type) -> Result<Column, OracleError> {
         let convert = |value| match value {
             Value::Date(day) if want == Type::Timestamp => {

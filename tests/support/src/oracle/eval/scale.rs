@@ -1,4 +1,4 @@
-//! Digits after the point: what scale a number has by its form, whatever its value.
+//! The static scale (digits after the point) of a numeric expression.
 //!
 //! Sums have the greater scale, products the sum of both, quotients nine; CASE and COALESCE have
 //! the greatest of their parts. More than 38 is an error.
@@ -13,7 +13,7 @@ use super::{Evaluator, number, scalar::Column};
 use crate::oracle::OracleError;
 
 impl Evaluator<'_> {
-    /// The scale of a number; of anything else 0.
+    /// The scale of a numeric expression, or 0 for any other type.
     pub(super) fn scale_of(&self, scalar: &Scalar) -> Result<u8, OracleError> {
         Ok(match scalar {
             Scalar::Tag(name) | Scalar::VersionedTag(name, _) => {
@@ -49,7 +49,7 @@ impl Evaluator<'_> {
         parts.try_fold(0, |greatest, part| Ok(self.scale_of(part)?.max(greatest)))
     }
 
-    /// Chosen numbers at the scale of the whole choice.
+    /// Rescales the values of a CASE or COALESCE to the scale of the whole expression.
     pub(super) fn at_common_scale(
         &self,
         choice: &Scalar,

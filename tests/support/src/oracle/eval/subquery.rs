@@ -1,4 +1,4 @@
-//! Subqueries: which rows count, and what they become.
+//! Evaluates subqueries: filters the rows, then aggregates them per person.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,10 +18,10 @@ use super::{
 };
 use crate::oracle::OracleError;
 
-/// Digits after the point that an average has more than its numbers, and has at least.
+/// The scale of an average: how many digits it adds to its argument's scale, and its minimum.
 const AVERAGE: (u8, u8) = (4, 6);
 
-/// Digits that a number may have.
+/// The maximum number of digits of a number.
 const DIGITS_MAX: u8 = 38;
 
 impl Evaluator<'_> {
@@ -78,8 +78,8 @@ impl Evaluator<'_> {
         Ok(self.column_values(&column, &[row])?[0].is_null())
     }
 
-    /// The rows for which the condition is TRUE. Its parts that cannot fail are asked first; the
-    /// others can only fail for rows that are left.
+    /// The rows for which the filter is TRUE. Conjuncts that cannot fail are evaluated first, so
+    /// the others can fail only for the remaining rows.
     pub(super) fn satisfying(&self, filter: Option<&Scalar>) -> Result<Vec<OneId>, OracleError> {
         let mut parts = Vec::new();
         filter
@@ -109,7 +109,8 @@ impl Evaluator<'_> {
         Ok(rows)
     }
 
-    /// Whether a condition may have an error for some row: it computes something from a column.
+    /// Whether a condition may fail for some row: it computes from a column, or is a failing
+    /// constant.
     fn may_fail(&self, scalar: &Scalar) -> Result<bool, OracleError> {
         if !reads_rows(scalar) {
             let found = self.type_of(scalar)?;
@@ -156,7 +157,7 @@ impl Evaluator<'_> {
         Ok(false)
     }
 
-    /// Whether a date among the operands becomes the midnight that it begins with.
+    /// Whether the operands mix dates and timestamps, so that a date is converted to its midnight.
     fn lifts(&self, operands: &[&Scalar], met: Type) -> Result<bool, OracleError> {
         let mut types = vec![met];
         for operand in operands {
@@ -209,7 +210,7 @@ fn conjuncts<'s>(scalar: &'s Scalar, into: &mut Vec<&'s Scalar>) {
     }
 }
 
-/// What values that are not null become, in order of time and arrival.
+/// Aggregates non-null values, which are in order of time and then arrival.
 fn aggregated(aggregate: Aggregate, values: &[Value], scale: u8) -> Result<Value, OracleError> {
     let first_that = |op: CompareOp| {
         let better = |a: &Value, b: &Value| compare_values(op, b, a) == Value::Bool(true);
@@ -227,7 +228,7 @@ fn aggregated(aggregate: Aggregate, values: &[Value], scale: u8) -> Result<Value
         Aggregate::Avg if values.is_empty() => Value::Null,
         Aggregate::Avg => {
             let sum = sum(values);
-            // A sum of more than 38 digits has no average either.
+            // If the sum overflows 38 digits, the average is an error too.
             sum.narrow().ok_or(OracleError::Overflow)?;
             let own = values
                 .iter()
@@ -247,7 +248,7 @@ fn aggregated(aggregate: Aggregate, values: &[Value], scale: u8) -> Result<Value
     })
 }
 
-/// The digits of a sum of numbers that have one scale.
+/// The unscaled sum of numbers that have the same scale.
 fn sum(values: &[Value]) -> Wide {
     let digits = values.iter().filter_map(parts);
     digits.fold(Wide::new(0), |sum, (digits, _)| {

@@ -1,4 +1,4 @@
-//! Dates and timestamps: steps, truncation, parts, anniversaries, days between, local midnights.
+//! Dates and timestamps: shifts, truncation, parts, anniversaries, days between, local midnights.
 
 use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, Timelike};
 use tagma_core::{
@@ -22,7 +22,7 @@ impl Evaluator<'_> {
         calendar::to_instant(date.and_time(NaiveTime::MIN), self.zone)
     }
 
-    /// `value ± INTERVAL`: a date stays one, unless the step has a part below a day.
+    /// `value ± INTERVAL`. A date stays a date, unless the interval has a part shorter than a day.
     pub(super) fn shift(
         &self,
         value: &Scalar,
@@ -141,7 +141,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// Walks the calendar from today until it meets the anniversary.
+    /// The days until the next anniversary, found by stepping day by day from today.
     pub(super) fn days_until_anniversary(
         &self,
         value: &Scalar,
@@ -158,7 +158,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// A number for each local time, which may be in year 0 or 10000.
+    /// Applies `number` to each person's local time, which may be in year 0 or 10000.
     fn of_local_times(
         &self,
         value: &Scalar,
@@ -180,7 +180,7 @@ impl Evaluator<'_> {
         moments.into_iter().map(convert).collect()
     }
 
-    /// Dates or timestamps, as they are.
+    /// Evaluates a date or timestamp expression without converting between the two.
     fn moments(&self, value: &Scalar, people: &[OneId]) -> Result<Column, OracleError> {
         let found = self.type_of(value)?;
         found.meet(Type::Timestamp)?;

@@ -7,11 +7,11 @@ pub(super) enum Piece {
     AnyRun,
     /// `_`
     AnyOne,
-    /// Itself.
+    /// A literal character.
     One(char),
 }
 
-/// Splits a pattern: `\` makes the next character stand for itself (a last `\` for itself too).
+/// Parses a pattern. `\` escapes the next character, and a trailing `\` is literal.
 pub(super) fn pattern(text: &str) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let mut chars = text.chars();
@@ -26,7 +26,7 @@ pub(super) fn pattern(text: &str) -> Vec<Piece> {
     pieces
 }
 
-/// Whether the whole text matches: a table over (pieces, characters).
+/// Whether the whole text matches, by dynamic programming over pieces and characters.
 pub(super) fn like(text: &str, pieces: &[Piece]) -> bool {
     let text: Vec<char> = text.chars().collect();
     let mut reachable = vec![false; text.len() + 1];

@@ -18,7 +18,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// The direct parts of a scalar in written order; literals of IN are none.
+/// The direct operands of a scalar in written order, excluding the literals of an IN list.
 pub fn scalar_parts(scalar: &Scalar) -> Vec<&Scalar> {
     match scalar {
         Scalar::Tag(_)

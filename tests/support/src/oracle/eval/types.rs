@@ -1,7 +1,7 @@
-//! Families: what type each part of an expression has, and which types meet.
+//! Type checking: the type of each part of an expression, and which types are compatible.
 //!
-//! Numbers are one family; dates and timestamps are one, with timestamp as the common type; strings
-//! are one. A string literal and NULL are read as what they meet.
+//! All numbers are compatible, as are all strings. Dates and timestamps are compatible, with
+//! timestamp as the common type. A string literal or NULL takes the type of the other operand.
 
 use tagma_core::{
     schema::TagKind,
@@ -20,16 +20,16 @@ pub(super) enum Type {
     Text,
     Date,
     Timestamp,
-    /// Several texts at once: meets nothing.
+    /// A set of strings, which is compatible with no type.
     Set,
-    /// A string literal that has met nothing yet.
+    /// A string literal whose type is not yet determined by its context.
     Spelled,
     /// A bare NULL.
     Null,
 }
 
 impl Type {
-    /// The type at which two parts meet.
+    /// The common type of two operands, or an error if they are incompatible.
     pub(super) fn meet(self, other: Self) -> Result<Self, OracleError> {
         use Type::{Date, Null, Set, Spelled, Timestamp};
         match (self, other) {
@@ -108,7 +108,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// The type at which all parts meet.
+    /// The common type of all `parts`.
     pub(super) fn common<'s>(
         &self,
         mut parts: impl Iterator<Item = &'s Scalar>,

@@ -1,6 +1,6 @@
 //! Integers without a bound: a sign and digits to base 10⁹, schoolbook arithmetic.
 //!
-//! Slow and plain on purpose; `number` comes here where 128 bits do not suffice.
+//! Deliberately slow and simple. `number` uses it where 128 bits may not suffice.
 
 use std::cmp::Ordering;
 
@@ -114,7 +114,7 @@ impl Wide {
     }
 }
 
-/// The greatest q < 10⁹ with q × divisor <= rest, by halving.
+/// The greatest q < 10⁹ with q × divisor <= rest, by binary search.
 fn greatest_factor(divisor: &[u64], rest: &[u64]) -> i128 {
     let divisor = Wide::from_parts(false, divisor.to_vec());
     let (mut low, mut high) = (0, i128::from(BASE));

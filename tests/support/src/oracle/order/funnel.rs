@@ -1,4 +1,4 @@
-//! How far a person came in a funnel: the longest of all chains of rows that its rule allows.
+//! A person's funnel level: the length of the longest chain of rows that the funnel's rule allows.
 
 use tagma_core::segment::{FunnelMode, FunnelRule};
 
@@ -11,7 +11,7 @@ pub fn funnel_level(rule: &FunnelRule, rows: &[Event]) -> usize {
     levels.max().unwrap_or(0)
 }
 
-/// Steps of the longest chain that begins as `chain` does: the places of its rows.
+/// The length of the longest chain that starts with `chain`, a list of row indexes.
 fn longest(rule: &FunnelRule, rows: &[Event], chain: &[usize]) -> usize {
     let next = (0..rows.len()).filter(|next| may_follow(rule, rows, chain, *next));
     let levels = next.map(|next| longest(rule, rows, &[chain, &[next]].concat()));

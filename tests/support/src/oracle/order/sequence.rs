@@ -1,26 +1,26 @@
-//! `sequence`: a pattern is there if some way to lay its items onto the rows is right.
+//! `sequence`: tries every way to align a pattern's items with the rows.
 
 use tagma_core::segment::{CompareOp, PatternItem};
 
 use super::{Event, SECOND};
 
-/// What the items before have left to the next `(?N)`.
+/// The time constraints that earlier items impose on the next `(?N)`.
 #[derive(Debug, Clone, Default)]
 struct Before {
-    /// Time of the row that the nearest `(?N)` has taken.
+    /// The time of the row that the previous `(?N)` matched.
     anchor: i64,
-    /// What the next row that a `(?N)` takes must be after it, in seconds.
+    /// Bounds on the time from `anchor` to the row of the next `(?N)`, in seconds.
     bounds: Vec<(CompareOp, i64)>,
 }
 
-/// Whether the pattern lies somewhere in the rows that satisfy any condition; others are not seen.
+/// Whether the pattern matches anywhere in the rows. Rows that satisfy no condition are ignored.
 pub fn has_sequence(pattern: &[PatternItem], rows: &[Event]) -> bool {
     let seen = rows.iter().filter(|row| row.holds.contains(&true));
     let seen: Vec<&Event> = seen.collect();
     (0..=seen.len()).any(|start| fits(pattern, &seen[start..], &Before::default()))
 }
 
-/// Whether the items can be laid onto the first of the rows, without a row left out in between.
+/// Whether the pattern matches a prefix of `rows`.
 fn fits(pattern: &[PatternItem], rows: &[&Event], before: &Before) -> bool {
     let Some((item, later)) = pattern.split_first() else {
         return true;

@@ -1,4 +1,4 @@
-//! Sets of raw values against the scalar definition, value by value.
+//! Compares the value sets of conditions with scalar evaluation, value by value.
 
 use tagma_core::{ValueType, schema::TagKind, segment::scalar};
 
@@ -12,7 +12,7 @@ fn literal(value: &Value) -> Box<Node> {
     node(value.value_type(), NodeKind::Literal(value.clone()))
 }
 
-/// Every raw value around 0, at the ends of the kind, and no value at all.
+/// Checks a condition for the raw values around 0, the extremes of the kind, and NULL.
 fn check(condition: NodeKind, kind: TagKind) {
     let condition = node(ValueType::Bool, condition);
     let set = values_where(&condition, Ruler::Kind(kind)).expect("a set");
@@ -120,7 +120,7 @@ fn between_and_in_are_exact_and_three_valued() {
                 Vec::new(),
             ] {
                 let mut list = list;
-                // As the plan has it.
+                // A plan's lists are sorted and deduplicated.
                 list.sort();
                 list.dedup();
                 check(

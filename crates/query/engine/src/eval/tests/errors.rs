@@ -1,4 +1,4 @@
-//! Errors: which, and that no order of conditions shows in them.
+//! Tests which errors are reported, and that they do not depend on the order of conditions.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::{
 
 const PEOPLE: u32 = 70_000;
 
-/// `n` of everybody is its ordinal, except that one person's is the greatest Int64.
+/// The tag `n`: each person's ordinal, except that person `huge` has `i64::MAX`.
 fn section(huge: u32) -> Arc<TagSection> {
     let value = |n| {
         if n == huge {
@@ -104,7 +104,7 @@ fn an_overflow_of_anybody_alive_fails_the_count_in_any_order() {
             .expect("nobody in the first chunk overflows");
         assert!(evaluator.contains(huge).is_err());
         evaluator.contains(5).expect("another person");
-        // The dead have no values.
+        // A person who is not alive causes no error.
         let fine = view(set, section(huge), Some(huge));
         Evaluator::new(&fine)
             .count(0..2)

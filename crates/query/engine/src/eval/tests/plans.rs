@@ -1,4 +1,4 @@
-//! Random bound sets over the tags of a world: every operator over every kind that it takes.
+//! Generates random bound predicates over a world's tags: every operator on every kind it accepts.
 
 use tagma_core::{
     Value, ValueType,
@@ -52,7 +52,7 @@ pub(super) fn random_set(random: &mut Random, world: &World, depth: u32) -> Pred
     }
 }
 
-/// A set that no tag decides.
+/// A set that depends only on OneIDs.
 fn by_identity(random: &mut Random, world: &World) -> Predicate {
     if random.one_in(2) {
         let ordinal = random.below(u64::from(world.population) + 2) as u32;
@@ -93,7 +93,7 @@ fn random_leaf(random: &mut Random, world: &World) -> Node {
     }
 }
 
-/// Whether a set holds some of the texts of somebody, also below other operators.
+/// A test on a set tag, with strings from one person's value. It may be nested in other operators.
 fn about_set(random: &mut Random, world: &World, slot: usize) -> Node {
     let own = tag(world, slot);
     if random.one_in(5) {
@@ -282,7 +282,7 @@ fn chosen(random: &mut Random, world: &World, slot: usize) -> Node {
     let value_type = own.value_type;
     let op = random_op(random, value_type);
     let value = match constant(random, world, slot) {
-        // The whole has the tag's type.
+        // COALESCE must have the tag's type, so use one of the tag's own values.
         Value::Int(_) | Value::Decimal { .. } => world.models[slot]
             .values()
             .next()
@@ -297,7 +297,7 @@ fn chosen(random: &mut Random, world: &World, slot: usize) -> Node {
     compare(op, first, literal(value))
 }
 
-/// Functions of one kind of value.
+/// A condition that uses a function specific to the tag's type.
 fn special(random: &mut Random, world: &World, slot: usize) -> Node {
     match tag(world, slot).value_type {
         ValueType::Text => text_function(random, world, slot),

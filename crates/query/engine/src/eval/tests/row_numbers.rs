@@ -1,4 +1,4 @@
-//! Conditions on answers about rows: many people at a time, as one by one.
+//! Compares vectorized and person-by-person evaluation of conditions on row subquery results.
 
 use std::cell::Cell;
 
@@ -20,10 +20,10 @@ use crate::{
 
 const PEOPLE: u16 = 12;
 
-/// Of the questions' answers.
+/// The scale of each subquery's result.
 const SCALES: [u8; 4] = [0, 0, 2, 5];
 
-/// By question and position.
+/// Subquery results by subquery and position, and the people who have rows.
 struct Answers(Vec<Vec<Value>>, ChunkSet);
 
 impl RowAnswers for Answers {
@@ -43,7 +43,7 @@ fn number_type(scale: u8) -> ValueType {
     }
 }
 
-/// Small ones, of which many are equal; seldom one at the edge of Int64, or of 38 digits.
+/// Usually a small number, often repeated; rarely NULL, or near the limit of Int64 or of 38 digits.
 fn random_number(random: &mut Random, scale: u8) -> Value {
     let unscaled = match random.below(150) {
         0 => *random.pick(&[i64::MIN.into(), i64::MAX.into(), 1 << 40, 10_i128.pow(37)]),

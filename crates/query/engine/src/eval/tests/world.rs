@@ -1,4 +1,5 @@
-//! A random shard: tags of every kind, people who came and left, and its naive model.
+//! A random shard with tags of every kind and people who were added and removed, and its naive
+//! model.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -18,7 +19,7 @@ use crate::{
     },
 };
 
-/// The shard that all worlds are.
+/// The shard ID of every test world.
 const SHARD: ShardId = match ShardId::new(3) {
     Some(shard) => shard,
     None => unreachable!(),
@@ -63,7 +64,7 @@ impl World {
             .unwrap_or(Value::Null)
     }
 
-    /// The same, as evaluation asks for it; there are no rows.
+    /// The value of a scalar input for one person. Row inputs are NULL, as the world has no rows.
     pub(super) fn input(&self, input: Input, ordinal: u32) -> Value {
         match input {
             Input::Tag(slot) => self.value(slot, ordinal),
@@ -164,7 +165,7 @@ pub(super) fn world_of(random: &mut Random, kind: TagKind, values: &[Value]) -> 
     world
 }
 
-/// People come in batches, some leave; the view is at an index in the middle or at the end.
+/// Adds people in batches and removes some. The view is at a middle index or the last.
 fn populate(random: &mut Random, world: &mut World) {
     let mut live = LiveBitmap::new();
     let mut alive = BTreeSet::new();
