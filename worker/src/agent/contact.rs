@@ -1,14 +1,14 @@
-//! When a live leader was last heard of.
+//! Tracks the worker's last contact with a live leader.
 //!
-//! Owns the rule that a worker that hears of no leader answers nothing: its shards may be
-//! another's by now, and a person asked about may be erased. A coordinator that has lost its
-//! leader itself is no contact.
+//! Owns the rule that a worker without such contact serves no requests: its shards may have been
+//! reassigned, and a requested person may have been erased. A response from a coordinator that has
+//! itself lost the leader does not count as contact.
 
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// Time of the last sign of life of a leader, told by any coordinator.
+/// The last time at which a leader is known to have been alive, as reported by any coordinator.
 #[derive(Debug)]
 pub struct Contact {
     last: Mutex<Option<Instant>>,
@@ -16,7 +16,7 @@ pub struct Contact {
 }
 
 impl Contact {
-    /// Nobody was heard yet; contact is lost after `limit` of silence.
+    /// Starts without contact. Contact is lost after `limit` without a sign of a leader.
     pub fn new(limit: Duration) -> Self {
         Self {
             last: Mutex::new(None),
@@ -24,7 +24,8 @@ impl Contact {
         }
     }
 
-    /// A coordinator that was asked at `asked` had heard of a leader `silence` ago; `None`: never.
+    /// Records the response to a heartbeat sent at `asked`: the coordinator's last contact with a
+    /// leader was `silence` ago, or never if `None`.
     pub fn told(&self, asked: Instant, silence: Option<Duration>) {
         let Some(heard) = silence.and_then(|silence| asked.checked_sub(silence)) else {
             return;
@@ -33,7 +34,7 @@ impl Contact {
         *last = Some(last.map_or(heard, |last| last.max(heard)));
     }
 
-    /// Whether somebody was heard lately enough.
+    /// Whether the last contact is within the limit.
     pub fn is_fresh(&self, now: Instant) -> bool {
         let last = *self.last.lock();
         last.is_some_and(|last| now.saturating_duration_since(last) < self.limit)

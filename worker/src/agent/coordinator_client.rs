@@ -1,7 +1,7 @@
-//! `CoordinatorClient`: a worker's line to its coordinators, as a trait without wire types.
+//! `CoordinatorClient`: the calls from a worker to its coordinators, as a trait without wire types.
 //!
-//! Owns the words of that conversation. Implemented over gRPC in `grpc/home.rs`, and by fakes in
-//! tests. Must not decide anything: who owns what is told, never concluded here.
+//! Owns the request and response types. Implemented over gRPC in `grpc/coordinator_client.rs`, and
+//! by fakes in tests. Must not decide anything: the coordinators alone assign shards.
 
 use std::time::Duration;
 
@@ -21,42 +21,42 @@ pub struct StoredTable {
     pub generation: LogIndex,
 }
 
-/// Why a coordinator gave no answer that can be used.
+/// A failed call to a coordinator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct CoordinatorError {
-    /// What to do about it.
+    /// The error's category.
     pub kind: ErrorKind,
-    /// The coordinator's words, or the transport's.
+    /// The message from the coordinator or the transport.
     pub message: String,
 }
 
 impl CoordinatorError {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         self.kind
     }
 }
 
-/// How a worker announces itself.
+/// A worker's registration request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Announcement {
     /// Stable name.
     pub name: String,
     /// Where coordinators reach it.
     pub address: String,
-    /// What it may be lost together with, as a rack or a data centre; empty: not told.
+    /// Its failure domain, such as a rack or a data centre; empty if not set.
     pub zone: String,
-    /// How many shards it takes beside others, at least 1.
+    /// Its weight in shard placement, relative to other workers; at least 1.
     pub capacity: u32,
     /// Whether it asks for a new node ID if a worker of its name was removed.
     pub auto_join: bool,
 }
 
-/// What a worker is told when it announces itself.
+/// The response to a registration request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Registration {
-    /// The worker's number.
+    /// The worker's node ID.
     pub node: NodeId,
     /// Name of the cluster.
     pub cluster_id: String,
@@ -64,18 +64,18 @@ pub struct Registration {
     pub preloaded_tags: Vec<(Name, String)>,
 }
 
-/// What a worker tells about itself.
+/// A heartbeat request, in which a worker reports its state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Beat {
     /// Name of the cluster.
     pub cluster_id: String,
-    /// The worker's number.
+    /// The worker's node ID.
     pub node: NodeId,
     /// Where coordinators reach it.
     pub address: String,
     /// The shards that it serves, ascending.
     pub shards: Vec<ShardProgress>,
-    /// Whether it is about to stop: what it holds is to go to others.
+    /// Whether it is shutting down, so that its shards should move to other workers.
     pub is_leaving: bool,
     /// The result of its health checks.
     pub health: tagma_store::NodeHealth,
@@ -85,41 +85,41 @@ pub struct Beat {
     pub auto_join: bool,
 }
 
-/// How far a shard is.
+/// The progress of one shard, as reported in a heartbeat.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShardProgress {
     /// The shard.
     pub shard: ShardId,
     /// The newest epoch of it that the worker knows.
     pub epoch: ShardEpoch,
-    /// Answers are possible up to here.
+    /// The newest index at which the shard can serve reads.
     pub applied: LogIndex,
     /// Bytes of rows not yet flushed.
     pub hot_bytes: u64,
     /// Value of `hot_bytes` at which writes should pause.
     pub hot_bytes_limit: u64,
-    /// Why it stands still; `None`: it does not.
+    /// Why the shard is stalled; `None` if it is not.
     pub stopped: Option<String>,
 }
 
-/// What a coordinator answers to a [`Beat`].
+/// A coordinator's response to a [`Beat`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BeatAnswer {
-    /// What the worker owns.
+    /// The shards that the worker owns.
     pub owned: Vec<OwnedShard>,
-    /// Shards that it answers for beside their owner: it writes none of their files.
+    /// The shards that it serves as a replica, without writing their files.
     pub replicas: Vec<OwnedShard>,
-    /// Other workers that can take shards from it.
+    /// The number of other workers that can take over its shards.
     pub takers: u32,
-    /// Index of the catalog that the answer was made from.
+    /// The index of the catalog that this response is based on.
     pub applied: LogIndex,
     /// Oldest index that must stay readable.
     pub oldest_kept: LogIndex,
-    /// Dead letters that arrived up to this index are read at none any more.
+    /// Dead letters that arrived up to this index have expired, and are hidden at every index.
     pub letters_expired: LogIndex,
     /// Whether a backup is being made, so that no object may be deleted.
     pub keep_objects: bool,
-    /// For how long the coordinator has heard of no live leader; `None`: it never did.
+    /// The time since the coordinator's last contact with a live leader; `None` if it has had none.
     pub leader_silence: Option<Duration>,
     /// Whether the worker's node ID was removed: it holds nothing and must register again.
     pub is_removed: bool,
@@ -132,12 +132,12 @@ pub struct BeatAnswer {
     pub purge: LogIndex,
 }
 
-/// What a worker is to a shard that it holds.
+/// A worker's role for a shard that it holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// It alone writes the shard's files.
     Owner,
-    /// It answers, and reads what the owner has written.
+    /// It serves reads from the files that the owner has written.
     Replica,
 }
 
@@ -149,13 +149,13 @@ impl BeatAnswer {
         owned.chain(replicas)
     }
 
-    /// One of them; `None`: the worker does not hold it.
+    /// The role and assignment for `shard`; `None` if the worker does not hold it.
     pub fn shard(&self, shard: ShardId) -> Option<(Role, &OwnedShard)> {
         self.held().find(|(_, held)| held.shard == shard)
     }
 }
 
-/// A shard to hold.
+/// A shard that is assigned to this worker, as its owner or as a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnedShard {
     /// The shard.
@@ -164,11 +164,11 @@ pub struct OwnedShard {
     pub epoch: ShardEpoch,
     /// Key of its manifest; `None`: it has none yet.
     pub manifest: Option<String>,
-    /// Index up to which the manifest goes.
+    /// The index up to which the manifest covers the shard's rows.
     pub flushed: LogIndex,
 }
 
-/// A manifest to put in the place of another.
+/// A request to replace a shard's manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManifestCommit {
     /// Name of the cluster.
@@ -179,11 +179,11 @@ pub struct ManifestCommit {
     pub epoch: ShardEpoch,
     /// Key of the manifest that is replaced; `None`: there is none.
     pub base: Option<String>,
-    /// The new one.
+    /// The new manifest.
     pub manifest: ManifestRef,
 }
 
-/// From where a shard follows the journal.
+/// A request to tail a shard's part of the journal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TailFrom {
     /// Name of the cluster.
@@ -196,12 +196,12 @@ pub struct TailFrom {
     pub after: LogIndex,
 }
 
-/// News of the journal.
+/// One message of a journal tail.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TailMessage {
     /// Entries with rows for the shard, ascending.
     pub entries: Vec<TailEntry>,
-    /// There is nothing else for the shard up to here.
+    /// The shard has now received all of its entries up to this index.
     pub through: LogIndex,
 }
 
@@ -216,36 +216,36 @@ pub struct TailEntry {
     pub crc32c: u32,
 }
 
-/// News of the journal without end, until the line breaks.
+/// A journal tail, which continues until the connection breaks.
 pub type TailStream = BoxStream<'static, Result<TailMessage, CoordinatorError>>;
 
 /// The coordinators of the cluster.
 #[async_trait]
 pub trait CoordinatorClient: Send + Sync + 'static {
-    /// Numbers of the coordinators that there are now, ascending, at least one. A number is never
-    /// given to another one.
+    /// The local numbers of the currently known coordinators, ascending; at least one. A number is
+    /// never reused for another coordinator.
     fn coordinators(&self) -> Vec<usize>;
 
-    /// Announces the worker; safe to repeat.
+    /// Registers the worker. The call is idempotent.
     ///
     /// # Errors
-    /// Unavailable while nobody leads; Invalid where a worker of its name was removed.
+    /// Unavailable while there is no leader; Invalid if a worker of this name was removed.
     async fn register(&self, worker: &Announcement) -> Result<Registration, CoordinatorError>;
 
-    /// Tells one coordinator what is applied, and learns what to hold.
+    /// Reports the worker's progress to one coordinator, and returns its shard assignments.
     ///
     /// # Errors
-    /// Unavailable where it does not answer; Invalid where it is of another cluster.
+    /// Unavailable if the coordinator is unreachable; Invalid if it belongs to another cluster.
     async fn heartbeat(
         &self,
         coordinator: usize,
         beat: Beat,
     ) -> Result<BeatAnswer, CoordinatorError>;
 
-    /// Puts a manifest in the place of its base; the entry's index.
+    /// Replaces the base manifest with a new one, and returns the index of the log entry.
     ///
     /// # Errors
-    /// Conflict where epoch or base have moved; Timeout where the outcome is unknown.
+    /// Conflict if the epoch or the base has changed; Timeout if the outcome is unknown.
     async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError>;
 
     /// Waits until a recovery would need no object that the committed manifests have dropped.
@@ -254,10 +254,10 @@ pub trait CoordinatorClient: Send + Sync + 'static {
     /// Unavailable if the leader cannot write the archive.
     async fn sync_archive(&self, cluster_id: &str) -> Result<(), CoordinatorError>;
 
-    /// Follows the journal at one coordinator.
+    /// Starts to tail the journal from one coordinator.
     ///
     /// # Errors
-    /// Unavailable where it does not answer.
+    /// Unavailable if the coordinator is unreachable.
     async fn tail(
         &self,
         coordinator: usize,
@@ -267,6 +267,6 @@ pub trait CoordinatorClient: Send + Sync + 'static {
     /// Every table declared so far, including deleted ones.
     ///
     /// # Errors
-    /// Unavailable where nobody answers, Invalid from a coordinator of another cluster.
+    /// Unavailable if no coordinator is reachable; Invalid from one of another cluster.
     async fn tables(&self, cluster_id: &str) -> Result<Vec<StoredTable>, CoordinatorError>;
 }

@@ -1,6 +1,6 @@
-//! Heartbeats: one loop for each coordinator that there is now, so that a slow one delays no other.
+//! Sends heartbeats, with one loop per coordinator so that a slow one does not delay the others.
 //!
-//! Owns which answer counts: the one from the newest catalog. Older ones are proof of life only.
+//! The response from the newest catalog is used. Older ones only count as contact with a leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,37 +32,37 @@ const EARLY_REPORTS: u32 = 5;
 pub struct PreparedIndex {
     /// The index.
     pub index: LogIndex,
-    /// From this time on it limits nothing, which bounds the lag of default reads.
+    /// When the index stops limiting heartbeats, which bounds the lag of default reads.
     pub expires: Instant,
 }
 
-/// What the loops share.
+/// The state that the heartbeat loops share.
 pub struct Heartbeats {
     /// The coordinators.
     pub home: Arc<dyn CoordinatorClient>,
-    /// Who this worker is. The node ID changes when it registers again after a removal.
+    /// This worker's registration. The node ID changes when it registers again after a removal.
     pub registration: Mutex<Registration>,
-    /// What it registers with.
+    /// The request with which it registers.
     pub announcement: Announcement,
-    /// How often each coordinator is told.
+    /// The interval of heartbeats to each coordinator.
     pub interval: Duration,
     /// Its shards.
     pub owned: Arc<Owned>,
-    /// When a live leader was last heard of.
+    /// The last contact with a live leader.
     pub contact: Arc<Contact>,
-    /// Each new one is reported immediately.
+    /// The current prepared index. A change triggers a heartbeat immediately.
     pub prepared: watch::Receiver<Option<PreparedIndex>>,
     /// The result of the health checks.
     pub health: watch::Receiver<NodeHealth>,
     /// See [`Beat::cache_purged`].
     pub cache_purged: watch::Receiver<Option<LogIndex>>,
-    /// The newest answer.
+    /// The newest heartbeat response.
     pub answers: watch::Sender<Arc<BeatAnswer>>,
 }
 
 impl Heartbeats {
-    /// Tells every coordinator that there is, until `stop`: new ones from when they are known, and
-    /// those that are gone no more.
+    /// Runs one heartbeat loop per known coordinator until `stop`, starting and stopping loops as
+    /// coordinators are added and removed.
     #[tagma_macros::boxed]
     pub async fn run(self: Arc<Self>, tracker: TaskTracker, stop: CancellationToken) {
         tracker.spawn(Arc::clone(&self).rejoin_after_removals(stop.clone()));
@@ -81,7 +81,7 @@ impl Heartbeats {
                 told.entry(coordinator)
                     .or_insert_with(|| Arc::clone(&self).begin(coordinator, &tracker, &stop));
             }
-            // Which ones there are is learnt from answers.
+            // Heartbeat responses update the list of coordinators.
             tokio::select! {
                 () = stop.cancelled() => return,
                 changed = answers.changed() => if changed.is_err() { return },
@@ -111,7 +111,7 @@ impl Heartbeats {
         }
     }
 
-    /// Begins to tell a coordinator; answers what ends that.
+    /// Starts the loop for one coordinator, and returns the token that stops it.
     fn begin(
         self: Arc<Self>,
         coordinator: usize,
@@ -124,7 +124,7 @@ impl Heartbeats {
         ended
     }
 
-    /// Tells one coordinator again and again, until `stop`.
+    /// Sends heartbeats to one coordinator until `stop`.
     async fn tell(&self, coordinator: usize, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(self.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -141,7 +141,8 @@ impl Heartbeats {
             };
             tokio::select! {
                 () = stop.cancelled() => return,
-                // The next one is due in one interval, and needs no heartbeat just before it.
+                // The next prepared index is due in one interval, so skip the regular heartbeat
+                // before it.
                 Ok(()) = prepared.changed() => ticks.reset_after(self.interval * 2),
                 _ = ticks.tick() => {}
                 Some(()) = progressed, if !silent => {
@@ -224,7 +225,7 @@ fn limit_progress(
     indexes.fold(reported, LogIndex::max)
 }
 
-/// Takes an answer unless a newer one was taken before.
+/// Publishes a response, unless one from a newer catalog was already published.
 fn accept(answers: &watch::Sender<Arc<BeatAnswer>>, mut answer: BeatAnswer) {
     answers.send_if_modified(|newest| {
         let newer = answer.applied >= newest.applied;

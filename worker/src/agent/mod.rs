@@ -1,7 +1,7 @@
-//! The worker as the coordinators see it: it announces itself, tells how far it is, learns what
-//! to hold.
+//! The worker's side of cluster membership: it registers, reports its progress and receives shard
+//! assignments.
 //!
-//! Owns which shards are open here and under which epoch. Speaks to coordinators only
+//! Owns which shards are open on this worker, and under which epoch. Calls coordinators only
 //! through [`CoordinatorClient`].
 
 mod contact;

@@ -1,8 +1,8 @@
 //! The shards that are open here, and those that are being opened.
 //!
-//! Owns the comparison of what a coordinator says with what is there. An open shard goes on through
-//! the next epoch: another worker owns it, or this one does, and the rows are the same. Where the
-//! worker has missed an epoch, nothing is taken for granted: the shard is closed and opened anew.
+//! Reconciles them with the assignments from the coordinators. An open shard stays open when its
+//! epoch increases by one, because a change of owner does not change its rows. If the worker has
+//! missed an epoch, it cannot rely on its state, so the shard is closed and reopened.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,17 +15,17 @@ use tokio_util::sync::CancellationToken;
 use super::coordinator_client::{BeatAnswer, OwnedShard, ShardProgress};
 use crate::shard::{Shard, Status};
 
-/// A shard in the hands of this worker.
+/// A shard that this worker holds.
 #[derive(Debug, Clone)]
 pub enum Slot {
     /// Its manifest is being loaded.
     Opening {
         /// Its epoch.
         epoch: ShardEpoch,
-        /// Cancelled when it is held no longer.
+        /// Cancelled when the shard is no longer assigned to this worker.
         closed: CancellationToken,
     },
-    /// It answers.
+    /// It serves requests.
     Open(Arc<Shard>),
 }
 
@@ -37,7 +37,7 @@ impl Slot {
         }
     }
 
-    /// Whether this is still the shard as it is given.
+    /// Whether the slot is still valid for the epoch of this assignment.
     fn is(&self, given: &OwnedShard) -> bool {
         match self {
             Self::Opening { epoch, .. } => *epoch == given.epoch,
@@ -56,12 +56,12 @@ impl Slot {
     }
 }
 
-/// The shards in the hands of this worker.
+/// The shards that this worker holds, as owner or replica.
 #[derive(Debug, Default)]
 pub struct Owned {
     slots: Mutex<BTreeMap<ShardId, Slot>>,
     is_leaving: AtomicBool,
-    /// Other workers that can take shards from this one.
+    /// The number of other workers that can take over shards from this one.
     takers: AtomicU32,
 }
 
@@ -71,8 +71,8 @@ impl Owned {
         self.slots.lock().get(&shard).cloned()
     }
 
-    /// How far the open shards are, ascending. A shard that stands still is reported as it is:
-    /// nothing beyond its index can be read.
+    /// The progress of the open shards, in shard order. A stalled shard reports its last applied
+    /// index, beyond which nothing can be read.
     pub fn progress(&self) -> Vec<ShardProgress> {
         let slots = self.slots.lock();
         let open = slots.values().filter_map(|slot| match slot {
@@ -93,8 +93,8 @@ impl Owned {
         .collect()
     }
 
-    /// Closes what `answer` does not give to this worker as it is here; the shards to open,
-    /// each with the token that ends the attempt.
+    /// Closes the shards that `answer` no longer assigns under a compatible epoch. Returns the
+    /// shards to open, each with a token that cancels the attempt.
     pub fn follow(&self, answer: &BeatAnswer) -> Vec<(OwnedShard, CancellationToken)> {
         self.takers.store(answer.takers, Ordering::Relaxed);
         let mut slots = self.slots.lock();
@@ -125,7 +125,7 @@ impl Owned {
         new
     }
 
-    /// Puts an opened shard in its slot; `false` if it was lost in the meantime.
+    /// Puts an opened shard in its slot; `false` if its assignment has changed in the meantime.
     pub fn opened(&self, shard: &Arc<Shard>) -> bool {
         let mut slots = self.slots.lock();
         match slots.get_mut(&shard.id()) {
@@ -137,7 +137,7 @@ impl Owned {
         }
     }
 
-    /// Closes an open shard; the next answer that gives it opens it again.
+    /// Closes an open shard. The next heartbeat response that assigns it causes it to be reopened.
     pub fn close(&self, shard: &Arc<Shard>) {
         shard.closed().cancel();
         let mut slots = self.slots.lock();
@@ -147,7 +147,7 @@ impl Owned {
         }
     }
 
-    /// From here on coordinators are told that this worker is about to stop.
+    /// Makes all further heartbeats report that this worker is shutting down.
     pub fn leave(&self) {
         self.is_leaving.store(true, Ordering::Relaxed);
     }
@@ -157,7 +157,7 @@ impl Owned {
         self.is_leaving.load(Ordering::Relaxed)
     }
 
-    /// Shards here that another worker can take over; 0 where there is none.
+    /// The number of shards to hand over before shutdown; 0 if no other worker can take them.
     pub fn to_hand_over(&self) -> usize {
         match self.takers.load(Ordering::Relaxed) {
             0 => 0,
@@ -172,7 +172,7 @@ impl Owned {
         }
     }
 
-    /// Tells all open shards the oldest index that must stay readable.
+    /// Sets the oldest index that must stay readable on all open shards.
     pub fn raise_floors(&self, oldest: LogIndex) {
         for shard in self.open() {
             shard.raise_floor(oldest);
@@ -189,7 +189,7 @@ impl Owned {
         open.collect()
     }
 
-    /// Number of open shards, and of those among them that stand still.
+    /// The number of open shards, and how many of them are stalled.
     pub fn counts(&self) -> (usize, usize) {
         let slots = self.slots.lock();
         let mut counts = (0, 0);

@@ -1,4 +1,4 @@
-//! Registering: asked again until a coordinator gives the worker its number.
+//! Registers the worker, retrying until a coordinator assigns its node ID.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::coordinator_client::{Announcement, CoordinatorClient, Registration};
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
 
-/// The worker's number and cluster; `None` if it was stopped before.
+/// Retries the registration until it succeeds; `None` if `stop` is cancelled first.
 #[tagma_macros::boxed]
 pub async fn register(
     home: &Arc<dyn CoordinatorClient>,
@@ -31,7 +31,7 @@ pub async fn register(
                 tracing::info!(node, cluster = registration.cluster_id, "worker registered");
                 return Some(registration);
             }
-            // It goes on asking all the same: whoever looks at it has to find it alive.
+            // Keep retrying instead of exiting, so that the process stays alive for inspection.
             Err(error) if !is_refused && needs_somebody(error.kind) => {
                 is_refused = true;
                 tracing::error!(%error, "the cluster rejected this worker's registration");
@@ -46,7 +46,7 @@ pub async fn register(
     }
 }
 
-/// Whether it stays refused until somebody changes a flag, or upgrades the coordinators.
+/// Whether the rejection lasts until an operator changes a flag or upgrades the coordinators.
 fn needs_somebody(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::Invalid | ErrorKind::Incompatible)
 }

@@ -9,14 +9,14 @@ use super::pool::Pool;
 use super::units::{Target, spread};
 use super::unknown::unknown_values;
 
-/// People counted over some shards.
+/// The result of a count over one or more shards.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// People alive.
+    /// The number of living people.
     pub population: u64,
-    /// Per predicate of the plan: people in it and in all before it.
+    /// For each predicate of the plan, the number of people who match it and all earlier ones.
     pub counts: Vec<u64>,
-    /// Values that the plan names and no shard knows, as warnings.
+    /// Warnings about values in the plan that none of the shards has.
     pub warnings: Vec<Warning>,
 }
 
@@ -39,7 +39,7 @@ pub async fn count(pool: &Pool, targets: &[Arc<Target>]) -> Result<Counts> {
     } else {
         let steps = spread(pool, targets, |evaluator, chunks| evaluator.steps(chunks)).await?;
         for step in steps {
-            // The first number is that of the living.
+            // The first count is the population, which was already added.
             for (sum, count) in answer.counts.iter_mut().zip(&step[1..]) {
                 *sum += count;
             }

@@ -1,6 +1,7 @@
-//! Dead letters of a shard: rows that went to no table, from the built-in table of that name.
+//! Reads a shard's dead letters (rejected rows) from the built-in table `dead_letters`.
 //!
-//! Owns the choice and the order. Holds the rows in memory once, and of each section a page.
+//! Owns their filtering and order. Memory is bounded by the unflushed rows plus one page of results
+//! per section.
 
 use std::sync::Arc;
 
@@ -26,30 +27,30 @@ const SOURCE: &str = "source";
 const REASON: &str = "reason";
 const ORIGINAL: &str = "original";
 const FROM: &str = HIDDEN_COLUMNS[2];
-/// Those of the answer, and behind them what says whether a letter is there.
+/// The result's columns, followed by one that is only needed to decide a row's visibility.
 const COLUMNS: [&str; 7] = [SEQ, TABLE, SOURCE, "source_row", REASON, ORIGINAL, FROM];
 
-/// Bytes of original rows in an answer.
+/// The maximum total size of the original rows in one response.
 const BYTES_MAX: usize = 16 << 20;
 
-/// Which letters are wanted.
+/// A filter for dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Letters {
-    /// Those for this table; empty: for any.
+    /// The target table; empty for any.
     pub table: String,
-    /// Those of this source; empty: of any.
+    /// The source; empty for any.
     pub source: String,
-    /// Those whose reason holds this text, in any case; empty: any. It is a stored message,
-    /// and if that has an ID, the reason must have the same one.
+    /// Text that the reason must contain, ignoring case; empty for any. It is a stored message, and
+    /// if that has an ID, the reason must have the same one.
     pub reason: String,
-    /// Those that arrived after this `_seq`.
+    /// Only dead letters that arrived after this `_seq`.
     pub after: i64,
-    /// How many at most, from the earliest on.
+    /// The maximum number to return, earliest first.
     pub limit: usize,
 }
 
 impl Letters {
-    /// The letters of a batch that are wanted and there at the snapshot's index.
+    /// The rows of `batch` that match the filter and are visible at the snapshot's index.
     fn of(&self, batch: &RecordBatch, snapshot: &Snapshot) -> Result<RecordBatch, ArrowError> {
         let end = RowSeq::end_of(snapshot.index).0;
         let retracted = &snapshot.state.retracted;
@@ -88,7 +89,7 @@ impl Letters {
     }
 }
 
-/// The earliest letters that were found, as many as are wanted and fit.
+/// The earliest matching dead letters found so far, within the limits of count and size.
 #[derive(Default)]
 struct Page {
     letters: Vec<RecordBatch>,
@@ -96,7 +97,7 @@ struct Page {
 }
 
 impl Page {
-    /// Keeps the earliest of all letters that were added.
+    /// Sorts the collected dead letters by arrival, and drops those beyond the limits.
     fn cut(&mut self, limit: usize) -> Result<(), ArrowError> {
         let Some(first) = self.letters.first() else {
             return Ok(());
@@ -111,7 +112,7 @@ impl Page {
     }
 }
 
-/// How many letters fit into an answer, from the first one on; that one always does.
+/// How many leading dead letters fit into one response. The first is always included.
 fn fitting(letters: &RecordBatch) -> Result<usize, ArrowError> {
     let mut bytes = 0;
     let fit = texts(letters, ORIGINAL)?.iter().take_while(|original| {
@@ -121,7 +122,7 @@ fn fitting(letters: &RecordBatch) -> Result<usize, ArrowError> {
     Ok(fit.count().max(1).min(letters.num_rows()))
 }
 
-/// Letters of a shard.
+/// One page of a shard's dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FoundLetters {
     /// Arrow IPC stream of `_seq, table_name, source, source_row, reason, original` in order of
@@ -131,10 +132,10 @@ pub struct FoundLetters {
     pub more: bool,
 }
 
-/// Letters at the snapshot's index, the earliest ones first.
+/// The matching dead letters at the snapshot's index, earliest first.
 ///
 /// # Errors
-/// Corrupt, naming the object that is damaged; Unavailable where the store is.
+/// Corrupt, naming the corrupt object; Unavailable if the object store is unavailable.
 pub async fn dead_letters(
     snapshot: &Snapshot,
     blocks: &BlockReader,
@@ -167,8 +168,8 @@ pub async fn dead_letters(
     })
 }
 
-/// One more letter of a section than are wanted, where there are as many: they lie in order of
-/// arrival, so what comes later is not read.
+/// Reads a section until it has yielded more matches than the limit. Its rows are in order of
+/// arrival, so the rest is not needed.
 async fn earliest(
     mut rows: Cursor,
     wanted: &Letters,
@@ -186,13 +187,13 @@ async fn earliest(
     Ok(letters)
 }
 
-/// The columns of the answer.
+/// Projects a stored batch to `COLUMNS`.
 fn columns(batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
     let schema = batch.schema();
     let places: Result<Vec<usize>, _> = COLUMNS.iter().map(|name| schema.index_of(name)).collect();
     let chosen = batch.project(&places?)?;
     let fields = chosen.schema();
-    // Whether a column may be null never makes other rows of them.
+    // Make all columns nullable, so that batches from different sources have the same schema.
     let fields = fields
         .fields()
         .iter()

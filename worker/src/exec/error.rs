@@ -1,4 +1,4 @@
-//! What can go wrong while a question is computed.
+//! Errors from executing a query on a worker.
 
 use tagma_core::ErrorKind;
 use tagma_core::catalog::codec;
@@ -15,20 +15,20 @@ use crate::tags;
 /// Result of a computation.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// An error of computing an answer.
+/// An error from executing a query.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The plan's bytes are of another version, or damaged.
+    /// The encoded plan has another version or is corrupt.
     #[error("the plan cannot be decoded")]
     Plan(#[from] codec::Error),
-    /// The request does not fit together.
+    /// The request is inconsistent.
     #[error("invalid request: {0}")]
     Request(&'static str),
     /// A lookup's results exceed `LOOKUP_BYTES_MAX`.
     #[error("the results exceed {0} MiB: request fewer people or tags at a time")]
     LookupTooLarge(usize),
-    /// The index is below what is kept.
+    /// The index is below the oldest readable one.
     #[error("the set of people at the requested index cannot be read")]
     Alive(#[from] alive::Error),
     /// A tag version cannot be read.
@@ -43,28 +43,28 @@ pub enum Error {
     /// Tags cannot be computed.
     #[error("the tags cannot be computed")]
     RunTags(#[from] run_tags::Error),
-    /// A live tag does not fit some person's rows.
+    /// A live tag cannot be computed from some person's rows.
     #[error(
         "live tag `{0}` cannot be computed from the current rows: `tagma tag run {0}` shows the \
          cause"
     )]
     Live(Name),
-    /// The rows of people cannot be asked.
+    /// A subquery over people's rows failed.
     #[error("the rows of people cannot be queried")]
     PersonRows(#[from] person_rows::Error),
-    /// A part of a query over everybody has no answer here.
+    /// This shard's part of a global SQL query failed.
     #[error("the shard cannot execute the SQL")]
     Everybody(#[from] global::Error),
     /// The coordinator plans the SQL differently. Another holder or coordinator may match.
     #[error("the coordinator runs an older version of Tagma: retry, or upgrade the coordinators")]
     OlderCoordinator,
-    /// A zone is not known here.
+    /// The worker does not know a time zone.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),
     /// A table cannot be read.
     #[error(transparent)]
     Table(#[from] TableError),
-    /// The answer cannot be written as Arrow.
+    /// The result cannot be encoded as Arrow.
     #[error("the result cannot be encoded")]
     Arrow(#[from] arrow::error::ArrowError),
     /// Values of a tag are not of its kind.
@@ -91,8 +91,8 @@ impl From<Late> for Error {
 }
 
 impl Error {
-    /// This error of a live tag, for a reader. The cause can quote the OneID and the values of a
-    /// person whom the reader may not see, so it is left out.
+    /// Converts an error from a live tag for the client that read it. The cause is omitted if it
+    /// could quote the OneID or the values of a person whom the client may not see.
     pub(super) fn of_live_tag(self, tag: Name) -> Self {
         use run_tags::Error::{Rule, Tag, Values};
         let can_quote = matches!(
@@ -106,7 +106,7 @@ impl Error {
         }
     }
 
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Plan(source) => match source.kind() {

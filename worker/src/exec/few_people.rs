@@ -1,4 +1,4 @@
-//! A few people among many: asked about for every row that might be theirs.
+//! A set of people with a fast membership test, for filtering every row of a scan.
 
 use std::iter::repeat_n;
 use std::ops::Range;
@@ -21,14 +21,15 @@ const MARKS: usize = 1 << 20;
 pub(super) struct FewPeople {
     /// Ascending.
     people: Vec<i64>,
-    /// A filter before the search: by the last bits of a OneID, whether any person has them.
+    /// A bitmap indexed by the low bits of a OneID, which rejects most OneIDs without a search.
     marks: Vec<u64>,
-    /// OneIDs that need no search: the people are so close together that no two share a mark.
+    /// The OneIDs for which the bitmap alone is exact, because the range is smaller than the
+    /// bitmap.
     exact: Range<i64>,
 }
 
 impl FewPeople {
-    /// `people`, ascending.
+    /// Builds the set from ascending OneIDs.
     pub(super) fn new(people: Vec<i64>) -> Self {
         let mut marks = vec![0; (people.len() * 16).next_power_of_two().min(MARKS / 64)];
         for person in &people {
@@ -48,12 +49,12 @@ impl FewPeople {
         }
     }
 
-    /// All of them, ascending.
+    /// All OneIDs, ascending.
     pub(super) fn all(&self) -> &[i64] {
         &self.people
     }
 
-    /// Whether somebody is among them.
+    /// Whether the set contains `oneid`.
     #[inline]
     pub(super) fn has(&self, oneid: i64) -> bool {
         let (word, mark) = mark_of(oneid, self.marks.len());
@@ -67,8 +68,8 @@ impl FewPeople {
         repeats.flat_map(|same| repeat_n(self.people.binary_search(&same[0]).ok(), same.len()))
     }
 
-    /// A snapshot that is valid only for their rows. It has only their departures, usually none,
-    /// which saves a search among all of the shard's for each row.
+    /// A snapshot that is valid only for these people's rows. It keeps only their departures,
+    /// usually none, which saves a search among all of the shard's departures for each row.
     pub(super) fn narrow(&self, snapshot: &Snapshot) -> Snapshot {
         let mut narrowed = snapshot.clone();
         if !snapshot.state.departed.is_empty() {
@@ -78,7 +79,7 @@ impl FewPeople {
         narrowed
     }
 
-    /// Their rows in a stored batch; `None` if it has none.
+    /// The rows of these people in a stored batch; `None` if it has none.
     pub(super) fn rows_in(&self, batch: &RecordBatch) -> Result<Option<RecordBatch>, ArrowError> {
         let oneids = numbers(batch, HIDDEN_COLUMNS[0])?.values();
         let theirs = BooleanBuffer::collect_bool(oneids.len(), |row| self.has(oneids[row]));
@@ -89,7 +90,7 @@ impl FewPeople {
     }
 }
 
-/// `words` is a power of two.
+/// The word and the bit of `oneid` in a bitmap of `words` words, a power of two.
 #[inline]
 fn mark_of(oneid: i64, words: usize) -> (usize, u64) {
     let number = oneid.cast_unsigned() as usize & (words * 64 - 1);

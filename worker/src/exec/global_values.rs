@@ -15,7 +15,7 @@ use super::snapshot::Snapshot;
 /// The section of a tag, from the rows that the leader has stored for this shard.
 ///
 /// # Errors
-/// See [`super::Error`]: values are checked as those that the shard computes.
+/// See [`super::Error`]. The values are validated like those that the shard computes itself.
 pub(super) async fn by_given(
     store: &Store,
     snapshot: &Snapshot,

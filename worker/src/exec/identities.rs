@@ -1,7 +1,7 @@
 //! Identifiers of people, from the built-in table `identities`.
 //!
-//! Owns the reading of that table in OneID order: every section is sorted by OneID, so one pass
-//! over each answers for people in ascending order. Segments cannot come here.
+//! Reads that table in OneID order. Every section is sorted by OneID, so one pass over each serves
+//! people in ascending order. Segments cannot query this table.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ pub(super) struct Identifier {
     pub(super) kind: String,
     pub(super) value: String,
     seq: i64,
-    /// From this row on the identifier is not the person's: an operator has unbound it.
+    /// Whether this row records that an operator unbound the identifier from the person.
     is_unbound: bool,
 }
 
@@ -46,7 +46,7 @@ pub(super) struct Identifier {
 pub(super) struct IdentityReader {
     index: LogIndex,
     departed: Arc<Departed>,
-    /// Rows in memory that are not given out yet, ascending by OneID.
+    /// The unflushed rows that have not been returned yet, ascending by OneID.
     hot: std::iter::Peekable<std::vec::IntoIter<Identifier>>,
     sections: Vec<Cursor>,
 }
@@ -54,7 +54,7 @@ pub(super) struct IdentityReader {
 /// One person's identifiers as (type, value), by type and then newest first.
 ///
 /// # Errors
-/// Corrupt, naming the object that is damaged; Unavailable where the store is.
+/// Corrupt, naming the corrupt object; Unavailable if the object store is unavailable.
 pub async fn identifiers(
     snapshot: &Snapshot,
     blocks: &BlockReader,
@@ -112,7 +112,7 @@ impl IdentityReader {
     /// Opens the table at the snapshot's index.
     ///
     /// # Errors
-    /// Corrupt, naming the object that is damaged; Unavailable where the store is.
+    /// Corrupt, naming the corrupt object; Unavailable if the object store is unavailable.
     pub(super) async fn open(
         snapshot: &Snapshot,
         blocks: &BlockReader,

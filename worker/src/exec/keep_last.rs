@@ -36,10 +36,11 @@ pub(super) async fn fill_zeros(
     threads.run(filling).await?
 }
 
-/// The new values, and between them those that the last version has of others who are alive.
+/// The new values, plus the last published value of each living person who has no new one. This
+/// applies only with `on_missing: keep_last`.
 ///
 /// # Errors
-/// Where the last version cannot be read, or both together do not fit.
+/// If the last version cannot be read, or the combined values do not fit in a section.
 pub(super) async fn keep_last(
     threads: &SqlThreads,
     (tags, snapshot): (&Tags, &Snapshot),
@@ -108,7 +109,7 @@ fn with_zeros(
     })
 }
 
-/// Adds the substitutes of some people of a chunk to an empty list.
+/// Fills an empty list with the substitute values for the given positions of a chunk.
 type Substitutes<'a> = dyn FnMut(u32, &[u16], &mut Vec<Value>) -> Result<(), section::Error> + 'a;
 
 fn fill_with(
@@ -125,7 +126,7 @@ fn fill_with(
         let people: Vec<u16> = people.collect();
         new.values(chunk, &people, &mut values)?;
         substitutes(chunk, &people, &mut kept)?;
-        // Who is newer than the last version has nothing in it.
+        // People who were created after the last version have no value in it.
         kept.resize(people.len(), Value::Null);
         let both = values.drain(..).zip(kept.drain(..));
         for (position, (value, kept)) in people.iter().zip(both) {

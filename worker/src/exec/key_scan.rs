@@ -1,4 +1,4 @@
-//! The keys, versions and places of a table's rows on one shard, for a coordinator.
+//! Scans the keys, versions and locations of a table's rows on one shard, for a coordinator.
 
 use std::sync::Arc;
 

@@ -54,7 +54,7 @@ const FEW_MEMBERS: u64 = 4_096;
 /// More than the IPC framing of a batch of OneIDs, including its validity bitmap.
 const FRAMING_BYTES: usize = PACKED_BATCH_PEOPLE / 4;
 
-/// What to send along with each person.
+/// Which members to list, and which columns to include for each.
 #[derive(Debug, Clone, Default)]
 pub struct MembersOf {
     /// Slots of the plan's tags.
@@ -75,14 +75,14 @@ pub type MemberStream = BoxStream<'static, Result<Bytes>>;
 /// Per requested tag its reader; `None` if it has no version.
 type TagReaders = Arc<[Option<Arc<dyn TagReader>>]>;
 
-/// What is left to send.
+/// The state of a member stream: the people who remain to be sent.
 struct Sending {
     pool: Arc<Pool>,
     threads: Arc<SqlThreads>,
     schema: SchemaRef,
-    /// Has the erasures since the members were found.
+    /// The current shard, for detecting erasures that happen after the members were found.
     shard: Arc<Shard>,
-    /// The last erasure before that.
+    /// The index of the last erasure when the members were found.
     last_erasure: LogIndex,
     /// The OneID of ordinal 0.
     base: i64,
@@ -91,7 +91,7 @@ struct Sending {
     next: u32,
     /// The people below `next` who did not fit the last batch.
     deferred: Vec<u32>,
-    /// The people whose tags are read at a time.
+    /// The number of people whose tags are read at a time.
     slice_people: usize,
     tags: TagReaders,
     identifier_types: Arc<[String]>,
@@ -191,7 +191,7 @@ fn schema(tags: &[TagSlot], of: &MembersOf) -> Result<SchemaRef> {
     Ok(Arc::new(Schema::new(fields)))
 }
 
-/// `slots` are in the plan.
+/// A reader for each of `slots`, which must be valid slots of the plan.
 fn tag_readers(target: &Target, slots: &[usize]) -> Result<TagReaders> {
     let (snapshot, tags) = (target.snapshot(), &target.plan().tags);
     let sections = slots.iter().map(|slot| EngineTag {
@@ -355,7 +355,7 @@ async fn identifier_columns(
     Ok((types.iter().map(column).collect(), reader))
 }
 
-/// `identifiers` are those of `oneids`, in the same order.
+/// Builds the list column of one identifier type. `identifiers` must be in the order of `oneids`.
 fn identifier_column(oneids: &[i64], kind: &str, identifiers: &[Identifier]) -> ArrayRef {
     let mut lists = ListBuilder::with_capacity(StringBuilder::new(), oneids.len());
     let mut rows = identifiers.iter().filter(|row| row.kind == kind).peekable();

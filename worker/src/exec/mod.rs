@@ -1,6 +1,7 @@
-//! Answers: computed over snapshots of shards and the sections of tags.
+//! Query execution over shard snapshots and tag sections.
 //!
-//! Owns the threads that compute. Must not check who may ask what (`service`) nor change a shard.
+//! Owns the compute threads. Must not admit or validate requests (`service` does), nor change a
+//! shard.
 
 mod count;
 mod dead_letters;

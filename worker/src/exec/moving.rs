@@ -1,7 +1,7 @@
-//! Rows that are about to move: those of people who are merged away or given back.
+//! Collects the rows that must move to another person after a merge or an unmerge.
 //!
-//! Owns what a landing carries: every visible row of the people asked for, of every table, with
-//! its arrival and the OneID that it came in under. Must not decide where rows go.
+//! Returns every visible row of the requested people, from every table, with its arrival order
+//! (`_seq`) and the OneID under which it was loaded (`_origin`). Must not decide where rows go.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,36 +30,38 @@ use super::snapshot::Snapshot;
 use super::stored_rows::{Error, project, there};
 use crate::shard::TableState;
 
-/// The first people whose rows are read from runs before bytes are counted.
+/// The number of people whose stored rows are read before the first check of the size limit.
 const PEOPLE_AT_FIRST: usize = 256;
 
-/// Most people whose rows are read before bytes are counted again.
+/// The maximum number of people whose rows are read between two checks of the size limit.
 const PEOPLE_AT_A_TIME: usize = 4_096;
 
-/// The most combinations of one person that [`DistinctRows`] searches. Rows may repeat any others.
+/// The most combinations per person that [`DistinctRows`] remembers. Further ones are not
+/// deduplicated.
 const COMBINATIONS_MAX: usize = 64;
 
-/// Whose rows move.
+/// A person whose rows move.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leaver {
     /// The person.
     pub person: OneId,
-    /// Only rows that came in under these OneIDs; empty: all.
+    /// Only rows that were loaded under these OneIDs; empty for all.
     pub origins: Vec<OneId>,
 }
 
 /// Which rows are collected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Collect {
-    /// Whose, ascending by person.
+    /// The people, ascending by OneID.
     pub leavers: Vec<Leaver>,
-    /// Of these tables; empty: of all.
+    /// The tables to read; empty for all.
     pub tables: Vec<String>,
-    /// Until there are so many bytes; 0: as many as a batch may have.
+    /// The size limit of the result; 0 for the maximum size of a batch.
     pub bytes_max: usize,
-    /// Of rows of declared tables only whose they are and what they are known by: they do not move.
+    /// Whether to return only the hidden columns of declared tables, to inspect rows without moving
+    /// them.
     pub hidden_only: bool,
-    /// With `hidden_only`: one row is enough of those with the same person, origin and identifiers.
+    /// With `hidden_only`: whether to deduplicate rows by person, origin and identifiers.
     pub distinct_only: bool,
     /// An index at which the caller has these rows already; see [`Moving::only_added`].
     pub known_at: Option<LogIndex>,
@@ -68,10 +70,10 @@ pub struct Collect {
 /// Rows that move.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Moving {
-    /// How many of the people asked for are in as a whole, from the first one on.
+    /// How many of the requested people, counted from the first, have all their rows in the result.
     pub people: usize,
-    /// Set where the first one alone has more rows than fit: those are in that arrived before this
-    /// `_seq`.
+    /// Set if the first person's rows alone exceed the limit. The result then has only those that
+    /// arrived before this `_seq`.
     pub below: Option<i64>,
     /// Whether these are only the rows added after [`Collect::known_at`]; none was removed since.
     pub only_added: bool,
@@ -80,8 +82,8 @@ pub struct Moving {
     pub tables: Vec<(Name, Vec<u8>)>,
 }
 
-/// Collects rows at the snapshot's index: of as many people, from the first one on, as fit into
-/// the limit; where not even one fits, the first one's earliest rows.
+/// Collects, at the snapshot's index, the rows of as many leading people as fit into the size
+/// limit. If not even the first person fits, it collects that person's earliest rows.
 ///
 /// # Errors
 /// See `Error`.
@@ -171,13 +173,13 @@ fn rows_after(batch: &RecordBatch, index: LogIndex) -> Result<RecordBatch, Arrow
 /// A table by name.
 type Named<'a> = (&'a Name, &'a Arc<TableState>);
 
-/// Rows that were chosen, and the table that they are of.
+/// The selected rows, each batch with the name of its table.
 type Chosen = Vec<(Name, RecordBatch)>;
 
 struct Choice<'a> {
     snapshot: &'a Snapshot,
     leavers: &'a [Leaver],
-    /// The same, to be looked for.
+    /// The OneIDs of `leavers`, for fast lookup.
     people: &'a Arc<FewPeople>,
     hidden_only: bool,
     distinct: Option<DistinctRows>,
@@ -188,7 +190,7 @@ struct Choice<'a> {
 }
 
 impl Choice<'_> {
-    /// Everybody's rows in memory.
+    /// Selects the people's unflushed rows.
     fn hot(&mut self, tables: &[Named<'_>]) -> Result<Chosen, ArrowError> {
         let (index, added_after) = (self.snapshot.index, self.added_after);
         let mut rows = Chosen::new();
@@ -206,11 +208,11 @@ impl Choice<'_> {
         Ok(rows)
     }
 
-    /// Adds rows from runs until there are more than `bytes_max`; answers how many people, from the
-    /// first one on, are read.
+    /// Adds rows from runs until they exceed `bytes_max`. Returns how many leading people were
+    /// read.
     ///
-    /// Runs are in OneID order and are read side by side, some people at a time: many landings of a
-    /// shard read it once between them.
+    /// Runs are sorted by OneID and are read in step, a group of people at a time. Successive calls
+    /// for later people therefore read the shard only once in total.
     async fn stored(
         &mut self,
         tables: &[Named<'_>],
@@ -222,7 +224,7 @@ impl Choice<'_> {
         let (mut read, mut bytes) = (0, 0);
         let people = self.people.all();
         while read < people.len() {
-            // As many again as there were: people with many rows are noticed early.
+            // Start small and double, so that people with many rows are noticed early.
             let some = read.clamp(PEOPLE_AT_FIRST, PEOPLE_AT_A_TIME);
             let some = &people[read..people.len().min(read + some)];
             let (known, last) = (rows.len(), some.last().copied().unwrap_or(i64::MIN));
@@ -230,7 +232,7 @@ impl Choice<'_> {
                 for batch in cursor.through(last).await? {
                     self.choose(name, &batch, rows)?;
                 }
-                // Where blocks are at hand nothing else waits, and others need these threads, too.
+                // Reading cached blocks never waits, and other requests need these threads too.
                 yield_now().await;
             }
             read += some.len();
@@ -243,7 +245,7 @@ impl Choice<'_> {
         Ok(read)
     }
 
-    /// A cursor for every section with somebody's rows.
+    /// Opens a cursor on every section that may have rows of the people.
     async fn cursors(
         &self,
         tables: &[Named<'_>],
@@ -287,7 +289,7 @@ impl Choice<'_> {
         batch: &RecordBatch,
         to: &mut Chosen,
     ) -> Result<(), ArrowError> {
-        // Hardly any rows are of people who leave: the others go before anything is asked of them.
+        // Few rows belong to these people, so drop the others before the visibility checks.
         let Some(mut theirs) = self.people.rows_in(batch)? else {
             return Ok(());
         };
@@ -307,7 +309,7 @@ impl Choice<'_> {
         Ok(())
     }
 
-    /// Of rows of the people, those that move, laid out as [`Moving`] says.
+    /// Filters the people's rows by origin, and gives them the columns that [`Moving`] describes.
     fn rows(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
         let [oneid, _, _, origin, _] = HIDDEN_COLUMNS;
         let (oneids, origins) = (numbers(batch, oneid)?, numbers(batch, origin)?);
@@ -394,7 +396,8 @@ fn laid_out(batch: &RecordBatch, origins: Int64Array) -> Result<RecordBatch, Arr
     ];
     for (field, column) in batch.schema().fields().iter().zip(batch.columns()) {
         if !HIDDEN_COLUMNS.contains(&field.name().as_str()) {
-            // Whether a column may be null never makes another stream of it.
+            // Make all columns nullable, so that nullability never splits a table into several
+            // streams.
             fields.push(Arc::new(field.as_ref().clone().with_nullable(true)));
             columns.push(Arc::clone(column));
         }
@@ -402,7 +405,7 @@ fn laid_out(batch: &RecordBatch, origins: Int64Array) -> Result<RecordBatch, Arr
     RecordBatch::try_new(Arc::new(Schema::new(fields)), columns)
 }
 
-/// How many people fit, from the first one on.
+/// How many leading people have rows that fit into `bytes_max` together.
 fn fitting(
     people: &[i64],
     rows: &[(Name, RecordBatch)],
@@ -424,7 +427,8 @@ fn fitting(
     Ok(sums.take_while(|sum| *sum <= bytes_max).count())
 }
 
-/// The `_seq` below which the rows of a person fit: at least those of the earliest one.
+/// The `_seq` below which a person's rows fit into `bytes_max`. The earliest row is always
+/// included.
 fn portion(person: i64, rows: &[(Name, RecordBatch)], bytes_max: usize) -> Result<i64, ArrowError> {
     let mut arrivals: Vec<(i64, usize)> = Vec::new();
     for (_, batch) in rows {
@@ -445,9 +449,9 @@ fn portion(person: i64, rows: &[(Name, RecordBatch)], bytes_max: usize) -> Resul
     Ok(beyond.map_or(i64::MAX, |(seq, _)| (*seq).max(earliest + 1)))
 }
 
-/// Bytes of each row of a batch. Texts count where they are, since a few people may have all the
-/// long ones; of everything else each row has the same part. What is read a few people at a time
-/// shares its memory with the rows of others: only its own part of that counts.
+/// Estimates the size of each row. String and binary values count for their own row, because a few
+/// people may have all the long ones; everything else is divided equally. A batch that is a slice
+/// of a larger buffer counts only its own part.
 fn row_bytes(batch: &RecordBatch) -> Vec<usize> {
     let mut rows = vec![0_usize; batch.num_rows()];
     let mut all = 0_usize;
@@ -475,17 +479,17 @@ fn bytes_of(batch: &RecordBatch) -> usize {
     row_bytes(batch).iter().sum()
 }
 
-/// Which of the collected rows go along.
+/// The bounds of the collected rows that are returned.
 #[derive(Debug, Clone, Copy)]
 struct Cut {
-    /// Those of people up to this one.
+    /// The OneID of the last included person.
     last: i64,
-    /// Those that arrived before.
+    /// Only rows with a lower `_seq` are included.
     below: i64,
 }
 
-/// One stream per table and schema, of one batch: rows come from every run of a table, a few from
-/// each, and whoever takes them works batch by batch.
+/// Encodes one stream per table and schema, each as a single batch. Every run contributes only a
+/// few rows, and the receiver has a cost per batch.
 fn streams(rows: Chosen, cut: Cut) -> Result<Vec<(Name, Vec<u8>)>, Error> {
     let mut tables: BTreeMap<Name, Vec<(SchemaRef, Vec<RecordBatch>)>> = BTreeMap::new();
     for (name, batch) in rows {

@@ -61,7 +61,7 @@ impl<'a> PackWriter<'a> {
     /// Adds the tag at `position` of the job.
     ///
     /// # Errors
-    /// `Full` if the tag is too large; those of the store.
+    /// `Full` if the tag is too large; otherwise errors from the object store.
     pub(super) async fn add(&mut self, position: usize, computed: Computed) -> Result<()> {
         let (name, bytes) = (self.job.spec.tags[position].name.clone(), size(&computed));
         if bytes > self.tag_bytes_max {
@@ -105,7 +105,7 @@ impl<'a> PackWriter<'a> {
     /// Where the added tags at `positions` can be read from the store.
     ///
     /// # Errors
-    /// Those of the store.
+    /// If the object store fails.
     pub(super) async fn locate(&mut self, positions: &[usize]) -> Result<Vec<TagSectionResult>> {
         if !positions.is_empty() {
             self.flush().await?;
@@ -117,7 +117,7 @@ impl<'a> PackWriter<'a> {
     /// Stores the last pack, after every tag of the job was added.
     ///
     /// # Errors
-    /// Those of the store.
+    /// If the object store fails.
     pub(super) async fn finish(mut self) -> Result<Pack> {
         self.flush().await?;
         crash_point("publish.after_pack");
@@ -212,7 +212,7 @@ mod tests {
         }
     }
 
-    /// As many bytes for each tag, with other values.
+    /// A section that has the same size for every tag, but different values.
     fn computed(tag: usize) -> Computed {
         let mut section = SectionBuilder::new(TagKind::Int, 1_000);
         for ordinal in 0..1_000_u32 {

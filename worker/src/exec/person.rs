@@ -1,4 +1,4 @@
-//! Questions about one person.
+//! Evaluates a plan for one person.
 
 use tagma_core::{OneId, Value};
 use tagma_engine::eval::Evaluator;
@@ -7,21 +7,21 @@ use super::error::Result;
 use super::rows::Answered;
 use super::units::Target;
 
-/// What is known of one person.
+/// The result of evaluating a plan for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PersonAnswer {
     /// Whether the person is alive at the index.
     pub alive: bool,
-    /// Per predicate of the plan.
+    /// Whether the person matches each predicate of the plan.
     pub holds: Vec<bool>,
     /// Per tag slot: the value as text, `null` without one.
     pub values: Vec<String>,
-    /// Per question of the plan about rows: the answer as text.
+    /// The result of each row subquery of the plan, as text.
     pub row_values: Vec<String>,
 }
 
-/// Asks every predicate, and every tag, about one person, whose `rows` answer what the plan asks
-/// about them.
+/// Evaluates every predicate and reads every tag for one person. `rows` has the results of the
+/// plan's row subqueries for that person.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -31,7 +31,7 @@ pub fn person(target: &Target, person: OneId, rows: &[Answered]) -> Result<Perso
     let ordinal = person.ordinal();
     let predicates = &target.plan().predicates;
     let slots = target.plan().tags.len();
-    // One without an answer is an error where a predicate reads it, and nothing to show elsewhere.
+    // A failed subquery is shown as empty. It is an error only if a predicate reads it.
     let shown = |answer: &Answered| {
         answer
             .as_ref()

@@ -1,4 +1,4 @@
-//! Several sets and somebody: a set without an answer keeps no other out.
+//! Tests one person against several sets. An error in one set does not affect the others.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -11,24 +11,25 @@ use super::error::{Error, Result};
 use super::rows::Answered;
 use super::units::Target;
 
-/// In which sets of a plan somebody is.
+/// A person's membership in each set of a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PersonSets {
     /// Whether the person is alive at the index; if not, nothing else is known.
     pub alive: bool,
-    /// Per predicate of the plan; an error says why it has no answer for the person.
+    /// For each predicate of the plan, whether the person matches, or why it cannot be evaluated.
     pub holds: Vec<Result<bool, String>>,
-    /// Per tag slot the value as text, where they are asked for.
+    /// The value of each tag slot as text, if values were requested.
     pub values: Vec<Option<String>>,
     /// By tag slot, the strings of each set whose text cannot be split at `;`.
     pub ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
-/// Asks every predicate about one person, whose `rows` answer what the plan asks about them; with
-/// `with_values` also every tag. `bytes` adds up the values of all people of one request.
+/// Evaluates every predicate for one person, and reads every tag if `with_values` is set. `rows`
+/// has the results of the plan's row subqueries. `bytes` accumulates the size of the values of all
+/// people in the request.
 ///
 /// # Errors
-/// See [`Error`]; where a condition cannot be computed for the person, that is the answer.
+/// See [`Error`]. A condition that fails for this person is reported in `holds` instead.
 pub fn person_sets(
     target: &Target,
     person: OneId,

@@ -1,7 +1,7 @@
-//! Threads that compute, apart from those that wait for IO.
+//! A thread pool for CPU-bound work, separate from the async I/O threads.
 //!
-//! Owns the threads and their queue. Work must not block on anything but other work of the pool
-//! that has been started before it. A panic ends the piece of work, not the thread.
+//! Owns the threads and their queue. A task may block only on tasks of the pool that started before
+//! it. A panic ends the task, not the thread.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,14 +13,15 @@ use parking_lot::{Condvar, Mutex};
 use tagma_sql::BrokenOff;
 use tokio::sync::oneshot;
 
-/// Segment trees are as deep as their limit allows: evaluation recurses over them.
+/// Evaluation recurses over segment trees, so the stack must fit the deepest tree that is allowed.
 const STACK_BYTES: usize = 16 * 1024 * 1024;
 
 type Work = Box<dyn FnOnce() + Send>;
 
 #[derive(Default)]
 struct Queue {
-    /// Bounded by the gates through which requests come: each brings a few pieces a thread.
+    /// The tasks and the shutdown flag. Admission control bounds the queue, because each request
+    /// adds only a few tasks per thread.
     work: Mutex<(VecDeque<Work>, bool)>,
     wake: Condvar,
 }
@@ -35,7 +36,7 @@ impl Pool {
     /// Starts `threads` threads, at least one.
     ///
     /// # Errors
-    /// Where the system starts no more.
+    /// If the operating system cannot start a thread.
     pub fn new(threads: usize) -> io::Result<Self> {
         let queue = Arc::new(Queue::default());
         let mut pool = Self {
@@ -58,8 +59,8 @@ impl Pool {
         self.threads.len()
     }
 
-    /// Computes every piece; the results in the order of the pieces. Pieces that have not been
-    /// started when the caller gives up are left out.
+    /// Runs every piece, and returns the results in the same order. If the future is dropped, the
+    /// pieces that have not started are skipped.
     ///
     /// # Errors
     /// [`BrokenOff`] where a piece panicked.
@@ -98,7 +99,7 @@ impl Pool {
     }
 }
 
-/// A piece of work that tells its result, if somebody still waits for it.
+/// Wraps `piece` in a task that sends its result, and is skipped if the receiver was dropped.
 fn wrap<T, F>(piece: F) -> (Work, oneshot::Receiver<T>)
 where
     T: Send + 'static,

@@ -33,11 +33,11 @@ const CONCURRENT_SECTIONS: usize = 4;
 /// Which rows are wanted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recent {
-    /// Whose.
+    /// The person whose rows are read.
     pub person: OneId,
-    /// Of these tables, as they are declared at the index, with their zones.
+    /// The tables, as they are declared at the index, with their time zones.
     pub tables: Vec<TableSchema>,
-    /// Of each at most.
+    /// The maximum number of rows per table.
     pub limit: usize,
     /// Only rows that are older than this.
     pub before: Option<RowPosition>,

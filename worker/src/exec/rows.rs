@@ -1,4 +1,4 @@
-//! What segments ask about the rows of people: asked of a shard before its bitmaps are.
+//! Evaluates the row subqueries of segments on a shard, before its bitmaps are evaluated.
 
 use std::sync::Arc;
 
@@ -25,12 +25,12 @@ use super::unknown::unknown_values;
 const PART_BYTES: usize = 6 << 20;
 const QUERY_BYTES: usize = 1 << 20;
 
-/// The answer to a question about one person's rows.
+/// The result of a row subquery for one person.
 pub type Answered = Result<Value, EvalError>;
 
-/// Who of the target's people is in the leaves that ask about rows; and where their `keys` lie, if
-/// they are to be counted by such. `shards` is the number of targets that are read at the same
-/// time. Dropping the future ends the work.
+/// Finds the target's people who match each leaf with a row subquery. With `keys`, it also bins
+/// people by their keys, for counting. `shards` is the number of targets that are read
+/// concurrently. Dropping the future ends the work.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -50,7 +50,7 @@ pub async fn find_people(
     fill_among(threads, shard, plan, leaves, scope, shards).await
 }
 
-/// The leaves with everybody of the shard who is in them; `sections` are those of the plan's tags.
+/// Fills `leaves` with the shard's people who match them, given the sections of the plan's tags.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -157,7 +157,7 @@ async fn shard_paths(
     })
 }
 
-/// What the rows of one person answer, by number of the plan's question.
+/// The results of the plan's row subqueries for one person, in the plan's order.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -184,7 +184,7 @@ pub(super) fn shard_rows(snapshot: &Snapshot, plan: &RowPlan) -> Result<ShardRow
     schemas.sort_by(|a, b| a.name.cmp(&b.name));
     schemas.dedup_by(|a, b| a.name == b.name);
     let tables = schemas.into_iter().map(|schema| {
-        // The coordinator has filled the zones in.
+        // The coordinator has already set each table's time zone.
         snapshot.kept_table(schema, Zone::UTC)
     });
     Ok(ShardRows {

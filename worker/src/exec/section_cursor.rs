@@ -1,7 +1,7 @@
-//! A section of a run, read in OneID order as far as wanted.
+//! A cursor that reads a section of a run in OneID order.
 //!
-//! Owns the skipping of pages without anybody wanted, and of rows between those of a few. Must not
-//! judge which rows are visible.
+//! Skips the pages that have no wanted person and, for a list of people, the rows of others. Must
+//! not decide which rows are visible.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -35,26 +35,27 @@ const ROWS: usize = 8_192;
 pub struct Error {
     /// Its key.
     key: String,
-    /// The reader's word.
+    /// The error from the Parquet reader.
     #[source]
     source: ParquetError,
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         run::find(&self.source).map_or(ErrorKind::Corrupt, run::Error::kind)
     }
 }
 
-/// Whose rows are wanted.
+/// The rows that a cursor should read.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Wanted<'a> {
-    /// Everybody's in a range.
+    /// The rows of all people in a range of OneIDs.
     Range(&'a Range<i64>),
-    /// These people's: nobody else's are read.
+    /// The rows of exactly these people.
     These(&'a Arc<FewPeople>),
-    /// Nobody's, of a table without a time: those that arrived after this `_seq`, and a few more.
+    /// Rows without a person (OneID 0) in a table without a time column: those that arrived after
+    /// this `_seq`, and possibly some earlier ones.
     NobodyAfter(i64),
 }
 
@@ -81,7 +82,7 @@ impl Wanted<'_> {
         (is_one && !matches!(self, Self::NobodyAfter(_))).then(|| self.start())
     }
 
-    /// Whether somebody from `least` to `greatest` is wanted.
+    /// Whether any wanted OneID is in `least..=greatest`.
     pub(super) fn any_within(self, least: i64, greatest: i64) -> bool {
         match self {
             Self::Range(range) => least < range.end && greatest >= range.start,
@@ -95,7 +96,7 @@ impl Wanted<'_> {
     }
 }
 
-/// A place in a section: the rows after it are not given out yet.
+/// A read position in a section.
 pub(super) struct Cursor {
     key: String,
     /// `None` if the section has no wanted row.
@@ -105,15 +106,16 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    /// Opens it before the first row of somebody wanted.
+    /// Opens the section, positioned before the first wanted row.
     ///
     /// # Errors
-    /// Corrupt, naming the object that is damaged; Unavailable where the store is.
+    /// Corrupt, naming the corrupt object; Unavailable if the object store is unavailable.
     pub(super) async fn open(file: SectionFile, wanted: Wanted<'_>) -> Result<Self, Error> {
         Self::open_columns(file, wanted, None).await
     }
 
-    /// The same with these columns alone, as far as the section has them.
+    /// Like [`Cursor::open`], but reads only those of `columns` that the section has; `None` for
+    /// all.
     ///
     /// # Errors
     /// As [`Cursor::open`].
@@ -177,7 +179,7 @@ impl Cursor {
         Ok(cursor)
     }
 
-    /// Leaves out people before `start`.
+    /// Skips the rows with a OneID below `start`.
     async fn skip_below(&mut self, start: i64) -> Result<(), Error> {
         while let Some(oneids) = self.oneids().await? {
             let skipped = oneids.partition_point(|oneid| *oneid < start);
@@ -190,7 +192,7 @@ impl Cursor {
         Ok(())
     }
 
-    /// Rows of people up to `last` that were not given out before.
+    /// Reads all remaining rows with a OneID up to `last`.
     ///
     /// # Errors
     /// As [`Cursor::open`].
@@ -202,7 +204,7 @@ impl Cursor {
         Ok(rows)
     }
 
-    /// The next of those rows; `None` after the last ones.
+    /// The next batch of rows with a OneID up to `last`; `None` if there are no more.
     ///
     /// # Errors
     /// As [`Cursor::open`].
@@ -214,7 +216,7 @@ impl Cursor {
         Ok((wanted > 0).then(|| self.take(wanted)).flatten())
     }
 
-    /// The next rows wanted that were not given out before; `None` after the last ones.
+    /// The next batch of wanted rows; `None` at the end.
     ///
     /// # Errors
     /// As [`Cursor::open`].
@@ -222,7 +224,8 @@ impl Cursor {
         self.next_through(i64::MAX).await
     }
 
-    /// The OneIDs of the rows at hand, ascending; `None` at the end.
+    /// The OneIDs of the unread rows in the current batch, loading one if needed; `None` at the
+    /// end.
     async fn oneids(&mut self) -> Result<Option<ScalarBuffer<i64>>, Error> {
         while let (None, Some(stream)) = (&self.batch, &mut self.stream) {
             let Some(batch) = stream.next().await else {
@@ -247,7 +250,7 @@ impl Cursor {
         Error { key, source }
     }
 
-    /// The next `count` rows at hand.
+    /// Consumes the next `count` rows of the current batch.
     fn take(&mut self, count: usize) -> Option<RecordBatch> {
         let (batch, start) = self.batch.take()?;
         let taken = batch.slice(start, count);
@@ -258,7 +261,7 @@ impl Cursor {
     }
 }
 
-/// Keeps the rows of everybody else from being decoded: only their OneIDs are.
+/// A Parquet row filter for `people`, so that only the OneIDs of other rows are decoded.
 fn only(people: &Arc<FewPeople>, columns: &SchemaDescriptor) -> RowFilter {
     let people = Arc::clone(people);
     let theirs = move |batch: RecordBatch| -> Result<BooleanArray, ArrowError> {
@@ -351,7 +354,7 @@ fn may_hold(group: &RowGroupMetaData, wanted: Wanted<'_>) -> bool {
     }
 }
 
-/// The least and the greatest value of a column of whole numbers, where they are known.
+/// The minimum and maximum of an Int64 column, from the row group's statistics.
 fn bounds(group: &RowGroupMetaData, name: &str) -> Option<(i64, i64)> {
     let mut columns = group.columns().iter();
     let column = columns.find(|column| column.column_descr().name() == name)?;

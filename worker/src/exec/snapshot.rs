@@ -27,7 +27,7 @@ const LOADED_TAGS_MAX: usize = 64;
 /// Why a table cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum TableError {
-    /// Its zone is not known here.
+    /// The worker does not know the table's time zone.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),
     /// It was deleted after the index that is read.
@@ -44,7 +44,7 @@ pub enum TableError {
 }
 
 impl TableError {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }
@@ -71,7 +71,7 @@ impl Snapshot {
     /// The sections of `slots`; `manifests[slot]` is empty for a tag that was never published.
     ///
     /// # Errors
-    /// `Request` where the two do not match, `Tag` where a version cannot be read.
+    /// `Request` if the two slices differ in length, `Tag` if a version cannot be read.
     pub async fn sections(
         &self,
         tags: &Tags,
@@ -82,7 +82,8 @@ impl Snapshot {
             .await
     }
 
-    /// The same for a given access to stored sections, and a given kind of read of live ones.
+    /// Like [`Self::sections`], with a given access to stored sections and kind of read of live
+    /// ones.
     ///
     /// # Errors
     /// As [`Self::sections`].
@@ -170,10 +171,11 @@ impl Snapshot {
         Ok(table)
     }
 
-    /// [`Self::table`] for a query that changes none of its rows, so that its blocks may be kept.
+    /// [`Self::table`] for a caller that does not modify the result, so that its blocks may be
+    /// cached.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::table`].
     pub fn kept_table(&self, schema: TableSchema, default: Zone) -> Result<TableAt, TableError> {
         let mut table = self.table(Arc::new(schema), default)?;
         self.add_history(&mut table);
@@ -263,17 +265,17 @@ impl Snapshot {
         hot[start..end].iter().flat_map(|entry| &entry.batches)
     }
 
-    /// Living people of the shard.
+    /// The number of living people in the shard.
     ///
     /// # Errors
-    /// `Alive` below the floor.
+    /// `Alive` if the index is below the oldest readable one.
     pub fn population(&self) -> Result<u64> {
         Ok(self.state.people.len_at(self.index)?)
     }
 
-    /// The plan's predicates as one intersection, whose parts are counted one by one; a single
-    /// predicate is taken apart, so that its parts go in the cheapest order. `rows` says who is in
-    /// the leaves that ask about rows.
+    /// Compiles the plan. Several predicates form one intersection whose steps are counted in
+    /// order. A single predicate is split, so that its parts run in the cheapest order. `rows` has
+    /// the people who match the leaves with row subqueries.
     ///
     /// # Errors
     /// See [`Program::compile`] and [`Program::with_rows`].

@@ -1,4 +1,4 @@
-//! One part of a query over everybody, over one shard.
+//! Executes one part of a global SQL query on one shard.
 
 use std::sync::Arc;
 
@@ -16,12 +16,12 @@ use super::error::{Error, Result};
 use super::snapshot::Snapshot;
 use crate::tags::Tags;
 
-/// Which part of what.
+/// A global query, and the part of it to execute.
 #[derive(Debug, Clone)]
 pub struct PartOf {
     /// The query.
     pub question: SqlQuestion,
-    /// Per published tag of the question its manifest object; empty: not read.
+    /// The manifest key of each published tag in the query; empty if the tag is not read.
     pub manifests: Vec<String>,
     /// The part.
     pub part: PartRef,
@@ -30,11 +30,11 @@ pub struct PartOf {
 /// Arrow IPC streams of some rows each.
 pub type PartStream = BoxStream<'static, Result<Bytes>>;
 
-/// Computes the rows of a part, some ahead of who takes them. Dropping the stream ends the work.
-/// `segments` are the members of the question's segments.
+/// Streams the rows of a part, computing ahead of the consumer. Dropping the stream ends the work.
+/// `segments` are the members of the query's segments.
 ///
 /// # Errors
-/// See [`super::Error`]: those of planning come before the first rows.
+/// See [`super::Error`]. Planning errors are returned before the stream starts.
 pub async fn sql_part(
     threads: &SqlThreads,
     tags: &Tags,

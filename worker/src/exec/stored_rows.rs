@@ -1,4 +1,4 @@
-//! What readers of stored rows share: which of them are there, and why they cannot be read.
+//! Shared by the readers of stored rows: the visibility filter and the error type.
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
 use arrow::buffer::BooleanBuffer;
@@ -19,13 +19,13 @@ pub enum Error {
     /// A run cannot be read.
     #[error(transparent)]
     Run(#[from] section_cursor::Error),
-    /// Rows are not as stored rows are.
+    /// The rows do not have the storage schema.
     #[error("the rows do not have the expected storage schema")]
     Rows(#[from] ArrowError),
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Run(error) => error.kind(),
@@ -34,7 +34,8 @@ impl Error {
     }
 }
 
-/// The rows of a stored batch of `table` that are where they lie at `index`.
+/// The rows of a stored batch of `table` that are visible at `index`: they have arrived or moved
+/// in, and have not been erased, undone, deleted or moved away.
 pub(super) fn there(
     state: &ShardState,
     table: &str,

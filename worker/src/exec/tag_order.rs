@@ -8,7 +8,7 @@ use tagma_core::schema::Name;
 /// reads. `reads` has those names for each tag; its own name means its last published version.
 ///
 /// # Errors
-/// The names of a circle, the first one also at its end.
+/// The tags of a dependency cycle, with the first one repeated at the end.
 pub(super) fn in_stages<'n>(
     names: &[&'n Name],
     reads: &[BTreeSet<String>],
@@ -32,7 +32,7 @@ pub(super) fn in_stages<'n>(
     Ok(stages)
 }
 
-/// Of tags that all wait for another, some that wait for each other.
+/// Finds a dependency cycle among `left`, each of which waits for another one in it.
 fn circle(left: &[usize], waits_for: impl Fn(usize, usize) -> bool) -> std::vec::IntoIter<usize> {
     let mut path: Vec<usize> = left.first().copied().into_iter().collect();
     while let Some(tag) = path.last().copied() {

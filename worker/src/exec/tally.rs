@@ -17,12 +17,12 @@ use super::units::{Target, spread, spread_apart};
 use super::unknown::unknown_values;
 use crate::tags::{HashedGrouping, Tags};
 
-/// People counted over some shards.
+/// The result of a tally over one or more shards.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tallied {
     /// The counts.
     pub tally: Tally,
-    /// Values that the plan names and no shard knows, as warnings.
+    /// Warnings about values in the plan that none of the shards has.
     pub warnings: Vec<Warning>,
 }
 
@@ -36,8 +36,8 @@ struct Query {
     baselines: BTreeMap<ShardId, Vec<Option<Arc<Baseline>>>>,
 }
 
-/// Counts over all targets, which share one plan. Its predicates are sets of their own, of which
-/// the last is everybody. `manifests` are those of the plan's tags.
+/// Counts over all targets, which share one plan. Each predicate is a separate set, and the last is
+/// the whole population. `manifests` are those of the plan's tags.
 ///
 /// # Errors
 /// See [`Error`]; the first in order of shards and chunks.
@@ -48,7 +48,7 @@ pub async fn tally(
     manifests: &[String],
     spec: TallySpec,
 ) -> Result<Tallied> {
-    // One predicate alone would be taken apart.
+    // A single predicate would be compiled into its parts instead of one set.
     if targets
         .iter()
         .any(|target| target.plan().predicates.len() < 2)

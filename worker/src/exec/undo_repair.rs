@@ -1,8 +1,7 @@
-//! People whom an undone load has left as they would not be without it.
+//! Finds the people whose identity may need repair after a load was undone.
 //!
-//! Owns the look at everybody who had rows of the load, some people at a time. Reads the hidden
-//! columns alone, changes nothing, and may name somebody in whom nothing is wrong: the leader knows
-//! more, and decides.
+//! Examines the people who had rows of the load, a page at a time. Reads no declared columns and
+//! changes nothing. It may report false positives: the leader has more information, and decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -34,14 +33,14 @@ const PEOPLE: RangeInclusive<usize> = 4_096..=32_768;
 /// The number of rows that one call should examine.
 const ROWS: u64 = 1 << 20;
 
-/// People among whom one call looks for those who had rows of the load: an answer takes about as
-/// long however large the shard is.
+/// The size of the OneID range that one call searches for rows of the load, so that a call's
+/// duration does not depend on the size of the shard.
 const RANGE: i64 = 1 << 20;
 
-/// Null where an identifier is nobody's any more.
+/// The column of `identities` that is null if the row unbinds its identifier.
 const TOLD_BY: &str = "source_row";
 
-/// Whose rows are gone.
+/// An undone load, and where to continue the search.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UndoneLoad {
     /// The load.
@@ -52,19 +51,19 @@ pub struct UndoneLoad {
     pub after: i64,
 }
 
-/// People to be settled.
+/// One page of the people who may need repair.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Unsettled {
-    /// Living people whose rows or identifiers do not hold together any more, or who have an
+    /// Living people whose remaining rows and identifiers are no longer all linked, or who have an
     /// identifier that the load attached. Ascending.
     pub people: Vec<OneId>,
-    /// People who live no longer: where they were merged away, the survivor has to be looked at.
+    /// People who are no longer alive. If they were merged, the survivor must be examined.
     pub merged: Vec<OneId>,
-    /// The last person who was looked at; `None`: nobody is left.
+    /// The last OneID that was examined; `None` if the shard is finished.
     pub through: Option<OneId>,
 }
 
-/// Looks at the next people who had rows of the load just before it was undone.
+/// Examines the next page of the people who had rows of the load just before it was undone.
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -124,7 +123,7 @@ fn page_size(rows: u64, people: u64) -> usize {
     fitting.clamp(*PEOPLE.start(), *PEOPLE.end())
 }
 
-/// The people of the shard after a OneID, [`RANGE`] at most; `end` is behind its last one.
+/// The next range of at most [`RANGE`] OneIDs after `after`. `end` is past the shard's last one.
 fn next_people(snapshot: &Snapshot, after: i64, end: i64) -> Range<i64> {
     let first = OneId::new(snapshot.shard, 0).get();
     let start = first.max(after.saturating_add(1));
@@ -172,7 +171,7 @@ async fn had_rows(
             let file = SectionFile::new(blocks.clone(), Arc::clone(run), number);
             let rows = Cursor::open_columns(file, Wanted::Range(&range), Some(&columns));
             let mut rows = rows.await?;
-            // They come in order: the first ones of each section have all first ones among them.
+            // Sections are sorted by OneID, so only the first `most` people of each are needed.
             let mut own = BTreeSet::new();
             while own.len() < most
                 && let Some(batch) = rows.next().await?
@@ -181,7 +180,7 @@ async fn had_rows(
                 yield_now().await;
             }
             people.extend(own);
-            // Whoever comes after the first ones is looked at by another call.
+            // Leave the people beyond the first `most` to a later call.
             if let Some(next) = people.iter().nth(most).copied() {
                 range.end = next;
                 people.retain(|oneid| *oneid < next);
@@ -191,23 +190,23 @@ async fn had_rows(
     Ok(people.into_iter().take(most).collect())
 }
 
-/// What is left of people.
+/// The remaining rows and identifiers of the people being examined.
 struct Seen {
     those: Arc<FewPeople>,
-    /// In the same order.
+    /// One entry per person, in the order of `those`.
     people: Vec<Person>,
 }
 
-/// What is left of a person.
+/// The remaining rows and identifiers of one person.
 #[derive(Debug, Clone, Default)]
 struct Person {
     groups: Groups,
-    /// What the row before named: mostly the next one names the same.
+    /// The `_ids` of the previous row, which the next row usually repeats.
     last: Vec<u8>,
-    /// Identifiers by the beginning of their hash: the latest row about each, and whether it says
-    /// that it is the person's.
+    /// By hash prefix of the identifier: the `_seq` of its latest row, and whether it is still
+    /// bound to the person.
     identifiers: BTreeMap<[u8; MARK_BYTES], (i64, bool)>,
-    /// Whether a row does not tell its identifiers.
+    /// Whether some row does not record its identifiers.
     is_unclear: bool,
 }
 
@@ -238,7 +237,7 @@ impl Person {
         identifiers.any(|(seq, is_its)| *is_its && load.has(*seq))
     }
 
-    /// Whether the rows that are left are one person's, and name all its identifiers.
+    /// Whether the remaining rows are all linked to each other, and cover all bound identifiers.
     fn holds_together(&mut self) -> bool {
         for (id, (_, is_its)) in &self.identifiers {
             if *is_its {
@@ -250,7 +249,7 @@ impl Person {
 }
 
 impl Seen {
-    /// Nothing is known of these yet; they ascend.
+    /// Starts with no rows for `oneids`, which must be ascending.
     fn of(oneids: &[OneId]) -> Self {
         let people = vec![Person::default(); oneids.len()];
         let those = Arc::new(FewPeople::new(oneids.iter().map(|one| one.get()).collect()));
@@ -273,7 +272,7 @@ impl Seen {
         taken
     }
 
-    /// Adds their rows of a table.
+    /// Reads these people's rows of one table.
     async fn look(
         &mut self,
         snapshot: &Snapshot,

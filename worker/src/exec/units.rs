@@ -16,9 +16,9 @@ use super::pool::Pool;
 use super::snapshot::Snapshot;
 use super::trace::shard_span;
 
-/// Chunks below which a unit is not worth a hand-over.
+/// The minimum number of chunks in a unit. Smaller ones are not worth dispatching to a thread.
 const CHUNKS_MIN: u32 = 4;
-/// Units for each thread, so that an expensive one holds up little.
+/// The number of units per thread, so that one expensive unit delays the result little.
 const UNITS_PER_THREAD: u32 = 4;
 
 /// A shard to evaluate a plan over.
@@ -34,7 +34,8 @@ pub struct Target {
 }
 
 impl Target {
-    /// A shard, the plan, the sections of its tags there. Leaves that ask about rows know nobody.
+    /// Combines a shard, a plan and the sections of its tags. Row subqueries match no people until
+    /// [`Self::with_rows`] supplies their results.
     pub fn new(snapshot: Snapshot, plan: Arc<ShardPlan>, sections: Sections) -> Self {
         let rows = Arc::new(RowLeaves::of(&plan.predicates));
         Self {
@@ -48,7 +49,7 @@ impl Target {
         }
     }
 
-    /// The same target, with who is in the leaves that ask about rows.
+    /// Sets the people who match the leaves with row subqueries.
     pub fn with_rows(self, rows: RowLeaves) -> Self {
         let rows = Arc::new(rows);
         Self { rows, ..self }
@@ -65,7 +66,7 @@ impl Target {
         Some(Self::new(snapshot, Arc::new(plan), sections))
     }
 
-    /// The same target, for these people alone.
+    /// Restricts the target to `people`.
     pub(crate) fn within(self, people: OrdinalSet) -> Self {
         let row_scope = Some(Arc::new(people));
         Self { row_scope, ..self }
@@ -75,7 +76,7 @@ impl Target {
         self.row_scope.clone()
     }
 
-    /// The leaves that ask about rows.
+    /// The leaves with row subqueries, and the people who match them.
     pub fn rows(&self) -> &Arc<RowLeaves> {
         &self.rows
     }
@@ -128,7 +129,8 @@ impl Target {
         match (view, failed) {
             (Some(view), _) => Ok(view),
             (None, Some(error)) => Err(error),
-            // Another unit compiled and failed: errors are not shared, so it is made again.
+            // Another unit failed to compile. Errors are not shared, so compile again to get the
+            // error.
             (None, None) => match compile() {
                 Ok(_) => Err(Error::BrokenOff(BrokenOff)),
                 Err(error) => Err(error),
@@ -140,7 +142,7 @@ impl Target {
 /// Evaluates every target in units; the results by target, then by chunks, ascending.
 ///
 /// # Errors
-/// That of the first unit with one.
+/// The error of the first unit that fails.
 pub async fn spread<T, F>(pool: &Pool, targets: &[Arc<Target>], evaluate: F) -> Result<Vec<T>>
 where
     T: Send + 'static,
@@ -151,10 +153,10 @@ where
     Ok(apart.into_iter().flatten().collect())
 }
 
-/// As [`spread`], with the results of each target apart; a shard without people has none.
+/// As [`spread`], with the results grouped by target. A shard without people has none.
 ///
 /// # Errors
-/// That of the first unit with one.
+/// The error of the first unit that fails.
 pub(super) async fn spread_apart<T, F>(
     pool: &Pool,
     targets: &[Arc<Target>],

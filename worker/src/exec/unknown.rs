@@ -1,7 +1,7 @@
-//! Values that a plan asks categories and sets about and that nobody has.
+//! Finds the values that a plan compares with category and set tags but that no person has.
 //!
-//! Owns the search in plans. Only values that are unknown in every shard asked are told: the asker
-//! keeps those that no worker knows.
+//! A value is reported only if none of the queried shards has it. The coordinator then keeps the
+//! values that every worker reports.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -100,7 +100,8 @@ fn of_node(node: &Node, tags: &[TagSlot], named: &mut Named) {
     }
 }
 
-/// Only of categories and sets with a version: without one nobody has any value, which is no slip.
+/// Adds a value only for a published category or set tag. An unpublished tag has no values at all,
+/// so a missing one is not a sign of a typo.
 fn add(slot: usize, value: &Value, tags: &[TagSlot], named: &mut Named) {
     let has_few = |tag: &TagSlot| {
         matches!(tag.kind, TagKind::Category | TagKind::Set) && tag.version.is_some()

@@ -1,7 +1,7 @@
-//! The lines to the coordinators that there are now.
+//! The connections to the current coordinators.
 //!
-//! Owns their numbers: one is never given to another coordinator, so that whoever holds it may come
-//! late. Follows what coordinators tell of each other, and never ends up without any.
+//! Each connection has a local number that is never reused, so a stale number cannot reach another
+//! coordinator. The set follows the lists in heartbeat responses, and never becomes empty.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tagma_core::LogIndex;
 use tagma_proto::channel::{Connector, GrpcChannel};
 
-/// All lines.
+/// The connections to all known coordinators.
 pub(super) struct Connections {
     known: Mutex<Known>,
     /// Connects to coordinators as they are discovered; `None`: the initial channels are kept.
@@ -18,9 +18,9 @@ pub(super) struct Connections {
 
 struct Known {
     lines: BTreeMap<usize, Line>,
-    /// The next number.
+    /// The number that the next connection gets.
     next: usize,
-    /// Index of the catalog by which they were told.
+    /// The catalog index of the last list of coordinators that was applied.
     told_at: LogIndex,
 }
 
@@ -30,7 +30,7 @@ struct Line {
 }
 
 impl Connections {
-    /// These, for ever.
+    /// Uses these channels permanently, without discovery.
     pub(super) fn fixed(channels: Vec<GrpcChannel>) -> Self {
         let lines = channels.into_iter().map(|channel| Line {
             address: String::new(),
@@ -39,10 +39,10 @@ impl Connections {
         Self::new(lines.collect(), None)
     }
 
-    /// These to begin with.
+    /// Starts with these addresses, and later follows the lists that coordinators report.
     ///
     /// # Errors
-    /// A sentence about what is no address.
+    /// A message that names the invalid address.
     pub(super) fn following(addresses: &[String], connector: Connector) -> Result<Self, String> {
         let lines = addresses.iter().map(|address| line(address, &connector));
         let lines = lines.collect::<Result<_, _>>()?;
@@ -61,7 +61,7 @@ impl Connections {
         }
     }
 
-    /// Number and channel of each, by number.
+    /// The number and channel of each coordinator, ordered by number.
     pub(super) fn all(&self) -> Vec<(usize, GrpcChannel)> {
         let known = self.known.lock();
         let lines = known.lines.iter();
@@ -70,7 +70,7 @@ impl Connections {
             .collect()
     }
 
-    /// The channel to one of them; `None`: it is no coordinator any more.
+    /// The channel with this number; `None` if that node is no longer a coordinator.
     pub(super) fn channel(&self, number: usize) -> Option<GrpcChannel> {
         let known = self.known.lock();
         known.lines.get(&number).map(|line| line.channel.clone())
@@ -90,7 +90,7 @@ impl Connections {
         }
     }
 
-    /// A coordinator has told who the coordinators are, by the catalog at `index`.
+    /// Updates the connections from a list of coordinators, which is from the catalog at `index`.
     pub(super) fn told(&self, addresses: &[String], index: LogIndex) {
         let Some(connector) = &self.connector else {
             return;

@@ -13,7 +13,7 @@ use tonic::Status;
 use crate::exec::{Leaver, PartOf, PersonSets, RecentRow};
 use crate::service::{self, Address, PartRef, Read, from_ipc};
 
-/// The status of an error, its causes told in one line.
+/// Converts an error to a gRPC status, with its chain of causes in one line.
 pub(super) fn status(error: &service::Error) -> Status {
     to_status(&RemoteError {
         kind: error.kind(),
@@ -96,7 +96,7 @@ pub(super) fn leaver(leaver: pb::Leaver) -> Result<Leaver, Status> {
     })
 }
 
-/// What is known of somebody and the sets of a question.
+/// Converts a person's set memberships to the wire type.
 pub(super) fn sets(person: PersonSets) -> pb::PersonSets {
     let mut problems = Vec::new();
     let holds = (0..).zip(person.holds).map(|(predicate, holds)| {
@@ -141,7 +141,7 @@ pub(super) fn recent_rows(rows: Vec<RecentRow>) -> pb::RecentRows {
     }
 }
 
-/// Which rows of a query over everybody are asked for.
+/// Decodes a request for one part of a global SQL query.
 pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
     let question = codec::decode(&request.question, "SQL query");
     let answers = match request.answers_ipc.is_empty() {
@@ -155,7 +155,7 @@ pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
             query: request.query,
             number: request.part,
             checksum: request.checksum,
-            // Known to whoever asks: here is one shard.
+            // Only the coordinator needs these fields; a single shard ignores them.
             of_people: true,
             is_full_scan: false,
             reads_tags: BTreeSet::new(),

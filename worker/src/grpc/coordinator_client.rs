@@ -1,8 +1,8 @@
 //! [`CoordinatorClient`] over gRPC.
 //!
-//! Owns which coordinator is asked: heartbeats and tails go to the one named, everything else to
-//! the one that answered last, then to the others. Coordinators pass on what only the leader may
-//! do. Which ones there are is learnt from their answers to heartbeats.
+//! Chooses the coordinator to call. Heartbeats and tails go to a given one. Other calls go to the
+//! one that last responded, then to the rest, and coordinators forward them to the leader if
+//! needed. Heartbeat responses update the list of coordinators.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -30,34 +30,33 @@ use crate::agent::{
     OwnedShard, Registration, StoredTable, TailEntry, TailFrom, TailMessage, TailStream,
 };
 
-/// A heartbeat that takes longer counts as unanswered.
+/// The timeout of a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(2);
-/// An entry of the log that takes longer has an unknown outcome.
+/// The timeout of a call that writes a log entry. After it, the outcome is unknown.
 const ENTRY_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time to learn the declared tables, or to begin a tail.
+/// The timeout for listing the declared tables, or for starting a tail.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The coordinators of a cluster.
+/// A gRPC client of the cluster's coordinators.
 pub struct GrpcCoordinatorClient {
     lines: Connections,
-    /// The one that answered last.
+    /// The number of the coordinator that last responded.
     last: AtomicUsize,
 }
 
 type Answer<T> = Result<Response<T>, Status>;
 
 impl GrpcCoordinatorClient {
-    /// Reaches the coordinators through `coordinators`, at least one, for ever: channels into this
-    /// process.
+    /// Uses a fixed, non-empty list of channels, for coordinators in this process.
     pub fn new(coordinators: Vec<GrpcChannel>) -> Self {
         Self::over(Connections::fixed(coordinators))
     }
 
-    /// Reaches the coordinators at these addresses, at least one, and then those that they tell of.
+    /// Connects to these addresses, at least one, and later to the coordinators that they report.
     /// An address may also be that of a load balancer in front of the coordinators.
     ///
     /// # Errors
-    /// A sentence about what is no address.
+    /// A message that names the invalid address.
     pub fn following(addresses: &[String], connector: Connector) -> Result<Self, String> {
         Ok(Self::over(Connections::following(addresses, connector)?))
     }
@@ -78,7 +77,7 @@ impl GrpcCoordinatorClient {
             })
     }
 
-    /// Asks one coordinator after the other; the answer of the first that gives a definite one.
+    /// Calls the coordinators in turn, until one succeeds or fails in a way that another would too.
     async fn ask<T, F, Fut>(&self, limit: Duration, call: F) -> Result<T, CoordinatorError>
     where
         F: Fn(GrpcChannel) -> Fut,
@@ -107,8 +106,8 @@ impl GrpcCoordinatorClient {
     }
 }
 
-/// Whether another coordinator may be asked the same: nothing has been done, and not for a reason
-/// that holds everywhere.
+/// Whether to retry on another coordinator: the call had no effect, and the cause may be specific
+/// to this one.
 fn elsewhere(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::NotLeader | ErrorKind::Unavailable)
 }
@@ -132,7 +131,8 @@ async fn within<T>(
 
 fn home_error(status: &Status) -> CoordinatorError {
     let error = from_status(status);
-    // A coordinator says more: the line has broken, and nobody knows what became of the call.
+    // A coordinator's own errors have details. Without them, the connection broke and the outcome
+    // is unknown.
     let is_broken = error.kind == ErrorKind::Internal && status.details().is_empty();
     CoordinatorError {
         kind: if is_broken {
@@ -151,7 +151,7 @@ fn unreadable(message: String) -> CoordinatorError {
     }
 }
 
-/// A request that the other side gives up with us.
+/// A request with a gRPC timeout, so that the server gives up when the client does.
 fn timed<T>(message: T, limit: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(limit);

@@ -1,16 +1,16 @@
-//! Until when a caller waits, from the header `grpc-timeout`.
+//! Derives a request's deadline from its `grpc-timeout` header.
 
 use std::time::{Duration, Instant};
 
 use tonic::metadata::MetadataMap;
 
 const HEADER: &str = "grpc-timeout";
-/// For callers that name no time.
+/// The timeout of a request without the header.
 const DEFAULT: Duration = Duration::from_secs(30);
-/// Part of the time that is left for the way back.
+/// One part in this many of the timeout is reserved for returning the response.
 const RESERVE: u32 = 20;
 
-/// The instant by which an answer must be on its way.
+/// The instant by which the response must be sent.
 pub(super) fn deadline(metadata: &MetadataMap, now: Instant) -> Instant {
     let header = metadata.get(HEADER).and_then(|value| value.to_str().ok());
     let timeout = header
@@ -20,7 +20,7 @@ pub(super) fn deadline(metadata: &MetadataMap, now: Instant) -> Instant {
     now + (timeout - timeout / RESERVE)
 }
 
-/// One to eight digits, then a unit.
+/// Parses the header's value: one to eight digits, then a unit.
 fn parse(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if digits.is_empty() || digits.len() > 8 || !digits.bytes().all(|b| b.is_ascii_digit()) {

@@ -1,6 +1,6 @@
-//! The worker on the wire: what it serves, and its line to the coordinators.
+//! The worker's gRPC layer: its services, and its client of the coordinators.
 //!
-//! Converts and calls; decides nothing.
+//! Only converts messages and delegates calls; it has no logic of its own.
 
 mod connections;
 mod convert;

@@ -24,12 +24,12 @@ const BULK_ROWS: usize = 4_096;
 /// How long a bulk update waits for requests of other tags, which a page sends in parallel.
 const BULK_DELAY: Duration = Duration::from_millis(10);
 
-/// How long a bulk update waits for another one of its shard, which may be of other tags: for each
-/// of its own new rows, and at least.
+/// How long a bulk update waits for another one on its shard, which may be for other tags: this
+/// much per new row of its own, and at least `BULK_WAIT_MIN`.
 const BULK_WAIT_PER_ROW: Duration = Duration::from_micros(50);
 const BULK_WAIT_MIN: Duration = Duration::from_secs(1);
 
-/// Who waits for an update, which decides how long a bulk update may be delayed.
+/// What waits for an update, which determines how long a bulk update may be delayed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Caller {
     /// A request for all values. It shares its update with concurrent ones.
@@ -198,7 +198,7 @@ async fn run(
     let loaded = Vec::from_iter(loaded.map(|step| Arc::clone(&step.tag)));
     let (threads, rows) = (&tags.live().threads, tags.live().rows(snapshot.shard));
     let updating = update(Arc::clone(threads), rows, snapshot.clone(), steps, only);
-    // The caller may go away. The next one then finds what was computed.
+    // A separate task completes the update even if this request is cancelled, for later requests.
     let threads = Arc::clone(threads);
     let task = tokio::spawn(async move {
         let _guard = guard;
@@ -209,7 +209,7 @@ async fn run(
         tags.live().checkpoint(&loaded);
     }
     if updated.values[..own_steps].iter().all(Option::is_some) {
-        // They are those of other requests, which get them from their own updates.
+        // Any errors belong to the steps of other requests, which get them from their own updates.
         updated.errors.clear();
     }
     Ok(updated)

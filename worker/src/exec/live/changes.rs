@@ -22,14 +22,15 @@ use crate::tags::LiveState;
 /// If more than one person in this many has changed, a scan for all people is cheaper.
 const PEOPLE_SHARE: usize = 8;
 
-/// Rows are compared for up to this many times the people that are computed one by one.
+/// When repeated rows can be detected, this factor raises the limit on the number of changed
+/// people.
 const COMPARED_FACTOR: usize = 2;
 
 /// Rows are compared only if more than one person in this many has new ones. Exports repeat rows
 /// in bulk, and the few rows of a stream have usually changed.
 const COMPARED_SHARE: usize = 256;
 
-/// This many people are computed one by one in a shard of any size.
+/// Up to this many changed people are always computed individually, however small the shard is.
 const PEOPLE_MIN: usize = 4_096;
 
 /// The index of the last expiry of rows, or 0.
@@ -112,7 +113,7 @@ fn may_be_flushed(snapshot: &Snapshot, table: &Name, after: LogIndex, through: L
         .any(may_have)
 }
 
-/// What the changed people of one table depend on, within one update.
+/// The cache key of a search for the changed people of one table, within one update.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct TableSearch {
     table: Name,
@@ -193,7 +194,7 @@ impl<'a> ChangeFinder<'a> {
         if people.len() > self.limit {
             return Ok(None);
         }
-        // No query reads them, but their values must leave the memory too.
+        // No query reads erased people, but their values must be removed from memory too.
         if state.erased.last() > start.applied {
             let erased = state.erased.unpurged().people.iter();
             let erased = erased.filter_map(OneId::from_i64);

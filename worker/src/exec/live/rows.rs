@@ -29,7 +29,7 @@ pub(super) struct RowReader<'a> {
     selections: Vec<Selection>,
 }
 
-/// A table and some people, who do not matter for a reference table.
+/// A table and the people whose rows are wanted. The people are ignored for a reference table.
 #[derive(Clone, Copy)]
 pub(super) struct Wanted<'a> {
     pub(super) table: &'a Arc<TableSchema>,
@@ -188,7 +188,7 @@ async fn stored_rows(
     Ok(cache.rows_of(table, people, columns).await?)
 }
 
-/// The same for each input of a derived table, with all its columns.
+/// Like `stored_rows`, for each input of a derived table and with all of its columns.
 async fn derived_rows(
     cache: &RowCache,
     table: &TableAt,
@@ -231,7 +231,7 @@ pub(super) fn hot_oneids(batch: &RecordBatch) -> &[i64] {
     batch.column(0).as_primitive::<Int64Type>().values()
 }
 
-/// A table's columns may have become wider since a tag's run, which its rows show.
+/// Widens the table's column types to match its rows, which may be newer than the tag's run.
 pub(super) fn widened(mut table: TableAt) -> TableAt {
     table.inputs = table.inputs.into_iter().map(widened).collect();
     let mut schemas: Vec<SchemaRef> = Vec::new();

@@ -1,6 +1,7 @@
 //! Brings live tags to the index of a snapshot, one after the other.
 //!
-//! Each tag is locked only for its own update, so requests and the background take turns.
+//! Each tag is locked only during its own update, so requests and background updates can
+//! interleave.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use crate::tags::LiveState;
 
 /// The result of an update.
 pub(super) struct Updated {
-    /// For each step; `None`: it or one of its inputs has failed.
+    /// The values of each step; `None` if it or one of its inputs has failed.
     pub(super) values: Vec<Option<Arc<TagSection>>>,
     pub(super) errors: Vec<(Name, Error)>,
 }

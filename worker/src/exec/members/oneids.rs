@@ -26,13 +26,13 @@ pub(super) const PACKED_BATCH_PEOPLE: usize = 4 * PLAIN_BATCH_PEOPLE;
 /// client's calls to unpack them cost more than they save.
 const PACKED_PEOPLE_PER_MEMBER: usize = 32;
 
-/// What is left to send.
+/// The state of a OneID stream: the people who remain to be sent.
 struct UnsentOneIds {
-    /// That of a batch that is not packed.
+    /// The schema of a batch that is not packed.
     schema: SchemaRef,
-    /// Has the erasures since the members were found.
+    /// The current shard, for detecting erasures that happen after the members were found.
     shard: Arc<Shard>,
-    /// The last erasure before that.
+    /// The index of the last erasure when the members were found.
     last_erasure: LogIndex,
     after: Option<OneId>,
     /// The number of each chunk, and the positions of its members.

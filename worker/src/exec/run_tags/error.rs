@@ -12,7 +12,7 @@ use crate::exec::snapshot::TableError;
 /// Why tags cannot be computed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A zone is not known here.
+    /// The worker does not know a time zone.
     #[error("the job uses an unknown time zone")]
     Zone(#[from] TimeError),
     /// A table cannot be read.
@@ -36,7 +36,7 @@ pub enum Error {
         #[source]
         source: section::Error,
     },
-    /// A condition has no answer for somebody.
+    /// A rule's condition cannot be evaluated for some person.
     #[error("rule {rule} of tag `{tag}` cannot be evaluated")]
     Rule {
         /// The tag.
@@ -47,7 +47,7 @@ pub enum Error {
         #[source]
         source: Box<tagma_engine::eval::Error>,
     },
-    /// None of them can be computed first.
+    /// Tags of the run depend on each other in a cycle.
     #[error("tags have a circular dependency, {circle}: run one of them separately")]
     Circle {
         /// The tags.
@@ -59,7 +59,7 @@ pub enum Error {
         /// The tag.
         tag: Name,
     },
-    /// Values that were computed over everybody cannot be read.
+    /// The precomputed values of a global tag cannot be decoded.
     #[error("the precomputed values of global tag `{tag}` cannot be read")]
     Given {
         /// The tag.
@@ -96,7 +96,7 @@ impl Error {
         Self::Tag { tag, source }
     }
 
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Zone(_) | Self::Circle { .. } => ErrorKind::Invalid,

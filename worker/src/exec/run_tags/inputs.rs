@@ -90,7 +90,7 @@ impl Inputs<'_> {
     }
 }
 
-/// A section that this worker has written.
+/// Parses a section that this worker has just encoded.
 pub(in crate::exec) fn parse(tag: &Name, bytes: Bytes) -> Result<TagSection, Error> {
     TagSection::parse(bytes, tag.as_str()).map_err(|source| Error::Values {
         tag: tag.clone(),

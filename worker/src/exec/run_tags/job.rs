@@ -15,15 +15,15 @@ use crate::exec::snapshot::Snapshot;
 /// A job, for one shard.
 #[derive(Debug, Clone)]
 pub struct JobOf {
-    /// Its number.
+    /// The job's ID.
     pub job: JobId,
     /// Epoch of the shard.
     pub epoch: ShardEpoch,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub as_of: AsOf,
     /// What to compute.
     pub spec: TagJobSpec,
-    /// Per published tag of the spec its manifest object; empty: never published.
+    /// The manifest key of each published tag in the spec; empty if it was never published.
     pub manifests: Vec<String>,
     /// The format in which sections are written.
     pub format: SectionFormat,
@@ -38,7 +38,7 @@ impl JobOf {
         own.copied().unwrap_or(self.as_of)
     }
 
-    /// The sections that the job writes for `snapshot`.
+    /// The size and format of the sections that the job writes for `snapshot`.
     pub(in crate::exec) fn target(&self, snapshot: &Snapshot) -> SectionTarget {
         SectionTarget {
             population: snapshot.state.ordinals,
@@ -50,11 +50,11 @@ impl JobOf {
 /// What a job has stored of a shard, in one or more packs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pack {
-    /// The first object.
+    /// The key of the first pack.
     pub key: String,
-    /// Size of all.
+    /// The total size of the packs.
     pub bytes: u64,
-    /// What is in them.
+    /// The sections in the packs, with their statistics.
     pub result: ShardJobResult,
 }
 

@@ -23,7 +23,7 @@ use crate::exec::snapshot::Snapshot;
 /// Carries out the rewrites of a job, which has one for each of its tags.
 ///
 /// # Errors
-/// Those of the store; Corrupt for a section that cannot be read.
+/// Errors from the object store; Corrupt for a section that cannot be read.
 pub(super) async fn rewrite_sections(
     threads: &SqlThreads,
     store: &Store,
