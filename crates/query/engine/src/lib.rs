@@ -1,8 +1,8 @@
-//! The heart of Tagma: who is in a segment, chunk by chunk, and what value a tag has.
+//! Tagma's evaluation engine: finds the members of a segment, chunk by chunk, and reads tag values.
 //!
-//! Owns the tag section format ([`section`]), the population of a shard through time ([`alive`]),
+//! Owns the tag section format ([`section`]), a shard's population at every log index ([`alive`]),
 //! the evaluation of segments over both ([`eval`]) and counts by value ([`aggregate`]). It takes
-//! bytes and chunk ranges: no IO, no threads, no clock, no async. The only crate that names
+//! bytes and chunk ranges, and uses no I/O, threads, clock or async. It is the only crate that uses
 //! `roaring`.
 
 pub mod aggregate;

@@ -1,4 +1,4 @@
-//! A finished set of people of one shard: what an evaluation hands out.
+//! A set of people of one shard, as an evaluation returns it.
 
 use std::io;
 
@@ -17,7 +17,7 @@ pub struct OrdinalSet(RoaringBitmap);
 pub struct InvalidSet(#[source] io::Error);
 
 impl InvalidSet {
-    /// What the caller should do.
+    /// The error's category, which tells the caller how to react.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Corrupt
     }
@@ -66,7 +66,7 @@ impl OrdinalSet {
         self.0.iter()
     }
 
-    /// Ordinals from `start` on, ascending: where a cursor goes on.
+    /// The ordinals from `start` on, ascending, for resuming at a cursor.
     pub fn iter_from(&self, start: u32) -> impl Iterator<Item = u32> + '_ {
         self.0.range(start..)
     }
@@ -91,7 +91,7 @@ impl OrdinalSet {
         len
     }
 
-    /// Makes `into` the positions of its people in one chunk, ascending.
+    /// Sets `into` to the positions of its people in one chunk, ascending.
     pub fn positions(&self, chunk: u32, into: &mut Vec<u16>) {
         into.clear();
         let range = join(chunk, 0)..=join(chunk, u16::MAX);

@@ -1,4 +1,4 @@
-//! The generator keeps its promises: the same for a seed, wide, seldom degenerate.
+//! Tests that the generator is deterministic, covers every feature, and is seldom degenerate.
 
 use super::*;
 use crate::findings::test_seed;
@@ -15,8 +15,8 @@ fn a_seed_always_gives_the_same_world_and_questions() {
     assert!(questions(7) != questions(8));
 }
 
-/// As a survey does: it goes on until every feature was asked often enough, at most four times as
-/// long.
+/// Like a survey, it continues until every feature is covered often enough, for at most four times
+/// the planned queries.
 #[test]
 fn a_survey_of_a_thousand_shows_every_feature_and_is_seldom_degenerate() {
     let seed = test_seed();

@@ -1,4 +1,4 @@
-//! The oracle against answers worked out by hand from the meaning of the language.
+//! Compares the oracle with fixed results derived from the language's semantics.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,7 @@ fn hours(hours: i64) -> i64 {
     hours * 3_600_000_000
 }
 
-/// Four people; 0 and 1 live in Shanghai and Hangzhou, 2 nowhere known, 3 is dead from 9 on.
+/// Four people: 0 and 1 live in Shanghai and Hangzhou, 2 has no city, and 3 is removed at index 9.
 fn world() -> World {
     let mut world = World::new(Tz::Asia__Shanghai);
     (0..4).for_each(|ordinal| world.add_person(person(ordinal), LogIndex(1)));
@@ -245,8 +245,8 @@ fn only_the_branch_that_is_taken_can_fail() {
     assert_eq!(ask_error(unguarded), OracleError::Overflow);
 }
 
-/// The first day begins before the year 1 in a zone east of Greenwich: no error for those who do
-/// not get it.
+/// East of Greenwich, midnight of 0001-01-01 is before the year 1 in UTC. That is an error only if
+/// some person takes the branch.
 #[test]
 fn a_literal_of_a_branch_that_nobody_takes_cannot_fail() {
     let first_day = |asked: i128| {
@@ -348,7 +348,7 @@ fn a_waterfall_narrows_and_why_shows_every_leaf() {
 
 #[test]
 fn clocks_that_jump_are_read_before_the_gap_and_at_the_first_of_two() {
-    // New York 2024: 02:00 to 03:00 of March 10 is skipped; 01:00 to 02:00 of November 3 is twice.
+    // New York 2024 skips 02:00 to 03:00 on March 10, and repeats 01:00 to 02:00 on November 3.
     let mut world = world();
     let local = |text: &str| Scalar::Literal(Literal::Text(text.to_owned()));
     let instant = |micros| Literal::Timestamp(micros);

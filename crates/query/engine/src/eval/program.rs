@@ -1,4 +1,4 @@
-//! A plan brought to the sections of one shard: what the evaluator runs.
+//! A plan compiled against the sections of one shard, which the evaluator runs.
 
 use std::sync::Arc;
 
@@ -22,11 +22,11 @@ pub struct Program {
     pub(super) ordered: Vec<Step>,
     /// Leaves that are computed person by person.
     pub(super) computed: Vec<ComputedLeaf>,
-    /// The conjuncts as bound, for questions about one person.
+    /// The conjuncts as the plan bound them, for single-person evaluation.
     pub(super) predicates: Vec<Predicate>,
-    /// By slot of the plan.
+    /// The tags' sections, by their slot in the plan.
     pub(super) sections: Sections,
-    /// Leaves that ask about rows.
+    /// The leaves that have row subqueries.
     pub(super) rows: Arc<RowLeaves>,
 }
 
@@ -38,22 +38,22 @@ pub(super) enum Step {
     And(Vec<Step>),
     Or(Vec<Step>),
     Not(Box<Step>),
-    /// People whose value, or place of their text, is in a set; of a set tag all values or none.
+    /// People whose raw value is in `set`. For a set tag, `set` has all raw values or none.
     Values {
         slot: usize,
         set: ValueSet,
         /// The raw values that are not in `set`.
         rest: IntervalSet,
     },
-    /// People whose value of a bool is in a set.
+    /// People whose bool tag is in one of these states.
     Bool {
         slot: usize,
         set: BoolSet,
     },
-    /// People whose set holds one, or all, of the texts with these numbers.
+    /// People whose set has one, or all, of the strings with these codes.
     Has {
         slot: usize,
-        /// At least one.
+        /// Never empty.
         codes: Vec<u32>,
         all: bool,
     },
@@ -65,7 +65,7 @@ pub(super) enum Step {
     People {
         people: PeopleList,
     },
-    /// People whose lot lies from the first to the second.
+    /// People whose sampling hash is within the inclusive range `lots`.
     Lots {
         seed: u32,
         lots: (u64, u64),
@@ -74,7 +74,7 @@ pub(super) enum Step {
     Computed {
         leaf: usize,
     },
-    /// People who are in `Program::rows`, at this number.
+    /// People who match leaf number `leaf` of `Program::rows`.
     Rows {
         leaf: usize,
     },
@@ -88,15 +88,15 @@ pub(super) struct BoolSet {
     pub(super) null: bool,
 }
 
-/// A leaf that no kernel answers.
+/// A leaf that no kernel can evaluate.
 #[derive(Debug)]
 pub(super) struct ComputedLeaf {
     pub(super) node: Node,
     /// The tags that it reads, ascending.
     pub(super) slots: Vec<usize>,
-    /// Whether it may have an error for somebody: then it is computed for all.
+    /// Whether it may fail for some person. If so, it is computed for every living person.
     pub(super) may_fail: bool,
-    /// Where it reads one tag of few different values.
+    /// Set if it reads one tag with a small range of values, so that its results can be cached.
     pub(super) memo: Option<MemoRange>,
 }
 
@@ -109,10 +109,10 @@ impl Step {
 }
 
 impl Program {
-    /// The same program, with who is in the leaves that ask about rows.
+    /// Attaches the computed members of the leaves that have row subqueries.
     ///
     /// # Errors
-    /// [`Error::Rows`] where these are the leaves of another plan.
+    /// [`Error::Rows`] if `rows` has the leaves of another plan.
     pub fn with_rows(self, rows: Arc<RowLeaves>) -> Result<Self, Error> {
         match rows.are_those_of(&self.rows) {
             true => Ok(Self { rows, ..self }),

@@ -1,27 +1,27 @@
-//! Keys that ask about people's rows: where each person's lies, for counting people by them.
+//! Grouping keys that have row subqueries: computes each person's bin, for counting by the key.
 
 use tagma_core::segment::{Key, KeyCuts, Node};
 
 use super::{Error, Program, leaf::slots_of, row_values::RowChunk};
 use crate::chunk::CHUNK_ORDINALS;
 
-/// Of somebody without a key.
+/// The group of a person whose key is NULL.
 const NONE: u32 = u32::MAX;
 
-/// A key that asks about rows.
+/// A grouping key that has row subqueries, and each person's bin.
 #[derive(Debug, Clone)]
 pub(super) struct RowKeys {
     keys: KeyCuts,
-    /// What they are.
+    /// The key's expression.
     node: Node,
     /// The tags that it reads, ascending.
     slots: Vec<usize>,
-    /// Between which cuts each person's lies: by chunk, as far as they are known, and position.
+    /// Each person's bin, by chunk and position, for the chunks added so far.
     groups: Vec<Box<[u32]>>,
 }
 
 impl RowKeys {
-    /// Nobody's is known yet; `None` for keys that do not ask about rows.
+    /// Starts with no chunks; `None` if the key has no row subquery.
     pub(super) fn of(keys: &KeyCuts) -> Option<Self> {
         let Key::Value(node) = &keys.key else {
             return None;
@@ -34,7 +34,7 @@ impl RowKeys {
         })
     }
 
-    /// Finds those of the next chunk.
+    /// Computes the bins of the people of the next chunk.
     pub(super) fn add_chunk(&mut self, people: RowChunk<'_>) -> Result<(), Error> {
         let values = people.values(&self.slots)?;
         let group = |position| -> Result<u32, Error> {
@@ -51,7 +51,7 @@ impl RowKeys {
             ([], [query]) => people.rows.few(*query),
             _ => None,
         };
-        // The key is computed once for each different answer, such as a funnel's level.
+        // The key is computed once per distinct subquery result, such as a funnel's level.
         let mut known = [None; 1 << u8::BITS];
         for position in asked.iter() {
             let place = usize::from(position);
@@ -65,7 +65,7 @@ impl RowKeys {
         Ok(())
     }
 
-    /// Whether they depend on the answer to a query.
+    /// Whether the key reads the result of subquery number `query`.
     pub(super) fn reads(&self, query: usize) -> bool {
         self.node.row_queries().contains(&query)
     }
@@ -81,11 +81,10 @@ impl RowKeys {
 }
 
 impl Program {
-    /// Between which cuts the key of the person at a position of the chunk lies, where keys ask
-    /// about rows.
+    /// For a key with row subqueries: a function from a position of the chunk to that person's bin.
     ///
     /// # Errors
-    /// [`Error::Rows`] where they were not read.
+    /// [`Error::Rows`] if the chunk's bins were not computed.
     pub(crate) fn row_groups(&self, chunk: u32) -> Result<impl Fn(u16) -> Option<usize>, Error> {
         let keys = self.rows.keys();
         let groups = keys.and_then(|keys| keys.chunk(chunk)).ok_or(Error::Rows)?;

@@ -1,9 +1,9 @@
-//! Conditions on the answers about people's rows, computed for many people at a time.
+//! Vectorized evaluation of conditions on the results of row subqueries.
 //!
-//! One operation after the other over columns of Int64, as in MonetDB/X100 (Boncz, Zukowski, Nes,
-//! 2005). It never fails, it gives up: on texts, calendars and tags, on a number beyond Int64, on
-//! an answer that is an error. Then [`tagma_core::segment::scalar`] decides, person by person, so
-//! errors and their order are that module's alone.
+//! Operations run one at a time over columns of Int64, as in MonetDB/X100 (Boncz, Zukowski, Nes,
+//! 2005). This module never fails. It gives up on strings, calendars, tags, numbers beyond Int64
+//! and subquery errors, and [`tagma_core::segment::scalar`] then evaluates person by person. So
+//! that module alone determines errors and their order.
 
 use tagma_core::{
     Value,
@@ -13,7 +13,7 @@ use tagma_core::{
 use super::{numbers::Numbers, rows::RowAnswers};
 use crate::chunk::ChunkSet;
 
-/// People who are computed together: the columns of a condition stay in the first-level cache.
+/// The number of people evaluated together, so that a condition's columns stay in the L1 cache.
 pub(super) const BLOCK_PEOPLE: usize = 512;
 
 /// Some people of a chunk.
@@ -95,7 +95,7 @@ impl Block<'_> {
         Numbers::constant(value, scale, self.positions.len())
     }
 
-    /// AND or OR, by the value with which one operand decides it.
+    /// OR over `items` if `decisive` is true, else AND.
     fn connected(self, items: &[Node], decisive: bool) -> Option<Numbers> {
         let empty = self.constant(Some((!decisive).into()), 0);
         items.iter().try_fold(empty, |all, item| {
@@ -103,7 +103,7 @@ impl Block<'_> {
         })
     }
 
-    /// From the last branch to the first, which so has the last word.
+    /// Applies the branches from last to first, so that the first matching one wins.
     fn case(
         self,
         branches: &[(Node, Node)],
@@ -122,7 +122,7 @@ impl Block<'_> {
     }
 }
 
-/// A value as [`Numbers`] hold it; `None` where they cannot.
+/// A value as [`Numbers`] stores it; `None` if it does not fit.
 fn plain(value: &Value) -> Option<Option<i64>> {
     Some(match value {
         Value::Null => None,

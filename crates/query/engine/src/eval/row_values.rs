@@ -1,4 +1,4 @@
-//! Values that ask about people's rows, computed for the people of one chunk.
+//! Evaluates expressions that have row subqueries, for the people of one chunk.
 
 use std::sync::Arc;
 
@@ -13,19 +13,19 @@ use tagma_core::{
 use super::{Error, computed::Columns, rows::RowAnswers};
 use crate::{chunk::ChunkSet, section::TagSection};
 
-/// The people of a chunk, with everything that is known of them.
+/// One chunk's living people, their tags and their row subquery results.
 #[derive(Clone, Copy)]
 pub(super) struct RowChunk<'a> {
     pub(super) number: u32,
-    /// Those who live.
+    /// The living people.
     pub(super) alive: &'a ChunkSet,
-    /// Of the plan's tags, by slot.
+    /// The sections of the plan's tags, by slot.
     pub(super) sections: &'a [Option<Arc<TagSection>>],
     pub(super) rows: &'a dyn RowAnswers,
 }
 
 impl<'a> RowChunk<'a> {
-    /// What values that read these tags are computed with.
+    /// Loads the inputs for an expression that reads the tags in `slots`.
     pub(super) fn values(self, slots: &[usize]) -> Result<RowValues<'a>, Error> {
         Ok(RowValues {
             columns: Columns::load(self.sections, slots, self.number)?,
@@ -33,8 +33,8 @@ impl<'a> RowChunk<'a> {
         })
     }
 
-    /// Those who are asked one by one, and those who are all alike: without rows, where no tag is
-    /// read.
+    /// Splits the living people into those to evaluate one by one, and those who share one result.
+    /// The second set is the people without rows, and is empty if the expression reads a tag.
     pub(super) fn apart(self, slots: &[usize]) -> (ChunkSet, ChunkSet) {
         let (mut asked, mut alike) = (self.alive.clone(), ChunkSet::default());
         if slots.is_empty() {
@@ -47,7 +47,8 @@ impl<'a> RowChunk<'a> {
 }
 
 impl RowChunk<'_> {
-    /// The living for whose answer `holds` is true: asked once for each different answer.
+    /// The living people for whom `holds` is true, where it depends only on their entry in
+    /// `answers`. It is called once per distinct entry.
     pub(super) fn by_answer(
         self,
         answers: &[u8],
@@ -69,7 +70,7 @@ impl RowChunk<'_> {
         Ok(inside)
     }
 
-    /// The living for whom `holds` is true, where it depends only on whether they are in `found`.
+    /// The living people for whom `holds` is true, where it depends only on membership in `found`.
     pub(super) fn by_existence(
         self,
         found: &ChunkSet,
@@ -77,7 +78,7 @@ impl RowChunk<'_> {
     ) -> Result<ChunkSet, Error> {
         let mut inside = found.clone();
         inside.and(self.alive);
-        // `holds` may fail, so it is evaluated only for an answer that a living person has.
+        // `holds` may fail, so it is evaluated only for a result that a living person has.
         let is_any_absent = inside != *self.alive;
         let holds_if_absent = is_any_absent && holds(None)?;
         let first = inside.iter().next();
@@ -99,12 +100,12 @@ pub(super) struct RowValues<'a> {
 }
 
 impl RowValues<'_> {
-    /// Whether the node is TRUE for the person at a position; `None` is anybody without rows.
+    /// Whether the node is TRUE for the person at a position; `None` means any person without rows.
     pub(super) fn holds(&self, node: &Node, position: Option<u16>) -> Result<bool, Error> {
         self.compute(position, |value_of| scalar::matches(node, value_of))
     }
 
-    /// The value of the node for the same.
+    /// The node's value for the person at a position; `None` means any person without rows.
     pub(super) fn eval(&self, node: &Node, position: Option<u16>) -> Result<Value, Error> {
         self.compute(position, |value_of| scalar::eval(node, value_of))
     }

@@ -1,10 +1,9 @@
-//! Leaves that ask about people's rows: who is in them is found before anything else.
+//! Leaves that have row subqueries. Their members are computed before the rest of the segment.
 //!
-//! Rows are read elsewhere, chunk by chunk, in ascending order; for each chunk their answers come
-//! here, every leaf is computed for everybody alive, and what stays is a set of people (and four
-//! bytes for each, where people are counted by a key that asks about rows). So a question that
-//! reads rows holds the answers of one chunk at a time, and errors depend on no order of
-//! conditions.
+//! The caller reads the rows chunk by chunk, in ascending order, and passes in each chunk's
+//! subquery results. Every leaf is computed for every living person, and only the set of members is
+//! kept (plus four bytes per person if the grouping key has a row subquery). So a query holds the
+//! results of one chunk at a time, and errors do not depend on the order of conditions.
 
 use std::sync::Arc;
 
@@ -28,51 +27,51 @@ use crate::{
     section::TagSection,
 };
 
-/// What the rows of the people of one chunk answer.
+/// The results of a plan's row subqueries for the people of one chunk.
 pub trait RowAnswers {
-    /// People of whom a row counted for some question. The others have the answers of people
-    /// without rows.
+    /// The people with a row that counted for some subquery. All others have the results of a
+    /// person without rows.
     fn met(&self) -> &ChunkSet;
 
-    /// By position, a number that stands for the answer to a question with few different ones,
-    /// which everybody has; 0 for people without rows. `None` for all other questions.
+    /// For a subquery with few distinct results and one for every person: a code for each
+    /// position's result, 0 for people without rows. `None` for other subqueries.
     fn few(&self, _query: usize) -> Option<&[u8]> {
         None
     }
 
-    /// The people for whom the answer is TRUE, if it is FALSE for all others; else `None`.
+    /// The people for whom the result is TRUE, if it is FALSE for all others; else `None`.
     fn exists(&self, _query: usize) -> Option<&ChunkSet> {
         None
     }
 
-    /// The answers of the people at some positions, where all are at hand as Int64 or null: bools
-    /// as 0 and 1, days, microseconds, decimals without their point. Else `None`.
+    /// The results at `positions`, if all are available as Int64 or NULL: bools as 0 and 1, days,
+    /// microseconds, or unscaled decimals. Else `None`.
     fn numbers(&self, _query: usize, _positions: &[u16]) -> Option<Vec<Option<i64>>> {
         None
     }
 
-    /// The same if no answer can be null, as for counts and sums. Else `None`.
+    /// As [`Self::numbers`], if no result can be NULL, as for counts and sums. Else `None`.
     fn totals(&self, _query: usize, _positions: &[u16]) -> Option<Vec<i64>> {
         None
     }
 
-    /// The answer to a question of the plan, by its number; `None` is somebody without rows.
+    /// The result of subquery number `query` at a position; `None` means any person without rows.
     ///
     /// # Errors
-    /// Where the person's rows have no answer.
+    /// The subquery fails on the person's rows.
     fn answer(&self, query: usize, position: Option<u16>) -> Result<Value, EvalError>;
 }
 
-/// The leaves of a segment that ask about rows, and who is in each.
+/// The leaves of a segment that have row subqueries, and the members of each.
 #[derive(Debug, Clone, Default)]
 pub struct RowLeaves {
     /// Ascending by node.
     leaves: Vec<RowLeaf>,
-    /// What people are counted by, if that asks about rows.
+    /// The grouping key, if it has a row subquery.
     keys: Option<RowKeys>,
     /// The first chunk; not 0 only in a part that will be appended to another.
     first: u32,
-    /// Chunks whose people are known.
+    /// The number of chunks added so far.
     chunks: u32,
 }
 
@@ -81,12 +80,12 @@ struct RowLeaf {
     node: Node,
     /// The tags that it reads, ascending.
     slots: Vec<usize>,
-    /// Who is in it, by chunk, as far as they are known.
+    /// Its members by chunk, for the chunks added so far.
     people: Vec<ChunkSet>,
 }
 
 impl RowLeaves {
-    /// The leaves of sets, nobody known yet.
+    /// Collects the leaves of `predicates` that have row subqueries, with no chunks yet.
     pub fn of(predicates: &[Predicate]) -> Self {
         let mut nodes = Vec::new();
         let mut open: Vec<&Predicate> = predicates.iter().collect();
@@ -119,14 +118,14 @@ impl RowLeaves {
         }
     }
 
-    /// The same, for counting people by `keys`, which may ask about rows, too.
+    /// Adds the grouping key `keys`, if it has a row subquery.
     #[must_use]
     pub fn with_keys(self, keys: &KeyCuts) -> Self {
         let keys = RowKeys::of(keys);
         Self { keys, ..self }
     }
 
-    /// The leaves of some of the sets, with the people who are known.
+    /// The leaves of a subset of the predicates, with the members computed so far.
     #[must_use]
     pub fn of_these(&self, predicates: &[Predicate]) -> Self {
         let mut some = Self::of(predicates);
@@ -169,12 +168,12 @@ impl RowLeaves {
         reading.map(|leaf| leaf.min_level(max)).min().unwrap_or(max)
     }
 
-    /// Whether nothing asks about rows.
+    /// Whether neither a leaf nor the key has a row subquery.
     pub fn is_empty(&self) -> bool {
         self.leaves.is_empty() && self.keys.is_none()
     }
 
-    /// Bytes that the people who are known take: a bit for each and leaf, four bytes for a key.
+    /// The bytes of the results so far: a bit per person and leaf, and four per person for a key.
     pub fn bytes(&self) -> usize {
         let people = self.chunks as usize * CHUNK_ORDINALS as usize;
         let keys = self.keys.as_ref().map_or(0, |_| people * size_of::<u32>());
@@ -185,28 +184,28 @@ impl RowLeaves {
         self.keys.as_ref()
     }
 
-    /// The number of a leaf; `None` where it does not ask about rows.
+    /// The number of a leaf; `None` if it has no row subquery.
     pub(super) fn find(&self, node: &Node) -> Option<usize> {
         self.leaves
             .binary_search_by(|leaf| leaf.node.cmp(node))
             .ok()
     }
 
-    /// Whether the sets of both are of the same leaves.
+    /// Whether both have the same leaves.
     pub(super) fn are_those_of(&self, other: &Self) -> bool {
         let others = other.leaves.iter().map(|leaf| &leaf.node);
         self.leaves.iter().map(|leaf| &leaf.node).eq(others)
     }
 
-    /// Who of a chunk is in a leaf; `None` where that is not known.
+    /// A leaf's members in a chunk; `None` if that chunk has not been added.
     pub(super) fn people(&self, leaf: usize, chunk: u32) -> Option<&ChunkSet> {
         self.leaves.get(leaf)?.people.get(chunk as usize)
     }
 
-    /// Finds who of `alive`, the living of the next chunk, is in each leaf.
+    /// Computes each leaf's members among `alive`, the living people of the next chunk.
     ///
     /// # Errors
-    /// [`Error::Section`], and [`Error::Condition`] where a leaf has no value for somebody.
+    /// [`Error::Section`], and [`Error::Condition`] if a leaf fails for some person.
     pub fn add_chunk(
         &mut self,
         alive: &ChunkSet,
@@ -232,7 +231,7 @@ impl RowLeaves {
 }
 
 impl RowLeaf {
-    /// The query whose answer alone decides the leaf.
+    /// The subquery whose result alone decides the leaf, if there is one.
     fn only_query(&self) -> Option<usize> {
         match (&*self.slots, &*self.node.row_queries()) {
             ([], [query]) => Some(*query),

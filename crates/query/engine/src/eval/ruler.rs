@@ -1,21 +1,21 @@
-//! Where a constant lies among the raw values of a tag.
+//! Locates a constant among the raw values of a tag, so that comparisons become ranges.
 
 use tagma_core::{Value, schema::TagKind};
 
 use super::interval::IntervalSet;
 use crate::section::TextDictionary;
 
-/// What orders the raw values of a tag.
+/// How constants map to the raw values of a tag.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ruler<'a> {
-    /// An int, decimal, date or timestamp: the values themselves.
+    /// An int, decimal, date or timestamp tag, whose raw values are the values themselves.
     Kind(TagKind),
-    /// A text tag: the places of its texts.
+    /// A text tag, whose raw values are the ranks of its sorted strings.
     Texts(&'a TextDictionary),
 }
 
 impl Ruler<'_> {
-    /// The place of a constant; `None` if it is of another family.
+    /// The raw values nearest to a constant; `None` if its type does not match the tag's.
     pub(super) fn bound(self, value: &Value) -> Option<Bound> {
         match (self, value) {
             (Self::Kind(kind), value) => Bound::of(value, kind),
@@ -31,7 +31,7 @@ impl Ruler<'_> {
         }
     }
 
-    /// The raw values of texts that start so; `None` for other tags.
+    /// The raw values of the strings with this prefix; `None` unless this is a text tag.
     pub(super) fn starting_with(self, start: &str) -> Option<IntervalSet> {
         let Self::Texts(texts) = self else {
             return None;
@@ -44,8 +44,8 @@ impl Ruler<'_> {
     }
 }
 
-/// A constant between raw values: in units of a number's last digit, or among texts. Far outside
-/// Int64 it is cut to ±2¹⁰⁰, which compares the same.
+/// The raw values just below and above a constant, which are equal if it is a raw value itself. A
+/// constant far outside Int64 is clamped to ±2¹⁰⁰, which compares the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Bound {
     /// The greatest raw value that is not above the constant.
@@ -92,7 +92,7 @@ impl Bound {
             let shifted = power.and_then(|power| value.checked_mul(power));
             return Self::exactly(shifted.unwrap_or(value.signum() << 100));
         }
-        // Beyond 38 digits after the point nothing but the sign is left.
+        // If the divisor overflows, the quotient is between -1 and 1, and only its sign matters.
         let (floor, rest) = match power {
             Some(power) => (value.div_euclid(power), value.rem_euclid(power)),
             None => (value.signum().min(0), value),

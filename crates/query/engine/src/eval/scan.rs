@@ -7,12 +7,12 @@ use crate::{
     section::Codes,
 };
 
-/// More ranges than this are searched for each code instead of scanning the codes for each range.
+/// From this many ranges on, each code is looked up, instead of scanning the codes once per range.
 const RANGES_SCANNED_MAX: usize = 12;
 
-/// Ors into `out` the numbers of the codes whose raw value lies in `ranges`, which are ascending
-/// and meet `min..=max`, the bounds of the raw values. A position without a value has
-/// code 0, so it matches if `min` does.
+/// Ors into `out` the indexes of the codes whose raw value is in `ranges`, which ascend and overlap
+/// `min..=max`, the bounds of the raw values. A position without a value has code 0, so it matches
+/// if `min` does.
 pub(super) fn scan(
     codes: &Codes<'_>,
     ranges: Ranges<'_>,

@@ -1,4 +1,4 @@
-//! Conditions on texts, answered once for each text that a section has.
+//! Evaluates a condition on a string tag once for each distinct string of the section.
 
 use tagma_core::{
     Value,
@@ -43,8 +43,8 @@ fn is_tag(node: &Node) -> bool {
     matches!(node.kind, NodeKind::Tag(_))
 }
 
-/// The texts, and perhaps "no value", for which `node` is TRUE; it reads one tag. `each` calls what
-/// it is given for every text with its code. `None` where the condition has an error for one.
+/// The codes, and perhaps "no value", for which `node` is TRUE. It must read one tag. `each` calls
+/// its argument with every string and its code. `None` if the condition fails for one.
 pub(super) fn by_every_text(
     node: &Node,
     each: impl FnOnce(&mut dyn FnMut(&str, u32)),

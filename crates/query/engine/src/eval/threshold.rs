@@ -7,7 +7,7 @@ use crate::{
     section::{ColumnData, Error, Patch, StoredChunk, TagSection},
 };
 
-/// Leaves in `people` those with a raw value of at least `low`. Only for numbers and times.
+/// Keeps in `people` those with a raw value of at least `low`. Only for numbers and times.
 ///
 /// # Errors
 /// [`Error::Corrupt`].

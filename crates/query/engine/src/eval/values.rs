@@ -1,5 +1,5 @@
-//! Leaves the people whose value is in a set: by lists of people, by a scan of codes, or one by
-//! one.
+//! Keeps the people whose value is in a set, using the value index, a scan of the codes, or
+//! lookups.
 
 use super::{
     Error,
@@ -14,21 +14,21 @@ use crate::{
     section::{ChunkBounds, Column, ColumnData, Patch, StoredChunk, TagSection},
 };
 
-/// Of so many people of a chunk one by one is faster than scanning its codes (measured: a scan
-/// costs as much as some 500 to 1,500 lookups, by width).
+/// Up to this many people of a chunk, looking each up is faster than scanning the codes (measured:
+/// a scan costs as much as 500 to 1,500 lookups, depending on the width).
 const LOOKED_UP_MAX: u32 = 512;
 
-/// Scanning a chunk's 16-bit codes for one range costs as much as reading lists of so many people.
+/// Scanning a chunk's 16-bit codes for one range costs as much as reading this many list entries.
 const LISTED_PER_RANGE: u32 = 2_000;
 
 /// Scanning for more ranges than this costs no more: they become one table.
 const RANGES_PAID_MAX: u32 = 20;
 
-/// Lists of at most this many values are read.
+/// The value index is used only if the ranges cover at most this many values.
 const LISTS_MAX: i64 = 256;
 
 impl Narrower<'_> {
-    /// `rest`: the raw values that are not in the set.
+    /// Keeps the people whose value is in `values`. `rest` has the raw values that are not in it.
     pub(super) fn keep_values(
         &mut self,
         section: &TagSection,
@@ -73,7 +73,7 @@ impl Narrower<'_> {
         Ok(())
     }
 
-    /// Leaves those with a value in the set, and those without one if `null`.
+    /// Narrows `set` by the result of [`Self::find`], keeping people without a value if `null`.
     fn keep_found(
         &mut self,
         stored: StoredChunk<'_>,
@@ -103,7 +103,7 @@ impl Narrower<'_> {
         Ok(())
     }
 
-    /// Finds who of `set` has a value in `ranges`, and says how `people` tells it.
+    /// Tests the values of `set` against `ranges`. Fills `people`, and returns how to interpret it.
     fn find(
         &mut self,
         stored: StoredChunk<'_>,
@@ -133,7 +133,7 @@ impl Narrower<'_> {
                 let mut ranks = arena.lend();
                 scan(codes, ranges, bounds, ranks.words_mut(), arena);
                 if let Container::Array(positions) = column.presence {
-                    // Bit planes end in whole words: what lies behind the last code is nobody.
+                    // Bit planes are padded to whole words; drop the bits after the last code.
                     ranks.truncate(codes.count());
                     let position = |rank: usize| u16::from_le_bytes(positions[rank]);
                     ranks.for_each(|rank| people.insert(position(rank)));
@@ -148,7 +148,8 @@ impl Narrower<'_> {
         Ok(Found::Inside)
     }
 
-    /// Reads the lists of the values asked for, where there are lists and they are short.
+    /// Adds the people with values in `ranges` to `hits` from the value index. Returns `false` if
+    /// there is no index, or its lists are too long.
     fn read_lists(
         stored: StoredChunk<'_>,
         bounds: ChunkBounds,
@@ -185,14 +186,14 @@ impl Narrower<'_> {
     }
 }
 
-/// What a set of people found says of those who are asked about.
+/// The meaning of the set that `Narrower::find` produced, for the people who were tested.
 #[derive(Debug, Clone, Copy)]
 enum Found {
-    /// They are those whose value is in the set of values.
+    /// It has exactly the people whose value matches.
     Inside,
-    /// Likewise among those with a value; of the others it says nothing.
+    /// It has the people whose value matches, and may also have people without a value.
     InsideOrAbsent,
-    /// They are those whose value is not in the set of values.
+    /// It has exactly the people who have a value that does not match.
     Outside,
 }
 

@@ -77,7 +77,7 @@ impl Key {
         Some(self.min + i64::from(offset))
     }
 
-    /// What a raw value adds to a cell.
+    /// The amount that a raw value adds to a cell number.
     #[inline]
     fn weight(&self, raw: i64) -> u32 {
         let digit = (raw.wrapping_sub(self.min) as u32).wrapping_add(1);

@@ -1,5 +1,5 @@
-//! The forms for CPUs with AVX2: word loops are the portable bodies built with more features; the
-//! compare loops are written out, since no compiler finds `movemask` by itself.
+//! The kernels for CPUs with AVX2. Word loops are the portable bodies compiled with more features.
+//! Compare loops use intrinsics, since compilers do not generate `movemask` for them.
 //!
 //! Every function here may only be called where AVX2, POPCNT, BMI1 and BMI2 are present.
 
@@ -135,7 +135,7 @@ pub(super) fn range_16(codes: &[u8], low: u16, high: u16, out: &mut Words) {
     }
 }
 
-/// 24 bytes from `at` on as two lanes of 12, each spread by `order`; 28 bytes must be there.
+/// Loads 24 bytes from `at` as two lanes of 12, each shuffled by `order`. It reads 28 bytes.
 #[inline]
 #[target_feature(enable = "avx2")]
 pub(super) fn load_spread(bytes: &[u8], at: usize, order: __m256i) -> __m256i {
@@ -156,8 +156,7 @@ fn load_lanes(bytes: &[u8], lower: usize, upper: usize) -> __m256i {
     }
 }
 
-/// Where the bytes of codes of `N` bytes go that become `M` wide, in a lane of 16; the others
-/// become 0.
+/// The shuffle that zero-extends codes of `N` bytes to `M` bytes, within each 16-byte lane.
 #[inline]
 #[target_feature(enable = "avx2")]
 pub(super) fn spread_order<const N: usize, const M: usize>() -> __m256i {
@@ -195,7 +194,7 @@ pub(super) fn range_24(codes: &[u8], low: u32, high: u32, out: &mut Words) {
 
 #[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_48(codes: &[u8], low: u64, high: u64, out: &mut Words) {
-    // Codes of 48 bits have no sign, so comparing with sign is right.
+    // 48-bit codes never set the sign bit, so a signed comparison is correct.
     let (floor, ceiling) = (low.cast_signed(), high.cast_signed());
     let (floor, ceiling) = (_mm256_set1_epi64x(floor), _mm256_set1_epi64x(ceiling));
     let order = spread_order::<6, 8>();
@@ -239,7 +238,7 @@ pub(super) fn range_32(codes: &[u8], low: u32, high: u32, out: &mut Words) {
 
 #[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]
 pub(super) fn range_64(codes: &[u8], low: u64, high: u64, out: &mut Words) {
-    // AVX2 compares 64 bits with sign only: flipping the top bit of both sides makes that right.
+    // AVX2 has only signed 64-bit comparisons; flipping both top bits makes them unsigned.
     let flip = _mm256_set1_epi64x(i64::MIN);
     let floor = _mm256_set1_epi64x(low.cast_signed());
     let span = _mm256_xor_si256(_mm256_set1_epi64x((high - low).cast_signed()), flip);

@@ -1,6 +1,6 @@
-//! The kernels that the engine calls: the form for this CPU.
+//! The kernels that the engine calls. Each dispatches to the best form for this CPU.
 //!
-//! Must not hold loops of its own, but for the one that takes a closure.
+//! Must not contain loops, except `positions_where`, which takes a closure.
 
 #[cfg(target_arch = "x86_64")]
 use super::{avx2, avx512, sums_avx2};
@@ -22,7 +22,7 @@ pub(crate) type PlaneTable = [u64; 16];
 /// The number of people with each code of up to four bits.
 pub(crate) type PlaneCounts = [u32; 16];
 
-/// Words whose ones are listed at a time.
+/// The maximum number of words that one call of [`list_ones`] takes.
 pub(crate) const LISTED_WORDS: usize = 64;
 
 /// The positions of the ones of that many words, and space that [`list_ones`] may overwrite.

@@ -1,9 +1,9 @@
 //! The innermost loops: over 1,024 words of a chunk's bitmap, and over its codes.
 //!
-//! Owns every `unsafe` block of the engine. Each kernel has a portable form, which is always built
-//! and tested, and on x86-64 forms for AVX2 and AVX-512, chosen at run time: builds target the
-//! baseline, where counting bits alone is three times slower. Must not know sections, values or
-//! errors.
+//! Contains every `unsafe` block of the engine. Each kernel has a portable form, which is always
+//! built and tested. On x86-64, AVX2 and AVX-512 forms are chosen at run time, because builds
+//! target the baseline CPU, on which counting bits alone is three times slower. Must not know
+//! sections, values or errors.
 
 #[cfg(target_arch = "x86_64")]
 #[allow(unsafe_code, reason = "vector loads")]

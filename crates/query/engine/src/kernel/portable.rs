@@ -5,7 +5,7 @@
 
 use super::{BITMAP_BYTES, ByteTable, PlaneCounts, PlaneTable, PositionList, Words, bits, planes};
 
-/// `into[i] = op(into[i], from(i))` for every word.
+/// `into[i] = op(into[i], from[i])` for every word.
 #[inline(always)]
 fn zip_words(into: &mut Words, from: &Words, op: impl Fn(u64, u64) -> u64) {
     for (word, other) in into.iter_mut().zip(from) {
@@ -123,7 +123,7 @@ pub(super) fn prefetch(_bytes: &[u8]) {}
 /// An unsigned code of `N` bytes.
 pub(super) trait Code<const N: usize>: Copy {
     fn load(bytes: [u8; N]) -> Self;
-    /// `self - low <= span` without sign: within `low..=low + span`.
+    /// Whether the code is in `low..=low + span`, tested as the unsigned `self - low <= span`.
     fn within(self, low: Self, span: Self) -> bool;
 }
 
@@ -144,13 +144,14 @@ macro_rules! code {
 }
 code!(u8, 1; u16, 2; u32, 4; u64, 8);
 
-/// 64 bytes of 0 or 1 as 64 bits.
+/// Packs 64 bytes, each 0 or 1, into 64 bits.
 #[inline(always)]
 pub(crate) fn pack(flags: &[u8; 64]) -> u64 {
     let (eights, _) = flags.as_chunks::<8>();
     let mut word = 0;
     for (index, eight) in eights.iter().enumerate() {
-        // The product moves byte i's low bit to bit 56 + i; no two terms meet.
+        // The product moves byte i's low bit to bit 56 + i; no two terms overlap, so nothing
+        // carries.
         let bits = u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
         word |= bits << (index * 8);
     }

@@ -1,4 +1,5 @@
-//! Every kernel, as dispatched and in its portable form, against a loop over single positions.
+//! Compares every kernel, as dispatched and in its portable form, with a loop over single
+//! positions.
 
 use super::{
     dispatch::{range_8, range_16, range_24, range_32, range_48, range_64},

@@ -27,9 +27,9 @@ const BINS_PER_SHIFT: usize = 2 << PRECISION;
 /// A model over the sections of one shard, with the scores of the current chunk.
 pub(super) struct Scorer<'a> {
     tags: Vec<(&'a TagSection, RawWeights<'a>)>,
-    /// Of the tags with one value per person, whose weights cannot overflow.
+    /// Each position's sum over the single-valued tags, whose weights cannot overflow an `i32`.
     sums: Vec<i32>,
-    /// Of set tags, and the corrections for patches.
+    /// Each position's sum over the set tags, plus the corrections for patches.
     set_sums: Vec<i64>,
     /// The weights of a sparse column, in the order of its codes.
     sparse: Vec<i32>,

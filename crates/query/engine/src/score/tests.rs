@@ -1,4 +1,4 @@
-//! The scoring kernels against a lookup per person, for every code width and density.
+//! Compares the scoring kernels with a lookup per person, for every code width and density.
 
 use tagma_core::{
     Value,

@@ -1,7 +1,7 @@
 //! Writes a tag section in one pass over values in ordinal order.
 //!
-//! Holds, beside the bytes written, one chunk and the dictionary; of a text tag all texts, which
-//! are numbered in their order, so that chunks are written at the end.
+//! Besides the bytes written, it buffers one chunk and the dictionary. For a text tag it buffers
+//! all strings and writes the chunks at the end, because codes are ranks in sorted order.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ use crate::chunk::{ChunkSet, chunk_count, chunk_len, split};
 pub struct EncodedSection {
     /// The section as `docs/internals/formats/tag-section.md` lays it out.
     pub bytes: Bytes,
-    /// What it holds.
+    /// Statistics of its values.
     pub stats: SectionStats,
 }
 
@@ -47,11 +47,11 @@ pub struct SectionBuilder {
     default: Option<DefaultValue>,
 }
 
-/// The value of some people, unless they get another.
+/// A value for those of `people` who get no other.
 #[derive(Debug)]
 struct DefaultValue {
     raw: i64,
-    /// By chunk.
+    /// The people who may get it, by chunk.
     people: Arc<[ChunkSet]>,
 }
 
@@ -97,7 +97,7 @@ impl SectionBuilder {
         }
     }
 
-    /// Gives a person a value. Ordinals ascend; NULL is no value and is passed over.
+    /// Gives a person a value. Ordinals must ascend. A NULL is skipped.
     ///
     /// # Errors
     /// [`Error::DuplicateValue`], [`Error::OutOfOrder`], [`Error::OutsidePopulation`],
@@ -264,8 +264,8 @@ impl SectionBuilder {
                 limit: SET_TEXTS_MAX,
             });
         }
-        // So many texts of a chunk take four bytes each at least. What no pack can hold is refused
-        // before it fills the memory.
+        // Each buffered string takes at least four bytes once written. Reject a section that no
+        // pack could hold before it exhausts memory.
         if self.out.len() > PACK_BYTES_MAX || self.chunk.held() > PACK_BYTES_MAX / 4 {
             let limit_bytes = PACK_BYTES_MAX as u64;
             return Err(Error::DictionaryFull { limit_bytes });
@@ -320,9 +320,9 @@ impl SectionBuilder {
         self.out.len() + buffers + self.dictionary.memory_bytes()
     }
 
-    /// Ends the section.
+    /// Writes the remaining chunks, the dictionary, the directory and the header.
     pub fn finish(mut self) -> EncodedSection {
-        // Of every kind one of the two dictionaries at most has texts.
+        // Only one of the two dictionaries has strings, depending on the kind.
         let ranked = std::mem::take(&mut self.texts).ranked();
         for (ordinal, code) in ranked.codes {
             self.push_raw(ordinal, i64::from(code));

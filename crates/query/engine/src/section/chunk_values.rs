@@ -44,7 +44,8 @@ impl ChunkValues<'_> {
 }
 
 impl TagSection {
-    /// The value of a person; NULL without one. Reads one page beside the presence.
+    /// The value of a person, or NULL. It verifies the presence set and only the pages that it
+    /// needs.
     ///
     /// # Errors
     /// [`Error::Corrupt`].

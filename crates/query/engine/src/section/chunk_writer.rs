@@ -21,10 +21,10 @@ const TRUE_ARRAY_MAX: usize = 1_024;
 #[derive(Debug, Default)]
 pub(super) struct ChunkWriter {
     pub(super) format: SectionFormat,
-    /// Ascending; of a set the same one for every text of a person.
+    /// Ascending. For a set tag, a person's position is repeated for each string.
     positions: Vec<u16>,
     raws: Vec<i64>,
-    /// People who all have the last of `raws`, which then has no position.
+    /// Set if some people get the default value. It is then the last of `raws`, with no position.
     defaulted: Option<Defaulted>,
 }
 
@@ -32,7 +32,7 @@ pub(super) struct ChunkWriter {
 #[derive(Debug)]
 struct Defaulted {
     people: ChunkSet,
-    /// With those who have a value of their own.
+    /// `people` and those who have a value of their own.
     all: ChunkSet,
 }
 
@@ -50,7 +50,7 @@ impl ChunkWriter {
         2 * self.positions.capacity() + 8 * self.raws.capacity()
     }
 
-    /// Number of values at hand, of a set of its texts.
+    /// The number of buffered values, counting each string of a set.
     pub(super) fn held(&self) -> usize {
         self.raws.len()
     }
@@ -105,7 +105,7 @@ impl ChunkWriter {
         count
     }
 
-    /// Appends the chunk's parts, each aligned, and the checksums of their pages; starts anew.
+    /// Appends the chunk's aligned parts and their page checksums, and resets the writer.
     /// `len` is the number of ordinals in the chunk.
     pub(super) fn write(
         &mut self,
@@ -181,10 +181,10 @@ impl ChunkWriter {
         encode_positions(&self.positions[..trues], len, array_max, out)
     }
 
-    /// The texts of every person: positions, then codes.
+    /// Writes the strings of a set tag: all positions, then all codes.
     fn write_lists(&self, entry: &mut Entry, out: &mut Vec<u8>) {
         entry.layout = CodeLayout::Lists;
-        // Not the sum of numbers that mean nothing, but how many there are.
+        // A sum of codes would be meaningless, so the field holds their count.
         entry.sum = self.raws.len() as i128;
         entry.width = width_for(entry.max.abs_diff(entry.min));
         let positions = self.positions.iter();

@@ -275,7 +275,7 @@ impl<'a> Codes<'a> {
         }
     }
 
-    /// The bytes of the packed form in which code `index` lies.
+    /// The byte range of the packed form that must be verified to read code `index`.
     pub(super) fn bytes_of(width: u8, index: usize) -> std::ops::Range<usize> {
         match width {
             // All planes of a chunk fit one page.

@@ -1,15 +1,15 @@
-//! The values of one chunk, ready to be asked by position or scanned by a kernel.
+//! The values of one chunk, for lookups by position or scans by a kernel.
 
 use std::sync::OnceLock;
 
 use super::{codes::Codes, lists::Lists};
 use crate::chunk::{ChunkSet, Container, RankIndex};
 
-/// The values of one chunk, as raw Int64: bool as 0 and 1, texts as their numbers, the others as
-/// themselves.
+/// The values of one chunk as raw Int64: bools as 0 and 1, strings as dictionary codes, and other
+/// kinds as themselves.
 #[derive(Debug, Clone, Copy)]
 pub struct Column<'a> {
-    /// Who has a value.
+    /// The people who have a value.
     pub presence: Container<'a>,
     /// The values.
     pub data: ColumnData<'a>,
@@ -17,23 +17,23 @@ pub struct Column<'a> {
     pub(super) ranks: Option<&'a OnceLock<RankIndex>>,
 }
 
-/// How the values of a chunk lie.
+/// The layout of a chunk's values.
 #[derive(Debug, Clone, Copy)]
 pub enum ColumnData<'a> {
-    /// Nobody has one.
+    /// No person has a value.
     Empty,
-    /// Who has `true`.
+    /// The people whose value is `true`.
     Bool(Container<'a>),
     /// A code for every ordinal of the chunk; 0 where there is no value.
     Dense(Codes<'a>),
     /// A code for every value, in the order of positions.
     Sparse(Codes<'a>),
-    /// The texts of every person, of a set.
+    /// The strings of every person, for a set tag.
     Lists(Lists<'a>),
 }
 
 impl Column<'_> {
-    /// Nobody has a value.
+    /// A column without values.
     pub const EMPTY: Self = Self {
         presence: Container::EMPTY,
         data: ColumnData::Empty,

@@ -1,8 +1,9 @@
-//! The texts of a category or a set: sorted, each with its code and how many people have it.
+//! The dictionary of a category or set tag: sorted strings, each with its code and number of
+//! people.
 //!
-//! A code is the number of the text in order of first appearance, so that a section can be written
-//! in one pass; the order of texts is kept beside it. Layout: codes, counts and ends (u32 × texts
-//! each, in order of texts), then the texts one after another.
+//! Codes are assigned in order of first appearance, so that a section can be written in one pass;
+//! the sorted order is stored separately. Layout: codes, counts and end offsets (one u32 per string
+//! each, in sorted order), then the concatenated strings.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +41,7 @@ fn recent_slot(text: &str) -> usize {
 pub(super) const TEXT_BYTES_MAX: u64 = u32::MAX as u64;
 
 impl DictionaryBuilder {
-    /// Assumes 64 bytes of bookkeeping per string.
+    /// The approximate memory, assuming 64 bytes of bookkeeping per string.
     pub(super) fn memory_bytes(&self) -> usize {
         self.bytes as usize + 64 * self.counts.len()
     }
@@ -122,15 +123,15 @@ pub(super) fn encode(entries: &[(String, u32, u64)], out: &mut Vec<u8>) {
     }
 }
 
-/// The texts of a category or a set, as read.
+/// The decoded dictionary of a category or set tag.
 #[derive(Debug, Default)]
 pub struct Dictionary {
     texts: Bytes,
-    /// By rank (place in the order of texts).
+    /// Each string's end offset in `texts`. Like `codes` and `counts`, it is in sorted order.
     ends: Vec<u32>,
     codes: Vec<u32>,
     counts: Vec<u32>,
-    /// By code.
+    /// Each string's rank in sorted order, by code.
     ranks: Vec<u32>,
 }
 
@@ -163,8 +164,8 @@ impl Dictionary {
         Ok(dictionary)
     }
 
-    /// A copy with more strings, whose numbers count from [`Self::len`] to give their codes. The
-    /// caller has checked that they are new and fit [`TEXT_BYTES_MAX`].
+    /// A copy with the `added` strings, each of which gets the code [`Self::len`] plus its number.
+    /// The caller has checked that they are new and fit [`TEXT_BYTES_MAX`].
     pub(super) fn with(&self, added: &BTreeMap<String, u32>) -> Self {
         let len = self.len() + added.len();
         let mut copy = Self {
@@ -234,7 +235,7 @@ impl Dictionary {
         self.ends.is_empty()
     }
 
-    /// The text at a place in the order of texts; panics beyond [`Self::len`].
+    /// The string at a rank in sorted order. Panics from [`Self::len`] on.
     fn text_at(&self, rank: usize) -> &str {
         let (start, end) = self.bounds(rank);
         std::str::from_utf8(&self.texts[start..end]).expect("checked when it was read")

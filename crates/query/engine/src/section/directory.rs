@@ -1,4 +1,4 @@
-//! Reads the directory: what every chunk has, and where.
+//! Parses a section's directory, which describes and locates each chunk.
 
 use bytes::Bytes;
 

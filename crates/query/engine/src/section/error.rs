@@ -1,4 +1,4 @@
-//! What can go wrong with a tag section.
+//! Errors of writing and reading tag sections.
 
 use tagma_core::{ErrorKind, ValueType, schema::TagKind};
 
@@ -55,13 +55,13 @@ pub enum Error {
         /// The limit.
         limit: usize,
     },
-    /// The texts are more than a section can hold.
+    /// The strings exceed the size that a section can hold.
     #[error("the strings of the tag exceed the limit of {limit_bytes} bytes")]
     DictionaryFull {
         /// The limit.
         limit_bytes: u64,
     },
-    /// Bytes are damaged.
+    /// The bytes are corrupt.
     #[error("{object}: {part} is corrupt: {what}")]
     Corrupt {
         /// The name that the caller gave the bytes.
@@ -111,7 +111,7 @@ impl std::fmt::Display for Part {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which tells the caller how to react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::DuplicateValue { .. }

@@ -1,6 +1,6 @@
-//! The byte layout: header, chunk entries, and the rules by which a reader trusts them.
+//! The byte layout of the header and chunk entries, and their validation.
 //!
-//! Documented with tables in `docs/internals/formats/tag-section.md`. Must not hold data of chunks.
+//! `docs/internals/formats/tag-section.md` has the tables. Must not handle the chunks' data.
 
 use tagma_core::{catalog::COMPACT_SECTIONS_LEVEL, schema::TagKind};
 
@@ -19,7 +19,7 @@ pub enum SectionFormat {
     /// Version 1, or 2 for a set or a text tag. Every release reads it.
     #[default]
     Original,
-    /// Version 3: the layout of a chunk is chosen by size, and codes count in a common step.
+    /// Version 3: a chunk's layout is chosen by size, and values are divided by a common step.
     Compact,
 }
 
@@ -45,7 +45,7 @@ impl SectionFormat {
 /// Bytes of the header.
 pub(super) const HEADER_BYTES: usize = 80;
 
-/// Bytes that share a checksum, counted from the start of a chunk's part.
+/// The size of a page, the unit of checksums. Pages are counted from the start of a chunk's part.
 pub(super) const PAGE_BYTES: usize = 64 * 1024;
 
 /// Every part starts at a multiple of this: a cache line.
@@ -56,7 +56,7 @@ pub(super) fn align(offset: usize) -> usize {
     offset.next_multiple_of(ALIGNMENT)
 }
 
-/// What the first bytes of a section say.
+/// The header of a section.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Header {
     pub(super) format: SectionFormat,
@@ -68,7 +68,7 @@ pub(super) struct Header {
     pub(super) directory: Block,
 }
 
-/// A stretch of the section with one checksum.
+/// A byte range of the section with one checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Block {
     pub(super) offset: u64,
@@ -76,7 +76,7 @@ pub(super) struct Block {
     pub(super) crc: u32,
 }
 
-/// Why a header is refused.
+/// Why a header is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum BadHeader {
     Damaged(&'static str),
@@ -161,7 +161,7 @@ pub(super) fn read<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     out
 }
 
-/// How the codes of a chunk lie.
+/// The layout of a chunk's codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum CodeLayout {
@@ -171,7 +171,7 @@ pub(super) enum CodeLayout {
     Dense = 1,
     /// One for every value, in the order of positions.
     Sparse = 2,
-    /// Of a set: one for every text of every person, behind the positions of the people.
+    /// For a set tag: one for every string of every person, after the people's positions.
     Lists = 3,
 }
 
@@ -182,8 +182,8 @@ pub(super) struct Entry {
     pub(super) presence: ContainerForm,
     pub(super) layout: CodeLayout,
     pub(super) width: u8,
-    /// Bool: the [`ContainerForm`] of the true ones. Category: 1 with a value index. Set: 1.
-    /// Else 0.
+    /// For a bool, the [`ContainerForm`] of the true values. For a category, 1 if it has a value
+    /// index. For a set, 1. Otherwise 0.
     pub(super) extra: u8,
     pub(super) offset: u64,
     pub(super) presence_len: u32,
@@ -295,8 +295,8 @@ impl Entry {
         })
     }
 
-    /// Whether the entry can be that of `chunk` in a section with this header: afterwards every
-    /// length, width and bound can be relied on.
+    /// Validates the entry for `chunk` of a section with this header. Afterwards, every length,
+    /// width and bound can be relied on.
     pub(super) fn check(&self, header: &Header, chunk: u32) -> Result<(), &'static str> {
         let len = chunk_len(header.population, chunk);
         if self.rows > len {

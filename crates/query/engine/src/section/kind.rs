@@ -1,7 +1,7 @@
-//! Values of every kind as one raw Int64, and back; kinds as bytes of the format.
+//! Converts values to and from raw Int64, and tag kinds to and from their stored bytes.
 //!
-//! Raw values order as the values do, except those of category and set, which are numbers of texts
-//! in no order.
+//! Raw values sort like the values, except for category and set tags, whose dictionary codes have
+//! no order.
 
 use tagma_core::{Value, schema::TagKind};
 
@@ -44,7 +44,7 @@ pub(super) fn is_quantity(kind: TagKind) -> bool {
     )
 }
 
-/// The kind of stored bytes.
+/// Decodes the output of [`to_bytes`].
 pub(super) fn from_bytes(bytes: [u8; 3]) -> Option<TagKind> {
     Some(match bytes {
         [1, 0, 0] => TagKind::Bool,
@@ -76,7 +76,7 @@ pub(super) fn raw_limits(kind: TagKind, texts: u32) -> (i64, i64) {
     }
 }
 
-/// The raw form of a value that is no text.
+/// The raw form of a value that is not a string or a set.
 pub(super) fn to_raw(kind: TagKind, value: &Value) -> Result<i64, NoRaw> {
     let raw = match (kind, value) {
         (TagKind::Bool, Value::Bool(value)) => i128::from(*value),
@@ -127,7 +127,7 @@ fn rescale(value: i128, from: u8, to: u8) -> Result<i128, NoRaw> {
     }
 }
 
-/// The value of a raw form; the number of a text is no value by itself and gives NULL.
+/// The value of a raw form. A dictionary code gives NULL, as decoding it needs the dictionary.
 pub(super) fn to_value(kind: TagKind, raw: i64) -> Value {
     match kind {
         TagKind::Bool => Value::Bool(raw != 0),

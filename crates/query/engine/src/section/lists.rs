@@ -1,7 +1,7 @@
-//! The texts of every person of one chunk of a set.
+//! Each person's strings in one chunk of a set tag.
 //!
-//! Pairs of a person's position and the number of a text, ascending: all positions first (2 bytes
-//! each), then the codes, packed as those of other kinds.
+//! Stored as ascending (position, string code) pairs: first all positions (2 bytes each), then the
+//! codes, packed like those of other kinds.
 
 use super::codes::Codes;
 use crate::chunk::{ChunkSet, Container};
@@ -10,7 +10,7 @@ use crate::chunk::{ChunkSet, Container};
 #[derive(Debug, Clone, Copy)]
 pub struct Lists<'a> {
     positions: &'a [[u8; 2]],
-    /// As many as positions.
+    /// One code per entry of `positions`.
     codes: Codes<'a>,
 }
 
@@ -36,13 +36,13 @@ impl<'a> Lists<'a> {
         (people == present).then_some(())
     }
 
-    /// Every text of every person: position and number, ascending.
+    /// All (position, code) pairs, ascending.
     pub fn all(&self) -> impl Iterator<Item = (u16, i64)> + '_ {
         let positions = self.positions.iter().enumerate();
         positions.map(|(index, own)| (u16::from_le_bytes(*own), self.codes.raw(index)))
     }
 
-    /// The numbers of the texts of the person at a position, ascending.
+    /// The codes of the strings of the person at a position, ascending.
     pub fn raws(&self, position: u16) -> impl Iterator<Item = i64> + '_ {
         let own = |other: &[u8; 2]| u16::from_le_bytes(*other);
         let start = self

@@ -2,8 +2,8 @@
 //!
 //! [`SectionBuilder`] writes one from values in ordinal order, [`TagSection`] reads one in place,
 //! [`SectionUpdate`] derives one in memory in which some people's values differ.
-//! The byte layout stands in `docs/internals/formats/tag-section.md`; framing several sections into
-//! one object is the store's business.
+//! `docs/internals/formats/tag-section.md` describes the byte layout. Packing several sections into
+//! one object is left to the store.
 
 mod builder;
 mod chunk_values;

@@ -1,6 +1,6 @@
 //! The chunks of an updated section: encoded chunks that it shares, and patches on top of them.
 //!
-//! Owns when a chunk's patches are folded into a new encoded chunk. Nothing here is ever stored.
+//! Decides when a chunk is folded: re-encoded with its patches applied. Nothing here is persisted.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Parts of chunks, checked when they are first read.
 //!
-//! A page is checked against its checksum, a container for its form; both are remembered.
+//! A page is verified against its checksum and a container for its structure, each only once.
 
 use std::{
     ops::Range,
@@ -16,9 +16,9 @@ use crate::chunk::{Container, ContainerForm, Malformed};
 /// Which parts and pages of a section are known to be good.
 #[derive(Debug)]
 pub(super) struct Checks {
-    /// Per chunk, bits: the part as a whole.
+    /// Per chunk, a [`Whole`] bit for each part that has been verified completely.
     parts: Vec<AtomicU8>,
-    /// Per page, a bit.
+    /// Per page, a bit that is set once its checksum has been verified.
     pages: Vec<AtomicU64>,
 }
 
@@ -57,7 +57,7 @@ impl Checks {
     }
 }
 
-/// Where a part lies, and its first page.
+/// The byte range of a part, and the number of its first page.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     pub(super) start: usize,
@@ -81,7 +81,8 @@ impl Entry {
 }
 
 impl TagSection {
-    /// The values of a chunk; only what the value at `position` needs is checked, if given.
+    /// The values of a chunk. With a `position`, only the bytes needed for that person are
+    /// verified.
     pub(super) fn column_where(
         &self,
         chunk: u32,
@@ -122,14 +123,14 @@ impl TagSection {
         Ok(Column { data, ..column })
     }
 
-    /// The people of a bool whose value is `true`.
+    /// The people whose bool tag is `true`.
     fn truth(&self, chunk: u32, entry: &Entry) -> Result<Container<'_>, Error> {
         let form = ContainerForm::from_number(entry.extra).unwrap_or(ContainerForm::Empty);
-        // `Entry::check` has seen that the sum of a bool fits u32.
+        // `Entry::check` has verified that the sum of a bool fits u32.
         self.container(chunk, Whole::Extra, (form, entry.sum as u32))
     }
 
-    /// The texts of every person of a set, checked in full when they are first read.
+    /// The strings of every person of a set tag, fully validated on the first read.
     fn lists(
         &self,
         chunk: u32,
@@ -137,7 +138,7 @@ impl TagSection {
         presence: &Container<'_>,
     ) -> Result<Lists<'_>, Error> {
         let bytes = self.whole_part(chunk, Whole::Codes)?;
-        // `Entry::check` has seen that the part holds so many positions and codes.
+        // `Entry::check` has verified that the part holds this many positions and codes.
         let texts = entry.sum as u32;
         let (positions, codes) = bytes.split_at(texts as usize * 2);
         let codes = Codes::new(codes, texts, entry);
@@ -150,13 +151,13 @@ impl TagSection {
         Ok(lists)
     }
 
-    /// `count` codes; only those pages are checked that `index` lies in, if given.
+    /// The chunk's `count` codes. With an `index`, only the pages that hold that code are verified.
     fn codes(&self, chunk: u32, count: u32, index: Option<usize>) -> Result<Codes<'_>, Error> {
         let entry = &self.entries[chunk as usize];
         let whole = 0..entry.codes_len as usize;
         let needed = match index {
             _ if self.checks.knows(chunk, Whole::Codes) => 0..0,
-            // A position beyond the chunk has no value; whoever asks finds that in the presence.
+            // An index past the end has no code; the presence set tells the caller so.
             Some(index) if index < count as usize => Codes::bytes_of(entry.width, index),
             _ => whole.clone(),
         };

@@ -1,8 +1,8 @@
 //! Reads a tag section in place.
 //!
-//! Header and directory are checked when it is parsed. A page of a chunk is checked against its
-//! checksum when it is first read, and containers are checked for form with it; both are
-//! remembered. Arbitrary bytes give errors, never a panic, and never more memory than their size.
+//! The header and directory are validated at parsing. A chunk's page checksums and containers are
+//! validated once, when first read. Arbitrary bytes cause errors, but never a panic or an
+//! allocation larger than their size.
 
 use std::{
     collections::BTreeMap,
@@ -21,15 +21,15 @@ use super::{
 };
 use crate::chunk::{ChunkSet, RankIndex, chunk_count, chunk_len};
 
-/// Bounds of the raw values of a chunk, or of all chunks, where there are some. After an
-/// update, `min` and `max` may only enclose the values.
+/// The count and bounds of the raw values of a chunk, or of all chunks. After an update, `min` and
+/// `max` may be looser than the true extremes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ChunkBounds {
     /// Number of values, at least 1.
     pub rows: u32,
-    /// Smallest.
+    /// A lower bound of the raw values.
     pub min: i64,
-    /// Greatest.
+    /// An upper bound of the raw values.
     pub max: i64,
 }
 
@@ -53,8 +53,8 @@ pub struct TagSection {
 }
 
 impl TagSection {
-    /// Reads header and directory. `name` says in errors what the bytes are: the object's name,
-    /// the tag and its version.
+    /// Parses the header and directory. `name` identifies the bytes in errors, for example by
+    /// object, tag and version.
     ///
     /// # Errors
     /// [`Error::Corrupt`], [`Error::Incompatible`].
@@ -239,7 +239,7 @@ impl TagSection {
         Ok((min <= max).then_some((min, max)))
     }
 
-    /// Leaves in `people` those who have a value.
+    /// Keeps in `people` only those who have a value.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -252,7 +252,7 @@ impl TagSection {
         })
     }
 
-    /// The texts of a category or a set; an empty one for other kinds.
+    /// The dictionary of a category or set tag; an empty one for other kinds.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -268,7 +268,7 @@ impl TagSection {
         Ok(self.dictionary.get_or_init(|| Arc::new(dictionary)))
     }
 
-    /// The texts of a text tag; an empty one for other kinds.
+    /// The dictionary of a text tag; an empty one for other kinds.
     ///
     /// # Errors
     /// [`Error::Corrupt`].

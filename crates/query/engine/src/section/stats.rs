@@ -1,8 +1,8 @@
-//! What a section holds, in figures: for the manifest of a tag version and its tests.
+//! Statistics of a section, for a tag version's manifest and its checks.
 
 use tagma_core::{Value, limits::TOP_VALUES_PER_SHARD};
 
-/// Figures of one section.
+/// Statistics of one section.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SectionStats {
     /// People with a value.
@@ -11,10 +11,10 @@ pub struct SectionStats {
     pub min: Option<Value>,
     /// Greatest value, of numbers, dates and timestamps.
     pub max: Option<Value>,
-    /// Number of different values, of a set of its texts; exact, known for bool and texts only.
+    /// The exact number of distinct values, or of a set's strings. Only for bools and strings.
     pub distinct: Option<u64>,
-    /// Most frequent values of category and bool, and texts of a set, with their people, at most
-    /// [`TOP_VALUES_PER_SHARD`]: by people, most first, then by value.
+    /// The most frequent values of a category or bool, or strings of a set, with their numbers of
+    /// people. At most [`TOP_VALUES_PER_SHARD`], by descending count and then by value.
     pub top: Vec<(Value, u64)>,
     /// Sum of int and decimal, in units of the last digit.
     pub sum: Option<i128>,
@@ -22,7 +22,7 @@ pub struct SectionStats {
     pub unfit: u64,
 }
 
-/// Sorts and cuts to the most frequent.
+/// Sorts values by descending count, and keeps the most frequent.
 pub(super) fn top(mut values: Vec<(Value, u64)>) -> Vec<(Value, u64)> {
     values.sort_unstable_by(|a, b| b.1.cmp(&a.1).then_with(|| a.0.cmp(&b.0)));
     values.truncate(TOP_VALUES_PER_SHARD);

@@ -1,4 +1,4 @@
-//! Sections against their models, whole and damaged.
+//! Compares intact and corrupt sections with their models.
 
 mod batches;
 mod compact;
@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Everything that a section answers, against the model.
+/// Compares every way of reading a section with the model.
 fn check(section: &TagSection, model: &Model) -> Result<(), Error> {
     let population = section.population();
     let mut values = Vec::new();
@@ -99,7 +99,7 @@ fn sections_read_back_whatever_their_kind_and_population() {
                 assert_eq!(section.kind(), kind);
                 assert_eq!(section.rows(), model.len() as u64);
                 check(&section, &model).expect("own bytes");
-                // Once more, with everything known to be good.
+                // Again, now that every checksum is cached as verified.
                 check(&section, &model).expect("own bytes");
             }
         }
@@ -125,7 +125,7 @@ fn check_stats(stats: &SectionStats, kind: TagKind, model: &Model) {
         assert_eq!(stats.distinct, Some(counts.len() as u64));
         let mut top: Vec<_> = counts.into_iter().collect();
         top.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        // Texts of single people are told to nobody.
+        // Text tags report no top values, which could reveal individual people's strings.
         top.truncate(if kind == TagKind::Text { 0 } else { 1_000 });
         assert_eq!(stats.top, top);
         assert_eq!((&stats.min, &stats.max, stats.sum), (&None, &None, None));
@@ -220,7 +220,7 @@ fn lists_of_people_are_stored_where_values_are_many_and_common() {
             .expect("own bytes")
             .is_some()
     };
-    // Narrow codes; common values; rare values.
+    // No index for narrow codes, one for common values, and none for rare values.
     assert_eq!([200, 337, 5_000].map(indexed), [false, true, false]);
 }
 

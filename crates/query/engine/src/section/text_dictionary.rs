@@ -1,9 +1,9 @@
-//! The texts of a text tag: sorted and front-coded, their number being their place in the order.
+//! The dictionary of a text tag: sorted, front-coded strings. A string's code is its rank.
 //!
-//! So a range of texts, and all with the same start, are a range of codes. Texts lie in blocks of
-//! 16. Layout: the end of each block (u32, counted from the end of these numbers), then the blocks;
-//! a text is the number of bytes that it shares with the one before it in its block, the number of
-//! its other bytes (both as LEB128), and those bytes.
+//! So a range of strings, or all strings with a prefix, is a range of codes. Strings are stored in
+//! blocks of 16. Layout: the end of each block (u32, counted from the end of this table), then the
+//! blocks. Each string is the length of the prefix that it shares with the previous one in its
+//! block, the length of the rest (both LEB128), and the rest.
 //!
 //! Strings that updates have added in memory follow the sorted ones, with codes in no order.
 
@@ -13,28 +13,28 @@ use bytes::Bytes;
 
 use super::Dictionary;
 
-/// Texts that are found by reading one after another.
+/// Strings per block. A block is decoded sequentially.
 const BLOCK_TEXTS: usize = 16;
 
-/// Bytes of all texts of a section, each person's counted: their block stays below 4 GiB.
+/// The maximum bytes of a section's strings, duplicates included. It keeps the block below 4 GiB.
 pub(super) const COLLECTED_BYTES_MAX: u64 = 1 << 31;
 
 /// Collects the texts of people while a section is written.
 #[derive(Debug, Default)]
 pub(super) struct TextCollector {
     ordinals: Vec<u32>,
-    /// Of the texts in `bytes`.
+    /// The end offset of each string in `bytes`.
     ends: Vec<u32>,
     bytes: Vec<u8>,
 }
 
-/// The texts in their order.
+/// The result of sorting the collected strings.
 pub(super) struct Ranked {
     /// Ordinals as they were collected, each with the code of its text.
     pub(super) codes: Vec<(u32, u32)>,
     /// Number of different texts.
     pub(super) texts: u32,
-    /// The dictionary.
+    /// The encoded dictionary.
     pub(super) block: Vec<u8>,
 }
 
@@ -43,7 +43,7 @@ impl TextCollector {
         8 * self.ordinals.len() + self.bytes.len()
     }
 
-    /// Takes a person's text; `None` if the texts are too many.
+    /// Adds a person's string; `None` if the size limit would be exceeded.
     pub(super) fn push(&mut self, ordinal: u32, text: &str) -> Option<()> {
         let end = self.bytes.len() as u64 + text.len() as u64;
         if end > COLLECTED_BYTES_MAX {
@@ -90,7 +90,7 @@ struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    /// The code of the text, which is the last one or comes after it.
+    /// Adds a string unless it equals the previous one, and returns its code. Strings must ascend.
     fn code(&mut self, text: &'a [u8]) -> u32 {
         if self.texts > 0 && self.last == text {
             return self.texts - 1;
@@ -154,7 +154,7 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    /// The next text; `None` at the end, and where the bytes are none.
+    /// The next string; `None` at the end of the block, or if the bytes are invalid.
     fn step(&mut self) -> Option<&[u8]> {
         let shared = take_number(&mut self.rest)?;
         let own = take_number(&mut self.rest)?;
@@ -169,14 +169,14 @@ impl Walk<'_> {
     }
 }
 
-/// The texts of a text tag, as read.
+/// The decoded dictionary of a text tag.
 #[derive(Debug)]
 pub struct TextDictionary {
     /// The number of sorted strings.
     len: u32,
     ends: Arc<[u32]>,
     blocks: Bytes,
-    /// The code of one of these is `len` plus its code here.
+    /// Strings added by updates. The code of each is `len` plus its code in this dictionary.
     added: Dictionary,
 }
 
@@ -323,16 +323,16 @@ impl TextDictionary {
         (place, after > place)
     }
 
-    /// The codes of the sorted texts that start so.
+    /// The codes of the sorted strings that have this prefix.
     pub(crate) fn starting_with(&self, start: &str) -> Range<u32> {
         let start = start.as_bytes();
         let first = self.first_beyond(|text| text < start);
         first..self.first_beyond(|text| text < start || text.starts_with(start))
     }
 
-    /// The code of the first text for which `before` does not hold; it holds for all before that.
+    /// The code of the first string for which `before` is false, like `partition_point`.
     fn first_beyond(&self, before: impl Fn(&[u8]) -> bool) -> u32 {
-        // The blocks whose first text is still before: the text lies in the last of them.
+        // Find the last block whose first string is `before`; the boundary is in it or at its end.
         let (mut low, mut high) = (0, self.ends.len());
         while low < high {
             let middle = low + (high - low) / 2;

@@ -1,9 +1,8 @@
-//! The people of every value of one chunk of a category or a set: a container per value.
+//! The value index of one chunk of a category or set tag: a container of people per value.
 //!
-//! Of a set it is always there. Of a category it is kept where codes are 16 bits or wider and
-//! values are common enough that the lists cost no more than the codes again: then "one of ten
-//! cities" reads the lists of ten cities instead of every code. Narrower codes are scanned as fast
-//! as lists are read.
+//! A set tag always has one. A category has one if its codes are 16 bits or wider, and its values
+//! are common enough that the lists are no larger than the codes. Then "one of ten cities" reads
+//! ten lists instead of every code. Narrower codes are scanned as fast as lists are read.
 //!
 //! Layout: u32 number of values; per value, ascending by code, 12 bytes (u32 code, u8 form, u8 0,
 //! u16 people − 1, u32 end of its payload); then the payloads.
@@ -13,7 +12,7 @@ use crate::chunk::{ARRAY_POSITIONS_MAX, Container, ContainerForm, encode_positio
 
 const ENTRY_BYTES: usize = 12;
 
-/// Values per chunk must have this many people on average for an index to be written.
+/// A category gets an index only if a chunk's values have this many people on average.
 pub(super) const PEOPLE_PER_VALUE_MIN: usize = 32;
 
 /// Bits of a code that one pass of the radix sort orders.
@@ -70,7 +69,7 @@ pub struct ValueIndex<'a> {
 }
 
 impl<'a> ValueIndex<'a> {
-    /// Reads the outline; `None` if it does not fit its bytes.
+    /// Splits the bytes into entries and payloads; `None` if they are too short.
     pub(super) fn view(bytes: &'a [u8], len: u32) -> Option<Self> {
         let (values, rest) = bytes.split_first_chunk::<4>()?;
         let table = (u32::from_le_bytes(*values) as usize).checked_mul(ENTRY_BYTES)?;

@@ -1,4 +1,4 @@
-//! Blocks against plain rows, and the pruned search against a search of all rows of each person.
+//! Compares blocks with plain rows, and the pruned search with a search of each person's full rows.
 
 use tagma_core::segment::{
     FunnelMode, FunnelRule, FunnelSearch, Moment, SequencePattern, SequenceSearch,

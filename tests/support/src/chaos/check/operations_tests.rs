@@ -1,4 +1,4 @@
-//! Histories made by hand, half of them impossible, and small ones against trying every order.
+//! Tests the linearizability checker on fixed histories, and against brute force on small ones.
 
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -24,7 +24,7 @@ fn read(called: u64, returned: u64, value: u64) -> Operation {
     done(called, returned, Read, Output::Value(Some(value)))
 }
 
-/// An operation whose outcome nobody knows.
+/// An operation with an unknown outcome.
 fn lost(called: u64, input: Input) -> Operation {
     Operation {
         called,
@@ -46,16 +46,16 @@ fn possible_histories_are_possible() {
     for operations in [
         vec![],
         vec![nothing, write(2, 3, 1), read(4, 5, 1)],
-        // Reads during a write may tell either value, the old one first.
+        // Reads during a write may return either value, the old one first.
         vec![write(0, 1, 1), write(2, 9, 2), read(3, 4, 1), read(5, 6, 2)],
-        // Two writes at once: readers agree on one order.
+        // Two concurrent writes: readers agree on one order.
         vec![
             write(0, 9, 1),
             write(0, 9, 2),
             read(10, 11, 1),
             read(12, 13, 1),
         ],
-        // Nobody was told whether it was written: it shows late, or never.
+        // A write with an unknown outcome may take effect late, or never.
         vec![
             write(0, 1, 1),
             lost(2, Write(2)),
@@ -63,7 +63,7 @@ fn possible_histories_are_possible() {
             read(5, 6, 2),
         ],
         vec![write(0, 1, 1), lost(2, Write(2)), read(3, 4, 1)],
-        // One of two is the first to create, the other one is refused.
+        // Of two concurrent creates, one succeeds and the other is rejected.
         vec![
             done(0, 5, Create(1), Output::Done),
             refused(1, 4, Create(7)),
@@ -74,7 +74,7 @@ fn possible_histories_are_possible() {
             write(2, 3, 4),
             done(4, 5, Add(1), Output::Done),
         ],
-        // Additions at once.
+        // Concurrent additions.
         vec![
             write(0, 1, 0),
             done(2, 9, Add(1), Output::Done),
@@ -105,9 +105,9 @@ fn impossible_histories_are_told() {
             read(10, 11, 1),
             read(12, 13, 2),
         ],
-        // Before it was called.
+        // A read returns a value before its write was called.
         vec![read(0, 1, 1), write(2, 3, 1)],
-        // Both were the first.
+        // Two creates both succeed.
         vec![created(0, 9, 1), created(0, 9, 2)],
         vec![done(0, 1, Create(1), Output::Refused)],
         vec![done(0, 1, Add(1), Output::Done)],
@@ -139,7 +139,7 @@ fn long_histories_with_lost_answers_are_decided() {
     assert!(!is_possible(&operations));
 }
 
-/// What an operation does to a value, and what it tells, written down a second time.
+/// An independent implementation of an operation: the new value and the result.
 fn carry_out(value: Option<u64>, input: Input) -> (Option<u64>, Output) {
     match input {
         Read => (value, Output::Value(value)),
@@ -153,9 +153,9 @@ fn carry_out(value: Option<u64>, input: Input) -> (Option<u64>, Output) {
     }
 }
 
-/// Whether any order explains the operations: tries all.
+/// Whether some order explains the operations, by trying all of them.
 fn has_an_order(operations: &[Operation], value: Option<u64>) -> bool {
-    // Of those that were never answered none need have happened.
+    // Operations with an unknown outcome need not have happened at all.
     if operations
         .iter()
         .all(|operation| operation.returned.is_none())
@@ -176,7 +176,7 @@ fn has_an_order(operations: &[Operation], value: Option<u64>) -> bool {
     })
 }
 
-/// Up to five operations at random times that told anything.
+/// Up to five operations with random times and random results.
 fn drawn(random: &mut StdRng) -> Vec<Operation> {
     let mut times: Vec<u64> = (0..10).collect();
     times.shuffle(random);

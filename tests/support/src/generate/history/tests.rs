@@ -1,4 +1,4 @@
-//! Histories are the same for a seed, and lead to a world where there is something to ask.
+//! Tests that histories are deterministic, and produce a world with data to query.
 
 use tagma_core::LogIndex;
 
@@ -50,7 +50,7 @@ fn every_tag_that_runs_has_values_and_tags_have_several_versions() {
     let mut versions = 0;
     for (name, tag) in &world.tags {
         let first = tag.versions.values().next();
-        // Live tags have run before there was a row.
+        // A live tag's first version predates all rows, so use its latest live values.
         let values = tag.live.values().next_back().or(first);
         let has_values = values.is_some_and(|values| !values.is_empty());
         let is_run = name.as_str() != "never_run" && !name.as_str().ends_with("_before");

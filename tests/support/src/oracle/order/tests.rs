@@ -7,8 +7,8 @@ use tagma_core::segment::{CompareOp, FunnelMode, FunnelRule, PatternItem};
 use super::*;
 use PatternItem::{After, Any, Row, Run};
 
-/// Rows as `a0 b5 ab7 -9`: the conditions that each satisfies (`a` is the first of four, `x` says
-/// that it excludes), and its second.
+/// Parses rows such as `a0 b5 ab7 -9`. Letters are the conditions that a row satisfies (`a` to `d`,
+/// and `x` for the exclusion), and the number is its time in seconds.
 fn rows(text: &str) -> Vec<Event> {
     let row = |word: &str| {
         let second = word.find(|c: char| c.is_ascii_digit());
@@ -36,7 +36,7 @@ fn adjacent_items_are_adjacent_rows_of_those_that_are_seen() {
     // The row in between satisfies nothing.
     assert!(has(&[Row(1), Row(2)], "a0 -1 b2"));
     assert!(!has(&[Row(1), Row(2)], "b0 a1"));
-    // One row takes one item.
+    // One row matches only one item.
     assert!(!has(&[Row(1), Row(2)], "ab0"));
     assert!(has(&[Row(1), Row(1)], "a0 a0"));
 }
@@ -58,7 +58,7 @@ fn a_point_is_one_row_and_a_run_is_any_number() {
 fn a_time_lets_rows_pass_and_includes_its_end() {
     assert!(has(&[Row(1), WITHIN, Row(2)], "a0 c1 c2 b5"));
     assert!(!has(&[Row(1), WITHIN, Row(2)], "a0 b6"));
-    // From the nearest first row that has a second one.
+    // The time may be measured from any row that matches the first item.
     assert!(has(&[Row(1), WITHIN, Row(2)], "a0 a4 b9"));
     let operators = [
         (CompareOp::Lt, [true, false, false]),
@@ -94,7 +94,7 @@ fn points_and_runs_do_not_move_the_anchor() {
     assert!(has(&point, "a0 c3 b5"));
     assert!(!has(&point, "a0 c3 b7"));
     assert!(!has(&point, "a0 b5"));
-    // Behind the time, too; and the next `(?N)` does move it.
+    // A `.` after the time bound does not move the anchor either, but the next `(?N)` does.
     assert!(!has(&[Row(1), WITHIN, Any, Row(2)], "a0 c3 b7"));
     assert!(has(&[Row(1), WITHIN, Row(3), WITHIN, Row(2)], "a0 c3 b7"));
 }
@@ -142,7 +142,7 @@ fn a_window_runs_from_the_first_step_and_a_gap_from_the_last() {
     assert_eq!(level(10, &[], "a0 b5 c11"), 2);
     // A later start reaches further.
     assert_eq!(level(10, &[], "a0 b5 a6 b7 c16"), 3);
-    // An earlier one does, too: the later has no second step.
+    // An earlier start can also be better: the later one has no second step.
     assert_eq!(level(10, &[], "a0 b5 a6 c9"), 3);
     let gap = |text| {
         let (window, modes) = (10, BTreeSet::new());
@@ -161,7 +161,7 @@ fn strict_order_allows_nothing_in_between_but_reentry() {
         ["a0 b1 c2", "a0 b1 d2 c3", "a0 -1 b2"].map(strict),
         [3, 2, 1]
     );
-    // The chain begins at the second one.
+    // In `a0 a1 b2 c3`, the chain starts at the second `a`.
     assert_eq!(["a0 a1 b2 c3", "a0 b1 a2 c3"].map(strict), [3, 2]);
     assert_eq!(["a0 a1 b2 c3", "a0 b1 a2 c3"].map(reentry), [3, 3]);
     assert_eq!(
@@ -192,9 +192,9 @@ fn an_exclusion_ends_a_chain_only_between_its_steps() {
         ("a0 x1 b2 c3", 1),
         ("a0 b1 x2 c3", 2),
         ("a0 x1 a2 b3", 2),
-        // A row that is a step itself lies between no two steps.
+        // An excluding row that is itself a step is not between two steps.
         ("ax0 bx1 cx2", 3),
-        // Either the first and the second, or the second and the third are parted.
+        // The exclusion separates either steps 1 and 2, or steps 2 and 3.
         ("a0 b1 x2 b3 c4", 2),
     ];
     for (text, expected) in levels {

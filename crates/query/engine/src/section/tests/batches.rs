@@ -1,4 +1,4 @@
-//! Writing and reading many values at a time, against the calls for single values.
+//! Compares writing and reading in batches with the calls for single values.
 
 use super::*;
 use crate::testing::{Random, column::random_tag};

@@ -1,4 +1,4 @@
-//! Damaged and made-up bytes: an error, or the same answers; never a panic.
+//! Corrupt and forged bytes must give an error or the same values, and never a panic.
 
 use bytes::Bytes;
 use tagma_core::{ErrorKind, schema::TagKind};
@@ -15,7 +15,7 @@ fn flipped(bytes: &Bytes, bit: u64) -> Bytes {
     damaged.into()
 }
 
-/// Parses and reads everything; answers other than the model's panic.
+/// Parses and reads everything. Panics if a value differs from the model's.
 fn read_all(bytes: Bytes, model: &Model) -> Result<(), Error> {
     let section = TagSection::parse(bytes, "pack 7, tag city version 3")?;
     section.dictionary()?;
@@ -43,7 +43,7 @@ fn a_flipped_bit_is_an_error_or_changes_nothing() {
                     found += 1;
                 }
             }
-            // What is not found lies in the gaps between aligned parts.
+            // Flips that go undetected are in the padding between aligned parts.
             assert!(model.is_empty() || found > 0, "{kind}");
         }
     });
@@ -122,7 +122,7 @@ fn seal_header(bytes: &mut [u8]) {
     bytes[HEADER_BYTES - 4..HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
 }
 
-/// Makes every checksum right again, as far as the bytes can be followed.
+/// Recomputes every checksum, as far as the bytes can be parsed.
 fn seal(bytes: &mut [u8]) -> Option<()> {
     seal_header(bytes);
     let header = Header::decode(bytes).ok()?;
@@ -155,7 +155,7 @@ fn seal(bytes: &mut [u8]) -> Option<()> {
     Some(())
 }
 
-/// Somebody's own bytes, checksums and all: nothing may panic, whatever comes out.
+/// Forged bytes with valid checksums may give any result, but must not panic.
 #[test]
 fn made_up_bytes_with_right_checksums_never_panic() {
     for_seeds(40, |random| {

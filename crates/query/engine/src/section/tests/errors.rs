@@ -1,4 +1,4 @@
-//! What the builder refuses.
+//! Tests the inputs that the builder rejects.
 
 use tagma_core::{ErrorKind, Value, ValueType, schema::TagKind};
 
@@ -80,7 +80,7 @@ fn sets_have_an_end() {
         "ordinal 1 has 10001 strings in a set, the limit is 10000"
     );
     assert_eq!(error.kind(), ErrorKind::Invalid);
-    // No text is no value: another one may still come.
+    // An empty set is no value, so the same ordinal may still get one.
     let none = vec![(1, texts(0)), (1, texts(2))];
     assert_eq!(push(TagKind::Set, none), Ok(()));
 }

@@ -1,5 +1,5 @@
-//! Sections as they were first written: they read the same for ever, and are written the same as
-//! long as their kind has that version of the format. Files are added, never changed.
+//! Golden sections. They must always read the same, and be written the same for as long as their
+//! kind uses that format version. Files are added, never changed.
 
 use bytes::Bytes;
 use tagma_core::{Value, schema::TagKind};
@@ -58,7 +58,8 @@ fn sections_read_and_are_written_as_ever() {
     }
 }
 
-/// Sparse codes behind a bitmap, in days, and behind runs, in seconds.
+/// Sparse codes with bitmap presence and a step of a day, then with run presence and one of a
+/// second.
 fn sparse_timestamps() -> Model {
     let at = |seconds: u32| Value::Timestamp((1_700_000_000 + i64::from(seconds)) * 1_000_000);
     let days = (0..65_536).step_by(15).map(|n| (n, at(n % 16 * 86_400)));

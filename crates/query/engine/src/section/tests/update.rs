@@ -1,4 +1,4 @@
-//! Updated sections against sections that were written with the same values.
+//! Compares updated sections with sections that were written with the same values.
 //!
 //! The tests of evaluation, counts, groups and scores also run on updated sections: see
 //! `testing::column::any_section`.
