@@ -1,6 +1,6 @@
-//! The task that puts the map on every published checkpoint: what a checkpoint holds leaves memory
-//! on each node, not only on the one that made it. Then it marks the files that are new, which no
-//! write waits for.
+//! The task that rebases the identity map on each published checkpoint, so that its entries leave
+//! memory on every node, not only on the one that wrote it. It then builds the bucket indexes of
+//! the new files in the background.
 
 use std::{sync::Arc, time::Duration};
 
@@ -58,7 +58,7 @@ pub(crate) async fn stand_on_checkpoints(
     }
 }
 
-/// Marks the files of a map; answers the index of its checkpoint. Without marks it is only slower.
+/// Builds the bucket indexes of a map, and returns its base index. A failure only slows lookups.
 async fn mark(map: IdentityMap) -> LogIndex {
     let index = map.base_index();
     if let Err(error) = on_disk(move || map.mark_files()).await {
@@ -72,7 +72,7 @@ async fn stand_on(
     directory: &Directory,
     checkpoints: &Checkpoints,
 ) -> Result<()> {
-    // The map holds every entry of the checkpoint before its memory is let go.
+    // The map must have applied every entry of the checkpoint before it is rebased.
     directory.reached(published.index).await?;
     if directory.base_index() > published.index {
         // The map has restarted from a newer one. This one's files may hold erased people.
@@ -165,7 +165,7 @@ mod tests {
             assert_eq!(found.map(OneId::get), Some(1 << 32));
             assert_eq!(map.snapshot().len_in_memory(), 0, "the files hold it");
         }
-        // Another one, larger: the first one's files go.
+        // A second, later checkpoint removes the files of the first.
         let later = node.define("identifier: phone\n").await;
         for map in [&leader, &other] {
             map.advance(later).expect("it follows");
@@ -173,7 +173,7 @@ mod tests {
         own.make(&node.raft, leader.snapshot()).await.expect("made");
         until_it_stands_on(&leader, later).await;
         until_it_stands_on(&other, later).await;
-        // A node that starts with the first one in its catalog finds it gone, perhaps.
+        // A node that starts with the first one in its catalog may find that it was deleted.
         let first = node.folder.path().join("store/identity");
         std::fs::remove_dir_all(first).expect("removed");
         let newest = node.raft.catalog().checkpoint.clone();

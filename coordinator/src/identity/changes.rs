@@ -1,14 +1,14 @@
-//! The last changes about people, for those who follow them step by step.
+//! A buffer of the latest identity layers, for readers that follow changes incrementally.
 
 use std::{collections::VecDeque, sync::Arc};
 
 use tagma_core::LogIndex;
 use tagma_identity::Layer;
 
-/// Identifiers and merges that are held: some 50 MB.
+/// Maximum number of identifiers and forest changes in the buffer: about 50 MB.
 const HELD_MAX: usize = 1 << 20;
 
-/// Layers of the last batches that changed something about people, oldest first.
+/// The layers of the latest batches that changed identity, oldest first.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// All layers after this index are here.
@@ -18,7 +18,7 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    /// Nothing has changed since `index`.
+    /// An empty buffer that starts after `index`.
     pub(super) fn new(index: LogIndex) -> Self {
         Self {
             after: index,
@@ -38,7 +38,7 @@ impl Changes {
         }
     }
 
-    /// The layers after `from`, up to `through`; `None` where the first of them are let go.
+    /// The layers after `from`, up to `through`; `None` if some of them have been evicted.
     pub(super) fn between(
         &self,
         from: LogIndex,

@@ -5,8 +5,8 @@
 //! | `identity/{index:020}-{nonce}/{file}` | one map file, frame kind IdentityMap |
 //! | `identity/{index:020}-{nonce}/checkpoint` | `CheckpointFiles`, kind IdentityCheckpoint |
 //!
-//! Most files of a checkpoint are those of earlier ones: they stay in the folders of these, which
-//! the published reference names.
+//! Most files of a checkpoint are reused from earlier ones. They stay under the prefixes of those
+//! checkpoints, which the published reference lists.
 //!
 //! Each node also keeps the `checkpoint` object on its disk, so it can start and repair the store
 //! if the stored objects are damaged. With [`Checkpoints::with_links`], a map file and its object
@@ -37,8 +37,8 @@ use crate::{
     settings::CheckpointLimits,
 };
 
-/// With more identifiers than this many times the configured number, a checkpoint waits until the
-/// map has grown by one such part: the state of all merges is written with each.
+/// A checkpoint that is due to growth waits until the new identifiers are at least `1 / PARTS` of
+/// the map, because each checkpoint rewrites the state of all merges.
 const PARTS: u64 = 32;
 
 /// Makes and opens checkpoints.
@@ -48,8 +48,8 @@ pub(crate) struct Checkpoints {
     store: Store,
     fingerprint: KeyFingerprint,
     uses_links: bool,
-    /// Files in the folder that are whole, by name. Held while files are written or removed: the
-    /// two must not meet.
+    /// The local files that are known to be intact, by name. Locked while files are written or
+    /// removed, so that the two never overlap.
     whole: Arc<Mutex<BTreeMap<String, CheckpointFile>>>,
 }
 
@@ -70,8 +70,8 @@ impl Checkpoints {
         Self { uses_links, ..self }
     }
 
-    /// Opens a published checkpoint: from this node's files where they are whole, else from the
-    /// store. Files of other checkpoints are removed.
+    /// Opens a published checkpoint from this node's files, and downloads those that are missing or
+    /// corrupt. Removes the files of other checkpoints.
     ///
     /// # Errors
     /// Corrupt where the objects are damaged, Invalid for files of another key.
@@ -113,7 +113,7 @@ impl Checkpoints {
     /// The object `key` of a published checkpoint, rebuilt from this node's disk.
     ///
     /// # Errors
-    /// Those of reading, if the disk has no intact copy.
+    /// If the disk has no intact copy.
     pub(crate) async fn local_copy(&self, published: &CheckpointRef, key: &str) -> Result<Bytes> {
         let (object, list) = self.local_list(published).await?;
         let Some(file) = list
@@ -150,9 +150,9 @@ impl Checkpoints {
         on_disk(move || IdentityMap::from_checkpoint(checkpoint)).await
     }
 
-    /// As [`Checkpoints::map_of`], for a node that starts: `None` where the checkpoint is gone,
-    /// since a newer one stands and has not been heard of here yet. The map then starts over from
-    /// that. Also `None` if it is corrupt, because its repair needs a running coordinator.
+    /// As [`Checkpoints::map_of`], for a starting node. `None` if the checkpoint was deleted for a
+    /// newer one that this node has not applied yet; the map later reloads from that one. Also
+    /// `None` if it is corrupt, because its repair needs a running coordinator.
     ///
     /// # Errors
     /// As [`Checkpoints::open`].
@@ -168,11 +168,11 @@ impl Checkpoints {
         }
     }
 
-    /// Makes and publishes a checkpoint, where it is worth it; true if it did. Every node stands
-    /// on it once it is applied there: [`super::stand_on_checkpoints`].
+    /// Writes and publishes a checkpoint if one is due, and returns whether it did. Each node
+    /// rebases on it after applying its entry: see [`super::stand_on_checkpoints`].
     ///
     /// # Errors
-    /// Those of files, the store and proposing; nothing has changed then.
+    /// If writing files, storing them or proposing the entry fails.
     pub(crate) async fn advance(
         &self,
         raft: &RaftNode,
@@ -183,7 +183,7 @@ impl Checkpoints {
         let map = directory.snapshot();
         let before = raft.catalog().checkpoint.as_ref().map_or(0, |c| c.index.0);
         if map.base_index().0 < before {
-            // What the last one holds is still in memory.
+            // The map has not been rebased on the last checkpoint yet.
             return Ok(false);
         }
         let part = usize::try_from(map.len() / PARTS).unwrap_or(usize::MAX);
@@ -264,7 +264,7 @@ impl Checkpoints {
         Ok(files)
     }
 
-    /// Stores what `stands`, the published checkpoint that the map stands on, does not have.
+    /// Stores the file list, and the files that `stands`, the current published checkpoint, lacks.
     async fn publish(
         &self,
         files: &CheckpointFiles,
@@ -319,7 +319,7 @@ impl Checkpoints {
         }
     }
 
-    /// Makes sure that a file is on this node's disk, whole: from the store where it is not.
+    /// Ensures that this node's disk has an intact copy of a file, downloading it if necessary.
     async fn fetch(&self, stored: &str, file: &CheckpointFile) -> Result<()> {
         let key = format!("{stored}/{}", file.name);
         self.link(&key, file).await;

@@ -1,4 +1,4 @@
-//! Who is who: the committed map, and on the leader the staged layers on top of it.
+//! `Directory`: this node's committed identity map and, on the leader, the staged layers.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::changes::Changes;
 use crate::error::{Error, Result};
 
-/// How long a question waits for the map, which stands still before a damaged object.
+/// How long a query waits for the map, which stalls at a corrupt journal object.
 const QUESTION_PATIENCE: Duration = Duration::from_secs(5);
 
 /// The identity map of this node.
@@ -23,14 +23,14 @@ pub(crate) struct Directory {
 
 struct State {
     map: IdentityMap,
-    /// Batches of the leader that are not applied yet, oldest first: nonce of the object, and its
-    /// layer in `map`. As many as the sequencer has under way.
+    /// The leader's batches that are not applied yet, oldest first: the nonce of each object, and
+    /// its layer in `map`. Bounded by the sequencer's limit on batches in flight.
     staged: VecDeque<(Nonce, Option<Arc<Layer>>)>,
     changes: Changes,
 }
 
 impl Directory {
-    /// Starts from the map of a checkpoint, or from nobody.
+    /// Starts from the map of a checkpoint, or from an empty one.
     pub(crate) fn new(key: HashKey, map: Option<IdentityMap>) -> Self {
         let map = map.unwrap_or_else(|| IdentityMap::empty(key.fingerprint()));
         let reached = watch::Sender::new(map.index());
@@ -60,7 +60,7 @@ impl Directory {
         *self.reached.borrow()
     }
 
-    /// Index of the checkpoint that the map stands on; 0: none.
+    /// Index of the map's base checkpoint; 0 if there is none.
     pub(crate) fn base_index(&self) -> LogIndex {
         self.state.lock().map.base_index()
     }
@@ -83,10 +83,10 @@ impl Directory {
             .map_err(|_| Error::new(ErrorKind::Unavailable, "the node is shutting down"))
     }
 
-    /// The same for a question, which must not wait for ever.
+    /// As [`Directory::reached`], but with a timeout, for queries.
     ///
     /// # Errors
-    /// Unavailable where the map does not get there for a while.
+    /// Unavailable if the map does not reach the index in time.
     pub(crate) async fn reached_soon(&self, index: LogIndex) -> Result<()> {
         self.reached_within(index, QUESTION_PATIENCE).await
     }
@@ -106,7 +106,7 @@ impl Directory {
         })
     }
 
-    /// The person that an identifier meant at `index`, as it stands then.
+    /// The person to whom an identifier resolved at `index`, by the merges applied up to then.
     ///
     /// # Errors
     /// Unavailable where the map has not reached the index, Corrupt where a file is damaged.
@@ -118,10 +118,10 @@ impl Directory {
         Ok(origin.map(|origin| map.forest().alias_at(origin.oneid, index)))
     }
 
-    /// Puts a batch on top that was resolved on `day` (UTC days since 1970).
+    /// Stages a batch that was resolved on `day` (UTC days since 1970).
     ///
     /// # Errors
-    /// Internal where the layer does not follow the map.
+    /// Internal if the layer is inconsistent with the map.
     pub(crate) fn stage(&self, nonce: Nonce, layer: Option<Arc<Layer>>, day: i32) -> Result<()> {
         let mut state = self.state.lock();
         if let Some(layer) = &layer {
@@ -134,17 +134,17 @@ impl Directory {
         Ok(())
     }
 
-    /// Drops everything that is staged: the journal will bring what was committed of it.
+    /// Drops all staged layers. Any that were committed will be applied from the journal.
     pub(crate) fn unstage(&self) {
         let mut state = self.state.lock();
         state.staged.clear();
         state.map.unstage(0);
     }
 
-    /// Takes a batch committed on `day` that is the oldest staged one; false where it is not.
+    /// Commits the oldest staged batch at `index` if it has this `nonce`; returns whether it did.
     ///
     /// # Errors
-    /// Internal where the index does not follow.
+    /// Internal if the index is not newer than the map's.
     pub(super) fn commit_staged(&self, nonce: Nonce, index: LogIndex, day: i32) -> Result<bool> {
         let mut state = self.state.lock();
         let is_next = |(staged, _): &mut (Nonce, Option<Arc<Layer>>)| *staged == nonce;
@@ -161,10 +161,10 @@ impl Directory {
         Ok(true)
     }
 
-    /// Takes a layer from the journal, of an entry stamped on `day`.
+    /// Applies a layer from the journal, whose entry has a timestamp on `day`.
     ///
     /// # Errors
-    /// Corrupt where it does not follow what is known.
+    /// If the layer or its index is inconsistent with the map.
     pub(super) fn push(&self, index: LogIndex, layer: Arc<Layer>, day: i32) -> Result<()> {
         self.unstage();
         let mut state = self.state.lock();
@@ -176,8 +176,8 @@ impl Directory {
         Ok(())
     }
 
-    /// What has changed about people after `from` and up to `through`, which is reached; `None`
-    /// where that is too long ago.
+    /// The layers after `from` and up to `through`, which the map must have reached. `None` if they
+    /// are no longer buffered.
     pub(crate) fn changes(
         &self,
         from: LogIndex,
@@ -186,15 +186,15 @@ impl Directory {
         self.state.lock().changes.between(from, through)
     }
 
-    /// Everything up to `index` has been taken.
+    /// Records that all entries up to `index` have been applied to the map.
     ///
     /// # Errors
-    /// Internal beyond the range of indexes.
+    /// Internal if the index does not fit in 40 bits.
     pub(super) fn advance(&self, index: LogIndex) -> Result<()> {
         self.reach(index, |map| map.advance(index))
     }
 
-    /// The same up to an entry with rows, which was stamped on `day`.
+    /// As [`Directory::advance`], for a journal entry whose timestamp is on `day`.
     ///
     /// # Errors
     /// As [`Directory::advance`].
@@ -207,7 +207,7 @@ impl Directory {
         index: LogIndex,
         go: impl FnOnce(&mut IdentityMap) -> std::result::Result<(), map::Error>,
     ) -> Result<()> {
-        // Whatever is staged gets a later index.
+        // Staged layers are unaffected, because they will be committed at later indexes.
         go(&mut self.state.lock().map).map_err(|e| Error::wrap(ErrorKind::Internal, &e))?;
         self.reached.send_if_modified(|at| {
             let moved = index > *at;
@@ -217,7 +217,7 @@ impl Directory {
         Ok(())
     }
 
-    /// Starts over from the map of a checkpoint that is newer than everything known.
+    /// Replaces the map with that of a checkpoint, which must be newer than the current map.
     pub(super) fn start_over(&self, map: IdentityMap) {
         let mut state = self.state.lock();
         state.staged.clear();
@@ -228,7 +228,7 @@ impl Directory {
         self.reached.send_replace(index);
     }
 
-    /// Stands on a newer checkpoint from now on; does nothing where it does already.
+    /// Rebases the map on a checkpoint, unless its base is at least as new.
     ///
     /// # Errors
     /// Internal where it does not fit the map.

@@ -1,4 +1,4 @@
-//! The task that brings the map forward: every applied entry, in order.
+//! The task that applies every journal entry to the identity map, in order.
 
 use std::{ops::Bound, sync::Arc, time::Duration};
 
@@ -21,7 +21,7 @@ use crate::{
 /// Pause before an object that cannot be read is tried again.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Follows the journal until `stop`. A damaged object holds the map at the index before it.
+/// Follows the journal until `stop`. A corrupt object stalls the map at the index before it.
 pub(crate) async fn follow_journal(
     raft: RaftNode,
     journal: Arc<JournalCache>,
@@ -55,8 +55,8 @@ pub(crate) async fn follow_journal(
     }
 }
 
-/// A node that was away too long does not find its next entries in the journal any more: it goes
-/// on from the checkpoint, which holds them.
+/// Reloads the map from the checkpoint if the journal no longer has its next entries, as after a
+/// long downtime.
 async fn start_over_if_trimmed(
     catalog: &Catalog,
     checkpoints: &Checkpoints,

@@ -1,9 +1,9 @@
-//! `CheckpointPrefixes`: where in the store the files of a checkpoint lie.
+//! `CheckpointPrefixes`: the prefixes in the store under which a checkpoint's files are stored.
 
 use tagma_core::catalog::CheckpointRef;
 use tagma_identity::CheckpointFile;
 
-/// The folders that a published checkpoint reads: `identity/{index}-{nonce}` of each generation.
+/// The prefixes of a published checkpoint: `identity/{index}-{nonce}` for each generation.
 pub(super) struct CheckpointPrefixes<'a> {
     published: &'a CheckpointRef,
 }
@@ -13,7 +13,7 @@ impl<'a> CheckpointPrefixes<'a> {
         Self { published }
     }
 
-    /// Where a file of the checkpoint lies.
+    /// The prefix under which a file of the checkpoint is stored.
     pub(super) fn holding(&self, file: &CheckpointFile) -> &'a str {
         self.written_with(file).unwrap_or(self.published.folder())
     }

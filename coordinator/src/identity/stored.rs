@@ -1,4 +1,4 @@
-//! Which stored objects are a published checkpoint, for whoever copies them.
+//! Lists the stored objects of a published checkpoint, for code that copies them.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::error::Result;
 /// Keys of the map files of a published checkpoint, ascending; `object` is the one that lists them.
 ///
 /// # Errors
-/// Corrupt where the object is damaged or another one, Incompatible for a newer format.
+/// Corrupt if the object is corrupt or of another kind, Incompatible for a newer format.
 pub fn map_files(published: &CheckpointRef, object: Bytes) -> Result<BTreeSet<String>> {
     let (_, listed) = decode_list(object, &published.object.key)?;
     let folders = CheckpointPrefixes::of(published);

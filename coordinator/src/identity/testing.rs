@@ -1,4 +1,4 @@
-//! What tests of the map share: one person, and maps that know it.
+//! Shared fixtures for tests of the map: one person, and maps that contain them.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ pub(super) fn hash(value: u8) -> IdentifierHash {
     key().hash(1, &[value])
 }
 
-/// The first person of all, known as 7.
+/// A layer that creates the first person, with the identifier `hash(7)`.
 pub(super) fn layer() -> Layer {
     let person = OneId::try_from(1_i64 << 32).expect("a OneID");
     let mut layer = LayerBuilder::new(2, 0);

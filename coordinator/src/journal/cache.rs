@@ -14,7 +14,7 @@ use tagma_store::Store;
 use super::downloads::Downloads;
 use crate::error::{Error, Result};
 
-/// Journal objects by key: those that a follower has yet to read in memory, all in the store.
+/// Reads journal objects by key: from memory while a follower still needs them, else the store.
 #[derive(Debug)]
 pub(crate) struct JournalCache {
     store: Store,

@@ -22,11 +22,11 @@ const KEYS_MAX: usize = 8_192;
 /// An object's bytes; `None`: the download has failed.
 type Content = Shared<BoxFuture<'static, Option<Bytes>>>;
 
-/// The objects in memory, and those on their way.
+/// The objects that are in memory or being downloaded.
 #[derive(Debug)]
 pub(super) struct Downloads {
     objects: Mutex<BTreeMap<String, Download>>,
-    /// A late reader of these requests only its section.
+    /// Keys that were downloaded before. After eviction, a reader requests only its section.
     downloaded: WeightedCache<String, ()>,
 }
 

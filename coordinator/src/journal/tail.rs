@@ -1,4 +1,4 @@
-//! A shard's part of the journal as a stream without end.
+//! Streams a shard's part of the journal, and keeps following new entries.
 
 use std::{ops::Bound, sync::Arc, time::Duration};
 
@@ -17,16 +17,16 @@ use crate::{
     raft::RaftNode,
 };
 
-/// Entries that one message brings at most.
+/// Maximum number of entries in one message.
 const ENTRIES_PER_PART: usize = 64;
 
 /// Bytes after which a message is sent. A compressed last section can exceed them.
 const BYTES_PER_PART: u64 = 8 * 1024 * 1024;
 
-/// Time without news after which it is looked whether there can be any.
+/// Time without new entries after which the stream checks for contact with a leader.
 const QUIET: Duration = Duration::from_secs(2);
 
-/// Silence of leaders after which there can be none.
+/// Time without contact with a leader after which the stream fails.
 const LEADER_SILENCE: Duration = Duration::from_secs(5);
 
 /// The next entries of a shard.
@@ -34,7 +34,7 @@ const LEADER_SILENCE: Duration = Duration::from_secs(5);
 pub(crate) struct TailPart {
     /// (index, section, its checksum), ascending.
     pub(crate) entries: Vec<(LogIndex, Bytes, u32)>,
-    /// There is nothing else for the shard up to here.
+    /// The shard has no other entries up to this index.
     pub(crate) through: LogIndex,
 }
 
@@ -46,8 +46,8 @@ struct Tail {
     after: LogIndex,
 }
 
-/// Everything for `shard` after an index, then what follows. Ends when the node stops, or with the
-/// error of an object that cannot be read, once everything before it has been given.
+/// Streams the entries for `shard` after an index, including future ones. Ends when the node stops,
+/// or with the error of an unreadable object after all earlier entries have been sent.
 pub(crate) fn tail(
     raft: RaftNode,
     journal: Arc<JournalCache>,
@@ -126,7 +126,7 @@ impl Tail {
                     return Err(unreadable(*index, is_trimmed, &error));
                 }
                 Err(_) => {
-                    // What comes before it goes out first; the next part starts with it.
+                    // Send the earlier entries first. The next part starts with the unreadable one.
                     part.through = LogIndex(index.0 - 1);
                     break;
                 }
@@ -159,7 +159,7 @@ impl Tail {
         Ok((shared.into(), crc))
     }
 
-    /// Sends followers to another coordinator where this one hears of nothing new.
+    /// Fails if this coordinator is retired or has lost its leader, so that workers use another.
     fn in_touch(&self) -> Result<()> {
         let silence = self.raft.leader_silence();
         let hears = silence.is_some_and(|silence| silence < LEADER_SILENCE);
@@ -179,7 +179,7 @@ fn section_of(sections: &[(ShardId, SectionRef)], shard: ShardId) -> Option<&Sec
     Some(&sections[found].1)
 }
 
-/// The error of an entry's object; an object that is gone before its time is damage, too.
+/// The error for an unreadable entry. An object that is missing before truncation is corruption.
 fn unreadable(index: LogIndex, is_trimmed: bool, error: &Error) -> Error {
     let kind = match error.kind() {
         ErrorKind::NotFound if is_trimmed => ErrorKind::Expired,
@@ -235,7 +235,7 @@ mod tests {
         );
         assert!(stream.next().await.is_none());
 
-        // An operator lets the shard go on without it.
+        // An operator skips the entry, so that the shard can continue.
         let level = FEATURE_LEVEL;
         node.propose(Command::RaiseLevel { level }).await;
         node.propose(Command::SkipEntry(SkipEntry {

@@ -1,4 +1,4 @@
-//! What is left of a shard's section once its rows are lost: the people whom the batch created.
+//! Rebuilds a shard's section whose rows are lost, with only the people whom the batch created.
 //!
 //! They are known from the identity layer, which has a section and a checksum of its own.
 
@@ -15,7 +15,7 @@ use crate::error::{Error, Result};
 /// The sections of `shards` in a batch, without rows.
 ///
 /// # Errors
-/// Conflict for an entry that does more than bring rows; Corrupt where its people are lost, too.
+/// Conflict if the entry does more than add rows; Corrupt if its identity layer is lost too.
 pub(crate) async fn without_rows(
     journal: &JournalCache,
     entry: &JournalRef,
@@ -48,7 +48,7 @@ fn people_of(layer: &Layer, shard: ShardId) -> SectionParts {
         first: first.ordinal(),
         count: 1 + people.count() as u32,
     });
-    // A batch lands merges of those alone whom it has created.
+    // A batch only applies the merges of people whom it has created itself.
     let absorbed = layer.changes().iter().filter_map(|change| match change {
         ForestChange::Landed { loser } if loser.shard() == shard => Some(loser.ordinal()),
         _ => None,

@@ -1,9 +1,8 @@
-//! Standing still: people are looked at while nothing about anybody can change.
+//! The write barrier, which pauses the sequencer while a caller reads the rows of some people.
 //!
-//! What an undone load leaves of people, and what other rules make of them, depends on every row
-//! that they have, and rows of others arrive all the while. The sequencer brings everything that is
-//! under way to its end, gives out the index, and takes nothing else of the chain until it is
-//! answered, or a timeout is over.
+//! Repairing people after an undo and re-resolving them both depend on all of their rows, while new
+//! rows keep arriving. The sequencer therefore finishes all entries in flight, returns the applied
+//! index, and accepts no other request until the caller responds or a timeout expires.
 
 use tagma_core::{ErrorKind, LogIndex, OneId};
 use tagma_journal::{AffectedPeople, MissingDigests, PeopleChange, PeopleHistory};
@@ -12,24 +11,24 @@ use tokio::sync::oneshot;
 use super::waiting::IndexReply;
 use crate::error::{Error, Result};
 
-/// Where the sequencer says that it stands still.
+/// The channel on which the sequencer returns a barrier.
 pub(super) type BarrierReply = oneshot::Sender<Result<WriteBarrier>>;
 
-/// The sequencer stands still until this is used or dropped.
+/// The sequencer is paused until this is used or dropped, or times out.
 #[derive(Debug)]
 pub(crate) struct WriteBarrier {
-    /// Everything of the chain is applied up to here, and nothing is under way.
+    /// The whole chain is applied up to this index, and no entry is in flight.
     pub(crate) index: LogIndex,
     pub(super) answer: oneshot::Sender<(Box<IdentityRepair>, IndexReply)>,
 }
 
-/// People who were looked at, and why.
+/// The change to commit behind a barrier, based on the rows that were read.
 #[derive(Debug)]
 pub(crate) enum IdentityRepair {
-    /// A load was undone that they had rows of. The sender gets those who were skipped, because
-    /// their rows must move and were not read in full.
+    /// A load with rows of these people was undone. The sender receives the people who were
+    /// skipped, because their rows must move and were not read in full.
     Undone(AffectedPeople, oneshot::Sender<Vec<OneId>>),
-    /// They are resolved anew.
+    /// The people are re-resolved.
     Anew(PeopleHistory),
     /// They get digests, during the re-resolution that began at this index.
     Digests(MissingDigests, LogIndex),
@@ -38,10 +37,10 @@ pub(crate) enum IdentityRepair {
 }
 
 impl WriteBarrier {
-    /// Puts people right who were looked at; answers with an index at which they are.
+    /// Commits the repair and releases the barrier. Returns an index at which it is in effect.
     ///
     /// # Errors
-    /// Unavailable where the sequencer has gone on; those of the entry.
+    /// Unavailable if the barrier has timed out; otherwise the errors of committing the entry.
     pub(crate) async fn settle(self, looked: IdentityRepair) -> Result<LogIndex> {
         let (reply, settled) = oneshot::channel();
         let gone_on = || {

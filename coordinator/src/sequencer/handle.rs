@@ -1,4 +1,4 @@
-//! How use-cases reach the sequencer.
+//! `SequencerHandle`: how use cases send requests to the sequencer.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,23 +23,23 @@ use crate::{
     keys::KeyFiles,
 };
 
-/// Requests that may wait; more are refused with a hint to come back.
+/// Capacity of the queue. Further requests are rejected with a retry delay.
 pub(super) const QUEUE_REQUESTS: usize = 256;
 
-/// How long a write of a stream waits for room in the queue.
+/// How long a write of a stream waits for space in the queue.
 const ROOM_PATIENCE: Duration = Duration::from_secs(10);
 
-/// How long a request waits for its answer. A leader that stands still, as one whose identity map
-/// cannot go on, must keep nobody for ever.
+/// How long a request waits for its response. A stalled leader, such as one whose identity map
+/// cannot advance, must not block callers for ever.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(60);
 
-/// The same for an undo or a replacement, which may first rank all keys of a large table.
+/// The response timeout for an undo or a replacement, which may first rank all keys of a table.
 const RANKING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
-/// Wait before a request that found the queue full is sent again, ms.
+/// The retry delay for a request that found the queue full, in milliseconds.
 const FULL_RETRY_MS: u64 = 100;
 
-/// A request and where its answer goes.
+/// A request with the channel for its response.
 #[derive(Debug)]
 pub(super) enum Request {
     /// Rows.
@@ -52,9 +52,9 @@ pub(super) enum Request {
     ),
     /// Merges whose rows have been collected.
     Land(Box<MergedRows>, oneshot::Sender<Result<LogIndex>>),
-    /// An operator's word about people.
+    /// An operator's change to people.
     Change(Box<PeopleChange>, RequestId, ChangeReply),
-    /// Somebody looks at people, whom nothing may change meanwhile.
+    /// A request for a write barrier.
     Still(BarrierReply),
     /// Shards whose manifests are stored.
     AddShards(Vec<NewShard>, oneshot::Sender<Result<LogIndex>>),
@@ -65,10 +65,10 @@ pub(super) enum Request {
 /// A request, with the only term in which it may be committed; `None`: any.
 pub(super) type QueuedRequest = (Request, Option<Term>);
 
-/// Index of the entry, and what became of each document.
+/// The index of the entry, and the outcome for each document.
 pub(crate) type Defined = (LogIndex, Vec<Change>);
 
-/// A cheap handle.
+/// A handle for sending requests to the sequencer. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct SequencerHandle {
     queue: mpsc::Sender<QueuedRequest>,
@@ -94,7 +94,7 @@ impl SequencerHandle {
         }
     }
 
-    /// Takes rows; answers when they are durable and committed.
+    /// Writes rows, and returns when they are durable and committed.
     ///
     /// # Errors
     /// NotLeader, Conflict (sequence, epoch), Unavailable (definite), Timeout (unknown), Exhausted.
@@ -104,11 +104,11 @@ impl SequencerHandle {
         answered(answer, ANSWER_PATIENCE).await
     }
 
-    /// Queues rows, waiting for room; their answer comes on the channel. Writes that are queued one
-    /// after the other are judged in that order.
+    /// Queues rows, waiting for space, and returns the channel for the response. Writes are
+    /// validated in the order in which they are queued.
     ///
     /// # Errors
-    /// Exhausted where there is no room for a long time, Unavailable.
+    /// Exhausted if the queue stays full; Unavailable if the sequencer has stopped.
     pub(crate) async fn enqueue(
         &self,
         write: PreparedWrite,
@@ -120,7 +120,7 @@ impl SequencerHandle {
         Ok(answer)
     }
 
-    /// The answer to a write that was queued.
+    /// Waits for the response to a queued write.
     ///
     /// # Errors
     /// As [`SequencerHandle::write`].
@@ -128,7 +128,7 @@ impl SequencerHandle {
         answered(answer, ANSWER_PATIENCE).await
     }
 
-    /// Takes definitions; answers when they are committed.
+    /// Applies definitions, and returns when they are committed.
     ///
     /// # Errors
     /// As [`SequencerHandle::write`], and the catalog's refusals.
@@ -142,12 +142,12 @@ impl SequencerHandle {
         answered(answer, ANSWER_PATIENCE).await
     }
 
-    /// Changes people by an operator's word; answers when that is committed. The same request again
-    /// is answered with its first outcome.
+    /// Applies an operator's change to people, and returns when it is committed. A repeated request
+    /// returns its first outcome.
     ///
     /// # Errors
-    /// As [`SequencerHandle::write`]; NotFound, Conflict where it cannot be; Unavailable where rows
-    /// of an earlier merge are still on their way.
+    /// As [`SequencerHandle::write`]; NotFound or Conflict if the change is impossible; Unavailable
+    /// if the rows of an earlier merge are still being moved.
     pub(crate) async fn change(
         &self,
         change: PeopleChange,
@@ -162,7 +162,7 @@ impl SequencerHandle {
         answered(answer, timeout).await
     }
 
-    /// Lets merges land; answers with the index of the entry that moved the rows.
+    /// Applies pending merges, and returns the index of the entry that moved their rows.
     ///
     /// # Errors
     /// As [`SequencerHandle::write`]; Conflict where one of the merges is not pending.
@@ -172,8 +172,8 @@ impl SequencerHandle {
         answered(answer, ANSWER_PATIENCE).await
     }
 
-    /// Waits until everything that is under way is applied; nothing else is taken until the answer
-    /// is used or dropped. Waits for room in the queue, too: it is full when much is written.
+    /// Acquires a write barrier: all entries in flight are applied, and no other request is served
+    /// until it is used or dropped. Waits for space in the queue, which heavy writes can fill.
     ///
     /// # Errors
     /// As [`SequencerHandle::write`].
@@ -227,7 +227,7 @@ impl SequencerHandle {
 }
 
 impl Request {
-    /// Answers with an error.
+    /// Responds with an error.
     pub(super) fn fail(self, error: Error) {
         match self {
             Self::Write(_, reply) => drop(reply.send(Err(error))),
@@ -240,7 +240,7 @@ impl Request {
     }
 }
 
-/// What the sequencer answers within `patience`.
+/// Waits up to `patience` for the sequencer's response.
 async fn answered<T>(answer: oneshot::Receiver<Result<T>>, patience: Duration) -> Result<T> {
     match tokio::time::timeout(patience, answer).await {
         Ok(Ok(answer)) => answer,
@@ -248,7 +248,7 @@ async fn answered<T>(answer: oneshot::Receiver<Result<T>>, patience: Duration) -
     }
 }
 
-/// The sequencer kept the request, or went away with it: it may have been committed.
+/// The error for a request that timed out or was dropped, and so may have been committed.
 fn unknown() -> Error {
     Error::new(
         ErrorKind::Timeout,

@@ -1,8 +1,9 @@
 //! The sequencer: one task on the leader that orders everything that reads or changes identity.
 //!
-//! Writes are prepared beside it (parsed, normalised, hashed), resolved by it in order on staged
-//! identity layers, put in parallel, proposed in order bound to the leader's term, and acked when
-//! `apply` has accepted them. A put or proposal that fails drops its layer and all later ones.
+//! Writes are prepared (parsed, normalised, hashed) by other tasks. The sequencer resolves them in
+//! order on staged identity layers, stores them in parallel, proposes them in order in the leader's
+//! term, and acknowledges them once `apply` has accepted them. A put or proposal that fails drops
+//! its layer and all later ones.
 //!
 //! ```text
 //! prepared write ─▶ queue ─▶ batch ─▶ resolve ─▶ put (≤ 4) ─▶ propose in order ─▶ ack

@@ -1,7 +1,7 @@
-//! Writes that came before their predecessors: a producer may have several on their way, and they
-//! overtake each other. Held for a moment, so that they need not be sent again.
+//! Buffers writes that arrive before their predecessors. A producer may have several in flight,
+//! which can be reordered. Buffering them briefly saves a retry.
 //!
-//! Owns the bounds of what is held. Must not judge: whose turn it is, the sequencer knows.
+//! Owns the limits of the buffer. Must not validate sequence numbers: the sequencer does.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,11 +12,11 @@ use tokio::time::Instant;
 use super::pending::Reply;
 use crate::error::Error;
 
-/// How long a write waits for its predecessor, which is on its way or never comes.
+/// How long a write waits for its predecessor, which may never arrive.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Bytes that are held at most, of all producers.
+/// Maximum buffered bytes, over all producers.
 const BYTES_MAX: usize = 8 * BATCH_BYTES;
-/// Writes that are held at most.
+/// Maximum number of buffered writes.
 const WRITES_MAX: usize = 256;
 
 /// Producer, epoch, sequence.
@@ -29,19 +29,19 @@ pub(super) struct OutOfOrderWrites {
     bytes: usize,
 }
 
-/// A write whose turn has not come.
+/// A write that waits for its predecessor.
 #[derive(Debug)]
 pub(super) struct BufferedWrite {
     pub(super) write: PreparedWrite,
-    /// Where the answer goes; a retry adds to it.
+    /// The channels for the response. Each retry adds one.
     pub(super) replies: Vec<Reply>,
-    /// The answer, should its predecessor not come.
+    /// The error to return if its predecessor does not arrive.
     pub(super) refusal: Error,
     until: Instant,
 }
 
 impl OutOfOrderWrites {
-    /// Holds a write; gives it back at once where there is no room.
+    /// Buffers a write, or returns it if the buffer is full.
     pub(super) fn hold(
         &mut self,
         write: PreparedWrite,
@@ -67,14 +67,15 @@ impl OutOfOrderWrites {
         None
     }
 
-    /// Takes out a write whose predecessor is there; `last` tells a producer's last sequence.
+    /// Removes a write whose predecessor has been accepted. `last` gives a producer's last
+    /// sequence.
     pub(super) fn take_ready(&mut self, last: impl Fn(ProducerId) -> u64) -> Option<BufferedWrite> {
         let mut keys = self.held.keys();
         let ready = *keys.find(|(producer, _, sequence)| *sequence <= last(*producer) + 1)?;
         self.take(ready)
     }
 
-    /// Takes out a write that has waited long enough.
+    /// Removes a write whose wait has timed out.
     pub(super) fn take_expired(&mut self, now: Instant) -> Option<BufferedWrite> {
         let expired = self.held.iter().find(|(_, held)| held.until <= now);
         self.take(*expired?.0)
@@ -86,7 +87,7 @@ impl OutOfOrderWrites {
         self.take(first)
     }
 
-    /// When the first one has waited long enough.
+    /// The time of the earliest timeout.
     pub(super) fn expires_at(&self) -> Option<Instant> {
         self.held.values().map(|held| held.until).min()
     }

@@ -7,7 +7,7 @@ use tagma_journal::KeyMaps;
 
 use crate::error::Result;
 
-/// Work on the maps, or the error for which it is not done. It sends its own result.
+/// Work on the maps. It receives them, or the error that prevents it, and sends its own result.
 pub(super) type MapWork = Box<dyn FnOnce(Result<ParentMaps<'_>>) + Send>;
 
 /// Whether a request is the first of a round.

@@ -18,7 +18,7 @@ use crate::error::{Error, Result};
 /// batches, or only one stage of the write path works at a time.
 const BATCH_ROWS: usize = 65_536;
 
-/// Where the answer to a write goes.
+/// The channel for the response to a write.
 pub(super) type Reply = oneshot::Sender<Result<Recorded>>;
 
 /// Writes of the batch that is being collected.
@@ -26,11 +26,11 @@ pub(super) type Reply = oneshot::Sender<Result<Recorded>>;
 pub(super) struct Pending {
     /// In order.
     pub(super) writes: Vec<PreparedWrite>,
-    /// Where the answers go, in the same order; a retry of a staged write adds to its list.
+    /// The response channels of each write. A retry of a staged write adds to its list.
     pub(super) replies: Vec<Vec<Reply>>,
     bytes: usize,
     rows: usize,
-    /// Of positions, and of what was found in rows of loads.
+    /// Bytes that source positions and load statistics add to the log entry.
     position_bytes: usize,
 }
 
@@ -57,7 +57,7 @@ impl Pending {
     }
 }
 
-/// Where producers stand with everything that is staged.
+/// The epoch and last sequence number of each producer's staged writes.
 #[derive(Debug, Default)]
 pub(super) struct Sequences {
     staged: HashMap<ProducerId, (u64, u64)>,
@@ -66,18 +66,18 @@ pub(super) struct Sequences {
 /// What to do with a write.
 #[derive(Debug)]
 pub(super) enum Verdict {
-    /// It is the next one.
+    /// It is the producer's next write: add it to the batch.
     Take,
-    /// It was taken: this was its outcome.
+    /// It was committed before, with this outcome.
     Answered(Recorded),
-    /// It is staged: its outcome is the staged one's.
+    /// It is a retry of a staged write, and gets the same outcome.
     Staged,
-    /// Its predecessors are not here: the answer, should they not come.
+    /// Its predecessors have not arrived. The error is returned if they never do.
     Early(Error),
 }
 
 impl Sequences {
-    /// Judges a write by the catalog and by what is staged; `Take` stages it.
+    /// Checks a write's sequence against the catalog and the staged writes. `Take` also records it.
     ///
     /// # Errors
     /// Conflict for a fenced epoch, NotFound for an unknown producer.
@@ -115,8 +115,8 @@ impl Sequences {
         Ok(Verdict::Take)
     }
 
-    /// What a write is told that has waited for its predecessors in vain; `None` where it has no
-    /// producer any more.
+    /// The error for a write whose wait for its predecessors has timed out; `None` if its producer
+    /// no longer exists.
     pub(super) fn still_early(&self, write: &PreparedWrite, catalog: &Catalog) -> Option<Error> {
         let producer = catalog.producers.get(&write.producer)?;
         let last = self.last(write.producer, producer);
@@ -143,7 +143,7 @@ fn out_of_sequence(write: &PreparedWrite, producer: &Producer, last: u64) -> Err
     Error::new(ErrorKind::Conflict, message).because(ErrorReason::OutOfSequence { expected })
 }
 
-/// The outcome of a sequence that was taken; beyond memory, that it was.
+/// The outcome of a committed sequence. If that is no longer recorded, only an index is returned.
 fn recorded(producer: &Producer, sequence: u64) -> Recorded {
     let known = producer
         .recorded

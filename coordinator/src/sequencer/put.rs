@@ -13,7 +13,7 @@ use crate::{
 /// layout that its entry must refer to.
 ///
 /// # Errors
-/// Those of the store.
+/// If the object cannot be stored.
 pub(super) async fn put_object(
     store: &Store,
     cache: &JournalCache,

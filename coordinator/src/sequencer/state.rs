@@ -30,7 +30,7 @@ pub(crate) struct Sequencer {
 }
 
 impl Sequencer {
-    /// A sequencer and the way to reach it.
+    /// Creates a sequencer and its handle.
     pub(crate) fn new(
         raft: RaftNode,
         store: Store,

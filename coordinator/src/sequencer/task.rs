@@ -1,4 +1,4 @@
-//! The sequencer's task: leads while this node leads, refuses while it does not.
+//! The sequencer's task: serves requests while this node is the leader, and else rejects them.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::{
     raft::Leadership,
 };
 
-/// Pause after leading failed at once, as without a quorum.
+/// Pause before a restart after a failure, such as a lost quorum.
 const START_OVER_PAUSE: Duration = Duration::from_millis(50);
 
 /// Minimum time between a node's leadership transfers. A corrupt journal object stalls the identity
@@ -57,12 +57,12 @@ impl Sequencer {
         tokio::select! {
             Ok(()) = leadership.changed() => {}
             Some((request, _)) = self.queue.recv() => request.fail(Error::not_leader(leader)),
-            // The node has stopped, and nobody is left to ask.
+            // The node has stopped, and all handles have been dropped.
             else => std::future::pending::<()>().await,
         }
     }
 
-    /// Leads one term: first everything that came before is known and followed.
+    /// Leads one term, after the identity map has applied all entries of earlier terms.
     async fn lead(&mut self, term: Term) -> Result<()> {
         self.directory.unstage();
         let barrier = propose(&self.raft, Command::Barrier, None, Some(term)).await?;
@@ -73,7 +73,7 @@ impl Sequencer {
         };
         tokio::select! {
             reached = self.wait_for_map(before) => reached?,
-            // Who waits in the queue is to ask the next leader.
+            // Queued requests are then redirected to the next leader.
             _ = leadership.wait_for(|now| !now.is_leader || now.term != term) => return Ok(()),
         }
         info!(

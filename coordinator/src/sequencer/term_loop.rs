@@ -1,4 +1,4 @@
-//! One stretch of leading: batches are collected, resolved, put, proposed, acked.
+//! The leader's loop for one term: collects, resolves, stores, proposes and acknowledges batches.
 
 mod definitions;
 mod identity_entries;
@@ -44,7 +44,7 @@ use crate::{
     raft::Applied,
 };
 
-/// State of one stretch of leading.
+/// The state of the loop, which lasts until the term ends or an entry fails.
 pub(super) struct TermLoop<'a> {
     pub(super) sequencer: &'a mut Sequencer,
     pub(super) term: Term,
@@ -54,7 +54,7 @@ pub(super) struct TermLoop<'a> {
     /// When the pending batch closes at the latest.
     closes_at: Instant,
     in_flight: VecDeque<InFlight>,
-    /// A landing that waits for room.
+    /// Collected rows of merges, waiting until fewer entries are in flight.
     landing: Option<(Box<MergedRows>, IndexReply)>,
     sequences: Sequences,
     early: OutOfOrderWrites,
@@ -62,7 +62,7 @@ pub(super) struct TermLoop<'a> {
     checkpoints: KeyCheckpoints,
 }
 
-/// An entry of the chain between "resolved" and "applied", one of [`BATCHES_IN_FLIGHT`] at most.
+/// A staged entry that is not applied yet. There are at most [`BATCHES_IN_FLIGHT`].
 struct InFlight {
     chain: u64,
     waiting: Waiting,
@@ -75,7 +75,7 @@ enum Progress {
     Proposing(BoxFuture<'static, Result<Applied>>),
 }
 
-/// What the front batch has come to.
+/// The result of the oldest in-flight entry's put or proposal.
 enum Step {
     Put(Result<ObjectLayout>),
     Proposed(Result<Applied>),
@@ -99,8 +99,8 @@ impl<'a> TermLoop<'a> {
         }
     }
 
-    /// Runs until this node no longer leads the term, or a batch fails: then everything that was
-    /// staged has been answered, and the caller starts over.
+    /// Runs until this node no longer leads the term, or an entry fails. All staged and waiting
+    /// requests then get an error, and the caller restarts the loop.
     pub(super) async fn run(mut self) -> Result<()> {
         let outcome = self.serve().await;
         let error = match &outcome {
@@ -230,13 +230,13 @@ impl<'a> TermLoop<'a> {
         }
     }
 
-    /// Takes the writes that came early and whose turn has come, while the batch has room.
+    /// Moves buffered writes whose predecessors have arrived into the batch, until it is full.
     async fn take_held(&mut self) {
         while !self.pending.is_full() {
             let catalog = self.sequencer.raft.catalog();
             let last = |id| {
                 let producer = catalog.producers.get(&id);
-                // A producer that is gone has no turn: judging refuses its writes.
+                // Release the writes of a deleted producer, so that validation rejects them.
                 producer.map_or(u64::MAX - 1, |producer| self.sequences.last(id, producer))
             };
             let Some(held) = self.early.take_ready(last) else {
@@ -249,13 +249,13 @@ impl<'a> TermLoop<'a> {
     fn refuse_expired(&mut self) {
         let catalog = self.sequencer.raft.catalog();
         while let Some(held) = self.early.take_expired(Instant::now()) {
-            // Some of its predecessors may have come: it is told the first that has not.
+            // Some predecessors may have arrived since: report the first one that is missing.
             let now = self.sequences.still_early(&held.write, &catalog);
             answer(held.replies, &Err(now.unwrap_or(held.refusal)));
         }
     }
 
-    /// A retry of a write that is under way gets the same answer, when there is one.
+    /// Attaches a retry to its pending or in-flight write, so that both get the same response.
     fn join_staged(&mut self, write: &PreparedWrite, replies: Vec<Reply>) {
         let pending = self.pending.writes.iter().zip(&mut self.pending.replies);
         let waiting = pending.map(|(w, replies)| ((w.producer, w.sequence), replies));
@@ -299,7 +299,7 @@ impl<'a> TermLoop<'a> {
         Err(error)
     }
 
-    /// Resolves the writes on top of everything staged; the inner error is their own.
+    /// Resolves and stages the writes. The inner error is caused by the writes themselves.
     ///
     /// # Errors
     /// As [`TermLoop::beside`].
@@ -339,11 +339,11 @@ impl<'a> TermLoop<'a> {
         Ok(staged.map(|()| (built, draft)))
     }
 
-    /// Does `work` off the async threads. Entries that are under way go on meanwhile: their writers
-    /// have their answers, and send more, while the next entry is built.
+    /// Runs `work` on a blocking thread. Entries in flight keep advancing meanwhile, so their
+    /// clients get responses and send more while the next entry is built.
     ///
     /// # Errors
-    /// What ends this stretch of leading: an earlier entry has failed, or the work broke off.
+    /// If an earlier entry fails or `work` panics. This ends the loop.
     pub(super) async fn beside<T: Send + 'static>(
         &mut self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -362,7 +362,7 @@ impl<'a> TermLoop<'a> {
         }
     }
 
-    /// What the next batch is built upon.
+    /// The state from which the next batch is built.
     fn ground(&self) -> Result<BatchContext> {
         let catalog = self.sequencer.raft.catalog();
         let map = self.sequencer.directory.snapshot();
@@ -451,8 +451,8 @@ impl<'a> TermLoop<'a> {
                 Outcome::Batch(recorded) => self.ack(applied.index, &recorded),
                 Outcome::Done => self.ack_landing(applied.index),
                 Outcome::People(changed) => self.ack_change(changed),
-                // One request of the batch does not fit any more (a fenced producer): sent again,
-                // each is judged for itself.
+                // One request of the batch is no longer valid, as with a fenced producer. All are
+                // retried, and then validated individually.
                 Outcome::Refused(refusal) => {
                     return Err(self.fail(not_committed(&refusal.into())));
                 }
@@ -520,7 +520,7 @@ impl<'a> TermLoop<'a> {
         }
     }
 
-    /// The front batch fails with its own error; what is behind it is answered by `run`.
+    /// Fails the oldest in-flight entry with `error`. `run` fails the later ones.
     fn fail(&mut self, error: Error) -> Error {
         if let Some(front) = self.in_flight.pop_front() {
             front.waiting.fail(&error);
@@ -528,7 +528,7 @@ impl<'a> TermLoop<'a> {
         error
     }
 
-    /// Brings everything that is pending or under way to its end.
+    /// Commits the pending batch and all entries in flight.
     pub(super) async fn drain(&mut self) -> Result<()> {
         while !self.pending.is_empty() || !self.in_flight.is_empty() {
             if !self.pending.is_empty() && self.in_flight.len() < BATCHES_IN_FLIGHT {
@@ -542,8 +542,8 @@ impl<'a> TermLoop<'a> {
     }
 }
 
-/// Writes are prepared beside the sequencer: definitions may have changed in the meantime, and rows
-/// count by those that stand before them in the log.
+/// Prepares a write again if definitions have changed since it was prepared. Rows must follow the
+/// definitions that precede them in the log.
 async fn by_current_definitions(
     write: PreparedWrite,
     catalog: &Arc<Catalog>,
@@ -558,13 +558,13 @@ async fn by_current_definitions(
     prepared.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
 }
 
-/// The error of a write that was never proposed, or refused as part of a batch.
+/// The error of a write that was never proposed, or was rejected as part of a batch.
 pub(super) fn not_committed(cause: &Error) -> Error {
     let message = format!("the request was not committed ({cause}): retry it");
     Error::new(ErrorKind::Unavailable, message)
 }
 
-/// Waits for the front batch; safe to drop and call again.
+/// Waits for the next step of the oldest in-flight entry. Cancel-safe.
 async fn front_step(in_flight: &mut VecDeque<InFlight>) -> Step {
     let Some(front) = in_flight.front_mut() else {
         return std::future::pending().await;
@@ -578,7 +578,7 @@ async fn front_step(in_flight: &mut VecDeque<InFlight>) -> Step {
     }
 }
 
-/// Waits until then; for ever without a time.
+/// Sleeps until `at`, or for ever if it is `None`.
 async fn expiry(at: Option<Instant>) {
     match at {
         Some(at) => sleep_until(at).await,

@@ -1,4 +1,4 @@
-//! Who waits for an entry of the chain, and how they are told that none comes.
+//! The response channels of the requests that wait for an entry of the chain.
 
 use tagma_core::{
     LogIndex,
@@ -9,25 +9,24 @@ use tokio::sync::oneshot;
 use super::pending::Reply;
 use crate::error::{Error, Result};
 
-/// Where the index of a landing goes.
+/// The channel for the index of an entry that applies merges or a repair.
 pub(super) type IndexReply = oneshot::Sender<Result<LogIndex>>;
 
-/// Where the outcome of a change goes.
+/// The channel for the outcome of an operator's change.
 pub(super) type ChangeReply = oneshot::Sender<Result<PeopleChanged>>;
 
-/// Who waits for an entry.
+/// The requests that wait for an entry.
 pub(super) enum Waiting {
-    /// The writes of a batch: (producer, sequence) of each as the batch has them, and who is
-    /// answered.
+    /// The writes of a batch, in the batch's order, and the response channels of each.
     Writes(Vec<BatchRequest>, Vec<Vec<Reply>>),
-    /// Who lets merges land.
+    /// A request that applies merges or a repair.
     Landing(IndexReply),
-    /// Who changes people, under the name of the request.
+    /// An operator's change, with its request ID.
     Change(RequestId, ChangeReply),
 }
 
 impl Waiting {
-    /// Tells who waits that nothing came of it.
+    /// Responds to all requests with `error`.
     pub(super) fn fail(self, error: &Error) {
         match self {
             Self::Writes(_, replies) => {
@@ -40,14 +39,14 @@ impl Waiting {
         }
     }
 
-    /// Tells who waits that there is nothing to do: all is as it should be at `index`.
+    /// Responds that no entry is needed: the state at `index` is already correct.
     pub(super) fn spare(self, index: LogIndex) {
         if let Self::Landing(reply) = self {
             let _ = reply.send(Ok(index));
         }
     }
 
-    /// A known bug: writers are answered although nothing is committed.
+    /// An injected bug for testing the checkers: acknowledges writes before they are committed.
     pub(super) fn answer_early(&mut self, index: LogIndex) {
         if let Self::Writes(requests, replies) = self {
             for (request, replies) in requests.iter().zip(replies) {
@@ -62,7 +61,7 @@ impl Waiting {
         }
     }
 
-    /// The name under which the entry is remembered.
+    /// The request ID under which the catalog records the entry's outcome.
     pub(super) fn request(&self) -> Option<RequestId> {
         match self {
             Self::Change(request, _) => Some(request.clone()),
@@ -71,7 +70,7 @@ impl Waiting {
     }
 }
 
-/// Tells all who have sent one write what came of it.
+/// Sends the outcome of a write to all its attempts.
 pub(super) fn answer(replies: Vec<Reply>, outcome: &Result<Recorded>) {
     for reply in replies {
         let _ = reply.send(outcome.clone());

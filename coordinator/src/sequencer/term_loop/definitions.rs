@@ -20,7 +20,7 @@ impl TermLoop<'_> {
     /// Adds shards, and returns the entry's index.
     ///
     /// # Errors
-    /// Any error ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn add_shards(&mut self, shards: Vec<NewShard>) -> Result<LogIndex> {
         self.drain().await?;
         let chain = self.chain + 1;
@@ -38,7 +38,7 @@ impl TermLoop<'_> {
     /// Commits definitions, together with the outranked rows of tables whose key scope changes.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// If the next chain number is unknown after a failure. This ends the loop.
     pub(super) async fn define_and_reply(
         &mut self,
         documents: ApplyDocuments,
@@ -84,7 +84,7 @@ impl TermLoop<'_> {
         }
         match applied.outcome {
             Outcome::Applied(changes) => {
-                // A repeated request is answered with its first outcome and takes no number.
+                // A repeated request returns its first outcome, and uses no chain number.
                 self.chain = self.sequencer.raft.catalog().chain;
                 Ok((applied.index, changes))
             }

@@ -24,15 +24,15 @@ use crate::{
     },
 };
 
-/// Longest time for which writes wait for somebody who looks at people.
+/// Maximum time for which a write barrier blocks writes.
 const STILL_MAX: Duration = Duration::from_secs(10);
 
-/// What building an entry comes to; `None`: there is nothing to do.
+/// The result of building an entry; `None` if there is nothing to do.
 type MaybeBuilt = Result<Option<BuiltPeople>>;
 
 impl TermLoop<'_> {
-    /// Carries out a change while no entry is in flight. `outranked` has its table's outranked rows
-    /// if they change. A rejection is sent to `reply`; an error ends this stretch of leading.
+    /// Applies a change while no entry is in flight. `outranked` has its table's outranked rows if
+    /// they change. A rejection is sent to `reply`; an error ends the loop.
     pub(super) async fn change(
         &mut self,
         change: PeopleChange,
@@ -68,7 +68,7 @@ impl TermLoop<'_> {
             PeopleChange::TrashTable(_) | PeopleChange::RestoreTable(_)
         );
         if let Some(table) = change.table(&catalog).filter(|_| is_move) {
-            // Key maps are known by name, and another table gets this one.
+            // Key maps are stored by table name, and this name may now refer to another table.
             self.keys.maps.remove(table);
         }
         let outranked = outranked.pop();
@@ -84,7 +84,7 @@ impl TermLoop<'_> {
         Ok(())
     }
 
-    /// What came of a request that was carried out before.
+    /// The recorded outcome of a request that was already committed.
     fn known_outcome(&self, request: &RequestId) -> Option<Result<PeopleChanged>> {
         let catalog = self.sequencer.raft.catalog();
         let (_, outcome) = catalog.requests.get(request)?;
@@ -97,10 +97,10 @@ impl TermLoop<'_> {
         })
     }
 
-    /// Lets somebody look at people, and settles them.
+    /// Grants a write barrier, waits for the caller's repair, and stages it.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn stand_still(&mut self, reply: BarrierReply) -> Result<()> {
         if let Err(error) = self.drain().await {
             let _ = reply.send(Err(not_committed(&error)));
@@ -114,7 +114,7 @@ impl TermLoop<'_> {
         let (mut leadership, term) = (self.sequencer.raft.leadership(), self.term);
         let looked = tokio::select! {
             looked = looked => looked,
-            // Whoever leads next knows nothing of it.
+            // The barrier is only valid in this term.
             _ = leadership.wait_for(|now| !now.is_leader || now.term != term) => return Ok(()),
             () = tokio::time::sleep(STILL_MAX) => return Ok(()),
         };
@@ -149,11 +149,11 @@ impl TermLoop<'_> {
         }
     }
 
-    /// Builds an entry on top of everything staged, off the async threads, and starts its put.
-    /// Where it cannot be built, or there is none to build, who waits is told: nothing is staged.
+    /// Builds an entry on top of everything staged, off the async threads, and starts its put. If
+    /// building fails or yields no entry, responds to `waiting` and stages nothing.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn stage_people(
         &mut self,
         build: impl FnOnce(&IdentityMap, (Term, u64)) -> MaybeBuilt + Send + 'static,

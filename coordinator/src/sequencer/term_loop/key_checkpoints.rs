@@ -69,7 +69,7 @@ impl KeyCheckpoints {
         }
     }
 
-    /// Safe to drop and call again.
+    /// Waits for the next event. Cancel-safe.
     pub(super) async fn next_event(&mut self) -> KeyEvent {
         let running = self.running.as_mut();
         let written = async { Some((&mut running?.task).await.ok().flatten()) };
@@ -131,7 +131,7 @@ impl TermLoop<'_> {
         Ok(())
     }
 
-    /// An error restarts the sequencer.
+    /// Handles an event from `next_event`. An error restarts the sequencer.
     pub(super) async fn handle_key_event(&mut self, event: KeyEvent) -> Result<()> {
         let files = self.sequencer.keys.clone();
         let catalog = self.sequencer.raft.catalog();

@@ -50,7 +50,7 @@ pub(super) enum TableRequest {
     Parent(ParentRequest),
 }
 
-/// The key maps of one stretch of leading, and the scans that are running.
+/// The key maps of one run of the loop, and the scans that are running.
 #[derive(Default)]
 pub(super) struct TableKeys {
     pub(super) maps: KeyMaps,
@@ -156,7 +156,7 @@ impl TableRequest {
     }
 }
 
-/// The parent of a stored child.
+/// The name of a stored child table's parent.
 fn keyed_parent(table: &TableSchema) -> Option<&Name> {
     let parent = table.parent_key().and(table.parent.as_ref());
     parent.map(|parent| &parent.table)
@@ -192,7 +192,7 @@ impl TableKeys {
     }
 }
 
-/// Waits for one of the scans; safe to drop and call again.
+/// Waits for one of the scans to finish. Cancel-safe.
 pub(super) async fn next_scanned(scans: &mut [Scan]) -> (usize, Result<Rebuilt>) {
     if scans.is_empty() {
         return std::future::pending().await;
@@ -207,7 +207,7 @@ impl TermLoop<'_> {
     /// Carries out a request, or starts the scan that it needs.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn dispatch(&mut self, request: TableRequest) -> Result<()> {
         match request {
             TableRequest::Write(write, replies) => {
@@ -308,7 +308,7 @@ impl TermLoop<'_> {
     /// Continues with the requests that waited for a scan.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn finish_scan(
         &mut self,
         position: usize,

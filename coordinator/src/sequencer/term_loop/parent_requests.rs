@@ -12,7 +12,7 @@ impl TermLoop<'_> {
     /// Does a request's work, or starts the scan of its parent's keys.
     ///
     /// # Errors
-    /// What ends this stretch of leading.
+    /// Any error ends the loop.
     pub(super) async fn serve_parent(&mut self, request: ParentRequest) -> Result<()> {
         let catalog = self.sequencer.raft.catalog();
         let parent = catalog.table_at(request.parent.as_str(), catalog.applied);

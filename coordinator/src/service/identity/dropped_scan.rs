@@ -39,7 +39,7 @@ impl<'a> DroppedScan<'a> {
     /// The person, type and value of the next rows; `None` after the last page.
     ///
     /// # Errors
-    /// Those of the workers.
+    /// If reading from a worker fails.
     pub(super) async fn next_page(&mut self) -> Result<Option<Vec<(OneId, String, String)>>> {
         let unread = self.unread.iter_mut().find(|one| !one.1.is_empty());
         let Some((shard, rest)) = unread else {

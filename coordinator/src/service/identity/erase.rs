@@ -59,7 +59,7 @@ impl MapPurge {
     }
 }
 
-/// The damage that stops the identity repair after an undo, for the requests that wait for it.
+/// The corruption that blocks the identity repair after an undo, for the requests that wait for it.
 #[derive(Default)]
 pub(crate) struct UndoDamage(parking_lot::Mutex<Option<(Instant, String)>>);
 
@@ -124,7 +124,7 @@ pub(crate) async fn erase_behind(
 /// Ends the suppression of identifiers. Those that are not suppressed are ignored.
 ///
 /// # Errors
-/// Those of the sequencer.
+/// If the sequencer rejects or fails to commit the change.
 pub(crate) async fn lift_suppression(
     context: &Context,
     identifiers: Vec<IdentifierHash>,
@@ -139,7 +139,7 @@ pub(crate) async fn lift_suppression(
 /// Uses up OneIDs until `total` have been created, because an earlier cluster has assigned them.
 ///
 /// # Errors
-/// Those of the sequencer.
+/// If the sequencer rejects or fails to commit a change.
 pub(crate) async fn skip_oneids(context: &Context, total: u64) -> Result<()> {
     let mut created = context.catalog().people.created;
     while created < total {

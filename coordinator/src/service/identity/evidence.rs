@@ -1,4 +1,4 @@
-//! Why somebody is one person: identifiers and merges, each with the row that told them.
+//! Explains a person: their identifiers and merges, each with the source row that caused it.
 //!
 //! Owns how the built-in tables of the person's shard are read as evidence.
 
@@ -24,18 +24,18 @@ use crate::{
     query::Leavers,
 };
 
-/// Where something came from.
+/// The source of an identifier or a merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Evidence {
     /// File or producer.
     pub(crate) source: String,
-    /// Row in it.
+    /// The row number in the source.
     pub(crate) source_row: u64,
-    /// Entry that brought it.
+    /// The log entry that committed the row.
     pub(crate) index: LogIndex,
     /// Its commit time, where that is still known.
     pub(crate) at: Option<AsOf>,
-    /// When the load was undone that brought it: other rows say the same, or it would be gone.
+    /// The index at which the row's load was undone, if it was. Other rows then support the fact.
     pub(crate) undone: Option<LogIndex>,
 }
 
@@ -44,17 +44,17 @@ pub(crate) struct Evidence {
 pub(crate) struct KnownIdentifier {
     pub(crate) kind: String,
     pub(crate) value: String,
-    /// Whom it was attached to.
+    /// The OneID to which it was attached.
     pub(crate) origin: i64,
     pub(crate) evidence: Evidence,
 }
 
-/// Two people who became one.
+/// A merge with the row that caused it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KnownMerge {
     pub(crate) loser: i64,
     pub(crate) survivor: i64,
-    /// Type and value of the identifier that brought the loser.
+    /// Type and value of the identifier that matched the loser.
     pub(crate) kind: String,
     pub(crate) value: String,
     pub(crate) evidence: Evidence,
@@ -76,7 +76,7 @@ pub(crate) struct Explained {
 }
 
 impl IdentityService {
-    /// Why the person behind a name is one person, as of `index`.
+    /// The identifiers and merges of the person that `name` refers to, with evidence, at `index`.
     ///
     /// # Errors
     /// As [`IdentityService::resolve`].
@@ -139,7 +139,7 @@ impl IdentityService {
 struct IdentifierRow {
     arrival: i64,
     known: KnownIdentifier,
-    /// From here on it is not the person's.
+    /// Whether the row unbinds the identifier from the person.
     is_unbound: bool,
 }
 
@@ -166,7 +166,7 @@ fn still_known(mut told: Vec<IdentifierRow>) -> Vec<KnownIdentifier> {
 struct Rows<'a> {
     batch: &'a RecordBatch,
     catalog: &'a Catalog,
-    /// Index of the answer.
+    /// The index at which the rows are read.
     index: LogIndex,
     seqs: &'a Int64Array,
     origins: &'a Int64Array,
@@ -235,7 +235,7 @@ impl<'a> Rows<'a> {
     fn evidence(&self, row: usize) -> Evidence {
         let seq = RowSeq(self.seqs.value(row));
         let (index, undone) = (seq.index(), self.catalog.undone_with(seq));
-        // What an operator said lies between the rows of a load, and is not the load's.
+        // An operator's change can be within a load's range of `_seq`, but is not part of the load.
         let undone = undone.filter(|_| self.source_rows.is_valid(row));
         let undone = undone.map(|undone| undone.index);
         Evidence {

@@ -19,12 +19,12 @@ use crate::{
 /// The longest wait for rows that are being moved.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Longest time for reading rows of several groups at once: half of what the sequencer stands
-/// still.
+/// Maximum time for reading the rows of several groups together: half of the write barrier's
+/// timeout.
 const READING_MAX: Duration = Duration::from_secs(5);
 
-/// Makes the people of a part what the rules say; answers how many stay as they are, since they
-/// have too many rows. `begun`: the re-resolution whose progress the entries count, if any.
+/// Re-resolves the people of `part`, and returns how many stay unchanged because they have too many
+/// rows. `begun`: the re-resolution whose progress the entries count, if any.
 #[tagma_macros::boxed]
 pub(crate) async fn change_people(
     context: &Context,
@@ -34,8 +34,8 @@ pub(crate) async fn change_people(
     let mut kept = 0;
     let mut left = vec![part];
     while let Some(part) = left.pop() {
-        // Writes wait while people are changed. So their rows are read once before: what takes long
-        // or fails does so while writes go on, and what is read again is at hand.
+        // The barrier blocks writes, so read the rows once before it. A slow or failing read then
+        // does not block writes, and the second read finds the rows cached.
         let begin = Instant::now();
         let reading = HistoryScan::new(context, &context.catalog()).await?;
         let (part, seen) = match remember(&reading, part.clone()).await {
@@ -58,7 +58,7 @@ pub(crate) async fn change_people(
             continue;
         }
         let still = match context.sequencer.still().await {
-            // Writes fill the queue: what is known so far is not given up for that.
+            // The queue is full of writes: retry this part instead of failing.
             Err(error) if error.kind() == ErrorKind::Exhausted => {
                 wait_for_more(context).await;
                 left.push(part);
@@ -67,7 +67,7 @@ pub(crate) async fn change_people(
             still => still?,
         };
         let reading = HistoryScan::at(context, &context.catalog(), still.index).await?;
-        // Meanwhile some may have begun to move, or have got more rows.
+        // Since the first read, a merge may have begun or rows may have arrived.
         if !are_at_rest(context, &seen.people) {
             left.push(part);
             continue;
@@ -88,8 +88,8 @@ pub(crate) async fn change_people(
     Ok(kept)
 }
 
-/// Those groups of a part in which somebody changes, with all that an entry needs to do it; `None`
-/// where nobody does.
+/// The groups of `part` in which a person changes, and the input for the entry that changes them.
+/// The input is `None` if no person changes.
 ///
 /// # Errors
 /// Exhausted where they have too many rows for one entry.
@@ -105,7 +105,7 @@ async fn remember(
     let changes = |person: &OneId| outcome.changed.contains(&map.forest().root(*person));
     let before = part.len();
     part.retain(|group| group.people.iter().any(changes));
-    // Those in whom nothing changes need not be read again.
+    // Unchanged groups need not be read again.
     let mut remembered = match part.len() == before {
         true => remembered,
         false => reading.look(&part).await?.0,
@@ -121,7 +121,7 @@ pub(super) fn are_at_rest(context: &Context, people: &BTreeSet<OneId>) -> bool {
     nothing_moves(&catalog, map.forest(), people)
 }
 
-/// Whether no row of the people is on its way, whoever they are part of by now.
+/// Whether no unmerge or undo is pending, nor any merge into the people's current roots.
 fn nothing_moves(catalog: &Catalog, forest: &Forest, people: &BTreeSet<OneId>) -> bool {
     let people: BTreeSet<OneId> = people.iter().map(|one| forest.root(*one)).collect();
     let is_theirs = |loser: &OneId| people.contains(&forest.root(*loser));
@@ -130,7 +130,7 @@ fn nothing_moves(catalog: &Catalog, forest: &Forest, people: &BTreeSet<OneId>) -
         && !catalog.pending_merges.keys().any(is_theirs)
 }
 
-/// Waits until something more is applied, which may be what has to land.
+/// Waits for the next applied entry, which may complete a pending move, for at most [`PAUSE`].
 pub(crate) async fn wait_for_more(context: &Context) {
     let mut applied = context.raft.applied();
     applied.borrow_and_update();
@@ -152,7 +152,7 @@ mod tests {
         let mut catalog = Catalog::default();
         let mut forest = Forest::default();
         assert!(nothing_moves(&catalog, &forest, &people));
-        // Whoever has their rows now was none of them.
+        // The person is merged into one who is not in the set.
         let merge = ForestChange::Decided {
             loser: looked_at,
             survivor: older,

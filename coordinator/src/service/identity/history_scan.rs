@@ -1,7 +1,7 @@
-//! The rows of people, read once more: whom other rules concern, and what they would make of them.
+//! Reads people's stored rows, to find whom changed rules affect and how.
 //!
-//! Owns how their rows are found and read, some people at a time. Foretelling and doing look at the
-//! same: [`HistoryScan::look`].
+//! Owns how the rows are found and read, in batches of people. The preview and the actual
+//! re-resolution both use [`HistoryScan::look`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,32 +30,32 @@ use crate::{
     service::Context,
 };
 
-/// People of one shard whose lost identifiers are asked for by one call.
+/// People of one shard whose dropped identifiers are read by one call.
 const PEOPLE_PER_CALL: u32 = 1 << 16;
 
 /// People of one shard who get their digests by one entry.
 const PEOPLE_PER_ENTRY: u32 = 1 << 14;
 
-/// People whose rows are looked at together, but for those who hang together with more.
+/// Maximum number of people whose rows are read together, unless a single group is larger.
 const PEOPLE_AT_ONCE: usize = 4_096;
 
 /// Rows of tables as a worker sends them.
 pub(crate) type Tables = Vec<(Name, Bytes)>;
 
-/// People who hang together, some groups of them.
+/// Groups of people, each of which must be re-resolved together.
 pub(crate) type Groups = Vec<Concerned>;
 
-/// A look at the past of people at an index, by the rules of a catalog.
+/// A scan of people's stored rows at an index, under the rules of a catalog.
 pub(crate) struct HistoryScan<'a> {
     pub(crate) context: &'a Context,
-    /// Who has which shard, and what is pending.
+    /// The current catalog, for shard placement and pending merges.
     pub(crate) catalog: Arc<Catalog>,
     pub(crate) index: LogIndex,
     pub(crate) ground: Arc<ReresolveContext>,
 }
 
 impl<'a> HistoryScan<'a> {
-    /// At the newest index, by the rules of `rules`.
+    /// A scan at the newest index, under the rules in the catalog `rules`.
     ///
     /// # Errors
     /// Incompatible where a type was normalised by another version; Unavailable where the node
@@ -64,7 +64,7 @@ impl<'a> HistoryScan<'a> {
         Self::at(context, rules, context.catalog().applied).await
     }
 
-    /// At an index.
+    /// As [`HistoryScan::new`], but at `index`.
     ///
     /// # Errors
     /// As [`HistoryScan::new`].
@@ -78,10 +78,10 @@ impl<'a> HistoryScan<'a> {
         })
     }
 
-    /// Everybody whom the rules could make somebody else, in parts to be looked at one by one.
+    /// All people whom the rules could change, in parts that are processed one at a time.
     ///
     /// # Errors
-    /// Those of workers and of the identity map.
+    /// If reading from a worker or the identity map fails.
     pub(crate) async fn concerned(&self) -> Result<Vec<Groups>> {
         let (mut left_out, mut blocked) = (BTreeSet::new(), self.ground.blocked().clone());
         for shard in self.catalog.shards.keys().copied() {
@@ -95,8 +95,8 @@ impl<'a> HistoryScan<'a> {
         Ok(parts(found.await?))
     }
 
-    /// Whose rows have lost which identifiers in a shard, and which identifiers mean nobody any
-    /// more.
+    /// Adds the identifiers that rules dropped from a shard's rows to `left_out`, each with its
+    /// person, and those that are now blocked to `blocked`.
     async fn lost(
         &self,
         shard: ShardId,
@@ -104,7 +104,7 @@ impl<'a> HistoryScan<'a> {
         blocked: &mut BTreeSet<IdentifierHash>,
     ) -> Result<()> {
         let mut tables = vec![LEFT_OUT.to_owned()];
-        // Only where rows lie is known what values look like.
+        // The map has only hashes, so the values must be read from the shards.
         let needs_values = self.ground.has_patterns() || self.ground.has_hashed_forms();
         tables.extend(needs_values.then(|| IDENTITIES.to_owned()));
         let mut rest = self.ordinals(shard);
@@ -149,7 +149,7 @@ impl<'a> HistoryScan<'a> {
     /// The digests that the first people of `rest` lack; removes these people from `rest`.
     ///
     /// # Errors
-    /// Those of workers and of the identity map.
+    /// If reading from a worker or the identity map fails.
     pub(crate) async fn missing_digests(
         &self,
         shard: ShardId,
@@ -177,16 +177,16 @@ impl<'a> HistoryScan<'a> {
             ..Leavers::new(shard, people)
         };
         let found = self.collect(&leavers).await?;
-        // Of one who has more than fits, the first rows are enough to know who is concerned.
+        // If one person's rows exceed the limit, the first rows suffice to find who is affected.
         rest.start += found.people.clamp(1, leavers.people.len()) as u32;
         named(found.tables)
     }
 
-    /// What the rules make of some people, as far as their rows are known; with these, for an entry
-    /// that does it.
+    /// Re-resolves `groups` without committing. Returns the rows that were read, from which an
+    /// entry can be built, and the outcome.
     ///
     /// # Errors
-    /// Exhausted where somebody has too many rows; those of workers and of the identity map.
+    /// Exhausted if a person has too many rows; errors of the workers and of the identity map.
     pub(crate) async fn look(&self, groups: &[Concerned]) -> Result<(PeopleHistory, Outcome)> {
         let map = self.context.directory.snapshot();
         let mut remembered = self.remembered(groups, &map);
@@ -205,7 +205,8 @@ impl<'a> HistoryScan<'a> {
         .await
     }
 
-    /// Who they are now: some may have been merged since.
+    /// A history without rows for the current roots of the groups' people, who may have been
+    /// merged.
     fn remembered(&self, groups: &[Concerned], map: &IdentityMap) -> PeopleHistory {
         let mut remembered = PeopleHistory {
             read_at: self.index,
@@ -223,7 +224,7 @@ impl<'a> HistoryScan<'a> {
         remembered
     }
 
-    /// The people with those whose rows are on their way to them.
+    /// `people`, and the losers of pending merges into them.
     fn with_pending(&self, people: &BTreeSet<OneId>, map: &IdentityMap) -> BTreeSet<OneId> {
         let pending = self.catalog.pending_merges.keys().copied();
         let theirs = pending.filter(|loser| people.contains(&map.forest().root(*loser)));
@@ -233,7 +234,7 @@ impl<'a> HistoryScan<'a> {
     /// All rows of people, of every shard.
     ///
     /// # Errors
-    /// Exhausted where they are too many; those of workers.
+    /// Exhausted if there are too many rows; errors of the workers.
     pub(crate) async fn rows(&self, people: &BTreeSet<OneId>, hidden_only: bool) -> Result<Tables> {
         self.rows_in(people, &[], hidden_only).await
     }
@@ -287,7 +288,7 @@ impl<'a> HistoryScan<'a> {
     }
 }
 
-/// Groups in their order, so many together that looking at them is worth a call.
+/// Packs consecutive groups into parts of up to [`PEOPLE_AT_ONCE`] people.
 fn parts(groups: Groups) -> Vec<Groups> {
     let mut parts: Vec<Groups> = Vec::new();
     let mut people = usize::MAX;
@@ -304,8 +305,8 @@ fn parts(groups: Groups) -> Vec<Groups> {
     parts
 }
 
-/// Puts both halves of a part on the stack, the first one on top; of a single group, whose people
-/// stay as they are, says how many they are.
+/// Pushes both halves of `part` onto `left`, the first one on top, and returns 0. A single group
+/// cannot be halved: it is skipped, and its number of people is returned.
 pub(crate) fn halve(mut part: Groups, left: &mut Vec<Groups>) -> u64 {
     if part.len() <= 1 {
         return part.iter().map(|group| group.people.len() as u64).sum();

@@ -1,4 +1,4 @@
-//! Who is who: names of people, and what they are known as.
+//! Finds a person by OneID or identifier, and lists their identifiers.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -34,7 +34,7 @@ struct TypeRules(Mutex<BTreeMap<String, (LogIndex, Arc<TypeRule>)>>);
 /// A person as a user writes it: `type:value` or `oneid:N`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum PersonName {
-    /// By number.
+    /// By OneID.
     OneId(OneId),
     /// By an identifier: its type's name and its raw value.
     Identifier(String, String),
@@ -55,7 +55,7 @@ impl PersonName {
         matches!(self, Self::OneId(_)) || !context.has_free_lookups()
     }
 
-    /// Reads a person's name.
+    /// Parses a person reference.
     ///
     /// # Errors
     /// Invalid for anything but `type:value` and `oneid:N`.
@@ -91,7 +91,7 @@ impl IdentityService {
         &self.context
     }
 
-    /// The person that a name means at `index`.
+    /// The person to whom `name` resolves at `index`.
     ///
     /// # Errors
     /// NotFound for an unknown identifier or OneID, Invalid for a value that identifies nobody.
@@ -167,7 +167,7 @@ impl IdentityService {
         }
     }
 
-    /// The person who has the first of the forms of an identifier that anybody has at `index`.
+    /// The owner, at `index`, of the first of an identifier's `forms` that has one.
     pub(in crate::service) fn first_owner(
         &self,
         forms: &[NamedIdentifier],
@@ -185,10 +185,10 @@ impl IdentityService {
         self.context.directory.reached_soon(index).await
     }
 
-    /// The person behind a name, with all identifiers, at `index`.
+    /// The person to whom `name` resolves at `index`, with all their identifiers.
     ///
     /// # Errors
-    /// As [`IdentityService::person`], and those of asking the shard.
+    /// As [`IdentityService::person`], or if the query to the shard fails.
     pub(crate) async fn resolve(&self, name: &PersonName, index: LogIndex) -> Result<Identified> {
         let oneid = self.person(name, index).await?;
         let catalog = self.context.catalog();
@@ -243,7 +243,7 @@ impl IdentityService {
         Ok(forms)
     }
 
-    /// An identifier as its type normalises it, known to anybody or not.
+    /// Normalises and hashes an identifier, whether or not a person has it.
     ///
     /// # Errors
     /// NotFound for an unknown type, Invalid for a value that identifies nobody.
@@ -297,7 +297,7 @@ fn not_found(name: &PersonName, index: LogIndex) -> Error {
 /// How values of a type are normalised.
 ///
 /// # Errors
-/// NotFound for an unknown type, with those that are declared.
+/// NotFound for an unknown type. The message lists the declared types.
 pub(in crate::service) fn type_rule(catalog: &Catalog, type_name: &str) -> Result<TypeRule> {
     let Some(declared) = catalog.identifiers.get(type_name) else {
         let known: Vec<&str> = catalog

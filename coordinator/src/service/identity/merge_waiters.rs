@@ -1,19 +1,19 @@
-//! Who waits for rows to move: merges of people land at once for them, and in spare time else.
+//! Counts the requests that wait for merged rows to move. Moves nothing itself.
 //!
-//! Owns the count of those who wait. Moves nothing itself.
+//! While there are any, merges are applied immediately instead of in idle time.
 
 use std::sync::Arc;
 use tokio::sync::watch;
 
 use crate::service::Context;
 
-/// Everybody on this node who waits for rows to move.
+/// The number of requests on this node that wait for rows to move.
 #[derive(Debug, Default)]
 pub(crate) struct MergeWaiters {
     waiting: watch::Sender<usize>,
 }
 
-/// Somebody who waits, until it is dropped.
+/// Counts as one waiting request until it is dropped.
 #[derive(Debug)]
 pub(crate) struct MergeWaitGuard(watch::Sender<usize>);
 
@@ -23,16 +23,16 @@ impl MergeWaiters {
         context.state()
     }
 
-    /// From here on somebody waits.
+    /// Registers a waiting request.
     pub(crate) fn wait(&self) -> MergeWaitGuard {
         self.waiting.send_modify(|count| *count += 1);
         MergeWaitGuard(self.waiting.clone())
     }
 
-    /// Returns once somebody waits.
+    /// Returns once at least one request is waiting.
     pub(crate) async fn are_awaited(&self) {
         let mut waiting = self.waiting.subscribe();
-        // The sender lives as long as this.
+        // Cannot fail, because `self` owns the sender.
         let _somebody = waiting.wait_for(|count| *count > 0).await;
     }
 }

@@ -1,5 +1,4 @@
-//! What an operator changes about people: asked of the sequencer, and waited for until rows have
-//! moved.
+//! Submits an operator's identity change to the sequencer, and waits until its rows have moved.
 
 use std::time::Duration;
 
@@ -20,10 +19,10 @@ use crate::{
     sequencer::{NamedIdentifier, NamedPerson, PeopleChange},
 };
 
-/// Time for rows to move, those of an earlier merge included. Who asks may have less patience.
+/// Timeout for moving rows, including those of an earlier merge. A client may time out sooner.
 const MOVING_PATIENCE: Duration = Duration::from_secs(60);
 
-/// An operator's word, as written.
+/// An operator's change, with people as the operator named them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Operation {
     /// Two people become one.
@@ -32,7 +31,7 @@ pub(crate) enum Operation {
     Unmerge(PersonName),
     /// A separation ends.
     Lift(PersonName, PersonName),
-    /// An identifier becomes nobody's.
+    /// An identifier is unbound from its person.
     Unbind(PersonName),
     /// An identifier leaves quarantine.
     Release(PersonName),
@@ -41,18 +40,18 @@ pub(crate) enum Operation {
 /// A change of people whose rows have moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AppliedChange {
-    /// Whom it was about, and the index of the decision.
+    /// The people concerned, and the index of the decision.
     pub(crate) changed: PeopleChanged,
-    /// From this index on all rows are where they belong.
+    /// The index from which all rows have moved.
     pub(crate) landed: LogIndex,
 }
 
 impl IdentityService {
-    /// Carries out an operator's word; returns once rows that have to move have moved.
+    /// Applies an operator's change, and returns once the affected rows have moved.
     ///
     /// # Errors
-    /// NotFound, Conflict and Invalid where it cannot be; Unavailable where rows take too long:
-    /// the same request again waits for them.
+    /// NotFound, Conflict or Invalid if the change is impossible. Unavailable if moving the rows
+    /// takes too long; repeating the request resumes the wait.
     pub(crate) async fn operate(
         &self,
         operation: Operation,
@@ -80,7 +79,7 @@ impl IdentityService {
                 .change(change.clone(), request.clone())
                 .await;
             match outcome {
-                // Rows are on their way: whatever they wait for is applied first.
+                // An earlier merge is still being applied: retry after the next entry.
                 Err(error) if is_unmerge && error.kind() == ErrorKind::Unavailable => {
                     let moved = timeout_at(deadline, applied.changed()).await;
                     if !matches!(moved, Ok(Ok(()))) {
@@ -100,8 +99,8 @@ impl IdentityService {
         Ok(AppliedChange { changed, landed })
     }
 
-    /// Refuses OneIDs that nobody has any more since a load was undone: the sequencer knows only
-    /// who was there once.
+    /// Rejects OneIDs whose person no longer exists after an undo. The sequencer only knows whether
+    /// a OneID was ever assigned.
     async fn refuse_gone(&self, names: [&PersonName; 2]) -> Result<()> {
         let by_number = |name: &&PersonName| matches!(name, PersonName::OneId(_));
         for name in names.into_iter().filter(by_number) {
@@ -110,7 +109,7 @@ impl IdentityService {
         Ok(())
     }
 
-    /// The operation with its names looked up as far as that needs no place in the log.
+    /// Converts the operation for the sequencer, which then resolves its identifiers to people.
     async fn change(&self, operation: &Operation) -> Result<PeopleChange> {
         Ok(match operation {
             Operation::Merge(a, b) => PeopleChange::Merge(self.named(a)?, self.named(b)?),
@@ -172,7 +171,7 @@ impl IdentityService {
         }
     }
 
-    /// Waits until no row that the change moves is on its way.
+    /// Waits until the rows of a merge or an unmerge have moved.
     async fn moved(
         &self,
         changed: PeopleChanged,

@@ -1,7 +1,6 @@
-//! People resolved anew by other rules: what would become of them, and the job that does it, asked
-//! for and waited for.
+//! Re-resolution under changed rules: previews its effect, starts the job and waits for it.
 //!
-//! The work itself is `tasks::reresolve`'s, and goes on whether or not anybody waits.
+//! `tasks::reresolve` does the work, and continues whether or not a client waits.
 
 use std::{
     sync::{
@@ -35,13 +34,13 @@ use crate::{
 /// Longest time for which one call waits.
 const RERESOLVE_STEP: Duration = Duration::from_secs(2);
 
-/// Time that the newest index is waited for when people are counted.
+/// How long a count of people waits for the shards to reach the newest index.
 const COUNTING_PATIENCE: Duration = Duration::from_secs(30);
 
-/// People alive now.
+/// The number of people who currently exist.
 ///
 /// # Errors
-/// Unavailable where a shard is behind for long; those of workers.
+/// Unavailable if a shard lags for too long; errors of the workers.
 pub(crate) async fn population(context: &Context) -> Result<u64> {
     let catalog = context.catalog();
     context
@@ -58,18 +57,18 @@ pub(crate) async fn population(context: &Context) -> Result<u64> {
     Ok(context.router.count(&question).await?.population)
 }
 
-/// What other rules would make of people.
+/// The predicted effect of a re-resolution.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ReresolvePreview {
     pub(crate) people: ReresolvedPeople,
-    /// Some who would be part of another one: (who, of whom).
+    /// A sample of the people who would be merged away: (loser, survivor).
     pub(crate) merged_sample: Vec<(OneId, OneId)>,
-    /// Some who would become several: (who, how many).
+    /// A sample of the people who would be split: (person, number of resulting people).
     pub(crate) split_sample: Vec<(OneId, u64)>,
 }
 
 impl ReresolvePreview {
-    /// Adds what becomes of some people, and names some until there are `sample` of a kind.
+    /// Adds the counts of `outcome`, and fills each sample up to `sample` people.
     fn add(&mut self, outcome: &Outcome, sample: usize) {
         self.people.add(&outcome.counts());
         let merged = outcome.gone.iter().map(|one| (*one, outcome.meaning(*one)));
@@ -84,10 +83,10 @@ impl ReresolvePreview {
     }
 }
 
-/// What the rules of `rules` would make of everybody who is known.
+/// Previews a re-resolution of all people under the rules in the catalog `rules`.
 ///
 /// # Errors
-/// Those of workers and of the identity map.
+/// If reading from a worker or the identity map fails.
 pub(in crate::service) async fn foretell(
     context: &Context,
     rules: &Catalog,
@@ -101,7 +100,7 @@ pub(in crate::service) async fn foretell(
     Ok(foreseen)
 }
 
-/// Tells of a part; where its rows are too many at once, group by group.
+/// Adds one part to the preview, halving it while it has too many rows.
 async fn foretell_part(
     reading: &HistoryScan<'_>,
     part: Groups,
@@ -117,7 +116,7 @@ async fn foretell_part(
             }
             looked => looked?.1,
         };
-        // What is carried out has to be read as a whole.
+        // A real re-resolution must read the changed people's rows in full, so check that it can.
         let is_readable = outcome.changed.is_empty()
             || match reading.rows(&outcome.rewritten, false).await {
                 Err(error) if error.kind() == ErrorKind::Exhausted => false,
@@ -131,24 +130,24 @@ async fn foretell_part(
     Ok(())
 }
 
-/// How far people are resolved anew.
+/// The progress of a re-resolution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReresolveProgress {
     pub(crate) reresolution: Reresolution,
-    /// People who are still to be looked at.
+    /// Number of people who are still to be processed.
     pub(crate) people_left: u64,
 }
 
 impl IdentityService {
-    /// Resolves everybody anew by the rules of now, where that does not go on already, and waits
-    /// for a while. `begun`: only waits for the one that began then.
+    /// Starts a re-resolution under the current rules, unless one is running, and waits briefly for
+    /// it. With `begun`, only waits for the one that began at that index.
     ///
     /// # Errors
-    /// NotFound where `begun` is not the last one; those of a proposal.
+    /// NotFound if `begun` is not the latest re-resolution; errors of the proposal.
     pub(crate) async fn reresolve(&self, begun: Option<LogIndex>) -> Result<ReresolveProgress> {
         let context = self.context();
         context.leads().await;
-        // Merges that are on their way land first, and at once.
+        // Pending merges must be applied first, so have them applied immediately.
         let _waiting = MergeWaiters::shared(context).wait();
         let begun = match begun {
             Some(begun) => begun,
@@ -176,7 +175,7 @@ impl IdentityService {
         let mut applied = context.raft.applied();
         let ended = applied
             .wait_for(|_| known().is_none_or(|reresolution| reresolution.finished.is_some()));
-        // Not yet is an answer, too.
+        // A timeout is not an error: the response then reports the progress.
         let _ = tokio::time::timeout(RERESOLVE_STEP, ended).await;
         let mut reresolution = known().ok_or_else(|| {
             let message = format!("no re-resolution was started at index {begun}");
@@ -196,7 +195,7 @@ impl IdentityService {
     }
 }
 
-/// The number of people who are still to be resolved anew; known on the leader.
+/// The number of people who are still to be re-resolved. Only the leader knows it.
 #[derive(Default)]
 pub(crate) struct ReresolveBacklog(pub(crate) AtomicU64);
 

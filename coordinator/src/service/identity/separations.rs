@@ -168,7 +168,7 @@ pub(super) async fn regroup_unmerged(
     Ok(pair.is_some())
 }
 
-/// `None` if nothing is misplaced.
+/// Regroups two separated people. Returns `None` if no identifier or row is misplaced.
 #[tagma_macros::boxed]
 async fn regroup(
     context: &Context,

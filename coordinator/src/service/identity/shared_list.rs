@@ -7,7 +7,7 @@ use tagma_core::{LogIndex, OneId};
 use super::{dropped_scan::DroppedScan, lookup::IdentityService, quarantine::page_size};
 use crate::error::Result;
 
-/// Other people who are named for one identifier.
+/// Maximum number of other people who are listed for one identifier.
 const OTHERS_MAX: usize = 20;
 
 /// An identifier and the person who has it.

@@ -2,7 +2,7 @@
 //!
 //! This file has the fast path, for records whose known identifiers agree and that attach no
 //! limited type. It needs no reverse lookup, and no rule if the map knows all their identifiers.
-//! All other records go to [`super::settle`].
+//! All other records go to [`super::record_rules`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

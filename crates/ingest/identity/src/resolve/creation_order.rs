@@ -1,8 +1,8 @@
 //! `CreationOrder`: which person was created when, without a record per person.
 //!
-//! [`Placement`] depends only on earlier creations, so the order follows from the counts at which
-//! the number of shards changed: a few numbers for any number of people. Merges ask it who of two
-//! people is older.
+//! [`Placement`] depends only on earlier creations, so the order follows from the creation counts
+//! at which the number of shards changed: a few numbers for any number of people. Merges use it to
+//! decide which of two people is older.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use tagma_core::{OneId, ShardId};
 use super::{Error, Placement};
 use crate::codec::{Reader, Short};
 
-/// A stretch of creations over one number of shards.
+/// A range of creations during which the number of shards was constant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Epoch {
     /// Creation number of its first person.
@@ -29,7 +29,7 @@ pub struct CreationOrder {
 }
 
 impl CreationOrder {
-    /// Nobody created.
+    /// An order with no people.
     pub fn new() -> Self {
         Self::default()
     }
@@ -39,7 +39,7 @@ impl CreationOrder {
         self.count
     }
 
-    /// The creation number of a person; `None` where nobody has this OneID.
+    /// The creation number of a person; `None` if the OneID has not been assigned.
     pub fn number_of(&self, person: OneId) -> Option<u64> {
         let mut end = self.count;
         for epoch in self.epochs.iter().rev() {
@@ -59,7 +59,7 @@ impl CreationOrder {
             .and_then(|epoch| epoch.person(number))
     }
 
-    /// Where the next person goes among `shard_count` shards.
+    /// The state that assigns the next OneIDs on `shard_count` shards.
     ///
     /// # Errors
     /// [`Error::Placement`] where `shard_count` is 0 or less than before.
@@ -83,8 +83,8 @@ impl CreationOrder {
         })
     }
 
-    /// The same order with everybody who can follow among `shard_count` shards: gives a number to
-    /// people whose batch is still being resolved.
+    /// The same order, extended by all future people on `shard_count` shards. It gives creation
+    /// numbers to the people of a batch that is still being resolved.
     pub(super) fn open_ended(&self, shard_count: u16) -> Result<Self, Error> {
         let placement = self.placement(shard_count)?;
         let mut order = self.clone();
@@ -93,7 +93,7 @@ impl CreationOrder {
         Ok(order)
     }
 
-    /// Begins a new stretch where the number of shards has grown.
+    /// Begins a new epoch if the number of shards has changed.
     fn begin_epoch(&mut self, placement: &Placement) {
         let shard_count = placement.shard_count;
         if self.epochs.last().map(|epoch| epoch.shard_count) != Some(shard_count) {
@@ -145,7 +145,7 @@ impl CreationOrder {
         bytes
     }
 
-    /// The inverse of `encode`; `None` where the numbers do not fit together.
+    /// The inverse of `encode`; `None` if the decoded numbers are inconsistent.
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Option<Self>, Short> {
         let count = reader.u64()?;
         let epoch_count = reader.u32()?;

@@ -4,7 +4,7 @@ use tagma_core::{ErrorKind, ShardId};
 
 use crate::{forest, layer, map};
 
-/// A batch that is refused; placement and map are as before.
+/// A rejected batch. The placement and the map are unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The map could not be read.
@@ -16,15 +16,15 @@ pub enum Error {
     /// The batch's layer could not be built.
     #[error("the identity layer for the batch could not be built")]
     Layer(#[from] layer::Error),
-    /// A shard has given its last ordinal.
+    /// A shard has no unused ordinals.
     #[error("shard {0} has run out of ordinals: add shards")]
     OrdinalsExhausted(ShardId),
-    /// The placement names no shard, more than there can be, or not one ordinal for each.
+    /// The placement has no shards, too many, or not exactly one next ordinal per shard.
     #[error("invalid placement: {shard_count} shards with {ordinals} next ordinals")]
     Placement {
-        /// Shards that it names.
+        /// Its number of shards.
         shard_count: u16,
-        /// Next ordinals that it has.
+        /// Its number of next ordinals.
         ordinals: usize,
     },
     /// The creation order does not continue with these people.
@@ -36,7 +36,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The kind of error, which determines how the caller reacts.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Map(source) => source.kind(),

@@ -1,9 +1,9 @@
 //! Caches which identifiers of limited types people have, so that a batch looks each up once.
 //!
-//! The map stays as it is while a batch is resolved, and the same people come again and again: with
-//! each identifier that a record loses, and with each record that names them beside something new.
-//! Most can be foreseen, and are asked about together. Whether an entry still holds takes a
-//! look-up, and is asked only where there are too many.
+//! The map does not change while a batch is resolved, and the same people are checked repeatedly:
+//! for each dropped identifier, and for each record that adds a new one. Most origins can be
+//! predicted, and are fetched together. Whether an entry is still current takes another lookup,
+//! which is done only if a limit might be exceeded.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -14,19 +14,19 @@ use super::{Error, Rules};
 use crate::map::IdentityMap;
 use crate::table::Entry;
 
-/// Answers of the map, by origin.
+/// The map's entries of limited types, cached by origin.
 pub(super) struct IdentifierLimitCache<'a> {
     map: &'a IdentityMap,
     rules: &'a Rules,
-    /// Where each answer stands in `entries`.
+    /// The range of each cached origin in `entries`.
     asked: HashMap<OneId, Range<usize>>,
     entries: Vec<Entry>,
-    /// What [`IdentifierLimitCache::attached_on`] has answered, by position in `entries`.
+    /// The cached results of [`IdentifierLimitCache::attached_on`], by position in `entries`.
     days: HashMap<usize, Option<i32>>,
 }
 
 impl<'a> IdentifierLimitCache<'a> {
-    /// Nothing is asked yet.
+    /// An empty cache.
     pub(super) fn new(map: &'a IdentityMap, rules: &'a Rules) -> Self {
         Self {
             map,
@@ -37,7 +37,7 @@ impl<'a> IdentifierLimitCache<'a> {
         }
     }
 
-    /// Asks about `origins`, which ascend, all at once.
+    /// Fetches the entries of `origins`, which must be ascending, in one batch.
     pub(super) fn ask(&mut self, origins: &[OneId]) -> Result<(), Error> {
         let mut found = self.map.entries_of(origins)?;
         let is_counted = |number| self.rules.values_without_effect(number).is_some();
@@ -56,8 +56,8 @@ impl<'a> IdentifierLimitCache<'a> {
         Ok(())
     }
 
-    /// Every entry that has ever attached an identifier of a counted type to `origin` itself: its
-    /// position here, and the number of the type.
+    /// The position in the cache and the type number of every entry, current or not, that attached
+    /// an identifier of a counted type to `origin` itself.
     pub(super) fn of(
         &mut self,
         origin: OneId,

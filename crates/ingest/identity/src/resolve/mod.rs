@@ -1,8 +1,7 @@
-//! Who a record is: the pure part of the sequencer.
+//! Assigns records to people: the pure part of the sequencer.
 //!
-//! Owns the rules from identifiers to one person and from people to one, where new people are
-//! placed, and the layer that results. Must not do IO of its own, wait, or depend on anything but
-//! its inputs.
+//! Owns the rules for linking identifiers and merging people, the placement of new people, and the
+//! resulting layer. Must not do IO of its own, wait, or depend on anything but its inputs.
 
 mod batch;
 mod candidates;

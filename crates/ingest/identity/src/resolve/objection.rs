@@ -1,6 +1,6 @@
-//! Which rule objects to what a record's identifiers would do together.
+//! Finds the rule, if any, that linking a record's identifiers would violate.
 //!
-//! Looks only; what is done about it is [`super::settle`]'s.
+//! Only detects violations; [`super::record_rules`] acts on them.
 
 use tagma_core::OneId;
 
@@ -8,13 +8,13 @@ use super::batch::Batch;
 use super::candidates::Candidates;
 use super::{DropReason, Error, RecordIdentifier};
 
-/// What a rule says against a record.
+/// A rule violation, expressed as what to drop from the record.
 pub(super) enum Objection {
-    /// The weakest identifier goes.
+    /// Drop the weakest identifier.
     Weakest(DropReason),
-    /// Identifiers of this person go: another one is kept apart from it.
+    /// Drop the identifiers of this person, who is separated from another person of the record.
     Person(OneId),
-    /// This identifier goes, for ever.
+    /// Quarantine the candidate at this position.
     Quarantine(usize),
 }
 
@@ -22,8 +22,8 @@ pub(super) enum Objection {
 #[derive(Clone, Copy)]
 struct Value {
     type_number: u16,
-    /// Where it stands among what is held, though perhaps no longer; `None`: it comes with this
-    /// batch.
+    /// Its position in the limit cache, where it may no longer be current; `None` if it is new in
+    /// this batch.
     held: Option<usize>,
     /// The person who has it; `None` if the record brings it.
     person: Option<OneId>,
@@ -48,7 +48,7 @@ impl Value {
 }
 
 impl Batch<'_> {
-    /// The first rule that objects.
+    /// The first rule that the candidates violate.
     pub(super) fn objection(
         &mut self,
         candidates: &Candidates,
@@ -71,7 +71,7 @@ impl Batch<'_> {
         Ok(overused.map(Objection::Quarantine))
     }
 
-    /// Of two people who are kept apart, the one whom the record names by the weaker type. If the
+    /// Of two separated people in the record, the one whom it names by the weaker type. If the
     /// types are the same, it is the one who had been merged away.
     fn kept_apart(&self, candidates: &Candidates) -> Option<OneId> {
         let people = &candidates.people;
@@ -82,7 +82,7 @@ impl Batch<'_> {
             let (loser, survivor) = (self.forest.root(*loser), self.forest.root(*survivor));
             loser != survivor && people.contains(&loser) && people.contains(&survivor)
         };
-        // Of several, the one of the oldest people: OneIDs depend on the number of shards.
+        // Choose among several by age, because OneIDs depend on the number of shards.
         let age = |(loser, survivor): &(OneId, OneId)| {
             (self.created_at(*loser), self.created_at(*survivor))
         };
@@ -101,7 +101,7 @@ impl Batch<'_> {
         trees.map(|tree| tree.len()).sum()
     }
 
-    /// The limit or uniqueness that the person who would result violates.
+    /// The limit or uniqueness rule that the resulting person would violate.
     ///
     /// Only the types of which a person gains values are checked. A person who already exceeds a
     /// limit, as after a manual merge, can therefore still be linked through other types.
@@ -130,7 +130,7 @@ impl Batch<'_> {
         verdicts.find_map(Result::transpose).transpose()
     }
 
-    /// Adds what a person may have of limited types.
+    /// Adds a person's values of limited types to `counted`, including ones that may be outdated.
     fn count_values(&mut self, person: OneId, counted: &mut Vec<Value>) -> Result<(), Error> {
         for origin in self.forest.subtree(person) {
             if !self.is_new(origin) {
@@ -149,7 +149,7 @@ impl Batch<'_> {
         let Some(&Value { type_number, .. }) = values.first() else {
             return Ok(None);
         };
-        // Few enough even if all still hold, however old they are.
+        // Within the limit even if all values are current and inside the window.
         let allowed = self.rules.values_allowed(type_number);
         if allowed.is_none_or(|allowed| values.len() <= allowed as usize) {
             return Ok(None);
@@ -175,8 +175,8 @@ impl Batch<'_> {
         Ok(exceeds.then_some(DropReason::Limit { type_number }))
     }
 
-    /// Position of the weakest identifier that would link more people than its type allows, where
-    /// the person who would result consists of `origins` people.
+    /// Position of the weakest identifier that would link more people than its type allows.
+    /// `origins` is the number of OneIDs that the merged person would consist of.
     fn overused(&self, candidates: &Candidates, origins: usize) -> Option<usize> {
         let survivor = self.oldest(&candidates.people)?;
         let losers = candidates.people.len() - 1;
@@ -187,14 +187,14 @@ impl Batch<'_> {
         let overused = decides.filter(|(at, links)| {
             let identifier = candidates.list[*at].identifier;
             let allowed = self.rules.quarantine(identifier.type_number);
-            // Every merge has an edge, and there is one edge less than people.
+            // A tree of `origins` OneIDs has `origins - 1` merges, which bounds the count.
             origins > allowed + 1
                 && self.linked_by(&identifier, &candidates.people) + links > allowed
         });
         overused.map(|(at, _)| at).max()
     }
 
-    /// Merges below these people that an identifier has decided.
+    /// The number of merges within these people's trees that an identifier has caused.
     fn linked_by(&self, identifier: &RecordIdentifier, people: &[OneId]) -> usize {
         let everybody = people
             .iter()
@@ -205,7 +205,7 @@ impl Batch<'_> {
             .count()
     }
 
-    /// Who of them was created first.
+    /// The one of `people` who was created first.
     pub(super) fn oldest(&self, people: &[OneId]) -> Option<OneId> {
         let people = people.iter().copied();
         people.min_by_key(|person| self.created_at(*person))

@@ -4,10 +4,10 @@ use tagma_core::{OneId, ShardId};
 
 use super::Error;
 
-/// Where the next person goes: to the first of the shards that have had the fewest people. That is
+/// Assigns OneIDs. A new person goes to the first of the shards that have had the fewest people:
 /// round robin, except that added shards are filled first. Ordinals are dense in each shard.
 ///
-/// Staged with the layers: a dropped batch drops its placement, and its OneIDs are given again.
+/// It follows the staged layers, so the OneIDs of a dropped batch are assigned again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Placement {
     /// Shards of the cluster, from 1.
@@ -19,7 +19,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Nobody created, `shard_count` shards.
+    /// A placement on `shard_count` empty shards.
     pub fn new(shard_count: u16) -> Self {
         Self {
             shard_count,
@@ -28,11 +28,11 @@ impl Placement {
         }
     }
 
-    /// The next person.
+    /// Assigns the next OneID.
     ///
     /// # Errors
-    /// [`Error::OrdinalsExhausted`] where its shard is full, [`Error::Placement`] where the fields
-    /// do not fit together.
+    /// [`Error::OrdinalsExhausted`] if the shard is full, [`Error::Placement`] if the fields are
+    /// inconsistent.
     pub fn create(&mut self) -> Result<OneId, Error> {
         let malformed = Error::Placement {
             shard_count: self.shard_count,

@@ -14,8 +14,8 @@ pub struct RecordIdentifier {
 }
 
 impl RecordIdentifier {
-    /// Strength within a record: priority, then type, then hash, so that the order in which a
-    /// record names its identifiers never shows.
+    /// Sort key within a record, strongest first: priority, type, hash. It makes the result
+    /// independent of the order in which a record lists its identifiers.
     pub(crate) fn rank(&self) -> (u16, u16, IdentifierHash) {
         (self.priority, self.type_number, self.hash)
     }
@@ -36,7 +36,7 @@ impl Records {
         Self::default()
     }
 
-    /// No records, with room for so many and for all their identifiers.
+    /// An empty batch with capacity for this many records and identifiers.
     pub fn with_capacity(records: usize, identifiers: usize) -> Self {
         Self {
             identifiers: Vec::with_capacity(identifiers),
@@ -69,7 +69,7 @@ impl Records {
             .map_or(0, |(_, producer)| *producer)
     }
 
-    /// Forgets all records, keeps the memory.
+    /// Removes all records, and keeps the allocated memory.
     pub fn clear(&mut self) {
         self.identifiers.clear();
         self.ends.clear();
@@ -91,13 +91,13 @@ impl Records {
         &self.identifiers
     }
 
-    /// Where the identifiers of record number `record` stand in [`Records::identifiers`].
+    /// The range of record number `record` in [`Records::identifiers`].
     pub fn range(&self, record: usize) -> std::ops::Range<usize> {
         let start = record.checked_sub(1).map_or(0, |before| self.ends[before]);
         start..self.ends[record]
     }
 
-    /// Where the identifiers of each record stand in [`Records::identifiers`].
+    /// The range of each record in [`Records::identifiers`].
     pub(super) fn ranges(&self) -> impl ExactSizeIterator<Item = std::ops::Range<usize>> + '_ {
         let mut start = 0;
         self.ends.iter().map(move |end| {

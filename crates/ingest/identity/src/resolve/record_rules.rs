@@ -1,8 +1,8 @@
-//! The rules on one record: which of its identifiers count, whom they join, whom they attach to.
+//! Applies the rules to one record: which identifiers it keeps, and which people they merge.
 //!
-//! The record's identifiers stand in order of strength. As long as some rule objects to what they
-//! would do together, identifiers are left out, as a rule the weakest one, and the rest is tried
-//! again. One identifier alone never violates a rule, so a record always ends somewhere.
+//! The record's identifiers are ordered by strength. While linking them would violate a rule, some
+//! are dropped, usually the weakest one, and the rest is tried again. A single identifier never
+//! violates a rule, so the loop always ends.
 
 use tagma_core::OneId;
 
@@ -14,7 +14,7 @@ use crate::forest::{Evidence, ForestChange};
 use crate::key::IdentifierHash;
 
 impl Batch<'_> {
-    /// Decides a record by the rules.
+    /// Resolves a record with the full rules.
     pub(super) fn settle(&mut self, record: &[RecordIdentifier]) -> Result<Resolution, Error> {
         let mut candidates = self.candidates(record);
         self.leave_out_quarantined(&mut candidates);
@@ -113,7 +113,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Carries out what no rule objects to.
+    /// Applies a record that violates no rule: merges its people and attaches its new identifiers.
     fn accept(&mut self, candidates: &Candidates) -> Result<Resolution, Error> {
         let known = candidates.list.iter().find_map(|candidate| candidate.known);
         let resolution = match (known, self.oldest(&candidates.people)) {
@@ -146,7 +146,7 @@ impl Batch<'_> {
         Ok(resolution)
     }
 
-    /// Merges everybody that the record names into `survivor`, older people first.
+    /// Merges the record's other people into `survivor`, older people first.
     fn merge(&mut self, candidates: &Candidates, survivor: OneId) -> Result<(), Error> {
         let mut losers = candidates.people.clone();
         losers.retain(|person| *person != survivor);
@@ -183,7 +183,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Changes the forest, here and in the layer.
+    /// Applies a change to the batch's forest, and records it in the layer.
     pub(super) fn change(&mut self, change: ForestChange) -> Result<(), Error> {
         self.forest.apply(change, self.index)?;
         self.layer.change(change);

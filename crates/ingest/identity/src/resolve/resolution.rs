@@ -1,4 +1,4 @@
-//! What becomes of a batch: of each record, of the people, and how often each rule spoke.
+//! The result of resolving a batch: each record's person, the merges, and counts by rule.
 
 use std::collections::BTreeMap;
 
@@ -7,24 +7,24 @@ use tagma_core::{Diagnostic, Message, OneId, ToMessage};
 use crate::key::IdentifierHash;
 use crate::layer::Layer;
 
-/// Who a record is.
+/// The person to whom a record is assigned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Resolution {
     /// A person that was known before the record.
     Existing {
-        /// Who it is at the end of the batch: where the row goes.
+        /// The person at the end of the batch, who gets the row.
         oneid: OneId,
-        /// Origin of the record's strongest known identifier: what the row came in under.
+        /// Origin of the record's strongest known identifier, which the row stores as its own.
         origin: OneId,
     },
     /// A person that the record creates.
     Created {
-        /// Who it is at the end of the batch: another one where a later record merged the two.
+        /// The person at the end of the batch; differs from `origin` if a later record merged it.
         oneid: OneId,
         /// The new person.
         origin: OneId,
     },
-    /// Nobody: the record is a dead letter and attaches nothing.
+    /// The record becomes a dead letter and attaches nothing.
     Rejected(Rejection),
 }
 
@@ -67,34 +67,34 @@ impl Resolution {
     }
 }
 
-/// Two people become one.
+/// A merge that a record has caused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Merge {
-    /// Who is merged away.
+    /// The person who is merged away.
     pub loser: OneId,
-    /// Who stays: the person created first.
+    /// The person who remains: the one created first.
     pub survivor: OneId,
     /// Number of the record within the batch.
     pub record: u32,
-    /// Position in [`super::Records::identifiers`] of the record's strongest identifier that meant
-    /// the loser.
+    /// Position in [`super::Records::identifiers`] of the record's strongest identifier that
+    /// belonged to the loser.
     pub identifier: u32,
-    /// Whether it has landed with this batch, which created the loser: nothing has to move.
+    /// Whether the merge is already applied: the batch created the loser, so no rows must move.
     pub landed: bool,
 }
 
-/// An identifier that a record loses.
+/// An identifier that a rule has dropped from a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Dropped {
     /// Number of the record within the batch.
     pub record: u32,
     /// Position in [`super::Records::identifiers`].
     pub identifier: u32,
-    /// Which rule says so.
+    /// The rule that dropped it.
     pub why: DropReason,
 }
 
-/// Which rule leaves an identifier out.
+/// The rule that drops an identifier from a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DropReason {
     /// The person would have too many values of this type.
@@ -107,18 +107,18 @@ pub enum DropReason {
         /// Number of the type.
         type_number: u16,
     },
-    /// The person would consist of too many people.
+    /// The merged person would consist of too many OneIDs.
     Guard,
     /// The identifier links more people than its type allows.
     Quarantined,
     /// The identifier is in quarantine for exceeding the sharing limit of its type.
     Shared,
-    /// The identifier means somebody who is kept apart from the record's person.
+    /// The identifier belongs to a person who is separated from the record's person.
     Barred,
 }
 
 impl DropReason {
-    /// Whether the rules of a type say so, which can change: then the row keeps what it has lost.
+    /// Whether a type's rule dropped it. Those rules can change, so the row records the identifier.
     pub fn is_of_type(self) -> bool {
         matches!(
             self,
@@ -138,7 +138,7 @@ impl DropReason {
     }
 }
 
-/// How often each rule spoke in a batch.
+/// How often each rule applied in a batch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RuleCounts {
     /// People merged away.
@@ -147,11 +147,11 @@ pub struct RuleCounts {
     pub limit: u64,
     /// Identifiers left out by uniqueness.
     pub unique: u64,
-    /// Identifiers left out by the size of a merge.
+    /// Identifiers dropped because a merge would have been too large.
     pub guard: u64,
     /// Identifiers left out because they are in quarantine.
     pub quarantined: u64,
-    /// Records that would have joined two people who are kept apart.
+    /// Records that would have merged two separated people.
     pub barred: u64,
 }
 
@@ -162,15 +162,15 @@ pub struct Resolved {
     pub resolutions: Vec<Resolution>,
     /// What the batch adds to the map.
     pub layer: Layer,
-    /// Each identifier of the layer after the number of the record that attached it, by record.
+    /// (record number, identifier) for each identifier that the layer attaches, in record order.
     pub attached: Vec<(u32, IdentifierHash)>,
-    /// The origins of those that do not have their record's, but that of another form of their
-    /// value.
+    /// The attached identifiers that got the origin of another form of their value instead of their
+    /// record's, each with that origin.
     pub other_origins: BTreeMap<IdentifierHash, OneId>,
-    /// People merged away, in order; the layer has the same.
+    /// The merges, in order. The layer has them too.
     pub merges: Vec<Merge>,
     /// Identifiers left out, in order of the records.
     pub dropped: Vec<Dropped>,
-    /// How often each rule spoke.
+    /// How often each rule applied.
     pub counts: RuleCounts,
 }

@@ -5,27 +5,27 @@ use super::created::Created;
 use super::{Error, Placement, Records, Resolved, Rules};
 use crate::map::{IdentityMap, Origin};
 
-/// Resolves batches one after the other; holds nothing but memory that it uses again.
+/// Resolves batches in sequence. Its only state is buffers that it reuses.
 ///
 /// The same records in the same order, each on its day, give the same people and OneIDs however
 /// they are cut into batches: a record sees what all earlier ones attached and merged.
 #[derive(Debug, Default)]
 pub struct Resolver {
-    /// What the map says about each identifier of the batch.
+    /// The map's origin for each identifier of the batch.
     known: Vec<Option<Origin>>,
     /// What the batch has attached so far.
     created: Created,
 }
 
 impl Resolver {
-    /// A resolver without memory yet.
+    /// A resolver with empty buffers.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Resolves `records` on top of `map`, staged layers included, and moves `placement` on.
+    /// Resolves `records` against `map`, staged layers included, and advances `placement`.
     ///
-    /// `day`: UTC days since 1970 of the batch's stamp; limits with a window count back from it.
+    /// `day` is the batch's date in UTC days since 1970. Limits with a window count back from it.
     ///
     /// # Errors
     /// [`Error`]; `placement` is then as before.

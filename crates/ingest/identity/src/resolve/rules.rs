@@ -1,9 +1,9 @@
-//! `Rules`: what keeps people apart, by the number of an identifier's type.
+//! `Rules`: the limits on linking identifiers and merging people, by identifier type number.
 
 use tagma_core::limits::{IDENTIFIER_QUARANTINE_DEFAULT, PEOPLE_PER_MERGE_MAX};
 use tagma_core::schema::{IdentifierType, LimitWindow, PersonLimit};
 
-/// What the catalog says about identifier types, for resolving.
+/// The catalog's rules for identifier types, in the form that resolution needs.
 ///
 /// Records are resolved by the priority that each [`super::RecordIdentifier`] carries.
 #[derive(Debug, Clone)]
@@ -107,7 +107,7 @@ impl Rules {
         self.people_per_merge
     }
 
-    /// Another guard than the real one, so that small examples meet it.
+    /// Overrides the maximum size of a merge, so that small tests can reach it.
     #[cfg(test)]
     pub(crate) fn guarded_at(self, people_per_merge: usize) -> Self {
         Self {
@@ -165,8 +165,7 @@ impl Rules {
         self.of(type_number).unique
     }
 
-    /// How many of the values of a type, given the days on which they were attached, are too many
-    /// on `day`.
+    /// Whether values of a type that were attached on the given days exceed its limit on `day`.
     pub(super) fn exceeds(
         &self,
         type_number: u16,
@@ -183,7 +182,7 @@ impl Rules {
         attached.filter(counts).count() > limit.per_person as usize
     }
 
-    /// Merges that one identifier of a type may decide.
+    /// The number of merges that one identifier of a type may cause before it is quarantined.
     pub(super) fn quarantine(&self, type_number: u16) -> usize {
         self.of(type_number).quarantine as usize
     }

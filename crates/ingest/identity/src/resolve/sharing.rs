@@ -36,7 +36,8 @@ impl Batch<'_> {
             return Ok(false);
         }
         let links = self.links(candidates)?;
-        // The guard would keep a shared value below its limit for ever, with its people merged.
+        // The merge guard would keep a shared value below its limit for ever, with its people
+        // merged.
         let exceeds = |link: &&Link| link.after > link.limit || (is_guarded && link.before > 1);
         let mut is_exceeded = false;
         for link in links.iter().filter(exceeds) {
@@ -137,7 +138,7 @@ impl Batch<'_> {
     }
 }
 
-/// Each type of the candidates with their number, in the order of the first of each.
+/// Each type among the candidates, with its number of candidates, in order of first occurrence.
 fn count_by_type(candidates: &[Candidate]) -> impl Iterator<Item = (u16, u32)> + '_ {
     let types = move || candidates.iter().map(|one| one.identifier.type_number);
     let is_first = move |(at, number): &(usize, u16)| !types().take(*at).any(|one| one == *number);

@@ -1,4 +1,4 @@
-//! `Entry`: one identifier with its origin, type and index; `Link`: the way back from a person.
+//! `Entry`: one identifier with its origin, type and index. `Link`: its reverse-index record.
 
 use std::cmp::Ordering;
 
@@ -6,16 +6,16 @@ use tagma_core::{LogIndex, OneId};
 
 use crate::key::IdentifierHash;
 
-/// Greatest index that an entry can carry: 40 bits, and the last value means "not committed".
+/// Maximum index of an entry. Indexes have 40 bits, and the last value means "not committed".
 pub(crate) const INDEX_MAX: u64 = INDEX_PENDING - 1;
 
-/// Stands for the index of an entry whose batch has no place in the log yet.
+/// The placeholder index of an entry whose batch is not committed yet.
 pub(crate) const INDEX_PENDING: u64 = (1 << 40) - 1;
 
 /// One identifier: 32 bytes in memory and in files.
 ///
-/// Order: hash ascending, then index descending, so that the first entry of a hash with an index
-/// at or below X is what holds at X.
+/// Ordered by hash ascending, then index descending, so the first entry of a hash with an index at
+/// or below X is the one in effect at X.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) high: u64,
@@ -26,10 +26,10 @@ pub(crate) struct Entry {
     meta: u64,
 }
 
-/// Flag of an entry that ends what older entries of its hash say.
+/// Flag of an entry that unbinds its identifier, overriding older entries of the same hash.
 const UNBOUND: u64 = 1;
 
-/// Flag of an unbound entry that is an operator's word: it holds for all rows from before.
+/// Flag of an unbinding by an operator or an erasure: no earlier row may attach it again.
 const SAID: u64 = 2;
 
 impl Entry {
@@ -46,7 +46,7 @@ impl Entry {
         }
     }
 
-    /// "From here the identifier is nobody's": `origin` is whose it was.
+    /// An entry that unbinds the identifier from `index` on. `origin` is its former origin.
     pub(crate) fn unbound(
         hash: IdentifierHash,
         origin: OneId,
@@ -58,7 +58,7 @@ impl Entry {
         entry
     }
 
-    /// The same entry as an operator's word.
+    /// The same entry, flagged as an operator's unbinding.
     pub(crate) fn said(self) -> Self {
         let meta = self.meta | SAID;
         Self { meta, ..self }
@@ -147,7 +147,7 @@ impl PartialOrd for Entry {
     }
 }
 
-/// "This person has an identifier whose hash starts so": 16 bytes, ordered by person.
+/// A reverse-index record: an origin and the prefix of one of its hashes. Ordered by origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Link {
     pub(crate) origin: OneId,

@@ -1,11 +1,11 @@
-//! When sorted tables are folded into one: in memory and on disk alike.
+//! The size-tiered policy for merging sorted tables, both in memory and on disk.
 
 /// A table is at least this many times larger than the next newer one; 2 makes equal tables fold
 /// like the bits of a binary counter.
 const SIZE_RATIO: u64 = 2;
 
-/// A merge of files writes at most one part in so many of all identifiers, or [`MERGED_MIN`] if
-/// that is more. Its input and output are on disk together, here and in the object store.
+/// A merge of files writes at most `1 / MERGED_PARTS` of all identifiers, or [`MERGED_MIN`] if that
+/// is more. Its input and output need space at the same time, on disk and in the object store.
 const MERGED_PARTS: u64 = 3;
 const MERGED_MIN: u64 = 32_000_000;
 
@@ -20,7 +20,7 @@ pub(crate) fn folded_on_disk(size: u64, older: &[u64]) -> usize {
     folded(size, within)
 }
 
-/// How many of the tables of these sizes, newest first, a new one of `size` takes in.
+/// How many of the `older` tables, given by size and newest first, a new table of `size` absorbs.
 pub(crate) fn folded(mut size: u64, older: impl IntoIterator<Item = u64>) -> usize {
     let alike = older.into_iter().take_while(|older| {
         let is_alike = *older < SIZE_RATIO * size;

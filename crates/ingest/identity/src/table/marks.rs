@@ -1,21 +1,21 @@
-//! `Marks`: what a table or a file certainly does not have, in one word of bits for each bucket.
+//! `Marks`: a blocked Bloom filter for a table, with one 64-bit word per bucket.
 //!
-//! Most tables that a look-up asks have nothing for it. A word that stays in the cache says so
-//! instead of a bucket that does not (Putze, Sanders, Singler, "Cache-, hash- and space-efficient
-//! Bloom filters", 2007): of forty keys that are not there, about one has to be searched for.
+//! Most lookups in a table find nothing. The filter fits in the CPU cache and rejects them without
+//! a read of the bucket (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom
+//! filters", 2007). About one in forty absent keys is a false positive.
 
 use super::bucket_of;
 
-/// Bits that keys have set. A key that is there is never denied.
+/// A Bloom filter: it has false positives, but no false negatives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Marks {
     words: Vec<u64>,
-    /// The top bits of a key, so many, name its word.
+    /// Number of leading bits of a key that select its word.
     bits: u32,
 }
 
 impl Marks {
-    /// Those of `keys`, which have to be uniform, in `1 << bits` words.
+    /// A filter of `1 << bits` words for `keys`, which must be uniformly distributed.
     pub(crate) fn of(bits: u32, keys: impl Iterator<Item = u64>) -> Self {
         let mut words = vec![0u64; 1 << bits];
         for key in keys {
@@ -38,7 +38,7 @@ impl Marks {
     }
 }
 
-/// The two bits of a word that a key sets: those that it names below its top `bits`.
+/// The two bits that a key sets in its word, selected by the 12 bits after its top `bits`.
 #[inline]
 fn marked(key: u64, bits: u32) -> u64 {
     let below = key << bits;

@@ -1,4 +1,4 @@
-//! Sorted tables of identifiers in memory: what layers and folded runs are made of.
+//! Sorted tables of identifiers in memory, of which layers and runs consist.
 //!
 //! Owns the entry, its order, and the look-up in both directions. Must not know of files: they hold
 //! the same entries in the same order, so that writing a checkpoint is one merge of streams.

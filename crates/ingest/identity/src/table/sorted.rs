@@ -1,14 +1,14 @@
-//! `Table`: an immutable sorted array of entries with a bucket directory and the links back.
+//! `Table`: an immutable sorted array of entries, with a bucket directory and a reverse index.
 //!
-//! Hashes are uniform, so their top bits choose a bucket of 4 to 8 entries: a look-up is one read
-//! of the directory and one of the bucket, and none of either where the marks deny it.
+//! Hashes are uniform, so their top bits choose a bucket of 4 to 8 entries. A lookup reads the
+//! directory once and the bucket once, or neither if the Bloom filter rejects the hash.
 
 use tagma_core::{LogIndex, OneId};
 
 use super::marks::Marks;
 use super::{Entry, Link, merge_sorted};
 
-/// Look-ups that go together: their buckets (up to 256 bytes each) fit the first-level caches.
+/// Lookups per block. Their buckets (up to 256 bytes each) fit in the first-level cache.
 pub(crate) const BLOCK: usize = 128;
 
 /// Entries in a cache line.
@@ -35,9 +35,9 @@ pub(crate) struct Table {
     links: Vec<Link>,
     directory: Vec<u32>,
     bits: u32,
-    /// First halves of the hashes.
+    /// A Bloom filter of the first halves of the hashes.
     hashes: Marks,
-    /// Whose identifiers are here.
+    /// A Bloom filter of the origins.
     people: Marks,
     /// Oldest and newest index of an entry.
     span: (u64, u64),
@@ -77,14 +77,14 @@ impl Table {
         }
     }
 
-    /// Both tables in one.
+    /// Merges two tables into one.
     pub(crate) fn merge(a: &Self, b: &Self) -> Self {
         let entries = merge_sorted(&a.entries, &b.entries);
         let links = merge_sorted(&a.links, &b.links);
         Self::from_sorted(entries, links)
     }
 
-    /// The same identifiers at another index.
+    /// A copy in which every entry has the log index `index`.
     pub(crate) fn stamped(&self, index: LogIndex) -> Self {
         let stamp = |entry: &Entry| entry.with_index(index.0);
         Self {
@@ -98,7 +98,7 @@ impl Table {
         }
     }
 
-    /// Only what came after `index`; looks at every entry only where some did and some did not.
+    /// The entries newer than `index`. Filters them only if the table has older ones too.
     pub(crate) fn newer_than(&self, index: LogIndex) -> Self {
         let (oldest, newest) = self.span;
         if newest <= index.0 {
@@ -132,7 +132,7 @@ impl Table {
             + self.people.memory_bytes()
     }
 
-    /// Whether a hash that begins with `high` may be here: where not, its bucket need not be read.
+    /// Whether a hash that begins with `high` may be here. If not, its bucket need not be read.
     #[inline]
     pub(crate) fn may_have(&self, high: u64) -> bool {
         self.hashes.may_have(high)
@@ -166,13 +166,13 @@ impl Table {
         }
         let from = self.links.partition_point(|link| link.origin < person);
         let rest = &self.links[from..];
-        // A few: counting them is quicker than a search among everybody's.
+        // A person has few links, so a linear scan is faster than a second binary search.
         let own = rest.iter().take_while(|link| link.origin == person);
         &rest[..own.count()]
     }
 }
 
-/// Neighbours far from each other, as marks need them (Fibonacci hashing).
+/// Spreads consecutive OneIDs uniformly, as the Bloom filter requires (Fibonacci hashing).
 #[inline]
 fn spread(person: OneId) -> u64 {
     let raw = person.get().cast_unsigned();
@@ -196,7 +196,7 @@ fn sorted_by_bucket(entries: Vec<Entry>) -> Vec<Entry> {
     sorted
 }
 
-/// The position of each bucket's first entry once `entries` are sorted, and their number.
+/// The position of each bucket's first entry once `entries` are sorted, then the total count.
 fn directory(entries: &[Entry], bits: u32) -> Vec<u32> {
     let mut directory = vec![0u32; (1 << bits) + 1];
     for entry in entries {
