@@ -26,7 +26,7 @@ use crate::{
 const MARK: &str = "cluster/founded";
 
 /// Pause between two rounds of join requests.
-const ASK_AGAIN: Duration = Duration::from_secs(1);
+const JOIN_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Time for any coordinator to respond to a pod that already has a node ID. None does while the
 /// whole cluster is starting.
@@ -160,7 +160,7 @@ async fn apply(
                 told = reason;
             }
         }
-        tokio::time::sleep(ASK_AGAIN).await;
+        tokio::time::sleep(JOIN_RETRY_PAUSE).await;
     }
 }
 

@@ -15,10 +15,10 @@ use crate::{
 };
 
 /// How long to retry without a quorum, because a voter may only be busy or restarting.
-const QUORUM_PATIENCE: Duration = Duration::from_secs(2);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Pause before retrying a proposal that was rejected for lack of a quorum.
-const AGAIN: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// Proposes a command. With `term`, it is accepted only while this node leads in that term.
 ///
@@ -37,10 +37,10 @@ pub(crate) async fn propose(
         request,
         command,
     };
-    let deadline = Instant::now() + QUORUM_PATIENCE;
+    let deadline = Instant::now() + QUORUM_TIMEOUT;
     loop {
         match raft.propose(&entry, term).await {
-            Err(ProposeError::NoQuorum) if Instant::now() < deadline => sleep(AGAIN).await,
+            Err(ProposeError::NoQuorum) if Instant::now() < deadline => sleep(RETRY_PAUSE).await,
             outcome => return outcome.map_err(Error::from),
         }
     }

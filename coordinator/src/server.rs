@@ -215,7 +215,7 @@ impl Coordinator {
             .wait_for(|at| at.0 > 0)
             .await
             .map_err(|_| stopped())?;
-        while self.context.caught_up(READY_PATIENCE).await.is_err() {
+        while self.context.caught_up(CATCH_UP_TIMEOUT).await.is_err() {
             tokio::time::sleep(RETRY_PAUSE).await;
         }
         backup::replay::wait_for_replay(&self.context.raft).await;
@@ -243,7 +243,7 @@ impl Coordinator {
         self.context.uploads.cancel_all().await;
         if self.context.raft.successor().is_some() {
             hand_over(&self.context).await;
-            tokio::time::sleep(NEWS_TIME).await;
+            tokio::time::sleep(HANDOVER_DELAY).await;
         }
     }
 
@@ -465,10 +465,10 @@ async fn start_raft(settings: &Settings, seat: &NodeIdentity, store: &Store) -> 
 }
 
 /// Time for all coordinators to learn of the new leader: a few heartbeats.
-const NEWS_TIME: Duration = Duration::from_millis(300);
+const HANDOVER_DELAY: Duration = Duration::from_millis(300);
 
 /// Timeout of one attempt of a starting node to catch up with the log.
-const READY_PATIENCE: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Interval between checks whether this node should write the cluster's marker.
 const MARK_INTERVAL: Duration = Duration::from_secs(5);

@@ -310,7 +310,7 @@ impl AccessService for Accounts {
     }
 }
 
-/// Notes a name only if it is valid: an invalid one may be a secret that was pasted by mistake.
+/// Adds a name to the audit record only if it is valid: an invalid one may be a pasted secret.
 fn note_name(caller: &Caller, key: &str, name: &str) {
     let name = name.to_ascii_lowercase();
     if check_account_name(&name).is_ok() {
@@ -338,7 +338,7 @@ fn note_token(caller: &Caller, token: Option<&pb::Token>) {
     }
 }
 
-/// Omits the text of the scope, which can contain identifier values.
+/// Adds a grant to the audit record, without its scope, which can contain identifier values.
 fn note_grant(caller: &Caller, grant: Option<&pb::Grant>) {
     let Some(grant) = grant else { return };
     let is_scoped = !grant.scope.is_empty();

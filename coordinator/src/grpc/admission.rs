@@ -1,4 +1,4 @@
-//! Asking other coordinators for a place.
+//! Sends this coordinator's join requests to other coordinators.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use crate::{
     service::{Admission, AdmissionClient, JoinApplication},
 };
 
-/// Time for one coordinator to answer, and to pass the question on.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// Timeout of a join request to one coordinator, including its forwarding to the leader.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks over the network, each time anew: it is done seldom.
+/// Sends join requests over gRPC. They are rare, so each opens a new connection.
 pub(crate) struct OverNetwork {
     pub(crate) connector: Connector,
     /// The fingerprint of this coordinator's identifier key.
@@ -43,9 +43,9 @@ impl AdmissionClient for OverNetwork {
             assigned_node: application.assigned_node.unwrap_or(0),
             key_fingerprint: self.key_fingerprint.clone(),
         });
-        request.set_timeout(PATIENCE);
+        request.set_timeout(JOIN_TIMEOUT);
         let mut client = RegistryServiceClient::new(channel);
-        let answer = tokio::time::timeout(PATIENCE, client.join(request)).await;
+        let answer = tokio::time::timeout(JOIN_TIMEOUT, client.join(request)).await;
         let answer = answer.map_err(|_| {
             let message = format!("coordinator {address} is not responding");
             Error::new(ErrorKind::Unavailable, message)

@@ -38,7 +38,7 @@ fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Backups {
     async fn begin_here(
         &self,

@@ -29,8 +29,8 @@ use crate::service::{
     jobs::{JobState, JobStatus},
 };
 
-/// Time for the leader to tell a follower who is alive.
-const LEADER_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a follower waits for the leader's status, which shows the nodes that are alive.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Cluster {
     service: service::ClusterService,
@@ -77,7 +77,7 @@ impl Cluster {
     async fn known_to_leader(&self, request: Request<StatusRequest>) -> Option<StatusResponse> {
         let mut leader = client(self.forwarder.target(&request).ok()??);
         let asked = leader.status(forwarded(request));
-        let response = tokio::time::timeout(LEADER_PATIENCE, asked).await;
+        let response = tokio::time::timeout(LEADER_TIMEOUT, asked).await;
         Some(response.ok()?.ok()?.into_inner())
     }
 
@@ -103,7 +103,7 @@ fn client(channel: GrpcChannel) -> ClusterServiceClient {
     ClusterServiceClient::new(channel)
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Cluster {
     async fn add_coordinator_here(
         &self,

@@ -43,7 +43,7 @@ pub(super) fn warning_details(warnings: &[Warning]) -> Vec<pb::common::v1::Diagn
     warnings.iter().map(detail).collect()
 }
 
-/// A notice with its warnings.
+/// Converts a business event's notice, with its warnings.
 pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::EventNotice {
     let lines = |lines: &ExcludedLines| pb::common::v1::ExcludedLines {
         source: lines.source.to_string(),
@@ -72,7 +72,7 @@ pub(super) fn event_notice_to_wire(notice: &EventNotice) -> pb::common::v1::Even
     }
 }
 
-/// A problem of a table, with its message.
+/// Converts a table's problem, with its message.
 pub(super) fn table_problem_to_wire(problem: &TableProblem) -> pb::common::v1::TableProblem {
     pb::common::v1::TableProblem {
         table: problem.table.to_string(),
@@ -118,7 +118,7 @@ pub(super) fn error(status: &Status) -> Error {
     }
 }
 
-/// A request that does not say what it must.
+/// The status for an invalid or incomplete request.
 pub(super) fn invalid(message: impl Into<String>) -> Status {
     status(Error::new(ErrorKind::Invalid, message))
 }
@@ -128,18 +128,18 @@ pub(super) fn non_empty(text: String) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// A request id; empty: none.
+/// Converts a request ID; `None` if it is empty.
 pub(super) fn request_id(text: String) -> Option<RequestId> {
     non_empty(text).map(RequestId)
 }
 
-/// A shard's number.
+/// Validates a shard number.
 pub(super) fn shard_id(number: u32) -> Result<ShardId, Status> {
     let shard = u16::try_from(number).ok().and_then(ShardId::new);
     shard.ok_or_else(|| invalid(format!("{number} is not a valid shard number")))
 }
 
-/// When to read; absent: now.
+/// Converts the snapshot to read at. If it is absent, the current state is read.
 pub(super) fn read_request(at: Option<pb::segment::v1::ReadAt>) -> ReadRequest {
     let at = at.unwrap_or_default();
     ReadRequest {
@@ -151,7 +151,7 @@ pub(super) fn read_request(at: Option<pb::segment::v1::ReadAt>) -> ReadRequest {
     }
 }
 
-/// A published version on the wire.
+/// Converts a published tag version to its wire form.
 pub(super) fn version(version: PublishedVersion) -> pb::tag::v1::Version {
     let shown = |value: Option<&Value>| value.map(Value::to_text).unwrap_or_default();
     let top = version
@@ -192,7 +192,7 @@ fn input_tag((tag, version): (&Name, &Option<TagVersion>)) -> pb::tag::v1::Input
     }
 }
 
-/// What the catalog alone knows of a version.
+/// Converts the fields of a tag version that are in the catalog, without reading its manifest.
 pub(super) fn published(published: &tagma_core::catalog::Published) -> pb::tag::v1::Version {
     pb::tag::v1::Version {
         tag: published.definition.name.to_string(),

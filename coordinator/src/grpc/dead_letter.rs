@@ -13,7 +13,7 @@ use crate::{
     service::{self, DeadLetter, DeadLetterFilter, SegmentService},
 };
 
-/// The service on the wire.
+/// The gRPC handlers of `DeadLetterService`.
 pub(super) struct DeadLetters {
     service: service::DeadLetterService,
     segments: SegmentService,
@@ -30,7 +30,7 @@ impl DeadLetters {
     }
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl DeadLetters {
     async fn replay_here(
         service: &service::DeadLetterService,

@@ -119,12 +119,12 @@ fn query(query: pb::EventQuery) -> Result<EventQuery, Status> {
     })
 }
 
-/// The `week_start` of a request.
+/// Parses the `week_start` of a request.
 pub(super) fn week_start(text: &str) -> Result<WeekStart, Status> {
     WeekStart::parse(text).map_err(rejected)
 }
 
-/// The value of a field that is not empty.
+/// Parses an optional text field; `None` if it is empty.
 fn optional<T>(text: &str, read: fn(&str) -> Result<T, Message>) -> Result<Option<T>, Status> {
     let value = (!text.is_empty()).then(|| read(text)).transpose();
     value.map_err(rejected)

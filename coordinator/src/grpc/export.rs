@@ -1,6 +1,7 @@
 //! ExportService: the streams of `Members` and `Query`, written as files.
 //!
-//! It calls their handlers for its own caller, so that scope, masking and audit details are theirs.
+//! It calls those handlers as its own caller, so the same row scope, masking and audit details
+//! apply.
 
 use std::sync::Arc;
 

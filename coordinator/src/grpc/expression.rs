@@ -1,4 +1,4 @@
-//! Text or tree, as requests give it.
+//! Converts the segment expression of a request, which is either text or a tree.
 
 use tagma_core::{
     ErrorKind,
@@ -20,7 +20,7 @@ use tonic::Status;
 use super::convert::{invalid, status};
 use crate::error::Error;
 
-/// The expression that a request must have.
+/// Converts a required expression.
 pub(super) fn written<G: Given>(given: Option<G>) -> Result<ExpressionInput, Status> {
     match given.map(Given::parts) {
         Some(Parts::Text(text)) => Ok(ExpressionInput::Text(text)),
@@ -29,18 +29,18 @@ pub(super) fn written<G: Given>(given: Option<G>) -> Result<ExpressionInput, Sta
     }
 }
 
-/// The tree of a message; its limits as a text are checked where it is read.
+/// Converts an expression tree. The limits on its text form are checked later, where it is used.
 pub(super) fn tree_from(tree: Expression) -> Result<Expr, Status> {
     expr_from_wire(tree).map_err(|error| status(Error::wrap(ErrorKind::Invalid, &error)))
 }
 
-/// What the `oneof` of a request holds.
+/// The content of a request's expression `oneof`.
 pub(super) enum Parts {
     Text(String),
     Tree(Expression),
 }
 
-/// A request's own `oneof`.
+/// Implemented by the expression `oneof` of each request type.
 pub(super) trait Given {
     fn parts(self) -> Parts;
 }

@@ -1,4 +1,4 @@
-//! Commands that only the leader can take are passed on, so that clients may ask any node.
+//! Forwards the requests that only the leader can serve, so that clients may call any node.
 
 use std::{collections::HashMap, error::Error as _, sync::Arc, time::Duration};
 
@@ -22,21 +22,21 @@ use crate::{
     service::{Caller, Context, Leader, LeaderService},
 };
 
-/// Metadata that marks a request as passed on once: it is not passed on again.
+/// Metadata key that marks a forwarded request, which is never forwarded again.
 pub(super) const FORWARDED: &str = "tagma-forwarded";
 
-/// Time for somebody to lead while a request waits: longer than an election takes.
-const LEADER_PATIENCE: Duration = Duration::from_secs(5);
+/// How long a request waits for a leader. It is longer than an election takes.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the audit log may delay an opt-out, a refusal or a revocation.
 const RESTRICTION_DELAY_MAX: Duration = Duration::from_millis(500);
 
 /// Longest time between two attempts to find the leader.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The search for the next leader: until when, the term in which a request was last not taken, and
-/// whether that had a leader. It has as long after each leader, since a request may have waited for
-/// long at one that was about to stop. Whoever votes knows a term before its leader.
+/// The deadline for finding a leader, with the term in which the request was last rejected and
+/// whether that term had a leader. The deadline restarts when either changes: a request may have
+/// waited long at a leader that was about to stop, and a voter learns of a term before its leader.
 #[derive(Default)]
 struct Search(Option<((Term, bool), Instant)>);
 
@@ -74,11 +74,11 @@ impl Forwarder {
         }
     }
 
-    /// Where to pass a request on; `None`: it is this node's.
+    /// The channel to forward a request on; `None` if this node is the leader.
     ///
     /// # Errors
-    /// NotLeader where nobody is known to lead, or the request has been passed on already; Invalid
-    /// where it comes from a node of another cluster.
+    /// NotLeader if no leader is known or the request was already forwarded; Invalid if it comes
+    /// from a node of another cluster.
     pub(super) fn target<T>(&self, request: &Request<T>) -> Result<Option<GrpcChannel>, Status> {
         self.check_cluster(request.metadata())?;
         match self.leader.leader().map_err(status)? {
@@ -200,24 +200,24 @@ impl Forwarder {
                 Leader::At(address) => Err(status(Error::not_leader(Some(address)))),
                 Leader::Unknown => Err(status(Error::not_leader(None))),
             };
-            // Whoever has passed it on looks for the next leader itself.
-            if is_passed_on || !outcome.as_ref().is_err_and(is_untaken) {
+            // For a forwarded request, the node that forwarded it looks for the next leader.
+            if is_passed_on || !outcome.as_ref().is_err_and(had_no_effect) {
                 return outcome;
             }
             if search.is_over(term, is_led) {
                 return outcome;
             }
-            // The same one may lead again: that is looked for, too.
-            if let Ok(Err(_stopped)) = timeout(LOOK_AGAIN, changes.changed()).await {
+            // The timeout covers the same node leading again without a change of leadership.
+            if let Ok(Err(_stopped)) = timeout(LEADER_POLL_INTERVAL, changes.changed()).await {
                 return outcome;
             }
         }
     }
 
-    /// Refuses what a node of another cluster asks.
+    /// Rejects a request from a node of another cluster.
     ///
     /// # Errors
-    /// Invalid, naming this one.
+    /// Invalid, with the name of this cluster.
     pub(super) fn check_cluster(&self, metadata: &MetadataMap) -> Result<(), Status> {
         let own = self.leader.cluster();
         if is_for_cluster(metadata, own) {
@@ -243,24 +243,25 @@ impl Forwarder {
 }
 
 impl Search {
-    /// Whether it has taken too long since a request was first not taken in `term`: by its leader,
-    /// or, where it is not led, for want of one.
+    /// Whether the timeout has passed since the request was first rejected in `term`: by its leader
+    /// or, without `is_led`, for lack of one.
     fn is_over(&mut self, term: Term, is_led: bool) -> bool {
         let stage = (term, is_led);
         let begun = self.0.filter(|(of, _)| *of == stage);
-        let (_, until) = begun.unwrap_or_else(|| (stage, Instant::now() + LEADER_PATIENCE));
+        let (_, until) = begun.unwrap_or_else(|| (stage, Instant::now() + LEADER_TIMEOUT));
         self.0 = Some((stage, until));
         Instant::now() >= until
     }
 }
 
-/// Whether nothing was done by whoever led, or nobody is there any more.
-fn is_untaken(refused: &Status) -> bool {
+/// Whether the request certainly had no effect: the node was not the leader, or refused the
+/// connection.
+fn had_no_effect(refused: &Status) -> bool {
     error(refused).kind() == ErrorKind::NotLeader || was_refused(refused)
 }
 
-/// What a client is told of a request that failed on its way to the leader or there. A line that
-/// broke is no fault of anybody's: the leader may have taken the request, or not.
+/// The status for the client of a forwarded request that failed. A lost connection becomes Timeout,
+/// because the leader may or may not have committed the request.
 pub(super) fn relayed(failed: Status) -> Status {
     let is_broken = matches!(failed.code(), Code::Unknown | Code::Internal);
     if !is_broken || failed.source().is_none() || was_refused(&failed) {
@@ -271,7 +272,7 @@ pub(super) fn relayed(failed: Status) -> Status {
     status(Error::new(ErrorKind::Timeout, message))
 }
 
-/// The same request, marked as passed on.
+/// The same request, marked as forwarded.
 pub(super) fn forwarded<T>(request: Request<T>) -> Request<T> {
     let (mut metadata, extensions, message) = request.into_parts();
     metadata.insert(FORWARDED, tonic::metadata::MetadataValue::from_static("1"));
@@ -307,7 +308,7 @@ mod tests {
         let node = Alone::start().await;
         let forwarder = Forwarder::following(LeaderService::new(node.raft.clone()));
         let asked = AtomicU32::new(0);
-        // The first time it has just lost its leadership.
+        // On the first call, the node has just lost its leadership.
         let here = |request: CancelRunRequest| {
             let leads = asked.fetch_add(1, Ordering::Relaxed) > 0;
             async move {
@@ -332,8 +333,8 @@ mod tests {
         let mut gone = Status::unavailable("nobody listens");
         let refused = io::Error::from(io::ErrorKind::ConnectionRefused);
         gone.set_source(Arc::new(refused));
-        assert!(is_untaken(&gone) && is_untaken(&status(Error::not_leader(None))));
-        assert!(!is_untaken(&Status::unavailable("it broke off")));
+        assert!(had_no_effect(&gone) && had_no_effect(&status(Error::not_leader(None))));
+        assert!(!had_no_effect(&Status::unavailable("it broke off")));
     }
 
     #[test]
@@ -354,7 +355,7 @@ mod tests {
         let asked = AtomicU32::new(0);
         let here = |request: CancelRunRequest| {
             let stops = asked.fetch_add(1, Ordering::Relaxed) == 0;
-            let took = LEADER_PATIENCE * if stops { 2 } else { 0 };
+            let took = LEADER_TIMEOUT * if stops { 2 } else { 0 };
             let said = match stops {
                 true => Err(status(Error::not_leader(None))),
                 false => Ok(cancelled(request)),
@@ -370,16 +371,16 @@ mod tests {
         pause();
         let mut search = Search::default();
         assert!(!search.is_over(Term(1), true));
-        advance(LEADER_PATIENCE).await;
+        advance(LEADER_TIMEOUT).await;
         assert!(search.is_over(Term(1), true));
         assert!(
             !search.is_over(Term(2), false),
             "that one may have led for hours"
         );
-        // Somebody is elected in the term that was known before, and leads for long, too.
-        advance(LEADER_PATIENCE).await;
+        // A leader is elected in the term that was already known, which restarts the deadline.
+        advance(LEADER_TIMEOUT).await;
         assert!(!search.is_over(Term(2), true));
-        advance(LEADER_PATIENCE).await;
+        advance(LEADER_TIMEOUT).await;
         assert!(search.is_over(Term(2), true));
     }
 }

@@ -45,12 +45,12 @@ fn person(name: &str) -> Result<PersonName, Status> {
     PersonName::parse(name).map_err(status)
 }
 
-/// 0 where nobody is meant.
+/// A OneID on the wire; 0 for no person.
 fn number(person: Option<OneId>) -> i64 {
     person.map_or(0, OneId::get)
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Identity {
     async fn merge_here(
         service: &service::IdentityService,

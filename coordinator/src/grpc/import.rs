@@ -42,7 +42,7 @@ pub(super) async fn propose_import(
 ) -> Result<pb::ProposeImportResponse> {
     let scope = ImportScope::read(context).await?;
     let runtime = Handle::current();
-    // It only computes, which takes a while for many samples.
+    // The proposal is CPU-bound, and takes a while for many samples.
     let work = tokio::task::spawn_blocking(move || runtime.block_on(proposal(request, &scope)));
     work.await
         .map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
@@ -75,7 +75,8 @@ pub(super) async fn sample_database(
     Ok(pb::SampleDatabaseResponse { samples })
 }
 
-/// Without its type, the column stays excluded even if only its values showed what it is.
+/// Clears the values and type of a column with secrets. Without a type, it stays excluded even if
+/// only its values showed what it is.
 fn hide_secret(column: &mut pb::ColumnSample) {
     let parsed = column_sample(column.clone()).ok();
     if parsed.as_ref().is_none_or(import::is_secret) {
@@ -269,7 +270,8 @@ fn concepts_of(table: &PlannedTable, concepts: &[ConceptProposal]) -> Vec<String
     own.map(|one| one.definition.concept().to_owned()).collect()
 }
 
-/// Empty beside existing tables, whose events and tags these documents could replace.
+/// The YAML of the proposed concepts other than the purchase. Empty if tables with identifiers
+/// exist, because these documents could replace their events and tags.
 fn concepts_yaml(concepts: &[ConceptProposal], scope: &ImportScope) -> String {
     if scope.tables.iter().any(|one| !one.identifiers.is_empty()) {
         return String::new();
@@ -310,7 +312,7 @@ fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile
         })
     }));
     if table.is_state == Some(false) {
-        // The balance after each row does not make the rows a list of balances.
+        // A running balance in a list of transactions must not make it look like current state.
         use ColumnType::{Decimal, Float, Int};
         columns.retain(|one| !matches!(one.column_type, Int | Float | Decimal { .. }));
     }

@@ -39,7 +39,7 @@ use crate::{
     write_memory::WriteMemory,
 };
 
-/// Durability of every ack of a local store.
+/// The durability that every acknowledgment reports.
 const LOCAL_FSYNC: &str = "local_fsync";
 
 pub(super) struct Ingest {
@@ -66,7 +66,7 @@ impl Ingest {
     }
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Ingest {
     async fn take_load(&self, request: OpenLoadRequest) -> Result<OpenLoadResponse, Status> {
         let open = OpenLoad {
@@ -224,10 +224,10 @@ fn client(channel: GrpcChannel) -> IngestServiceClient {
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-/// What a stream receives.
+/// The requests of a write stream.
 type Messages = Pin<Box<dyn Stream<Item = Result<StreamRequest, Status>> + Send>>;
 
-/// What a stream answers.
+/// The responses of a write stream.
 type Answers = Pin<Box<dyn Stream<Item = Result<StreamResponse, Status>> + Send>>;
 
 #[tagma_macros::async_impl]
@@ -243,13 +243,14 @@ impl IngestService for Ingest {
         let request = request.map(|messages| audited(messages, caller));
         let answers: Answers = match self.forwarder.target(&request)? {
             Some(leader) => {
-                // What breaks on the way here ends what is passed on.
+                // An error in the client's stream ends the forwarded stream.
                 let sent =
                     forwarded(request).map(|sent| sent.scan((), |(), m| future::ready(m.ok())));
                 forward_stream(leader, sent)
             }
             None => {
-                // The answer begins before the first message is here: some clients wait for it.
+                // The response starts before the first message arrives, because some clients wait
+                // for it.
                 let opening = open_stream(
                     service,
                     definitions,
@@ -435,8 +436,8 @@ where
     Box::pin(answers.try_flatten().map_err(relayed))
 }
 
-/// The same messages, each after the audit log has the producer that it opens or the table that it
-/// writes to.
+/// Yields each message only after the audit log has recorded the producer that it opens or the
+/// table that it writes to.
 fn audited(messages: Streaming<StreamRequest>, caller: Arc<Caller>) -> Messages {
     let first_requests = Arc::new(FirstRequests::default());
     let record = move |message: StreamRequest| {
@@ -455,7 +456,8 @@ fn audited(messages: Streaming<StreamRequest>, caller: Arc<Caller>) -> Messages 
     Box::pin(messages.and_then(record))
 }
 
-/// Takes the first message, which opens the producer; then answers, and takes the others.
+/// Opens the producer that the first message names, and returns the stream of responses to that
+/// message and to the writes that follow.
 async fn open_stream(
     service: service::IngestService,
     definitions: service::CatalogService,
@@ -552,7 +554,7 @@ fn raw_write(request: WriteRequest) -> RawWrite {
     }
 }
 
-/// A value without a kind is none.
+/// Converts a row. A value without a kind is treated as absent.
 fn single_row(row: Row) -> SingleRow {
     let given = |kind| match kind {
         Kind::BoolValue(value) => RowValue::Bool(value),

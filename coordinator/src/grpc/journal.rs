@@ -1,4 +1,4 @@
-//! JournalService: what workers follow.
+//! JournalService: the stream of journal entries that workers follow.
 
 use std::time::Duration;
 
@@ -26,15 +26,15 @@ impl Journal {
     }
 }
 
-/// Time for the last entries where nobody else has the journal: questions may wait for them.
-const LAST_NEWS: Duration = Duration::from_secs(5);
+/// How long a single coordinator keeps streaming after it starts to stop. No other node has the
+/// journal, and queries may be waiting for its last entries.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
-/// Returns when this node is about to stop, and whoever follows it is to follow another one: here
-/// nothing new comes from then on.
+/// Returns when this node is about to stop, so that workers must follow another coordinator.
 async fn is_leaving(context: Context) {
     context.leaving.cancelled().await;
     if context.raft.members().len() == 1 {
-        tokio::time::sleep(LAST_NEWS).await;
+        tokio::time::sleep(SHUTDOWN_GRACE).await;
     }
 }
 

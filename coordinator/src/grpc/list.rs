@@ -40,7 +40,7 @@ fn client(channel: GrpcChannel) -> ListServiceClient {
     ListServiceClient::new(channel).max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Lists {
     async fn delete_list_here(
         service: &service::ListService,
@@ -89,7 +89,7 @@ impl ListService for Lists {
         if let Some(leader) = self.forwarder.target(&request)? {
             let message = Some(Message::Header(header));
             let first = stream::iter([WriteListRequest { message }]);
-            // What breaks on the way here ends what is passed on, which then lacks its end.
+            // An error in the client's stream ends the forwarded one, without its final message.
             let rest = forwarded(request).map(|rest| rest.scan((), |(), m| future::ready(m.ok())));
             let sent = rest.map(|rest| first.chain(rest));
             return client(leader).write_list(sent).await.map_err(relayed);

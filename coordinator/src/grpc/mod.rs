@@ -1,4 +1,4 @@
-//! The wire: one file per service. Converts, calls a use-case, converts; nothing else.
+//! The gRPC layer, with one file per service. It only converts messages and calls use cases.
 
 mod access;
 mod active_queries;

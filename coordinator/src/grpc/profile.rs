@@ -45,7 +45,7 @@ impl Profiles {
     }
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Profiles {
     async fn delete_template_here(
         catalog: &CatalogService,

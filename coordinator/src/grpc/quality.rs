@@ -23,7 +23,7 @@ use super::{
 };
 use crate::service::{self, Context, EvaluatedLoad};
 
-/// The service on the wire.
+/// The gRPC handlers of `QualityService`.
 pub(super) struct Quality {
     service: PerCaller<service::QualityService>,
     context: Context,
@@ -110,7 +110,7 @@ impl QualityService for Quality {
     }
 }
 
-/// A load on the wire.
+/// Converts an evaluated load to its wire form.
 pub(super) fn judged(judged: EvaluatedLoad) -> LoadQuality {
     let EvaluatedLoad {
         table,
@@ -201,7 +201,7 @@ fn profile(profile: quality::FileProfile) -> FileProfile {
     }
 }
 
-/// A client's profile.
+/// Converts a file profile that a client has sent.
 pub(super) fn told(profile: FileProfile) -> Result<quality::FileProfile, Status> {
     let mut columns = Vec::with_capacity(profile.columns.len());
     for column in profile.columns {
@@ -209,7 +209,7 @@ pub(super) fn told(profile: FileProfile) -> Result<quality::FileProfile, Status>
         let top = column.top.into_iter();
         columns.push(quality::ColumnProfile {
             name,
-            // The catalog knows better.
+            // A placeholder: the column's real type comes from the catalog.
             column_type: ColumnType::Text,
             is_identifier: column.is_identifier,
             nulls: column.nulls,

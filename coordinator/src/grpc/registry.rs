@@ -1,4 +1,4 @@
-//! RegistryService: the workers' line home.
+//! RegistryService: the calls with which nodes join the cluster and report to the coordinators.
 
 use tagma_core::{
     LogIndex, NodeId, ShardEpoch,

@@ -56,7 +56,7 @@ use super::{
 };
 use crate::service::{self, Context};
 
-/// Greatest question about several audiences, bytes.
+/// Maximum size in bytes of an insight request, which can have several audiences.
 const INSIGHT_MESSAGE_BYTES_MAX: usize = 8 * SEGMENT_MESSAGE_BYTES_MAX;
 
 /// The services for clients, with reflection.
@@ -163,7 +163,7 @@ fn with_reflection(routes: Routes) -> Routes {
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
     };
     let why = "the descriptor set was made by the build";
-    // Python's client still asks for the older protocol.
+    // Python's gRPC client still uses the older reflection protocol.
     let older = described().build_v1alpha().expect(why);
     routes
         .add_service(described().build_v1().expect(why))

@@ -39,12 +39,13 @@ use crate::{
     },
 };
 
-/// People of one message about a watched segment.
+/// Maximum people in one message of a segment watch.
 const PEOPLE_PER_MESSAGE: usize = 100_000;
-/// A longer page is an export, even if it is asked for display.
+/// A longer page counts as an export, even if it is requested for display.
 const DISPLAYED_PEOPLE_MAX: u64 = 100;
 
-/// A program's token has no screen, so its pages are an export unless it may list everyone anyway.
+/// Whether the caller's pages can count as display rather than export. An API token has no screen,
+/// so its pages are an export unless it may list everyone anyway.
 fn may_display(context: &Context) -> bool {
     let catalog = context.catalog();
     let principal = context.caller.principal();
@@ -460,7 +461,7 @@ fn person_segments(found: Membership) -> PersonSegments {
     }
 }
 
-/// A moment in messages of a bearable size.
+/// Splits the changes at one moment into messages of limited size. The last one has `complete` set.
 fn moved_to_wire(moved: &Moved) -> Vec<WatchResponse> {
     let moment = Some(pb::Moment {
         log_index: moved.moment.index.0,

@@ -1,4 +1,4 @@
-//! ShardService, seen from the coordinator: questions to workers.
+//! The coordinator's client of the workers' ShardService.
 
 mod trace;
 
@@ -35,11 +35,12 @@ use crate::{
     service::to_ipc,
 };
 
-/// Gives a channel to the worker at an address.
+/// Opens a channel to the worker at an address.
 pub type WorkerConnector =
     Arc<dyn Fn(&str) -> std::result::Result<GrpcChannel, String> + Send + Sync>;
 
-/// The error of a call. A line that broke says nothing of the question: others can answer it.
+/// Converts a call's status. A lost connection becomes Unavailable, so that another holder is
+/// tried.
 fn error(status: &Status) -> Error {
     let broke = status.details().is_empty() && std::error::Error::source(status).is_some();
     if broke {

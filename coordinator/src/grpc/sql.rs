@@ -37,7 +37,7 @@ impl Sql {
     }
 }
 
-/// `sql` with the declaration of a request's dialect.
+/// Adds the declaration of a request's dialect to `sql`.
 fn declared(sql: String, dialect: &str, settings: &[(String, String)]) -> Result<String, Error> {
     Ok(match dialect {
         "" => sql,
@@ -55,7 +55,7 @@ fn parameter_type(name: &str) -> Result<Option<ParameterType>, Error> {
     parsed.map_err(|error| Error::wrap(ErrorKind::Invalid, &error))
 }
 
-/// `sql` with the values of its parameters.
+/// Substitutes the values of its parameters into `sql`.
 ///
 /// # Errors
 /// Invalid: the number of parameters, a type or a value is wrong.
@@ -75,7 +75,7 @@ pub(super) async fn bound(
     service.bind(&sql, &typed, read).await
 }
 
-/// What a request asks.
+/// Converts a query request, and binds its parameters.
 ///
 /// # Errors
 /// Invalid: the dialect is unknown, or the parameters are wrong.

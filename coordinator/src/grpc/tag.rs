@@ -155,7 +155,8 @@ impl Tags {
         let mut run = begun.await.map_err(status)?;
         run.is_manual = true;
         let job = run.job;
-        // A run outlives the call that asked for it: a client that goes away stops nothing.
+        // The run outlives the call that requested it, so a client that disconnects does not stop
+        // it.
         let runner = service.clone();
         let run = Box::pin(async move { runner.carry_out(run).await });
         let run = tokio::spawn(CallContext::current().scope(run));
@@ -312,7 +313,7 @@ fn awaited(wait: &RefreshWait, since: i64, waiting: bool) -> AwaitRefreshRespons
     }
 }
 
-/// The index up to which a live tag holds every row, where its newest version is live.
+/// The index up to which a tag reflects all rows; `None` unless its newest version is live.
 fn followed_up_to(newest: Option<&Published>, served: LogIndex) -> Option<u64> {
     let live = newest.filter(|published| published.definition.live);
     live.map(|published| published.index.max(served).0)
@@ -383,7 +384,7 @@ fn sql_references(sql: &SqlSummary) -> Option<SqlReferences> {
     })
 }
 
-/// A tag at an index up to which rows are `followed`.
+/// Converts a tag. `followed` is the index up to which live tags reflect all rows.
 fn tag(listed: &service::ListedTag, followed: LogIndex) -> Tag {
     let definition = &listed.definition;
     let values = definition.ordered_values().into_iter();

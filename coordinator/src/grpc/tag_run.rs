@@ -1,4 +1,4 @@
-//! Runs of tags on the wire.
+//! The wire forms of tag runs.
 
 use tagma_core::{
     Message,

@@ -12,7 +12,7 @@ use tagma_proto::pb::common::v1::{TextCell, TextColumn, TextRow};
 /// Size at which the rows of a batch continue in another message.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// About what the encoding adds to a text.
+/// Approximate encoding overhead of one string.
 const FRAMING_BYTES: usize = 4;
 
 /// The names and types of a schema's columns.

@@ -107,7 +107,7 @@ impl Holders {
         while !owner.is_some_and(|owner| self.served.is_aside(owner)) {
             tokio::time::sleep(Duration::from_millis(250)).await;
         }
-        homeless(&[shard])
+        no_worker_error(&[shard])
     }
 
     /// The address and epoch of a shard's owner, the only worker that writes its objects.
@@ -121,12 +121,12 @@ impl Holders {
             let worker = catalog.workers.get(&now.owner?)?;
             Some((worker.address.clone(), now.epoch))
         });
-        owned.ok_or_else(|| homeless(&[shard]))
+        owned.ok_or_else(|| no_worker_error(&[shard]))
     }
 }
 
 /// The error for shards that no worker serves.
-pub(super) fn homeless(shards: &[ShardId]) -> Error {
+pub(super) fn no_worker_error(shards: &[ShardId]) -> Error {
     let names: Vec<String> = shards.iter().take(8).map(ToString::to_string).collect();
     let message = tagma_core::message!(
         "shard_has_no_worker",
@@ -180,7 +180,7 @@ mod tests {
     #[tokio::test]
     async fn a_slow_answer_counts_where_the_other_holder_fails() {
         let (answer, come) = tokio::sync::oneshot::channel();
-        let slow = async { come.await.map_err(|_| homeless(&[])) };
+        let slow = async { come.await.map_err(|_| no_worker_error(&[])) };
         let other = async {
             answer.send(3).expect("somebody waits");
             failed("not now")

@@ -35,7 +35,7 @@ use super::{
         CollectedRows, CountAnswer, Leavers, Letters, PersonAnswer, Recent, RecentRow, RunTagsCall,
         ShardCalls, ShardRead, TallyAnswer, UndoneLoad, Unsettled,
     },
-    holders::{Group, Holders, hedged, homeless},
+    holders::{Group, Holders, hedged, no_worker_error},
     request::Question,
 };
 use crate::{
@@ -400,7 +400,7 @@ impl Router {
         shard: ShardId,
         call: &(dyn Fn(ShardId, ShardEpoch) -> RunTagsCall + Sync),
     ) -> Result<(String, Bytes)> {
-        let mut homeless_until = Instant::now() + DEADLINE;
+        let mut owner_deadline = Instant::now() + DEADLINE;
         let mut lost_owners = 0;
         loop {
             let asked = Instant::now();
@@ -425,10 +425,10 @@ impl Router {
             let is_lost = was_under_way && failed.kind() == ErrorKind::Unavailable;
             if is_lost && lost_owners < LOST_OWNERS_MAX {
                 // The next owner gets the full deadline, however long the run took.
-                homeless_until = Instant::now() + DEADLINE;
+                owner_deadline = Instant::now() + DEADLINE;
                 lost_owners += 1;
             }
-            if !may_move(&failed) || Instant::now() >= homeless_until {
+            if !may_move(&failed) || Instant::now() >= owner_deadline {
                 return Err(failed);
             }
             sleep(RETRY_PAUSE).await;
@@ -449,7 +449,7 @@ pub(crate) fn tally_time(spec: &TallySpec) -> Duration {
 
 /// The only group of a call about one shard.
 fn only(mut groups: Vec<Group>, shard: ShardId) -> Result<Group> {
-    groups.pop().ok_or_else(|| homeless(&[shard]))
+    groups.pop().ok_or_else(|| no_worker_error(&[shard]))
 }
 
 /// The retry state of one query.
@@ -482,7 +482,7 @@ impl Attempts {
                 return Ok(groups);
             }
             if Instant::now() >= self.deadline {
-                return Err(self.error.take().unwrap_or_else(|| homeless(shards)));
+                return Err(self.error.take().unwrap_or_else(|| no_worker_error(shards)));
             }
             sleep(RETRY_PAUSE).await;
             self.failed.clear();
@@ -498,7 +498,7 @@ impl Attempts {
         let mut besides = self.failed.clone();
         besides.insert(group.worker);
         let others = holders.groups(&shards, self.index, &besides);
-        others.ok_or_else(|| homeless(&shards))
+        others.ok_or_else(|| no_worker_error(&shards))
     }
 
     /// Records that a worker has failed.

@@ -48,7 +48,7 @@ struct ChildWrites {
 struct FinishedRound {
     /// The parent's version before the round.
     version: ParentVersion,
-    /// The re-ranking of the parent's keys that the round has covered.
+    /// The changes without placement hints that the round has covered.
     reranking: Reranking,
     counts: Option<WaitingCounts>,
 }

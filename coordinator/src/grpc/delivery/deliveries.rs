@@ -139,7 +139,7 @@ pub(super) async fn create_delivery(
     // A retry must return its delivery, whatever has changed since.
     if !engine.has_request(&author, &request.request_id) {
         warnings = enforce_launch_check(context, Launch::Delivery(&spec)).await?;
-        // Creating the delivery reports what is wrong with it.
+        // Errors are ignored here, because creating the delivery reports them.
         let suggestions = engine.delay_suggestions(&author, &spec).await;
         warnings.extend(suggestions.unwrap_or_default());
     }

@@ -78,7 +78,7 @@ async fn summary(
 ) -> Result<pb::CheckLaunchResponse> {
     let mut response = checks(check_launch(context, launch).await?);
     if !with_actions {
-        // The command that follows the check has its own record.
+        // The command that follows the check has its own audit record.
         context.caller.skip_outcome();
         return Ok(response);
     }

@@ -1,4 +1,4 @@
-//! What drivers may ask about this server in general, and adapt themselves to.
+//! The server's capabilities, which drivers read with `GetSqlInfo`.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use arrow_flight::sql::{
     metadata::{SqlInfoData, SqlInfoDataBuilder},
 };
 
-/// What SQL has, where drivers ask so.
+/// The boolean properties that are reported as true.
 const SUPPORTED: [SqlInfo; 10] = [
     SqlInfo::FlightSqlServerReadOnly,
     SqlInfo::FlightSqlServerSql,
@@ -65,7 +65,7 @@ const WORDS: [(SqlInfo, &[&str]); 5] = [
     ),
 ];
 
-/// Each bit is a form of its enumeration: the first ones, from the lowest on.
+/// Properties that are bitmasks. Bit N means that value N of the property's enum is supported.
 const FORMS: [(SqlInfo, i32); 15] = [
     (SqlInfo::SqlSupportedGrammar, 0b1),
     (SqlInfo::SqlAnsi92SupportedLevel, 0b1),

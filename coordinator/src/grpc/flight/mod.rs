@@ -1,8 +1,8 @@
-//! Flight SQL, which drivers speak (ADBC, JDBC): the questions of SqlService by another protocol.
+//! Flight SQL for ADBC and JDBC drivers: the queries of SqlService over another protocol.
 //!
-//! Nothing is kept between calls. A ticket is the whole question with the state that it is about,
-//! and a prepared statement is its text with the values of its parameters, so that any
-//! coordinator answers either.
+//! It keeps no state between calls. A ticket contains the whole query and its snapshot, and a
+//! prepared statement's handle contains its text and parameter values, so any coordinator can serve
+//! either.
 
 mod abilities;
 mod parameters;

@@ -43,13 +43,13 @@ use super::{
 };
 use crate::service::{CATALOG, SCHEMA, SqlService};
 
-/// The type of all tables.
+/// The table type that is reported for every table.
 const TABLE: &str = "TABLE";
 
-/// Rows on their way to a driver.
+/// A stream of rows to a driver.
 type Rows = <FlightSql as FlightService>::DoGetStream;
 
-/// Answers drivers.
+/// The Flight SQL service.
 pub(in crate::grpc) struct FlightSql {
     sql: PerCaller<SqlService>,
     abilities: SqlInfoData,
@@ -66,7 +66,8 @@ impl FlightSql {
         }
     }
 
-    /// Decides which state the question is about; its rows are fetched with the ticket.
+    /// Fixes the query's snapshot, and returns its schema and a ticket with which to fetch the
+    /// rows.
     async fn announce(
         &self,
         sql: String,
@@ -95,7 +96,7 @@ impl FlightSql {
     }
 }
 
-/// Where the rows of `command` are: here, with the command as their ticket.
+/// A `FlightInfo` with one endpoint on this server, whose ticket is `command`.
 fn info(
     schema: &Schema,
     command: &impl ProstMessageExt,
@@ -110,7 +111,7 @@ fn info(
     Ok(Response::new(info))
 }
 
-/// The keys of a table, as tools ask for them: none. What has no endpoint has no rows.
+/// The empty response to a request for a table's keys: without an endpoint, there are no rows.
 fn no_keys(request: Request<FlightDescriptor>) -> Response<FlightInfo> {
     Response::new(FlightInfo::new().with_descriptor(request.into_inner()))
 }

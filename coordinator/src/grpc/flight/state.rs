@@ -1,5 +1,5 @@
-//! Which state of the world a driver asks about: headers that its connection can be given, and
-//! what answers tell in the metadata of their columns, under the same names.
+//! The snapshot that a driver reads. Request headers select it, and results report it in their
+//! schema metadata under the same names.
 
 use std::collections::HashMap;
 
@@ -13,14 +13,14 @@ use tonic::{Status, metadata::MetadataMap};
 use super::super::convert::invalid;
 use crate::service::ReadRequest;
 
-/// A log index.
+/// Header for the log index to read at.
 const AT: &str = "tagma-at";
-/// What `now()` means.
+/// Header for the value of `now()`.
 const AS_OF: &str = "tagma-as-of";
-/// Zone of the calendar.
+/// Header for the time zone of calendar functions.
 const TIMEZONE: &str = "tagma-timezone";
 
-/// What the headers ask for; without them: now.
+/// The snapshot that the headers select; without them, the current one.
 pub(super) fn asked(headers: &MetadataMap) -> Result<ReadRequest, Status> {
     let index = text(headers, AT)?.map(|text| {
         let index = text.parse().map(LogIndex);
@@ -47,8 +47,8 @@ fn text<'a>(headers: &'a MetadataMap, name: &'static str) -> Result<Option<&'a s
     text.map_err(|_| invalid(format!("header {name} must be printable ASCII")))
 }
 
-/// Columns as drivers are told them, before the rows and with them, which must be the same: any
-/// may be null, since a plan may know less about that once shards have answered.
+/// The schema that drivers get, which must be the same before the rows and with them. All columns
+/// are nullable, because a plan's nullability can change once the shards have responded.
 pub(super) fn columns(schema: &Schema, (index, as_of): (LogIndex, AsOf)) -> SchemaRef {
     let fields = schema.fields().iter();
     let fields = fields.map(|field| Field::new(field.name(), field.data_type().clone(), true));

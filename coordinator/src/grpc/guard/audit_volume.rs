@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::{error::Result, service::Caller};
 
-/// Subjects that are remembered. Beyond it all are forgotten, and so recorded once more.
+/// Maximum subjects that are remembered. Beyond it, the set is cleared and each is recorded again.
 const SUBJECTS_MAX: usize = 10_000;
 
 /// Rejections of unauthenticated requests that are recorded per [`WINDOW`].

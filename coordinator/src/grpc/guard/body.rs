@@ -1,4 +1,4 @@
-//! What lasts as long as a body: the check of its call's credentials, and the slow-query timer.
+//! Work that lasts as long as a call's body: rechecking its credentials, and the slow-query timer.
 
 use std::{
     pin::Pin,

@@ -53,7 +53,7 @@ impl SignIns {
         if let (Some(sign_in), Some(header)) = (sign_in, header) {
             match self.store(&sign_in, header, is_forwarded).await {
                 Ok(()) => {}
-                // The node that forwarded the request has done it, or asks the next leader.
+                // The node that forwarded the request has stored the sign-in, or retries it.
                 Err(error) if is_forwarded && error.kind() == ErrorKind::NotLeader => {}
                 // The leader stores a denial, and then rejects the token as this node does.
                 Err(error) if principal.is_err() && error.kind() == ErrorKind::PermissionDenied => {

@@ -14,7 +14,7 @@ use tagma_proto::pb::{
 
 use crate::service::Caller;
 
-/// Notes the listed fields of `$message`, if it has one of the listed types.
+/// Adds the listed fields of `$message` to the audit record, if it has one of the listed types.
 macro_rules! note_fields {
     ($caller:ident, $message:ident; $($type:ty => $($field:ident)+;)+) => {$(
         if let Some(message) = $message.downcast_ref::<$type>() {
@@ -119,7 +119,7 @@ pub(in crate::grpc) fn note_subject(caller: &Caller, message: &dyn Any) {
     }
 }
 
-/// Connectors, exports and manual values. Settings, values and notes are never noted.
+/// Audit details of connectors, exports and manual values. Settings, values and notes are omitted.
 fn note_input(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
         ingest::ControlConnectorRequest => name action allow_deletions allow_duplicates;
@@ -139,14 +139,16 @@ fn note_input(caller: &Caller, message: &dyn Any) {
     }
 }
 
-/// Only the number is noted: a mistaken request can have a secret in place of a setting's name.
+/// Records only the number of secrets: a mistaken request can have one in place of a setting's
+/// name.
 fn note_secrets(caller: &Caller, count: usize) {
     if count > 0 {
         caller.note("secrets", count);
     }
 }
 
-/// Addresses, message texts and the reasons of lifts are never noted: no erasure reaches the log.
+/// Audit details of deliveries. Addresses, message texts and the reasons for lifting refusals are
+/// omitted, because erasure does not reach the audit log.
 fn note_delivery(caller: &Caller, message: &dyn Any) {
     note_fields! { caller, message;
         delivery::AddCouponsRequest => pool expires;
@@ -219,7 +221,7 @@ fn note_delivery(caller: &Caller, message: &dyn Any) {
     }
 }
 
-/// Decisions about consent columns, and campaigns that are exempt from them.
+/// Audit details of decisions about consent columns, and of campaigns that are exempt from them.
 fn note_consent(caller: &Caller, message: &dyn Any) {
     let decision = message.downcast_ref::<delivery::SetConsentColumnRequest>();
     if let Some(column) = decision.and_then(|one| one.column.as_ref()) {

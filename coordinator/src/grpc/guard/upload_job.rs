@@ -11,7 +11,7 @@ use tower::ServiceExt;
 
 use crate::service::Identity;
 
-/// The mark between coordinators.
+/// The header that carries the mark between coordinators.
 const HEADER: &str = "tagma-upload-job";
 
 /// What the job calls to write its rows, to undo them if it fails, and to compare them with the
@@ -34,7 +34,7 @@ const ACTIONS: [&str; 15] = [
     "SqlService/Query",
 ];
 
-/// The mark within a process.
+/// The request extension that carries the mark within a process.
 #[derive(Clone, Copy)]
 struct UploadJob;
 

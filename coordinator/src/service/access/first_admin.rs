@@ -87,7 +87,7 @@ async fn propose(
     let name = NAME.to_owned();
     let command = Command::ChangeAccounts(AccountChange::CreateUser { name, user });
     let catalog = context.catalog();
-    // A new leader may have applied earlier entries since the caller looked.
+    // A new leader may have applied earlier entries since the caller's check.
     if catalog.level < command.level() || catalog.accounts.has_admin() {
         return Ok(false);
     }

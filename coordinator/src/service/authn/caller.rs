@@ -21,7 +21,7 @@ use tagma_core::{
 use super::{Principal, state::Access};
 use crate::error::{Error, Result};
 
-/// Characters of one detail of an audit record or a slow-query entry, at most.
+/// Maximum characters of one detail in an audit record or a slow-query entry.
 const DETAIL_CHARS_MAX: usize = 2_000;
 
 /// What is known about the sender of a request.
@@ -36,7 +36,7 @@ pub(crate) enum Identity {
     Known(Principal),
 }
 
-/// Where and as what a request is recorded.
+/// The audit log, action and category under which a request is recorded.
 pub(crate) struct AuditTrail {
     pub(crate) access: Arc<Access>,
     /// The RPC, such as `CatalogService/Apply`.
@@ -56,7 +56,7 @@ pub(crate) struct Caller {
     /// `None` on an open server, and for a request that the forwarding coordinator records.
     trail: Option<AuditTrail>,
     details: Mutex<BTreeMap<String, String>>,
-    /// With its literals: redacted when it is read.
+    /// The query text with its literals, which are redacted when it is read.
     query: OnceLock<String>,
     /// The tags that the request has read, for their usage counts.
     tags: Mutex<Option<Arc<BTreeSet<Name>>>>,
@@ -168,7 +168,7 @@ impl Caller {
         self.query.get_or_init(text);
     }
 
-    /// Notes tags that the caller chose to read.
+    /// Records tags that the caller chose to read, for their usage counts.
     pub(crate) fn note_tags<'t>(&self, tags: impl Iterator<Item = &'t Name>) {
         Arc::make_mut(self.tags.lock().get_or_insert_default()).extend(tags.cloned());
     }
@@ -194,7 +194,7 @@ impl Caller {
         self.has_revealed.store(true, Ordering::Relaxed);
     }
 
-    /// Omits the record of the outcome, for one of many requests about a subject that is recorded.
+    /// Omits the audit record of this request's outcome, because its subject is already recorded.
     pub(crate) fn skip_outcome(&self) {
         self.skips_outcome.store(true, Ordering::Relaxed);
     }

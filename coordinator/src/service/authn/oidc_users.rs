@@ -14,7 +14,7 @@ use tagma_core::{
 
 use crate::error::{Error, Result};
 
-/// Starts the actor of an OIDC user.
+/// The prefix of an OIDC user's actor name.
 pub(crate) const OIDC_PREFIX: &str = "oidc:";
 
 /// An unchanged grant is stored again at most this often in its lifetime, which bounds the log
@@ -101,7 +101,7 @@ fn new_entry(
 /// role that the user had when creating them.
 ///
 /// # Errors
-/// The end of the sentence "the author …".
+/// The reason, worded to complete the sentence "the author …".
 pub(crate) fn grant_in_effect(
     users: &OidcUsers,
     settings: Option<&OidcSettings>,

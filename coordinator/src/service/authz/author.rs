@@ -74,7 +74,7 @@ impl Context {
     /// The same coordinator, acting with an author's current grant, whatever it permits.
     ///
     /// # Errors
-    /// The end of the sentence "the author …".
+    /// The reason, worded to complete the sentence "the author …".
     pub(in crate::service) fn with_grant_of(&self, author: &str) -> Result<Self, &'static str> {
         if author.is_empty() {
             return Ok(self.unrestricted());

@@ -20,7 +20,7 @@ use crate::{
 
 /// One of the two budgets.
 struct Budget {
-    /// The permission that lifts it.
+    /// The permission that exempts a caller from this budget.
     exemption: Permission,
     /// The action of its audit records.
     action: &'static str,
@@ -159,7 +159,8 @@ impl Context {
         Err(Error::new(ErrorKind::PermissionDenied, message).with_diagnostic(diagnostic))
     }
 
-    /// A record of its own, because the leader cannot add to that of a forwarded request.
+    /// A separate audit event for the spending, because the leader cannot add details to the record
+    /// of a forwarded request.
     fn budget_event(&self, budget: &Budget, spending: Spending, limit: u64) -> AuditEvent {
         let (caller, Spending { cost, used, .. }) = (&self.caller, spending);
         let (category, outcome, used) = if spending.is_granted {

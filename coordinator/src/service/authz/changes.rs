@@ -239,7 +239,7 @@ fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
         .collect()
 }
 
-/// Whether a tag newly gives a column a higher level than its table declares.
+/// Whether a tag newly raises a column's sensitivity above the level that its table declares.
 fn raises_column(catalog: &Catalog, tag: &TagDefinition) -> bool {
     let Some(source) = &tag.source else {
         return false;

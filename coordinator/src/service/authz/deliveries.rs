@@ -273,8 +273,8 @@ impl DeliveryAccess<'_> {
         Err(Error::new(ErrorKind::Invalid, message))
     }
 
-    /// A step is visible only with its campaign, which chose its people. The label of its outcome
-    /// rows stands for a campaign that has been deleted.
+    /// Whether the caller may see a delivery. A campaign's step is visible only with the campaign,
+    /// which chose its people. For a deleted campaign, the label of its outcome rows decides.
     pub(crate) fn sees_delivery(&self, engine: &Engine, delivery: &DeliveryView) -> bool {
         let sees_campaign = || match engine.campaign(&delivery.campaign) {
             Ok(campaign) => self.sees_campaign(&campaign),
@@ -394,7 +394,7 @@ impl DeliveryAccess<'_> {
     }
 }
 
-/// `message` is the engine's for a name that does not exist.
+/// `message` must be the one that the engine returns for a name that does not exist.
 fn not_found(message: Message) -> Error {
     Error::new(ErrorKind::NotFound, message)
 }

@@ -40,7 +40,7 @@ pub(super) struct Labels {
 #[derive(Default)]
 pub(super) struct LineageCache(Mutex<State>);
 
-/// The last changes of what a lineage is computed from.
+/// The last change of each input of a lineage. The cache is valid while these stay the same.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Stamp {
     definitions: LogIndex,
@@ -62,9 +62,9 @@ struct State {
     planned: BTreeMap<String, SqlReads>,
     /// The last change of a table and of a tag when they were planned.
     planned_for: (LogIndex, LogIndex),
-    /// What those labels hide from each limit.
+    /// For each label limit, the objects that the cached labels hide.
     hidden: BTreeMap<Label, Arc<Hidden>>,
-    /// The newest view for each limit.
+    /// For each label limit, the newest view.
     views: BTreeMap<Label, Arc<View>>,
 }
 
@@ -180,8 +180,8 @@ impl State {
         let tags = last_change(catalog.tags.values().map(|tag| &tag.definitions));
         let (known_tables, known_tags) = std::mem::replace(&mut self.planned_for, (tables, tags));
         let summaries = self.summaries();
-        // Requests wait while SQL is planned, so a new table must not outdate hundreds of tags.
-        // An older catalog does not show which tables have changed.
+        // Requests wait while SQL is planned, so a new table must not invalidate the plans of
+        // hundreds of tags. An older catalog does not show which tables have changed.
         let is_unchanged = |name: &Name| {
             let changed = last_change(catalog.tables.get(name).into_iter());
             tables > known_tables && catalog.tables.contains_key(name) && changed <= known_tables

@@ -20,7 +20,7 @@ use crate::{error::Error, query::MemberParts, service::Context};
 
 /// Every identifier value passes through one of these on its way to a caller.
 pub(in crate::service) struct Masker {
-    /// Has the identifier types; `None`: the caller sees raw values.
+    /// The catalog with the identifier types to mask by; `None` if the caller sees raw values.
     catalog: Option<Arc<Catalog>>,
 }
 

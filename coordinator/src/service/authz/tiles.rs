@@ -263,7 +263,7 @@ impl TileAccess<'_> {
         target.is_permitted && self.is_cleared(target.label)
     }
 
-    /// `None` if it does not exist.
+    /// What a tile shows; `None` if its target does not exist.
     fn target(&self, tile: &Tile) -> Option<Target> {
         let (catalog, name) = (self.view.whole(), tile.name.as_str());
         let of_object = |object: DataObject| Target {
@@ -330,7 +330,7 @@ impl TileAccess<'_> {
     }
 }
 
-/// `None` for a campaign or delivery, which are records.
+/// The definition that a tile shows; `None` for a campaign or delivery, which are records.
 fn definition_of(tile: &Tile) -> Option<DefinitionRef> {
     DefinitionRef::of_document(tile.kind.target(), &Name::new(&tile.name).ok()?)
 }

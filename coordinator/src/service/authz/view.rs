@@ -28,7 +28,7 @@ pub(in crate::service) struct View {
     hidden: Arc<BTreeSet<DataObject>>,
 }
 
-/// Everything that is above one limit.
+/// Everything that is hidden from callers with one label limit.
 pub(super) struct Hidden {
     objects: Arc<BTreeSet<DataObject>>,
     saved_views: Vec<Name>,
@@ -81,7 +81,7 @@ fn may_name_any(sql: &SqlSummary, objects: &BTreeSet<DataObject>) -> bool {
 }
 
 impl View {
-    /// The view of the callers from whom this is hidden.
+    /// The view of `whole` without what is `hidden`.
     pub(super) fn without(whole: Arc<Catalog>, hidden: &Hidden) -> Self {
         let mut view = Self::hiding(whole, Arc::clone(&hidden.objects));
         for name in &hidden.saved_views {
@@ -263,10 +263,10 @@ impl Context {
         catalog
     }
 
-    /// The caller's catalog, and the index whose definitions are asked for; `None`: the newest.
+    /// The caller's catalog, and the index to read definitions at: `index`, or else the newest.
     ///
     /// # Errors
-    /// Expired; Unavailable where no leader is heard of, or the index is not served in time.
+    /// Expired; Unavailable without contact to a leader, or if the index is not served in time.
     pub(in crate::service) async fn defined_at(
         &self,
         index: Option<LogIndex>,

@@ -19,7 +19,7 @@ use crate::{
     service::{Context, staging::derived_tables::column_inputs},
 };
 
-/// How long `at_least` waits.
+/// How long a request waits for the index `at_least`.
 const AT_LEAST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A saved event or a draft, with what follows from its tables.
@@ -30,7 +30,7 @@ pub(crate) struct DescribedEvent {
     pub(crate) times: Vec<Name>,
     /// A column of the view, and a table and column that it reads.
     pub(crate) inputs: BTreeSet<[String; 3]>,
-    /// Of the saved event with this name.
+    /// The last change of the saved event with this name.
     pub(crate) last_change: Option<LastChange>,
 }
 

@@ -115,7 +115,7 @@ pub(crate) async fn review_load(
     let mut concepts = Vec::new();
     if events.is_empty() && may_have_concepts(table) && context.caller.allows(Permission::Count) {
         let found = timeout(CHECK_TIMEOUT, Box::pin(new_concepts(context, name, &read))).await;
-        // It is only a suggestion, which a proposal can still make.
+        // Failures are ignored: this is only a suggestion, which a proposal can still make.
         if let Ok(Ok(found)) = found {
             concepts = found;
         }
@@ -186,8 +186,8 @@ async fn status_warnings(
     Ok(warnings)
 }
 
-/// Reports the empty fields of the last file that may leave earlier attributes in place: those of
-/// columns that have more values in the table than in the file.
+/// Warns of empty fields in the last file that may leave earlier attribute values in place. These
+/// are in the columns that have more values in the table than in the file.
 async fn kept_value_warnings(
     context: &Context,
     catalog: &Catalog,

@@ -147,13 +147,14 @@ pub(crate) async fn missing_concepts(context: &Context) -> Result<Vec<ConceptPro
 /// A proposal that an edit can save.
 pub(crate) struct PreviewedConcept {
     pub(crate) proposal: ConceptProposal,
-    /// That of the saved definition that it changes.
+    /// The revision of the saved definition that the proposal changes.
     pub(crate) revision: Option<LogIndex>,
-    /// Of an event.
+    /// The preview, if the proposal is an event.
     pub(crate) preview: Option<EventPreview>,
 }
 
-/// Omits the concepts that would change a definition from a repository, which an edit cannot.
+/// Proposes concepts, except those that would change a definition from a repository, which cannot
+/// be edited.
 pub(super) async fn derive_concepts(
     snapshot: &NodeSnapshot,
     request: &ConceptRequest,

@@ -60,7 +60,7 @@ pub(crate) fn status(context: &Context, connector: &StoredConnector) -> Connecto
         }
         status.synced = status.synced.max(Some(run.started));
     }
-    // An error that has been overcome may quote a row of a person who was erased since.
+    // A resolved error may quote a row of a person who has since been erased.
     let catalog = context.catalog();
     let erasure = Some(catalog.erasures.last).filter(|index| *index > LogIndex::ZERO);
     let erased_at = erasure.and_then(|index| catalog.arrival_time(index));

@@ -182,7 +182,7 @@ pub(super) async fn receive(
     let own_tags = engine.synced_tags(account)?;
     let notice = notice.filter(|_| !connector.is_paused);
     let writer = Arc::clone(&sync);
-    // It continues after the service has stopped waiting.
+    // A separate task, so that storing continues after the callback's response has been sent.
     let storing = tokio::spawn(async move {
         let Some(notice) = notice else {
             return Ok(());
@@ -205,7 +205,7 @@ pub(super) async fn receive(
     );
     reported.map_err(unavailable)?;
     match (forwarded.map_err(unavailable)?, stored) {
-        // After an error, the service would repeat what the other server has already handled.
+        // Errors of storing are ignored: a retry would repeat what `forward_url` has handled.
         (Some(body), _) => reply.body = body,
         (None, Ok(stored)) => stored.map_err(unavailable)?.map_err(unavailable)?,
         (None, Err(_still_storing)) => {}

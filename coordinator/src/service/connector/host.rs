@@ -51,7 +51,7 @@ impl JobInputs {
 
 /// What all jobs of this coordinator share.
 pub(crate) struct JobFactory {
-    /// Acts without credentials.
+    /// An unrestricted context, which needs no credentials.
     pub(crate) context: Context,
     /// Reaches this coordinator without credentials.
     pub(crate) connection: Arc<Connection>,

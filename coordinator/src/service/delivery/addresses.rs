@@ -88,14 +88,16 @@ impl AddressSource {
     }
 }
 
-/// Shards combine rows by the schema in the query, and never combine events.
+/// Makes a query return replaced rows too, by declaring the table as `events`: shards combine rows
+/// by the schema in the query, and never combine events.
 fn include_replaced_rows(table: &mut TableSchema) {
     table.kind = TableKind::Events;
     table.key.clear();
     table.version = None;
 }
 
-/// A digest reaches no one, and would disclose the number to the channel.
+/// Rejects hashed identifiers as addresses: a digest reaches no one, and would disclose the number
+/// to the channel.
 fn reject_digests(reader: &PeopleReader, name: &str) -> Result<()> {
     let (catalog, index, name) = (
         &reader.point.catalog,

@@ -29,11 +29,11 @@ use crate::{
     },
 };
 
-/// A decision or a proposal.
+/// A consent column that a user has decided on, or that is proposed.
 pub(crate) struct ListedColumn {
     pub(crate) column: ConsentColumn,
     pub(crate) is_proposal: bool,
-    /// With their numbers of rows. A blank is empty.
+    /// The column's values, each with its number of rows. A blank is the empty string.
     pub(crate) values: Vec<(String, u64)>,
 }
 
@@ -88,7 +88,7 @@ pub(crate) async fn list_consent_columns(
             values = frequent_values(context, &point, &column.table, &column.column).await?;
         }
         if is_proposal {
-            // It has only the values that the caller may see.
+            // The listing includes only the values that the caller may see.
             let is_shown = |value: &String| values.iter().any(|(own, _)| own == value);
             column.agrees.retain(is_shown);
         }
@@ -144,7 +144,7 @@ pub(crate) async fn set_consent_column(
     if known == Some(&column) {
         return Ok(Vec::new());
     }
-    // A new binding judges the refusals of the last one again, and could end them.
+    // A new binding re-evaluates the refusals of the previous one, and could lift them.
     let enforced = ConsentColumn::enforced(view.whole())?;
     let last = enforced.iter().find(|one| one.scope() == column.scope());
     if known.is_some_and(|one| one.is_ignored)
@@ -153,7 +153,7 @@ pub(crate) async fn set_consent_column(
         context.caller.require(Permission::ManagePolicy)?;
     }
     let mut warnings = check_values(context, &column).await?;
-    // A later binding adds the new spelling of a file that is held, and so is in no row yet.
+    // A changed binding may add a spelling from a blocked file, which no stored row has yet.
     warnings.retain(|_| !was_bound);
     engine.set_consent_column(&column, known.is_some()).await?;
     record_new_refusals(context, &column.table).await;
@@ -192,7 +192,8 @@ async fn kept_warnings(engine: &Engine, ended: Option<&ConsentColumn>) -> Result
     Ok(Vec::from_iter((accounts > 0).then_some(warning)))
 }
 
-/// Rejects a binding by which all of several values refuse, and warns of values that no row has.
+/// Rejects a binding under which all of a column's several values would be refusals, and warns of
+/// agreeing values that no row has.
 async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<Message>> {
     let only_blank_agrees = column.agrees.is_empty() && column.blank_agrees;
     if column.is_ignored || only_blank_agrees || !context.caller.allows(Permission::Count) {
@@ -231,8 +232,8 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
     Ok(warnings.collect())
 }
 
-/// The warnings about columns that hold marketing, and about agreements that end no refusal, in the
-/// columns that `is_concerned` selects by table and medium.
+/// The warnings about columns that block marketing, and about agreements that lift no refusal, for
+/// the columns that `is_concerned` selects by table and medium.
 pub(in crate::service) async fn column_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
@@ -295,7 +296,8 @@ pub(crate) async fn consent_warnings(context: &Context, specs: &[&DeliverySpec])
     warnings
 }
 
-/// Whether only the current value of a channel's address is known, and not whose it is.
+/// Whether opt-outs can get lost, because only the current value of a channel's address is known
+/// and no identifier type shows whose it is.
 fn loses_opt_outs(catalog: &Catalog, address: Option<&str>) -> bool {
     let tag = address.and_then(|name| catalog.tag_called(&name.to_lowercase(), catalog.applied));
     let mut types = catalog.identifiers.values();

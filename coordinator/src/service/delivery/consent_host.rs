@@ -55,11 +55,11 @@ use crate::{
 /// The producer of the table's rows.
 const PRODUCER: &str = "consent/history";
 
-/// The host of one term.
+/// The engine's access to consent rows during one term.
 pub(super) struct ClusterConsent {
     context: Context,
     node: NodeHost,
-    /// `None` before the table is opened, and while the fate of a write is unknown.
+    /// `None` before the table is opened, and while the outcome of a write is unknown.
     producer: Mutex<Option<WritePosition>>,
 }
 
@@ -94,7 +94,7 @@ impl ClusterConsent {
             while !leavers.people.is_empty() && catalog.shards.contains_key(&leavers.shard) {
                 let router = &self.context.router;
                 let found = router.collect_rows(&catalog, index, &leavers).await?;
-                // Of a person with more rows than fit, the newest value is still enforced.
+                // Skips a person with more rows than fit. Their newest value is still enforced.
                 leavers
                     .people
                     .drain(..found.people.clamp(1, leavers.people.len()));
@@ -293,7 +293,7 @@ impl RowDecoder {
             let is_versioned = version_of(&self.table).is_some();
             let times = occurrence_time(&self.table).and_then(named);
             let mut keys = Vec::from_iter(self.table.key.iter().filter_map(named));
-            // 0.5.0 compares the keys of all rows.
+            // Version 0.5.0 compares the keys of all rows, so they are kept at its feature level.
             if self.catalog.level >= SAFE_DEFAULTS_LEVEL && !needs_key(&self.table) {
                 keys.clear();
             }
@@ -324,7 +324,8 @@ impl RowDecoder {
         Ok(rows)
     }
 
-    /// A row has only the start of each hash, which is enough to find it among those of its person.
+    /// The accounts that a row names. It stores only a prefix of each identifier hash, which is
+    /// enough to find the identifier among those of its person.
     fn accounts(&mut self, holder: OneId, origin: OneId, marks: &[u8]) -> Result<Vec<u64>> {
         if let Entry::Vacant(slot) = self.identifiers.entry(holder) {
             let mut all = identifiers_of(&self.map, holder)?;
@@ -358,7 +359,7 @@ pub(super) fn occurrence_time(table: &TableSchema) -> Option<&Name> {
     table.time.as_ref().filter(|_| has_occurrences(table))
 }
 
-/// Whether only its key tells a row's versions from the other rows of its account.
+/// Whether the key is needed to distinguish a row's versions from other rows of its account.
 pub(super) fn needs_key(table: &TableSchema) -> bool {
     if occurrence_time(table).is_some() {
         return table.version.is_some();

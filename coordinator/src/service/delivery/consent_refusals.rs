@@ -1,4 +1,4 @@
-//! Keeps the refusals of bound columns when rows go, and lifts those that were loaded by mistake.
+//! Keeps the refusals of bound columns when rows are removed, and lifts those loaded by mistake.
 
 use std::time::Duration;
 
@@ -141,8 +141,8 @@ pub(crate) async fn lift_refusals(
     Ok(counts)
 }
 
-/// The warnings about agreements that end no refusal, in the columns that `is_concerned` selects by
-/// table and medium.
+/// The warnings about agreements that lift no refusal, for the columns that `is_concerned` selects
+/// by table and medium.
 pub(super) async fn unordered_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),

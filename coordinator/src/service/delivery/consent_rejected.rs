@@ -1,4 +1,4 @@
-//! Records the refusals in rows that are not stored: rejected rows, and those of a held file.
+//! Records the refusals in rows that are not stored: rejected rows, and those of a blocked file.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -30,7 +30,7 @@ use crate::{
     service::{Context, ingest::consent_values::new_spellings},
 };
 
-/// Separate the fields of a line that could not be split into its columns.
+/// The characters at which to split a line that could not be parsed into its columns.
 const FIELD_SEPARATORS: [char; 5] = [',', ';', '\t', '|', '"'];
 
 /// Makes the refusals in the rejected rows of a write durable.
@@ -186,7 +186,7 @@ impl RowReader {
         Some(row)
     }
 
-    /// The name of the column in a file that is held for renaming it.
+    /// The column's new name, in a file that is blocked because it renames the column.
     fn new_name(&self, values: &[(Name, String)]) -> Option<Name> {
         let (_, pairs) = values
             .iter()
@@ -196,8 +196,8 @@ impl RowReader {
         Name::new(new).ok()
     }
 
-    /// A line with too many or too few fields refuses if one of them does, none agrees, and its
-    /// fields name exactly one known person.
+    /// The refusal in a line with too many or too few fields. It counts if a field refuses, none
+    /// agrees, and the fields identify exactly one known person.
     fn in_line(&self, line: &str) -> Option<ConsentRow> {
         let fields = line.split(FIELD_SEPARATORS).map(str::trim);
         let fields = Vec::from_iter(fields.filter(|field| !field.is_empty()));
@@ -243,7 +243,7 @@ impl RowReader {
         Some(builder.finish())
     }
 
-    /// `None` without an identifier.
+    /// The consent row for a value and its row's identifier `hashes`; `None` without an identifier.
     fn row(&self, hashes: &[IdentifierHash], value: Value) -> Option<ConsentRow> {
         // The row's strongest identifier can be new, while another one names its person.
         let mut known = hashes

@@ -1,6 +1,6 @@
-//! Reviews the columns about which no user has decided: a clear one is bound, and a doubtful one
-//! holds marketing. Every decision about marketing starts here, so it does not matter which source
-//! has brought a column.
+//! Reviews the consent columns that no user has decided on: a clear one is bound, and a doubtful
+//! one blocks marketing. Every decision about marketing starts here, so it does not matter which
+//! source added the column.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -20,16 +20,16 @@ use crate::{
     service::{Context, ingest::consent_values::stored_values, read::internal_sql::select},
 };
 
-/// The rows in which the columns whose names say nothing are searched for words of consent.
+/// Rows that are sampled for words of consent, in columns whose names do not suggest consent.
 const SAMPLE_ROWS: usize = 2_000;
 
-/// The columns of one such query.
+/// Maximum columns in one sampling query.
 const SAMPLE_COLUMNS: usize = 50;
 
 /// A larger table is searched again only once it has grown by a tenth.
 const SMALL_TABLE_ROWS: u64 = 100_000;
 
-/// Changes when a table's rows do.
+/// A fingerprint of a table that changes whenever its rows do.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct TableState {
     generation: LogIndex,
@@ -58,7 +58,7 @@ impl TableState {
 /// A result for each key, with the state of the table at which it was read.
 type Results<K, V> = Mutex<HashMap<K, (TableState, V)>>;
 
-/// What was read, so that the batches of a send need no query.
+/// Caches the results of reviews, so that the batches of a send need no query.
 #[derive(Default)]
 struct ReviewCache {
     /// The values of each table and column.
@@ -156,8 +156,8 @@ async fn is_side_list(context: &Context, table: &Name) -> Result<bool> {
     Ok(counts.is_some_and(|(listed, all)| 2 * count_in(listed, 0) < count_in(all, 0)))
 }
 
-/// Stores a proposed binding unless the column has a decision by now. In a side list, a blank says
-/// nothing.
+/// Stores a proposed binding, unless the column has been decided in the meantime. In a side list, a
+/// blank is not a refusal.
 ///
 /// # Errors
 /// NotLeader; those of reading and storing.
@@ -225,7 +225,7 @@ pub(super) fn hidden_hold() -> Message {
     )
 }
 
-/// Binds the clear columns, and returns why the marketing of `medium` is held, if it is.
+/// Binds the clear columns, and returns why marketing by `medium` is blocked, if it is.
 ///
 /// # Errors
 /// Those of reading and storing.
@@ -246,7 +246,7 @@ pub(super) async fn marketing_hold(context: &Context, medium: Medium) -> Result<
     let doubtful = if let Some((_, doubtful)) = known {
         doubtful
     } else {
-        // Rows that arrive between the two may make a column clear, but then it is still bound.
+        // Rows that arrive between these calls may make a column clear, and it is still bound.
         let doubtful = doubtful_columns(context, None).await?;
         bind_clear_columns(context, None).await?;
         doubtful

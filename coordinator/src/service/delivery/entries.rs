@@ -105,7 +105,7 @@ impl EntryPolls {
         Ok((entered, position(&reader)))
     }
 
-    /// Also drops the polls of campaigns that have stopped.
+    /// Caches a poll, and drops those of campaigns that have stopped.
     fn remember(&self, key: (String, Name, String), poll: Poll) {
         let mut polls = self.polls.lock();
         polls.retain(|_, poll| poll.created.elapsed() < 2 * POSITION_AGE_MAX);
@@ -174,7 +174,7 @@ async fn at_redefinition(
     PeopleReader::at(reader.context.clone(), &read).await
 }
 
-/// The new members, without those whom a merge or unmerge has made of an earlier member.
+/// The new members, except those who result from a merge or unmerge of an earlier member.
 async fn newcomers(context: &Context, last: &Poll, next: &Poll) -> Result<Vec<OneId>> {
     context.directory.reached_soon(next.index).await?;
     let map = context.directory.snapshot();

@@ -8,7 +8,7 @@ use tagma_identity::IdentityMap;
 
 use crate::{error::Result, service::Context};
 
-/// How early the time of an index can be once the floor has passed it: one minute.
+/// How much too early the recorded time of an index below the floor can be: one minute.
 const TIME_ERROR_MICROS: i64 = 60 * 1_000_000;
 
 struct ErasedInMap {

@@ -62,7 +62,7 @@ struct Selection {
     catalog: Arc<Catalog>,
 }
 
-/// What is equal for the same row in a later load.
+/// The identity of a row, which stays the same if a later load repeats it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Identity {
     hash: u64,
@@ -190,7 +190,8 @@ fn is_unchanged(context: &Context, query: &EventQuery, after: Position) -> bool 
     table.is_some_and(|table| is_quiet(&table.name))
 }
 
-/// Sorts rows by arrival and keeps one call's. Returns the arrival of the first that it dropped.
+/// Sorts rows by arrival and keeps [`NEW_EVENTS_MAX`]. Returns the arrival of the first one
+/// dropped.
 fn keep_first(rows: &mut Vec<Identified>) -> Option<i64> {
     rows.sort_unstable_by_key(|row| row.0.arrival);
     let next = rows.get(NEW_EVENTS_MAX)?.0.arrival;
@@ -312,7 +313,8 @@ impl Selection {
         self
     }
 
-    /// One call's rows among `arrivals`, and the first arrival that they do not cover.
+    /// Reads rows among `arrivals` up to the limit of one call. Also returns the first arrival that
+    /// they do not cover.
     async fn read_new(
         self: &Arc<Self>,
         reader: &PeopleReader,
@@ -355,7 +357,7 @@ impl Selection {
         Ok(futures::stream::select_all(all).boxed())
     }
 
-    /// One query. It drops the rows before `since` only after they have been read.
+    /// Runs one query, and then drops the rows before `since` from its result.
     async fn select(
         self: &Arc<Self>,
         reader: &PeopleReader,
@@ -379,7 +381,7 @@ impl Selection {
         Ok(pages.boxed())
     }
 
-    /// Disjoint conditions, one of which is true for each row from a time on, and for few others.
+    /// Disjoint conditions that together select the rows from `since` on, and few others.
     fn since_sql(&self, since: i64) -> Result<Vec<String>> {
         let (since, time) = (since.clamp(TIME_MIN, TIME_MAX), &self.columns[0]);
         let arrived = format!("{SEQ} >= {}", self.catalog.arrived_before(since));

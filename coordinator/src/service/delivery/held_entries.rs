@@ -1,4 +1,4 @@
-//! Reports to a loader that campaigns hold the entries which its table causes.
+//! Warns a loader that campaigns are holding the entries that its load has caused.
 
 use std::{collections::BTreeSet, time::Duration};
 

@@ -52,7 +52,7 @@ use crate::{
 /// Separates the key of stored address hashes and sealed addresses from other keys. Never change.
 const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
 
-/// The end of the keys of the engine's objects. Others store objects under the same prefix.
+/// The key suffix of the engine's objects. Other features store objects under the same prefix.
 const ENGINE_SUFFIX: &str = "-people";
 
 /// Reads and writes for the engine. Its log entries are rejected once its term is over.
@@ -84,7 +84,8 @@ impl ClusterHost {
         }
     }
 
-    /// The host of the engine itself, whose objects a purge deletes unless a record names them.
+    /// The host of the engine itself, whose objects a purge deletes unless a record references
+    /// them.
     pub(crate) fn for_engine(mut self) -> Self {
         self.node.object_suffix = ENGINE_SUFFIX;
         self
@@ -176,7 +177,7 @@ impl Host for ClusterHost {
         let keys = self.unnamed(keys);
         self.archive().await?;
         for key in keys {
-            // A backup can have begun while the object was still named.
+            // A backup may have begun while the object was still referenced.
             if !self.context.catalog().backups.is_empty() {
                 return Ok(false);
             }

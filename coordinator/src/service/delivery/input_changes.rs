@@ -104,7 +104,7 @@ impl RecentLoads {
         }
     }
 
-    /// The one that can have caused the most of `entries`.
+    /// The load that may have caused the largest share of `entries`.
     pub(super) fn largest(&self, entries: u64) -> Option<LoadShare> {
         let catalog = &self.catalog;
         let shares = self.loads.iter().filter_map(|(id, one)| {
@@ -112,7 +112,7 @@ impl RecentLoads {
             // A row of a reference table can concern any number of people.
             let is_reference = table.kind == TableKind::Reference;
             let rows = if is_reference { u64::MAX } else { one.rows };
-            // A night can have several files, such as one for each store.
+            // Counts from the position, because a nightly import can be several loads.
             let first = one.first_index.min(LogIndex(self.since.0 + 1));
             Some(LoadShare {
                 load: id.0,
@@ -125,7 +125,7 @@ impl RecentLoads {
         shares.max_by_key(|share| share.entries)
     }
 
-    /// The undone loads whose table one of these has written since the undo.
+    /// The undone loads whose table one of these loads has written since the undo.
     pub(super) fn undone(&self) -> Vec<Producer> {
         let undone = self.catalog.producers.values().filter(|old| {
             let mut loads = self.loads.iter();
@@ -134,7 +134,7 @@ impl RecentLoads {
         undone.cloned().collect()
     }
 
-    /// Whether one is the first load of its table after an undo that is too old to compare with.
+    /// Whether a load is its table's first after an undo that is too old to compare with.
     fn follows_unreadable_undo(&self) -> bool {
         self.undone().iter().any(|old| {
             let undo = old.load.as_ref().and_then(|load| load.undone);
@@ -201,7 +201,7 @@ pub(super) fn segment_definitions(catalog: &Catalog, expr: &str) -> BTreeMap<Str
 /// The expressions and tags on which an expression depends, directly or not.
 #[derive(Default)]
 pub(in crate::service) struct Dependencies<'a> {
-    /// Itself, saved segments and the conditions of tags.
+    /// The expression itself, and those of saved segments and of the conditions of tags.
     pub(in crate::service) exprs: Vec<&'a Expr>,
     pub(in crate::service) tags: Vec<&'a TagDefinition>,
 }

@@ -41,7 +41,7 @@ const PEOPLE_PER_QUERY: usize = 5_000;
 /// The writer of one term.
 #[derive(Default)]
 pub(super) struct OutcomeWriter {
-    /// `None` before the producer is opened, and while the fate of a write is unknown.
+    /// `None` before the producer is opened, and while the outcome of a write is unknown.
     session: Mutex<Option<WritePosition>>,
 }
 

@@ -55,7 +55,7 @@ pub(super) struct MemberQuery {
 struct FieldReader {
     reader: PeopleReader,
     unrestricted: PeopleReader,
-    /// Everybody in the row scope, with the tags among the fields.
+    /// A query for all people in the row scope, which returns the tags among the fields.
     tags: MemberQuery,
     sources: Vec<FieldSource>,
 }
@@ -164,7 +164,8 @@ impl PeopleReader {
         all_oneids(&self.among(query, people).await?)
     }
 
-    /// Whom each OneID means at the snapshot, and the same people ascending and distinct.
+    /// The person that each OneID resolves to at the snapshot, and those people sorted and
+    /// distinct.
     pub(super) async fn resolve(&self, people: &[OneId]) -> Result<(Vec<OneId>, Vec<OneId>)> {
         let (directory, index) = (&self.context.directory, self.point.index);
         directory.reached_soon(index).await?;
@@ -177,7 +178,7 @@ impl PeopleReader {
         Ok((resolved, distinct))
     }
 
-    /// The person whom each OneID means; `None` if that person is gone or outside the row scope.
+    /// The person that each OneID resolves to; `None` if they are gone or outside the row scope.
     pub(super) async fn survivors(&self, people: &[OneId]) -> Result<Vec<Option<OneId>>> {
         let (resolved, distinct) = self.resolve(people).await?;
         let query = self.query(&Expr::All, &[], &[])?;

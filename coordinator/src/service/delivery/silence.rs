@@ -1,6 +1,6 @@
 //! Finds a source that is overdue, such as a stream that has stopped.
 //!
-//! It goes by arrival, because the times in a nightly file look like those of a stream.
+//! It uses arrival times, because the event times in a nightly file look like those of a stream.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ const HOUR: i64 = MICROS_PER_DAY / 24;
 /// A table that has had no rows for this long is no longer awaited.
 const RETIRED_AFTER: i64 = 2 * MICROS_PER_DAY;
 
-/// By table: the hour in which its silence was last judged, and whether it was unusual.
+/// By table: the hour in which its gap without rows was last checked, and whether it was unusual.
 #[derive(Default)]
 pub(super) struct Silences(Mutex<BTreeMap<Name, (i64, bool)>>);
 
@@ -112,8 +112,9 @@ pub(in crate::service) async fn silent_hours(
     Ok(unusual_silence(hours, now_micros() / HOUR))
 }
 
-/// The whole hours since the last of `hours`, if each of the source's last 1 to 7 days had rows in
-/// at least two of the same hours. A quiet night is thus normal, and a quiet morning is not.
+/// The whole hours since the last of `hours`, if that gap is unusual: on each of the source's last
+/// 1 to 7 days, at least two of the same hours had rows. So a quiet night is normal, and a quiet
+/// morning is not.
 fn unusual_silence(mut hours: Vec<i64>, now: i64) -> Option<i64> {
     hours.sort_unstable();
     hours.dedup();

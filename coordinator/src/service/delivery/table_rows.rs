@@ -31,7 +31,7 @@ use crate::{
     },
 };
 
-/// Ranges of OneIDs in one query, at most.
+/// Maximum ranges of OneIDs in one query.
 const RANGES_MAX: usize = 24;
 
 /// A gap between OneIDs below this size is read, because skipping it saves nothing.

@@ -69,7 +69,7 @@ fn former_oneids(map: &IdentityMap, person: OneId, undos: &[LogIndex]) -> Result
                 continue;
             };
             for oneid in [origin.oneid, map.forest().root_at(origin.oneid, before)] {
-                // With identifiers, it is another person, to whom the load gave a wrong one.
+                // One that still has identifiers is another person, whom the load gave a wrong one.
                 if identifiers(map.forest().root(oneid))?.is_empty() {
                     former.extend(map.forest().subtree(oneid));
                 }

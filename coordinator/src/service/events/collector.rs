@@ -44,7 +44,7 @@ pub(crate) struct EventBatch {
 pub(crate) struct Collected {
     pub(crate) accepted: u64,
     pub(crate) duplicates: u64,
-    /// Values that did not fit their column.
+    /// The number of values that did not fit their column.
     pub(crate) unparsed: u64,
     pub(crate) rejected_merges: u64,
     pub(crate) index: LogIndex,

@@ -103,7 +103,7 @@ impl Writer {
             }
         }
         let unparsed = std::mem::take(&mut built.unparsed);
-        // It could not read a position with a count either.
+        // An older coordinator could not read a position with this count either.
         let counted = unparsed.iter().filter(|_| keeps_unparsed).sum();
         let index = session.commit(context, &table.name, rows_ipc, built.rejected, counted);
         let index = index.await?;

@@ -28,7 +28,7 @@ pub(crate) struct NodeHost {
     pub(in crate::service) context: Context,
     /// Commits are rejected once this term is over.
     pub(in crate::service) term: Term,
-    /// The end of the keys of new objects.
+    /// The key suffix of new objects.
     pub(in crate::service) object_suffix: &'static str,
     read: ReadRequest,
 }

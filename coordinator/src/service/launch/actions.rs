@@ -1,4 +1,4 @@
-//! The main part of a launch summary: who gets each message or task, minus whom, and what it is.
+//! The main part of a launch summary: each message or task, who gets it, and who is excluded.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Each step of a campaign reads about this many people at most: above it, a sample.
+/// The approximate number of people that a campaign's step reads. A larger audience is sampled.
 const SAMPLE_PEOPLE: u64 = 100_000;
 /// The most buckets into which a sample divides an audience.
 const SAMPLE_BUCKETS_MAX: u64 = 1_000;
@@ -42,7 +42,7 @@ pub(crate) struct Action {
 #[derive(Default)]
 pub(crate) struct Actions {
     pub(crate) actions: Vec<Action>,
-    /// What holds for the launch as a whole.
+    /// Facts about the launch as a whole.
     pub(crate) facts: Vec<Message>,
     /// What stops the launch. There are no actions then.
     pub(crate) error: Option<Message>,
@@ -138,7 +138,7 @@ struct StepPlanner<'a> {
     engine: &'a Engine,
     author: String,
     spec: &'a CampaignSpec,
-    /// The number of people for whom each one of the sample counts.
+    /// How many people each person in the sample represents.
     scale: u64,
 }
 

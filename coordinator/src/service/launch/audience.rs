@@ -1,4 +1,4 @@
-//! What is doubtful about the people whom expressions select: values, tags and sources.
+//! Warnings about the inputs of an audience: its values, tags and sources.
 
 use std::collections::BTreeSet;
 
@@ -22,10 +22,10 @@ use crate::{
     },
 };
 
-/// A date is a placeholder if at least this many people, and one in this many, have it.
+/// A date is a placeholder if at least this many people have it, and at least one in this many.
 const PLACEHOLDER_PEOPLE: u64 = 20;
 
-/// A table has a rhythm if it has rows on this many of the last 35 days.
+/// A table counts as regularly loaded if it has rows on this many of the last 35 days.
 const RHYTHM_DAYS_MIN: usize = 7;
 
 /// The size of an expression, and the warnings that a count of it gives.

@@ -211,7 +211,8 @@ impl Checker<'_> {
         self.unset.insert(topic);
     }
 
-    /// Notes that marketing goes out in a medium, which is unset if no column has consent for it.
+    /// Records that marketing uses `medium`. The consent topic is unset if no bound column covers
+    /// it.
     fn marketing(&mut self, medium: Medium, topic: Option<&str>) -> Result<()> {
         self.add("consent", None);
         let columns = ConsentColumn::bound(&self.context.catalog())?;
@@ -265,7 +266,8 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Returns the size of the first input, which is the audience. `dates` are read yearly.
+    /// Checks the inputs, and returns the size of the first one, which is the audience. `dates` are
+    /// the tags that are read as yearly dates.
     async fn inputs(&mut self, inputs: DeliveryInputs, mut dates: BTreeSet<Name>) -> Result<u64> {
         let mut exprs: Vec<Expr> = Vec::new();
         let mut audience = None;

@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// The values that are read of a tag or a column whose name does not say what it holds.
+/// How many values are sampled from a tag or column whose name does not say what it holds.
 const SAMPLED_VALUES: usize = 1_000;
 
 pub(crate) type Media = &'static [Medium];
@@ -37,7 +37,7 @@ const PHONE: Media = &[Medium::Sms, Medium::Call];
 
 struct Sample {
     values: BTreeSet<String>,
-    /// Whether there are values, and no others.
+    /// Whether the sample is not empty and has all of the column's values.
     is_complete: bool,
 }
 
@@ -145,8 +145,8 @@ async fn sample(context: &Context, table: &str, column: &Name) -> Result<Sample>
 }
 
 /// Whether more than a tenth of the values are phone numbers or e-mail addresses.
-/// A national number is a person's identifier, or else differs from a serial number by its form
-/// and by the `name` of its column.
+/// A national phone number counts if it is a person's identifier, or if its format and the column's
+/// `name` distinguish it from a serial number.
 fn are_contacts(rules: &IdentifierRules, name: &Name, values: &BTreeSet<String>) -> bool {
     let may_be_phone = looks_sensitive(name.as_str(), "+14155550100");
     let is_contact = |value: &&String| {

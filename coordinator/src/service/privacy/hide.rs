@@ -112,7 +112,7 @@ async fn row_hashes(
         from: search.rows.from,
     };
     let mut hashes = parent_keys(context, catalog, &every_version).await?;
-    // Otherwise no row can bring one of the people back, whatever its date.
+    // With a permanent suppression, no row can bring the people back, whatever its date.
     if let Suppression::Before(_) = search.suppression {
         hashes.extend(planned_rows(context, catalog, &search.rows).await?);
     }

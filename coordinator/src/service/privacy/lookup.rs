@@ -124,11 +124,11 @@ fn by_identifier(
     }
     let unbound = map.unbound_as_said(hash);
     let unbound = unbound.map_err(|error| Error::wrap(error.kind(), &error))?;
-    // An identifier that was unbound since no longer means the person who had it.
+    // An identifier that has since been unbound no longer refers to the person who had it.
     for index in before_undos.iter().filter(|index| unbound <= Some(**index)) {
         let origin = map.lookup_at(hash, *index);
         if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
-            // With other identifiers, it is another person, whom the load gave a wrong one.
+            // One that still has identifiers is another person, whom the load gave a wrong one.
             let former = person(map, origin.oneid)?;
             if former.identifiers.is_empty() {
                 return Ok(Lookup::Undone(former, hash));

@@ -30,7 +30,7 @@ use crate::{
     },
 };
 
-/// The prefixes whose objects [`Needed`] judges. Shards delete their own.
+/// The prefixes whose objects are checked with [`Needed`]. Shards delete their own.
 const PREFIXES: [&str; 7] = [
     "journal", "identity", "keys", "tag", "list", "delivery", "backup",
 ];

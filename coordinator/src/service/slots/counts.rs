@@ -30,7 +30,7 @@ pub(crate) struct CountedSet {
     refusing: u64,
 }
 
-/// The numbers of one offer.
+/// The counts of one offer.
 pub(crate) struct OfferCounts {
     pub(crate) name: String,
     pub(crate) is_active: bool,
@@ -39,11 +39,11 @@ pub(crate) struct OfferCounts {
     pub(crate) lost: CountedSet,
 }
 
-/// The numbers of a slot.
+/// The counts of a slot.
 pub(crate) struct SlotCounts {
     pub(crate) offers: Vec<OfferCounts>,
     pub(crate) held_out: CountedSet,
-    /// Its number includes all who refuse personalization.
+    /// The people who get the default, including all who refuse personalization.
     pub(crate) default: CountedSet,
     pub(crate) refusing: u64,
     pub(crate) total: u64,

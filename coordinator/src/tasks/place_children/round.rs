@@ -42,7 +42,8 @@ struct KeyChanges {
 }
 
 impl Round<'_> {
-    /// Runs the round. Returns the re-ranking that it covered, and the counts of waiting rows among
+    /// Runs the round. Returns the changes without hints that it covered, and the counts of waiting
+    /// rows among those that it examined.
     /// those that it examined.
     #[tagma_macros::boxed]
     pub(super) async fn run(&self) -> Result<(Reranking, Vec<WaitingRows>)> {

@@ -26,27 +26,27 @@ use crate::{
     },
 };
 
-/// The arrival of the derived row beside a version. NULL if the version has none.
+/// The column with the arrival number of a version's derived row; NULL if the version has none.
 const DERIVED_SEQ: &str = "_derived_seq";
 
 /// The name of the derived table with the row of each order of a flat `events` table.
 const ORDER_ROWS: &str = "_order_rows";
 
-/// What a source has in addition if it reads a derived table. Numbers are positions of its columns.
+/// The extra columns of a source that reads a derived table. The numbers are column positions.
 pub(super) struct DerivedRows {
-    /// Whether the version counts, whatever its lines and the query's filter.
+    /// The column for whether the version counts, regardless of its lines and the query's filter.
     counts: usize,
-    /// Whether it would count if another source did not have its order.
+    /// The column for whether the version would count if another source did not have its order.
     is_yielded: usize,
-    /// The arrival of the derived row.
+    /// The column with the arrival number of the derived row.
     seq: usize,
-    /// What tells the derived rows of one version apart.
+    /// The columns that distinguish the derived rows of one version.
     pub(super) line_identity: Vec<usize>,
     /// `None`: lines arrive with their order's row.
     lines: Option<StoredLines>,
 }
 
-/// Lines that can arrive apart from their order's row.
+/// The lines of orders, if they can arrive separately from their order's row.
 struct StoredLines {
     /// The keyed table of the lines. For a flat `events` table, [`ORDER_ROWS`].
     table: TableSchema,
@@ -63,7 +63,7 @@ impl DerivedRows {
         line.holds(self.is_yielded)
     }
 
-    /// The arrival of a version's derived row. `None`: it is not an order's row now.
+    /// The arrival number of a version's derived row; `None` if it is not currently an order's row.
     pub(super) fn arrival(&self, line: &Line) -> Option<i64> {
         match line.cells[self.seq] {
             Value::Int(arrival) => Some(arrival as i64),
@@ -159,11 +159,11 @@ impl Source {
         Vec::from_iter(tables.into_iter().map(people)).join(" UNION ALL ")
     }
 
-    /// If lines arrive apart from their order: the query `starts` with the last column `_position`,
-    /// which is the later of the order's and the line's arrival. `among` selects its people.
+    /// Adds the last column `_position` to the query `starts`: the later of the order's and the
+    /// line's arrival. `among` selects its people. `None` if lines always arrive with their order.
     ///
-    /// A line arrives when it is first stored under its order's person and time. A repeated dump
-    /// does not change that, and a copy by which it follows its order does.
+    /// A line arrives when it is first stored under its order's person and time. Loading the same
+    /// line again does not change that, but a copy that moves it to its order does.
     pub(super) fn positioned_sql(&self, starts: &str, among: &str) -> Option<String> {
         let StoredLines { table, key } = self.stored_lines()?;
         let own_key = Vec::from_iter(table.key.iter().map(quoted)).join(", ");
@@ -194,7 +194,7 @@ impl Source {
         ))
     }
 
-    /// The place of a new start in the order of arrival.
+    /// The position of a new start in the order of arrival.
     pub(super) fn position(&self, start: &Line) -> i64 {
         match (self.stored_lines(), start.cells.last()) {
             (Some(_), Some(Value::Int(position))) => *position as i64,
@@ -202,8 +202,8 @@ impl Source {
         }
     }
 
-    /// A `condition` on stored columns, with the ranges of its people. Only these keep shards from
-    /// deriving the whole table.
+    /// Adds the OneID ranges of the matching people to a `condition` on stored columns. Without
+    /// them, shards would derive the whole table.
     pub(super) async fn narrowed(
         &self,
         reader: &PeopleReader,

@@ -1,4 +1,4 @@
-//! `GoalTimes`: when the keyed rows of a goal started to match, where their own time differs.
+//! `GoalTimes`: the times at which keyed rows started to match a goal, if not their own times.
 
 use std::{collections::HashMap, ops::Range};
 
@@ -15,7 +15,7 @@ use crate::{
     service::delivery::{events::row_times, goals::SEQ, people::PeopleReader},
 };
 
-/// The corrections for the conversions of one period.
+/// The corrected times of the conversions in one period.
 pub(in crate::service::delivery) struct GoalTimes {
     /// By the arrival of a current row or line: the earliest and the latest time of its event.
     times: HashMap<i64, (i64, i64)>,
@@ -80,7 +80,7 @@ impl GoalTimes {
         Ok(())
     }
 
-    /// The earliest and the latest time of a current row, unless they are its own.
+    /// The earliest and the latest corrected time of a current row; `None` if its own time applies.
     pub(in crate::service::delivery) fn of(&self, arrival: i64) -> Option<(i64, i64)> {
         self.times.get(&arrival).copied()
     }
@@ -92,7 +92,8 @@ impl Source {
         self.time.is_some() && self.time == self.table.version
     }
 
-    /// The starts of the rows that changed from a time on, each with its row's newest version.
+    /// A query for the matching starts of the rows that have changed since `since`, each with the
+    /// arrival and time of its row's newest version.
     async fn corrections_sql(&self, reader: &PeopleReader, since: i64) -> Result<String> {
         let first = self.catalog.arrived_before(since);
         let all = format!(

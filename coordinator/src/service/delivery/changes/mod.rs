@@ -2,7 +2,7 @@
 //!
 //! A `keyed` table keeps every version of a row, and a query that calls it an `events` table reads
 //! them all. Changes are derived from those versions, so they need no state of their own, and an
-//! undo takes them back.
+//! undo reverts them.
 
 mod derived;
 mod goal_times;

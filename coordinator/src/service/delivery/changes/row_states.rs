@@ -1,4 +1,4 @@
-//! Finds out what has become of the rows that started entries.
+//! Finds the current state of the rows that made people enter a campaign.
 //!
 //! Most are still with their person, whose rows shards find quickly. Only the others are searched
 //! for in the whole table.
@@ -18,7 +18,7 @@ use crate::{
 
 /// A row and its position in the request.
 type Wanted = (usize, TiedRow);
-/// By person and key.
+/// The lines that were found, by person and key.
 type Found = HashMap<(OneId, Vec<String>), Vec<Line>>;
 
 /// The search for the rows that one key of one source names.
@@ -64,9 +64,9 @@ fn lines_of<'f>(found: &'f Found, row: &TiedRow) -> Vec<&'f Line> {
     row.oneids.iter().filter_map(own).flatten().collect()
 }
 
-/// Puts first the line that stands for a row: one that matches, then the one with the arrival
-/// `own`, then the newest. Rows that share only their time do not update each other, so with
-/// `is_keyless` it is the oldest, which started the entry.
+/// Sorts the line that represents a row first: a matching one, then the one with the arrival `own`,
+/// then the newest. Rows that share only their time do not update each other, so with `is_keyless`
+/// the oldest comes first, because it started the campaign entry.
 fn sort_lines(lines: &mut [&Line], own: Option<i64>, is_keyless: bool) {
     let direction = if is_keyless { -1 } else { 1 };
     lines.sort_by_key(|line| {
@@ -76,7 +76,7 @@ fn sort_lines(lines: &mut [&Line], own: Option<i64>, is_keyless: bool) {
 }
 
 impl Search<'_> {
-    /// Sets the state of each row from what its `oneids` have.
+    /// Sets the state of each row from the lines that are stored under its `oneids`.
     async fn decide(&self, wanted: &[Wanted], states: &mut [RowState]) -> Result<()> {
         let current = self.read(Versions::Current, wanted).await?;
         let matches = |found: &Found, row: &TiedRow| {
@@ -122,7 +122,8 @@ impl Search<'_> {
     fn state(&self, row: &TiedRow, mut lines: Vec<&Line>) -> RowState {
         let count = lines.len();
         lines.retain(|line| !line.holds(CANCELLED));
-        // An occurrence stands while one of its lines does. In a log, a later row updates it.
+        // An occurrence is valid while any of its lines is. In a plain table, a later row with the
+        // same key updates it.
         let is_log = !self.source.is_business_event;
         let own = (!is_log).then_some(row.arrival);
         sort_lines(&mut lines, own, is_log && self.key.columns.start == TIME);

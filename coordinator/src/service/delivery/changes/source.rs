@@ -44,13 +44,13 @@ pub(super) const LIST_MAX: usize = 2_000;
 
 const NULL: &str = "CAST(NULL AS INT)";
 
-/// A table of a valid query.
+/// One table of a validated event query.
 pub(in crate::service::delivery) struct Source {
-    /// The table of the catalog.
+    /// The table's schema in the catalog.
     pub(super) table: TableSchema,
     /// The other tables that its queries read.
     pub(super) references: Vec<TableSchema>,
-    /// `None`: its rows are those of `table`.
+    /// Set if the source reads a derived table instead of the rows of `table`.
     pub(super) derived: Option<DerivedRows>,
     /// The table, or a subquery with the columns of a business event.
     from: String,
@@ -60,11 +60,12 @@ pub(in crate::service::delivery) struct Source {
     pub(super) columns: Vec<String>,
     pub(super) conditions: Range<usize>,
     pub(super) properties: Range<usize>,
-    /// The table's own key.
+    /// The columns of the table's own key.
     pub(super) line: Range<usize>,
-    /// An entry follows the first of these keys that has no null, or the last.
+    /// A campaign entry tracks its row by the first of these keys without a null, or else the last.
     pub(super) keys: Vec<Key>,
-    /// What is equal in a person's versions of a row. Empty: each row stands alone.
+    /// The columns that are equal in all of a person's versions of a row. Empty: rows have no
+    /// versions.
     pub(super) identity: Vec<usize>,
     pub(super) zone: Zone,
     pub(super) catalog: Arc<Catalog>,
@@ -106,7 +107,7 @@ fn literal(value: &Value) -> String {
         Value::Text(text) => string_literal(text),
         Value::Date(day) => format!("DATE '{}'", print_date(*day)),
         Value::Timestamp(time) => format!("TIMESTAMP '{}'", print_timestamp(*time)),
-        // The column can gain decimal places.
+        // Drops trailing zeros, because the column can gain decimal places later.
         Value::Decimal { scale: 1.., .. } => value
             .to_text()
             .trim_end_matches('0')
@@ -116,7 +117,7 @@ fn literal(value: &Value) -> String {
     }
 }
 
-/// The origin of a row of an `events` table, which has `value` as the query's key, or else as time.
+/// The origin of a row of an `events` table. `value` is its value of the query's key, or its time.
 pub(in crate::service::delivery) fn appended_origin(table: &Name, value: &Value) -> RowOrigin {
     let key = RowKey {
         source: table.to_string(),
@@ -355,8 +356,8 @@ impl Source {
         format!("{sql} FROM {} WHERE {condition}", self.from)
     }
 
-    /// A condition that is true for the rows that have one of `keys` in `columns`, and for others.
-    /// A query has a limited length, so it lists only the most selective column.
+    /// A condition that selects at least the rows that have one of `keys` in `columns`. A query has
+    /// a limited length, so it lists only the most selective column.
     pub(super) fn among(&self, columns: &Range<usize>, keys: &[&Vec<String>]) -> String {
         let lists = (0..columns.len()).map(|part| {
             let mut values = Vec::from_iter(keys.iter().map(|key| key[part].as_str()));
@@ -417,7 +418,7 @@ pub(super) fn all_versions(table: &TableSchema) -> TableSchema {
     }
 }
 
-/// Whether SQL has a column of `table`. It lacks the arrival of a child's copies.
+/// Whether SQL can read a column of `table`. It cannot read a child's internal arrival column.
 pub(super) fn is_in_sql(table: &TableSchema, column: &Column) -> bool {
     column.name.as_str() != ARRIVAL || !table.is_internal_column(ARRIVAL)
 }

@@ -1,8 +1,9 @@
-//! The versions with which rows start to match, and when that happened.
+//! Finds *starts*: the versions with which rows start to match a query, and their times.
 //!
-//! A first version has the row's time, or without one its version, if that is a date or timestamp.
-//! A later one that advances the time column has that time. Any other has its version if that is a
-//! new timestamp. All others have the time of their arrival.
+//! A row's first version has the row's time or, without one, the value of its version column if
+//! that is a date or timestamp. A later version that advances the time column has that time. Any
+//! other has the value of its version column if that is a new timestamp. All remaining versions
+//! have the time of their arrival.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -57,8 +58,8 @@ impl Source {
         )
     }
 
-    /// A condition that is true for all versions of the rows for which `condition` is in one. It
-    /// names ranges of people, by which shards skip the rest of the table.
+    /// A condition that selects all versions of the rows that satisfy `condition` in any version.
+    /// It lists ranges of people, by which shards skip the rest of the table.
     pub(super) async fn related(&self, reader: &PeopleReader, condition: &str) -> Result<String> {
         let table = quoted(&self.table.name);
         let sql = format!("SELECT oneid FROM {table} WHERE {condition}");
@@ -74,8 +75,8 @@ impl Source {
         })
     }
 
-    /// A condition that is true for the people whom `sql` returns, and for few others. `None`: it
-    /// returns too many.
+    /// A condition that selects the people whom `sql` returns, and few others; `None` if it returns
+    /// too many.
     pub(super) async fn people_ranges(
         &self,
         reader: &PeopleReader,
@@ -154,7 +155,7 @@ impl Source {
         }))
     }
 
-    /// A condition that is true for the starts from a time on, and for few others.
+    /// A condition that selects the starts from `since` on, and few others.
     fn recent(&self, since: Option<i64>) -> Result<String> {
         let Some(since) = since.map(|time| time.clamp(TIME_MIN, TIME_MAX)) else {
             return Ok("TRUE".to_owned());
@@ -244,7 +245,7 @@ impl Source {
             (true, false) => &Value::Null,
         };
         let (earliest, mut latest) = row_times(time, line.arrival, self.zone, &self.catalog)?;
-        // Otherwise a payment would later seem to precede the order of the same minute.
+        // Rounds up, or a payment would later seem to precede an order of the same minute.
         let index = RowSeq(line.arrival).index();
         if time.is_null() && holds(IS_CHANGE) && self.catalog.stamps.get_prev(&index).is_none() {
             latest += MINUTE - 1 - latest.rem_euclid(MINUTE);
@@ -286,7 +287,7 @@ impl Source {
         Ok(rows)
     }
 
-    /// The events of anyone, or of the ascending `people` and of few others.
+    /// The events of all people, or with `people` (ascending) of those and few others.
     pub(in crate::service::delivery) async fn events(
         self: Arc<Self>,
         reader: &PeopleReader,
@@ -322,8 +323,8 @@ impl Source {
             .boxed())
     }
 
-    /// One call's events among `arrivals`, each after its position there. Shortens `arrivals` to
-    /// what they cover.
+    /// The events among `arrivals`, up to the limit of one call, each paired with its position.
+    /// Shortens `arrivals` to the range that they cover.
     pub(in crate::service::delivery) async fn new_events(
         &self,
         reader: &PeopleReader,
@@ -399,8 +400,8 @@ impl Source {
         }
         let moved = starts.iter().filter(|start| {
             let old = last[&key(start)].as_ref();
-            // The former person no longer has the lines. A later line can be new, so it is left to
-            // the engine, which knows the orders that have had their entry.
+            // The former person no longer has the lines. A later line can be new, so that case is
+            // left to the engine, which knows which orders have already caused an entry.
             let has_matched = |old: &Line| match &self.derived {
                 Some(derived) if derived.arrival(old).is_none() => {
                     derived.counts(old) && self.position(start) == start.arrival
