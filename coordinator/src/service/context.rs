@@ -33,14 +33,14 @@ use crate::{
 };
 
 /// How long to wait for a leader to be elected and ready, or for the feature level to rise.
-const LEADS_PATIENCE: Duration = Duration::from_secs(5);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time without contact with a leader after which queries are rejected: the local state may be
 /// stale, and could return a person who has since been erased.
 const LEADER_SILENCE: Duration = Duration::from_secs(5);
 
 /// Delay before a failed request for the read index is retried.
-const ASK_AGAIN: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// How long to wait for a requested log index, since a follower may lag a little.
 pub(super) const INDEX_PATIENCE: Duration = Duration::from_secs(1);
@@ -188,7 +188,7 @@ impl Context {
         let mut applied = self.raft.applied();
         let risen =
             applied.wait_for(|_| self.raft.catalog().level >= level || self.raft.is_level_held());
-        let _gave_up = tokio::time::timeout(LEADS_PATIENCE, risen).await;
+        let _gave_up = tokio::time::timeout(LEADER_TIMEOUT, risen).await;
     }
 
     /// Waits until the catalog here includes an index, whether or not the shards serve it.
@@ -266,7 +266,7 @@ impl Context {
 }
 
 async fn read_index(raft: &RaftNode) -> Result<LogIndex> {
-    let deadline = Instant::now() + LEADS_PATIENCE;
+    let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
         let error = match raft.read_index().await {
             Ok(index) => return Ok(index),
@@ -276,7 +276,7 @@ async fn read_index(raft: &RaftNode) -> Result<LogIndex> {
         if !passes || Instant::now() >= deadline {
             return Err(Error::wrap(error.kind(), &error));
         }
-        tokio::time::sleep(ASK_AGAIN).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 
@@ -294,7 +294,7 @@ pub(super) fn takes_part(raft: &RaftNode) -> Result<()> {
 pub(super) async fn leads(mut leadership: watch::Receiver<Leadership>) {
     let known = leadership.wait_for(|now| !now.is_leader || now.first_index_of_term.is_some());
     // Without a quorum this times out, and the later proposal reports the problem.
-    let _gave_up = tokio::time::timeout(LEADS_PATIENCE, known).await;
+    let _gave_up = tokio::time::timeout(LEADER_TIMEOUT, known).await;
 }
 
 fn judge_silence(silence: Option<Duration>) -> Result<()> {

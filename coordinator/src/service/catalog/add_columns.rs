@@ -97,7 +97,8 @@ impl CatalogService {
         self.widen_columns(&table.name, scales).await
     }
 
-    /// A column stays as it is if a definition would break. The write then reports its values.
+    /// Widens columns to `scales`. A column stays as it is if widening would break a definition,
+    /// and the write then reports the values that do not fit.
     #[tagma_macros::boxed]
     pub(in crate::service) async fn widen_columns(
         &self,

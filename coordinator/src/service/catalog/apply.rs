@@ -66,7 +66,7 @@ impl CatalogService {
                 Err(error) => error,
             };
             let catalog = self.context.catalog();
-            // A retry conflicts with its own first attempt, or misses what that has deleted.
+            // A retried request may fail because its first attempt succeeded: return that result.
             if let Some((_, Outcome::Applied(changes))) = catalog.requests.get(&request) {
                 return Ok((catalog.applied, changes.clone(), Vec::new()));
             }

@@ -154,7 +154,8 @@ impl CatalogService {
         Ok(())
     }
 
-    /// Also guards change requests, whose plans an older coordinator could not decode.
+    /// Requires the feature level of business events. This also guards change requests, whose plans
+    /// an older coordinator could not decode.
     async fn require_events_level(&self) -> Result<()> {
         self.context.reaches(BUSINESS_EVENTS_LEVEL).await;
         let level = self.context.catalog().level;

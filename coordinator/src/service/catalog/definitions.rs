@@ -1,4 +1,4 @@
-//! Definitions: YAML documents in, all or none.
+//! [`CatalogService`]: lists tables, identifier types and segments, and validates documents.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -44,7 +44,7 @@ pub(crate) struct DeclaredTable {
     pub(crate) added_identifiers: Vec<(Name, Name)>,
     /// Whether it or its parent keeps guests.
     pub(crate) has_guests: bool,
-    /// Rows that ever came to it.
+    /// The total number of rows that it has received.
     pub(crate) rows: u64,
     /// See [`Catalog::table_generation`].
     pub(crate) generation: LogIndex,
@@ -95,7 +95,7 @@ impl CatalogService {
     /// read.
     ///
     /// # Errors
-    /// Unavailable where no leader is heard of.
+    /// Unavailable without recent contact with a leader.
     pub(crate) async fn tables(&self, for_writing: bool) -> Result<Vec<DeclaredTable>> {
         self.context.in_touch()?;
         let catalog = if for_writing {
@@ -154,7 +154,7 @@ impl CatalogService {
     /// Identifier types as they are now, strongest first, then by name.
     ///
     /// # Errors
-    /// Unavailable where no leader is heard of.
+    /// Unavailable without recent contact with a leader.
     pub(crate) fn identifier_types(&self) -> Result<Vec<IdentifierType>> {
         self.context.in_touch()?;
         let mut catalog = self.context.catalog();
@@ -167,11 +167,11 @@ impl CatalogService {
         Ok(types)
     }
 
-    /// Saved segments of an index by name, and the definitions that they are part of, as
-    /// `Drafts::planned` names them; `None`: as they are now.
+    /// The saved segments at `index` (`None`: the latest), sorted by name. Also returns the version
+    /// of the definitions, which a client passes as `Drafts::planned`.
     ///
     /// # Errors
-    /// Expired; Unavailable where no leader is heard of.
+    /// Expired; Unavailable without recent contact with a leader.
     pub(crate) async fn segments(
         &self,
         index: Option<LogIndex>,
@@ -183,14 +183,14 @@ impl CatalogService {
             let definition = DefinitionRef::new(DefinitionKind::Segment, &segment.name);
             Some((segment, catalog.creator_at(&definition, index)))
         });
-        // An index before the newest definitions names none that anything is applied upon.
+        // For an older index, return that index, so that a change based on it is rejected as stale.
         Ok((segments.collect(), catalog.defined.min(index)))
     }
 
     /// Removes a saved segment.
     ///
     /// # Errors
-    /// NotFound, Conflict where another segment uses it, and those of proposing.
+    /// NotFound, Conflict if another segment uses it, and those of proposing.
     pub(crate) async fn delete_segment(
         &self,
         name: &str,
@@ -207,8 +207,8 @@ impl CatalogService {
         Ok(deleted.map_err(|error| view.redacted(error))?.index)
     }
 
-    /// Checks what needs the definitions of others: names and types in segments, SQL of tags.
-    /// Returns the warnings about that SQL.
+    /// Checks what depends on other definitions: the names and types in segments, and the SQL of
+    /// tags. Returns warnings.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
@@ -282,8 +282,8 @@ impl CatalogService {
         Err(rejection(&wrong))
     }
 
-    /// Tags beside the documents that can run now and then could not: their SQL over changed
-    /// tables, their rules by changed segments.
+    /// Reports the tags outside the documents that are valid now but would break: SQL over a
+    /// changed table, or rules over a changed segment, event or metric.
     async fn broken_tags(
         &self,
         catalog: &Catalog,
@@ -294,7 +294,7 @@ impl CatalogService {
         let changes = documents.tables.iter();
         let mut changes = changes.filter_map(|new| Some((known(new)?, new)));
         let mut broken = Vec::new();
-        // A change that no table allows is refused as such.
+        // An invalid table change is rejected with its own error, so its readers are not checked.
         let is_refused = changes
             .clone()
             .any(|(known, new)| known.check_successor(new).is_err());
@@ -342,7 +342,7 @@ pub(super) fn rejection(problems: &[Message]) -> Error {
     Error::new(ErrorKind::Invalid, message)
 }
 
-/// Says of what goes, and is named in what is wrong, why it is not found.
+/// Explains that pruning would remove the definitions which the errors in `wrong` mention.
 fn missed(removed: &[DefinitionRef], wrong: &[String]) -> Option<String> {
     let ends = |letter: char| !letter.is_alphanumeric() && letter != '_';
     let words = wrong.iter().flat_map(|line| line.split(ends));

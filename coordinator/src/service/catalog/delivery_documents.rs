@@ -204,7 +204,8 @@ impl DeliveryDocuments {
     }
 }
 
-/// An undefined `address` or `staff` is no error, because a later load can create its table.
+/// Warns about an undefined `address` or `staff`. It is not an error, because a later load can
+/// create its table.
 fn address_warnings(
     channel: &ChannelDocument,
     catalog: &Catalog,

@@ -32,10 +32,10 @@ use crate::{
     service::Context,
 };
 
-/// Files, edits or segments whose errors are reported.
+/// The maximum number of files, edits or segments whose errors are reported.
 pub(super) const WRONG_MAX: usize = 100;
 
-/// What is to be defined.
+/// The unvalidated contents of a plan or apply request.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Drafts {
     /// (name, text) of each file.
@@ -43,11 +43,11 @@ pub(crate) struct Drafts {
     pub(crate) segments: Vec<SegmentDraft>,
     /// (JSON, the revision that it is based on) of each document from an editor.
     pub(crate) edits: Vec<(String, LogIndex)>,
-    /// Identifier types that exist stay as they are.
+    /// Whether existing identifier types are left unchanged.
     pub(crate) keep_identifiers: bool,
-    /// The definitions that the change was planned upon; `None`: whatever they are.
+    /// The version of the definitions that the change was planned against; `None`: any.
     pub(crate) planned: Option<LogIndex>,
-    /// Tags, segments and templates that are not among them go.
+    /// Whether tags, segments and templates that the documents omit are deleted.
     pub(crate) prunes: bool,
     /// Only in a change request, instead of documents.
     pub(crate) tag_operation: Option<TagOperation>,
@@ -58,7 +58,7 @@ pub(crate) struct Drafts {
 }
 
 impl Drafts {
-    /// Removes and returns what is done to tags besides defining them.
+    /// Removes and returns the request's deletions and rollbacks of tags.
     ///
     /// # Errors
     /// PermissionDenied.
@@ -132,7 +132,7 @@ impl Drafts {
         declared
     }
 
-    /// Documents of all files, then segments; the catalog gives identifier types their numbers.
+    /// Parses the edits, files and segments. The catalog assigns numbers to identifier types later.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
@@ -348,7 +348,7 @@ fn refuse_doubles(documents: &ApplyDocuments) -> Result<()> {
     }
 }
 
-/// Files without documents are rather a mistake than the wish that everything goes.
+/// Rejects pruning with no documents, which is more likely a mistake than a wish to delete all.
 fn refuse_nothing(documents: &ApplyDocuments) -> Result<()> {
     let is_nothing = documents.identifiers.is_empty()
         && documents.tables.is_empty()

@@ -54,7 +54,8 @@ pub(super) fn check_new_forms(
     }))
 }
 
-/// Confirms the new forms that no request precedes, and keeps the confirmations of known ones.
+/// Confirms new forms if no erasure, refusal or list precedes them, and keeps the confirmations of
+/// existing ones.
 fn complete_confirmations(context: &Context, catalog: &Catalog, documents: &mut ApplyDocuments) {
     for form in &mut documents.identifiers {
         let Some(hash_of) = &mut form.hash_of else {

@@ -84,7 +84,7 @@ impl CatalogService {
         warnings
     }
 
-    /// `None` if the table has no events yet, or if they cannot all be read.
+    /// The distinct event names of a table; `None` if it has none yet, or they cannot all be read.
     async fn event_names(&self, view: &View, table: &Name) -> Option<BTreeSet<String>> {
         let (context, index) = (&self.context, view.whole().applied);
         let schema = view.visible().table_at(table.as_str(), index)?;

@@ -54,7 +54,7 @@ impl CatalogService {
     ///
     /// # Errors
     /// PermissionDenied if they delete rows, and the caller may not delete a table. Conflict if
-    /// they would delete rows that the caller has not been told of.
+    /// they would delete rows that no plan has shown to the caller.
     pub(super) async fn check_max_ages(
         &self,
         view: &View,

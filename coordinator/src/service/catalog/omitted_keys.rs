@@ -40,7 +40,7 @@ pub(super) fn complete(
     for spec in specs.iter_mut().filter(|spec| spec.hash_of.is_none()) {
         complete_identifier(catalog, spec)?;
     }
-    // A table with several types decides between them, before a table that has one of them alone.
+    // Rank the types of tables with more identifiers first, since those show their relative order.
     let mut linking = Vec::from_iter(tables.iter());
     linking.sort_by_key(|table| std::cmp::Reverse(table.identifiers.len()));
     for table in linking {
@@ -86,7 +86,7 @@ fn complete_identifier(catalog: &Catalog, spec: &mut IdentifierSpec) -> Result<(
     Ok(())
 }
 
-/// Gives those of the types `names` a priority that lack one.
+/// Assigns a priority to each of the types `names` that lacks one.
 fn rank(catalog: &Catalog, specs: &mut [IdentifierSpec], names: &[Name]) {
     let plain = specs.iter().filter(|spec| spec.hash_of.is_none());
     let mut all = Vec::from_iter(plain.map(|spec| IdentifierOutline {

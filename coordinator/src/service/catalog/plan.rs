@@ -1,4 +1,4 @@
-//! What definitions would change, and whom they would move: told before anything does.
+//! Plans a change: which definitions it would alter, and who would enter and leave each segment.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -36,40 +36,40 @@ use crate::{
     },
 };
 
-/// Time that the newest index is waited for.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long to wait until the newest index is served.
+const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Segments whose sizes are asked for at the same time.
-const AT_ONCE: usize = 4;
+/// The number of segments that are counted concurrently.
+const CONCURRENT_SEGMENTS: usize = 4;
 
-/// How much a plan tells of those who would enter each segment, and of those who would leave it.
+/// How much detail a plan gives about the people who would enter or leave each segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PlanExtent {
-    /// People named.
+    /// The maximum number of example people.
     pub(crate) people: usize,
-    /// Values that set them apart.
+    /// The maximum number of tag values that distinguish them.
     pub(crate) values: usize,
 }
 
 /// What applying definitions would do.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Planned {
-    /// The definitions that were compared.
+    /// The version of the definitions that the plan was made against.
     pub(crate) definitions: LogIndex,
-    /// One for each definition, in their order, then what would be gone.
+    /// One for each definition, in order, followed by the deletions.
     pub(crate) changes: Vec<PlannedChange>,
-    /// What the rules of identifiers would make of people who are known, once they are resolved
-    /// anew; `None`: no rule changes.
+    /// The effect of re-resolving existing people under the new identifier rules; `None` if no rule
+    /// changes.
     pub(crate) people: Option<ReresolvePreview>,
-    /// Segments that would be other sets, or gone, by name.
+    /// The segments whose members could change or that would be deleted, by name.
     pub(crate) segments: Vec<SegmentEffect>,
     /// Metrics that would have other definitions.
     pub(crate) metrics: Vec<MetricEffect>,
-    /// Index of the sizes.
+    /// The log index at which the people were counted.
     pub(crate) index: LogIndex,
-    /// What `now()` meant.
+    /// The value of `now()` in the counts.
     pub(crate) as_of: AsOf,
-    /// People in all.
+    /// The total number of people.
     pub(crate) population: u64,
     /// Warnings about the SQL of the tags in the documents.
     pub(crate) warnings: Vec<Message>,
@@ -77,36 +77,36 @@ pub(crate) struct Planned {
     pub(crate) deliveries: Vec<DeliveryReader>,
 }
 
-/// Whom a segment would gain and lose.
+/// How a change would affect the members of a segment.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct SegmentEffect {
     pub(crate) name: String,
-    /// `None`: there is no such segment yet, or there is a problem.
+    /// Its current size. `None`: the segment is new, or there is a `problem`.
     pub(crate) before: Option<u64>,
     pub(crate) after: u64,
     pub(crate) entered: u64,
     pub(crate) left: u64,
-    /// Some who would come in, ascending.
+    /// Examples of people who would enter, ascending.
     pub(crate) entered_sample: Vec<OneId>,
-    /// Some who would go, ascending.
+    /// Examples of people who would leave, ascending.
     pub(crate) left_sample: Vec<OneId>,
     /// Why there are no sizes.
     pub(crate) problem: Option<Message>,
-    /// Tags whose next run changes who is in it: it counts by their next values where these are
+    /// The tags whose next run changes its members. The counts use their next values if those are
     /// known.
     pub(crate) awaited: Awaited,
-    /// What those who would come in have more often than everybody.
+    /// The tag values that are more frequent among the entering people than in the population.
     pub(crate) entered_values: DistinctiveValues,
-    /// The same of those who would go.
+    /// Likewise for the people who would leave.
     pub(crate) left_values: DistinctiveValues,
 }
 
 impl CatalogService {
-    /// What `drafts` would change, with the sizes of every segment that they concern and, up to
-    /// `extent`, who would enter and who would leave.
+    /// What `drafts` would change, with the sizes of every affected segment and, up to `extent`,
+    /// who would enter and who would leave.
     ///
     /// # Errors
-    /// Those of applying the same; Unavailable where the newest index is not served in time.
+    /// Those of applying `drafts`; Unavailable if the newest index is not served in time.
     pub(crate) async fn plan(&self, drafts: Drafts, mut extent: PlanExtent) -> Result<Planned> {
         let mut checked = self.check_change(drafts, Purpose::Plan).await?;
         let repeated = self.repeated_tags(&checked).await?;
@@ -134,7 +134,7 @@ impl CatalogService {
     /// Warnings about new tags whose values repeat those of a tag that the caller may see.
     pub(super) async fn repeated_tags(&self, checked: &CheckedChange) -> Result<Vec<Message>> {
         let (context, index) = (&self.context, checked.view.whole().applied);
-        context.served_at(index, PATIENCE).await?;
+        context.served_at(index, SERVED_TIMEOUT).await?;
         let (at, zone) = ((index, AsOf(now_micros())), context.cluster()?.zone);
         let point = ReadPoint::at(context, &checked.view, at, &zone);
         Ok(repeated_values(context, point, &checked.documents.tags).await)
@@ -162,7 +162,7 @@ impl CatalogService {
         let affected = self.context.affected_deliveries(catalog, &preview.changes);
         let deliveries = affected.await?;
         let index = catalog.applied;
-        self.context.served_at(index, PATIENCE).await?;
+        self.context.served_at(index, SERVED_TIMEOUT).await?;
         let comparison = Comparison {
             context: &self.context,
             preview: &preview,
@@ -171,7 +171,7 @@ impl CatalogService {
         };
         let effects = preview.segments.iter().map(|name| comparison.effect(name));
         let effects: Vec<_> = effects.collect();
-        let segments = stream::iter(effects).buffered(AT_ONCE);
+        let segments = stream::iter(effects).buffered(CONCURRENT_SEGMENTS);
         let segments = segments.try_collect().await?;
         let starts_reresolution = preview.after.reresolution != catalog.reresolution;
         let people = match starts_reresolution || changes_rules(catalog, &preview) {
@@ -209,7 +209,7 @@ impl CatalogService {
     }
 }
 
-/// Whether a rule by which people are told apart would be another one.
+/// Whether identity resolution would change: an identifier type changes, or a table gains one.
 fn changes_rules(catalog: &Catalog, preview: &Preview) -> bool {
     let mut tables = catalog.tables.keys();
     if tables.any(|table| {
@@ -229,7 +229,7 @@ fn is_defined(catalog: &Catalog, segment: &Name) -> bool {
     defined.is_some()
 }
 
-/// Segments as they are and as they would be, over the same people at the same moment.
+/// Compares segments before and after a change, over the same people at the same snapshot.
 struct Comparison<'a> {
     context: &'a Context,
     preview: &'a Preview,
@@ -238,8 +238,8 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    /// What a segment gains and loses. Where its expression fails for somebody, that is told as its
-    /// problem: the definitions can be applied all the same.
+    /// The effect on one segment. If its expression cannot be evaluated, that is reported as its
+    /// `problem`, because the definitions can still be applied.
     async fn effect(&self, name: &Name) -> Result<SegmentEffect> {
         match self.sized(name).await {
             Err(error) if error.kind() == ErrorKind::Invalid => Ok(SegmentEffect {
@@ -258,7 +258,7 @@ impl Comparison<'_> {
         let bound = self.bind(name)?;
         let sizes = Difference::of(self.context, &self.point, (&bound, &[])).await?;
         let (entered, left) = (sizes.entered(), sizes.left());
-        // Of the two sets, by their places, those in one and not in the other.
+        // The people who are in the set at position `one`, but not in the set at `other`.
         let alone = |one: usize, other: usize| {
             let other = Predicate::Not(Box::new(bound.predicates[other].clone()));
             Predicate::And(vec![bound.predicates[one].clone(), other])
@@ -274,7 +274,7 @@ impl Comparison<'_> {
                 true => Vec::new(),
                 false => self.some(&bound, alone(0, 1), left).await?,
             },
-            // Into a new one everybody comes: `tagma tgi` tells who they are.
+            // All members enter a new segment, and `tagma tgi` can describe them.
             entered_values: match is_new {
                 true => DistinctiveValues::default(),
                 false => self.telling(&bound, alone(1, 0), entered).await?,
@@ -288,7 +288,7 @@ impl Comparison<'_> {
         })
     }
 
-    /// The segment as it is, and as it would be once tags have run; nobody where there is none.
+    /// Binds the segment as it is, and as it would be once tags have run. A missing one is empty.
     fn bind(&self, name: &Name) -> Result<Bound> {
         let ReadPoint {
             catalog,
@@ -314,7 +314,7 @@ impl Comparison<'_> {
         Ok(counted.population)
     }
 
-    /// What sets the `size` people of a set apart.
+    /// The tag values that distinguish a set of `size` people from the population.
     async fn telling(&self, bound: &Bound, set: Predicate, size: u64) -> Result<DistinctiveValues> {
         match (self.extent.values, size) {
             (0, _) | (_, 0) => Ok(DistinctiveValues::default()),
@@ -325,7 +325,7 @@ impl Comparison<'_> {
         }
     }
 
-    /// The first of the `size` people in a set.
+    /// The first people of a set of `size` people, as examples.
     async fn some(&self, bound: &Bound, set: Predicate, size: u64) -> Result<Vec<OneId>> {
         if self.extent.people == 0 || size == 0 {
             return Ok(Vec::new());

@@ -25,7 +25,7 @@ pub(crate) struct SegmentDraft {
 }
 
 impl SegmentDraft {
-    /// The definition; a tree is saved with its text. The names in it are not looked up yet.
+    /// Builds the definition, printing a tree as text. The names in it are not resolved yet.
     ///
     /// # Errors
     /// Invalid, with the segment's name.

@@ -178,7 +178,8 @@ impl CatalogService {
         Ok(found)
     }
 
-    /// SQL converts between text and numbers implicitly, so it can stay valid and change meaning.
+    /// Warns about the tags that read a column which becomes text. SQL converts between text and
+    /// numbers implicitly, so it can stay valid and change meaning.
     async fn text_warnings(
         &self,
         catalog: &Catalog,
@@ -308,7 +309,8 @@ fn with_every_row(point: &ReadPoint, table: &TableSchema) -> ReadPoint {
     point
 }
 
-/// A connector sends rows again, and relies on its table to count them once.
+/// Rejects converting a table that a connector writes to. A connector may resend rows, and relies
+/// on the table's key to deduplicate them.
 fn check_no_connector(catalog: &Catalog, table: &TableSchema) -> Result<()> {
     let connectors = StoredConnector::all(catalog)?;
     let mut documents = connectors.iter().map(|stored| &stored.document);
@@ -376,8 +378,8 @@ impl Dependent {
     }
 }
 
-/// A live tag's values continue by the schema of its last run, so its published version matters as
-/// well as its definition.
+/// Reports the live tags that cannot follow `changes`. A live tag is updated with the schema of its
+/// last run, so its published version matters as well as its definition.
 fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>]) -> Vec<Message> {
     let mut problems = Vec::new();
     for (name, tag) in &catalog.tags {

@@ -24,7 +24,7 @@ use crate::{
 /// Maximum number of events in a description.
 const EVENTS_MAX: usize = 1_000;
 
-/// Columns that one query counts, which keeps it within the size limit of SQL.
+/// The maximum number of columns that one query counts, to stay within the size limit of SQL.
 const COLUMNS_PER_QUERY: usize = 400;
 
 /// Result columns before the counts of values: event, rows, people, first time, last time.

@@ -14,10 +14,10 @@ use crate::{
 };
 
 impl CatalogService {
-    /// Templates of an index, those first that are used first; `None`: as they are now.
+    /// The templates at `index` (`None`: the latest), in the order in which they are tried.
     ///
     /// # Errors
-    /// Expired; Unavailable where no leader is heard of.
+    /// Expired; Unavailable without recent contact with a leader.
     pub(crate) async fn templates(
         &self,
         index: Option<LogIndex>,

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// How long to wait for in-flight writes before leadership is transferred.
-const DRAIN_PATIENCE: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A coordinator's request to join the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -266,7 +266,7 @@ pub(crate) async fn hand_over(context: &Context) {
         crate::service::delivery::LeaderEngine::drain(context).await
     };
     // The sequencer accepts no new write until this guard is dropped; the next leader gets them.
-    let still = tokio::time::timeout(DRAIN_PATIENCE, context.sequencer.still()).await;
+    let still = tokio::time::timeout(DRAIN_TIMEOUT, context.sequencer.still()).await;
     context.raft.hand_over().await;
     drop(still);
 }

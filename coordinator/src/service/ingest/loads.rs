@@ -40,13 +40,13 @@ use crate::{
 };
 
 /// How long to wait for merges to be applied once all rows of a load are committed.
-const SETTLING_PATIENCE: Duration = Duration::from_secs(60);
+const MERGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Longest time for which one call waits for merges.
 const SETTLING_STEP: Duration = Duration::from_secs(2);
 
 /// How long a request waits for workers to flush their backlog of earlier writes.
-const STORING_PATIENCE: Duration = Duration::from_secs(5);
+const BACKLOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Writes of one stream that are prepared at the same time.
 const STREAM_PREPARING: usize = 4;
@@ -253,7 +253,7 @@ impl IngestService {
         self.context.leads().await;
         let term = term_of(&self.context.raft);
         let write = async {
-            until_stored(&self.context.served, STORING_PATIENCE).await?;
+            until_stored(&self.context.served, BACKLOG_TIMEOUT).await?;
             let _place = self.context.gates.loads.enter().await?;
             let prepared = self.prepare(raw).await?;
             before(&self.context, &prepared).await?;
@@ -424,7 +424,7 @@ impl IngestService {
     /// # Errors
     /// Unavailable if that takes too long.
     pub(super) async fn merges_applied(&self, through: LogIndex) -> Result<LogIndex> {
-        let landed = tokio::time::timeout(SETTLING_PATIENCE, self.landed(through)).await;
+        let landed = tokio::time::timeout(MERGE_TIMEOUT, self.landed(through)).await;
         let message = "earlier merges have not been applied yet: try again";
         let pending = || Error::new(ErrorKind::Unavailable, message);
         landed.ok().flatten().ok_or_else(pending)
@@ -437,7 +437,7 @@ impl IngestService {
     /// Unavailable if that takes too long. The rows are committed nevertheless.
     async fn settled(&self, mut load: Load) -> Result<Load> {
         let landed = self.landed(load.state.last_index);
-        let landed = tokio::time::timeout(SETTLING_PATIENCE, landed).await;
+        let landed = tokio::time::timeout(MERGE_TIMEOUT, landed).await;
         landed.ok().flatten().ok_or_else(|| {
             let message = message!(
                 "merges_pending",

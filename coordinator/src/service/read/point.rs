@@ -35,7 +35,7 @@ use crate::{
 };
 
 /// How long a read waits for `at_least`, or another required index, to be served.
-const AT_LEAST_PATIENCE: Duration = Duration::from_secs(30);
+const AT_LEAST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The caller's choice of the snapshot to read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -90,12 +90,12 @@ impl ReadPoint {
         context.cluster()?;
         if read.linearizable {
             let index = context.read_index().await?;
-            context.served_at(index, AT_LEAST_PATIENCE).await?;
+            context.served_at(index, AT_LEAST_TIMEOUT).await?;
         }
         if let Some(at_least) = read.at_least {
-            context.served_at(at_least, AT_LEAST_PATIENCE).await?;
+            context.served_at(at_least, AT_LEAST_TIMEOUT).await?;
         } else if read.index.is_none() {
-            context.caught_up(AT_LEAST_PATIENCE).await?;
+            context.caught_up(AT_LEAST_TIMEOUT).await?;
         }
         let served = *context.served.watch().borrow();
         let index = read.index.unwrap_or(served);

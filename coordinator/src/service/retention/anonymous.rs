@@ -22,7 +22,7 @@ use crate::{
     service::{Context, identity::erase::erase_behind},
 };
 
-/// The people in one entry. Writes pause while they are checked again.
+/// The maximum number of people erased by one entry. Writes pause while they are checked again.
 const PEOPLE_PER_ENTRY: usize = 10_000;
 
 /// The key of the record with the [`PendingExpiry`].
@@ -188,7 +188,7 @@ pub(crate) async fn count(context: &Context, expiry: &AnonymousExpiry) -> Result
     Ok(find(context, expiry, recent).await?.1.len() as u64)
 }
 
-/// Whether rows may have moved to a split person, whom an earlier scan then took for inactive.
+/// Whether a split may have moved rows to a person whom an earlier scan found inactive.
 fn may_have_split(before: &Catalog, now: &Catalog) -> bool {
     let loads = now.producers.values().filter_map(|one| one.load.as_ref());
     let mut undos = loads.filter_map(|load| load.undone);
@@ -248,7 +248,7 @@ async fn erase_inactive(
     let (mut check, found) = find(context, expiry, recent_seq).await?;
     let mut erased = 0;
     for candidates in found.chunks(PEOPLE_PER_ENTRY) {
-        // The first scan leaves few rows for the one during which writes wait.
+        // Catch up before the write barrier too, so that the scan that blocks writes is short.
         check.catch_up(context).await?;
         let barrier = context.sequencer.still().await?;
         let catalog = check.catch_up(context).await?;

@@ -80,11 +80,11 @@ pub(crate) struct RefusalChange {
     pub(crate) list: String,
 }
 
-/// What a change of refusals has named.
+/// The result of a change of refusals: its log index, and how many people it covered.
 pub(crate) struct ChangedRefusals {
     pub(crate) index: LogIndex,
     pub(crate) people: u64,
-    /// Identifiers that no person has.
+    /// The number of named identifiers that no person has.
     pub(crate) unknown: u64,
 }
 
@@ -360,7 +360,7 @@ impl PurposeService {
         Ok(())
     }
 
-    /// The caller holds the [`RefusalWriter`].
+    /// Stores a change of refusals. The caller must hold the [`RefusalWriter`] lock.
     async fn store_in_turn(
         &self,
         purpose: Purpose,

@@ -1,4 +1,4 @@
-//! Audience questions: how many, who, why.
+//! Segment queries: counting people, listing members, and explaining a person's membership.
 
 use std::ops::Range;
 
@@ -33,13 +33,13 @@ use crate::{
 /// How many members of an audience can be listed without the `export` permission.
 const LISTED_PEOPLE_MAX: u64 = 1_000;
 
-/// Answers how many, who, and why.
+/// Counts, lists and explains the members of segments.
 #[derive(Clone)]
 pub(crate) struct SegmentService {
     pub(crate) context: Context,
 }
 
-/// How many.
+/// The result of a count.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Counted {
     pub(crate) count: u64,
@@ -50,14 +50,14 @@ pub(crate) struct Counted {
     pub(crate) warnings: Vec<Warning>,
 }
 
-/// Size after a conjunct; no text for the population.
+/// A waterfall step: the count after one more conjunct. `expr` is `None` for the population.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) expr: Option<String>,
     pub(crate) count: u64,
 }
 
-/// What to send with each member.
+/// A request for a segment's members, with the tags and identifiers to return for each.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MembersQuery {
     pub(crate) expr: ExpressionInput,
@@ -69,25 +69,25 @@ pub(crate) struct MembersQuery {
     pub(crate) limit: Option<u64>,
     /// Whether the caller can read packed parts.
     pub(crate) packed: bool,
-    /// Only those who were in another segment, or with `true` those who were not.
+    /// Keeps only the people who were in another segment or, with `true`, those who were not.
     pub(crate) earlier: Option<(SegmentAt, bool)>,
-    /// People who are no members, whatever the expression says.
+    /// People to exclude, even if they match the expression.
     pub(crate) omitted: Option<PeopleList>,
 }
 
-/// Members, and what every part repeats.
+/// A stream of members, with the snapshot and counts that apply to all its parts.
 pub(crate) struct MembersStream {
     pub(crate) parts: MemberParts,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) count: u64,
-    /// Members after the person that was named: those who come.
+    /// The number of members after the query's `after`, which the stream returns.
     pub(crate) remaining: u64,
     /// How many of the query's `omitted` people would otherwise be members.
     pub(crate) omitted: Option<u64>,
 }
 
-/// Why a person is in or not.
+/// A normalized expression and, for one person, the result of each of its conditions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Explained {
     pub(crate) normalized: String,
@@ -98,14 +98,14 @@ pub(crate) struct Explained {
     pub(crate) as_of: AsOf,
 }
 
-/// A leaf for one person.
+/// The result of one leaf condition for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LeafResult {
     pub(crate) expr: String,
     pub(crate) holds: bool,
-    /// (tag, value).
+    /// The person's value of each tag that the leaf reads: (tag, value).
     pub(crate) values: Vec<(String, String)>,
-    /// (subquery, value).
+    /// The person's result of each subquery in the leaf: (subquery, value).
     pub(crate) subqueries: Vec<(String, String)>,
 }
 
@@ -118,7 +118,7 @@ impl SegmentService {
         &self.context
     }
 
-    /// How many people, and after each conjunct if asked.
+    /// Counts the people in a segment. With `waterfall`, also counts after each conjunct.
     ///
     /// # Errors
     /// Invalid expressions, Expired or Unavailable indexes, and those of the workers.
@@ -146,7 +146,7 @@ impl SegmentService {
             vec![&expr]
         };
         if waterfall {
-            // The limits are those of the whole, not of each step.
+            // The limits apply to the whole expression, not to each step.
             point.bind(&[&expr])?;
         }
         let bound = point.bind(&parts)?;
@@ -177,7 +177,7 @@ impl SegmentService {
         })
     }
 
-    /// Who, in OneID order.
+    /// Streams the members of a segment, in OneID order.
     ///
     /// # Errors
     /// As [`SegmentService::count`], NotFound for an unknown tag or identifier type.
@@ -287,7 +287,7 @@ impl SegmentService {
         })
     }
 
-    /// How many are in the one set of `bound`, and how many of them come after a person.
+    /// Counts the members of the only set of `bound`, and those with a OneID above `after`.
     async fn count_after(
         &self,
         (point, bound, held): (&ReadPoint, &Bound, &[HeldPeople]),
@@ -296,7 +296,7 @@ impl SegmentService {
         let before = Predicate::Below(after.get() + 1);
         let mut sets = bound.predicates.clone();
         sets.push(Predicate::Not(Box::new(before)));
-        // Each count is that of the set within those before it.
+        // Each count is of the set intersected with the earlier ones.
         let sets = bound.asking(sets);
         let question = selections::question_naming(&self.context, point, &sets, held).await?;
         let counted = self.context.router.count(&question).await?;
@@ -304,7 +304,7 @@ impl SegmentService {
         Ok((size(0), size(1)))
     }
 
-    /// The expression as Tagma reads it, and every leaf for one person.
+    /// Normalizes an expression and, if `person` is given, evaluates each leaf for that person.
     ///
     /// # Errors
     /// As [`SegmentService::contains`].
@@ -356,7 +356,7 @@ impl SegmentService {
         Ok(explained)
     }
 
-    /// The index at which a plain read runs now.
+    /// Resolves `index` as a read would: checks that it is readable, or returns the served index.
     pub(crate) async fn read_index(&self, index: Option<LogIndex>) -> Result<LogIndex> {
         let read = ReadRequest {
             index,
@@ -393,7 +393,7 @@ impl SegmentService {
     }
 }
 
-/// What the person's rows answer to the subqueries of a leaf.
+/// The text of each subquery in a leaf, with its value for the person.
 fn subqueries_of(
     leaf: &Expr,
     set: &Predicate,

@@ -1,4 +1,4 @@
-//! Export documents in `plan` and `apply`. Only one that changes needs permissions.
+//! Export documents in `plan` and `apply`. Only a document that changes needs permissions.
 
 use tagma_core::{
     ErrorKind, Message, ToMessage,

@@ -154,7 +154,8 @@ impl ExportSource {
         };
         let point = ReadPoint::resolve(&context, &read).await?;
         let (catalog, index) = (&point.catalog, point.index);
-        // No purge would delete a snapshot from after the erasure.
+        // Wait for their removal: no purge would delete a snapshot that is written after the
+        // erasure.
         if has_values_of_former_holders(&context, catalog).await? {
             let message = message!(
                 "export_awaits_erasure",
@@ -292,7 +293,7 @@ impl Source for ExportSource {
 
     async fn finish(&self, outcome: std::result::Result<u64, ErrorKind>) -> Result<()> {
         let (caller, definition) = (&self.context.caller, &self.document.definition);
-        // An export of everything says nothing about which tags are needed.
+        // An export of everything does not show which tags are needed, so it counts as no usage.
         let is_selective = ![&definition.tags, &definition.segments].contains(&&ExportedNames::All);
         if let Some(tags) = caller.take_tags().filter(|_| is_selective) {
             let health = self.context.state::<TagHealthState>();

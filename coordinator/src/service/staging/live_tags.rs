@@ -18,7 +18,7 @@ use crate::{clock::now_micros, error::Error};
 
 const HOUR_MICROS: i64 = 60 * 60 * 1_000_000;
 
-/// Wednesday, 3 January 2024: a schedule is judged by the same day whenever it is applied.
+/// Wednesday, 3 January 2024: a fixed day, so that the check of a schedule is deterministic.
 const SAMPLE_DAY: AsOf = AsOf(1_704_240_000_000_000);
 
 /// The error for the SQL of a live tag that needs the data of all people.

@@ -1,4 +1,4 @@
-//! What the SQL of tags reads: the catalog, which cannot understand it, is told.
+//! Finds the tables, columns and tags that the SQL of tags reads. The catalog cannot parse SQL.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,8 +11,7 @@ use tagma_sql::{SqlRuntime, analyse::summarize, tables::PEOPLE};
 
 use super::{derived_tables::resolve_reads, staged::StagedCatalog};
 
-/// What each of the tags that are computed by SQL of their own reads, by the definitions in
-/// `staged`.
+/// What each SQL tag among `tags` reads, under the definitions in `staged`.
 pub(in crate::service) async fn sql_reads(
     sql: &SqlRuntime,
     staged: &StagedCatalog<'_>,

@@ -35,7 +35,7 @@ use crate::{
     query::CatalogScope,
 };
 
-/// A summary with which SQL always gets the default dialect. Its text does not show every date.
+/// Summarizes SQL so that it always gets the default dialect, as its text may not show all dates.
 fn summarize_for_default_dialect(sql: &str) -> SqlSummary {
     let mut summary = summarize(sql);
     summary.meaning_changes.insert(MeaningChange::WholeDays);
@@ -45,7 +45,7 @@ fn summarize_for_default_dialect(sql: &str) -> SqlSummary {
 /// Fewer tags than this are planned one by one.
 const PLANNED_TOGETHER_MIN: usize = 64;
 
-/// The catalog with the documents on top.
+/// A view of the catalog as it would be with the documents applied.
 pub(in crate::service) struct StagedCatalog<'a> {
     current: CatalogScope<'a>,
     pub(super) catalog: &'a Catalog,
@@ -73,7 +73,7 @@ impl<'a> StagedCatalog<'a> {
         }
     }
 
-    /// Derives what the tags need of the staged events. Returns what is wrong with them.
+    /// Expands the staged business events that `tags` read. Returns the problems that it finds.
     pub(in crate::service) fn expand_tags(&self, tags: &mut [TagDefinition]) -> Vec<Message> {
         let names = self.business_event_names();
         let events = Vec::from_iter(names.iter().filter_map(|name| self.business_event(name)));
@@ -159,7 +159,7 @@ impl<'a> StagedCatalog<'a> {
         found.collect()
     }
 
-    /// `known` has the warnings about SQL that has already been found valid.
+    /// Checks one tag. `known` has the warnings of its SQL, if that was already found valid.
     async fn check_tag_with(
         &self,
         sql: &SqlRuntime,
@@ -245,7 +245,7 @@ impl<'a> StagedCatalog<'a> {
         Vec::from_iter(shown.map(|warning| warning.to_message().about(kind, name)))
     }
 
-    /// What a tag's SQL is found to be.
+    /// Plans and validates a tag's SQL, and returns what it reads.
     ///
     /// # Errors
     /// As [`StagedCatalog::check_tag`].
@@ -277,7 +277,7 @@ impl<'a> StagedCatalog<'a> {
             .map_err(|error| Error::wrap(error.kind(), &error).with_diagnostic(error.diagnostic()))
     }
 
-    /// Whether the template has a condition that can be asked, and shows what there is.
+    /// Checks that a template's condition binds, and that its tags, tables and segments exist.
     ///
     /// # Errors
     /// Invalid with what is wrong and what to do.
@@ -429,7 +429,7 @@ impl<'a> StagedCatalog<'a> {
     }
 }
 
-/// Refuses the first of `names` that is not among those that there are.
+/// Returns an error for the first of `names` that is not in `there`.
 fn known(names: Vec<&Name>, what: &str, there: &[String]) -> Result<()> {
     let mut names = names.into_iter().map(Name::as_str);
     let Some(name) = names.find(|name| !there.iter().any(|known| known == name)) else {

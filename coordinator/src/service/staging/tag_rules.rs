@@ -78,7 +78,7 @@ pub(in crate::service) fn check_rules(
             first = diagnostic.with("rule", number);
         }
         let line = match rule.line {
-            // A definition that is kept has no file any more.
+            // A stored definition has no line numbers.
             0 => String::new(),
             line => format!(" (line {line})"),
         };

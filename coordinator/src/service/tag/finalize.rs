@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// How long to wait for the next leader to close a job that this one could not.
-const DECIDED_PATIENCE: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Closes a job whose run ended with `error`, so that it pins nothing. Returns `Ok` if the run was
 /// published after all, for example by a proposal whose outcome was unknown.
@@ -67,7 +67,7 @@ fn end_of(error: &Error) -> JobEnd {
 async fn decided(raft: &RaftNode, job: JobId) -> Result<()> {
     let mut applied = raft.applied();
     let closed = applied.wait_for(|_| !raft.catalog().jobs.contains_key(&job));
-    match tokio::time::timeout(DECIDED_PATIENCE, closed).await {
+    match tokio::time::timeout(CLOSE_TIMEOUT, closed).await {
         Ok(Ok(_)) => Ok(()),
         _ => {
             let message = message!(

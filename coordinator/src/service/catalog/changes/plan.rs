@@ -247,7 +247,8 @@ impl CatalogService {
         Ok(())
     }
 
-    /// One query reads one catalog, so the members are compared here.
+    /// Compares the members of `expr` at two snapshots. This is done in memory, because one query
+    /// can read only one catalog.
     async fn compare_members(&self, points: &[ReadPoint; 2], expr: &Expr) -> Result<SegmentEffect> {
         let _permit = self.context.gates.exports.enter().await?;
         let mut members = [Vec::new(), Vec::new()];
@@ -281,8 +282,8 @@ fn only_in(people: &[OneId], others: &[OneId]) -> (u64, Vec<OneId>) {
     )
 }
 
-/// A new definition gets all of its keys. Kinds that never need approval get none, because
-/// their keys can hold what a reviewer may not see, such as the settings of a channel.
+/// Converts a planned change for storage. A new definition lists all its keys. Kinds that never
+/// need approval list none, as they can hold what a reviewer may not see, like channel settings.
 fn stored_change(planned: PlannedChange, documents: &ApplyDocuments) -> StoredChange {
     let PlannedChange {
         change,

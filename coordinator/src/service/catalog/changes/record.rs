@@ -23,7 +23,7 @@ const STORED_BYTES_MAX: usize = 8 << 20;
 
 const REQUEST_BYTES_MAX: usize = 2 << 20;
 
-/// Events that a request keeps: its first one and the newest.
+/// The maximum number of events that a request keeps: its first one and the newest.
 const EVENTS_MAX: usize = 50;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,7 +129,7 @@ pub(crate) struct ChangeEvent {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct ChangeRequest {
     pub(crate) id: u64,
-    /// That of the record; zero before it is stored.
+    /// The revision of its record; zero before it is stored.
     #[serde(skip)]
     pub(crate) revision: LogIndex,
     pub(crate) title: String,

@@ -29,7 +29,8 @@ fn creators<'a>(accounts: &'a Accounts, mut pending: Vec<&'a Token>) -> BTreeSet
     found
 }
 
-/// Includes expired and revoked tokens, because the tokens that they created stay valid.
+/// The standalone tokens that act as `actor`. It includes expired and revoked ones, because the
+/// tokens that they created stay valid.
 fn tokens_of<'a>(accounts: &'a Accounts, actor: &str) -> Vec<&'a Token> {
     let Some(name) = actor.strip_prefix("token:") else {
         return Vec::new();

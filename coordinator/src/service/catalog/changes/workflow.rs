@@ -247,7 +247,8 @@ impl CatalogService {
         }
     }
 
-    /// An error of the author's documents can name anything that the author may see.
+    /// Redacts an error about the author's documents for a reviewer with a lower clearance, since
+    /// it can name anything that the author may see.
     fn error_of_author(&self, author: &Self, error: Error) -> Error {
         let is_about_documents = matches!(
             error.kind(),

@@ -1,4 +1,4 @@
-//! The end of a tag's life. A deprecated tag accepts no new readers. A retired tag leaves the
+//! Deprecating and retiring tags. A deprecated tag accepts no new readers. A retired tag leaves the
 //! catalog, so that no query or run can reach it, and its definition is archived in a record.
 
 use std::collections::BTreeSet;
@@ -93,8 +93,8 @@ impl CatalogService {
         Ok(found)
     }
 
-    /// Turns the documents of retired tags, and `operation`, into what the catalog applies. Returns
-    /// warnings.
+    /// Turns the documents of retired tags, and `operations`, into what the catalog applies.
+    /// Returns warnings.
     pub(in crate::service::catalog) async fn stage_life_cycle(
         &self,
         view: &View,

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use tagma_core::{OneId, Value, insight::Group, limits::TOP_VALUES_MAX, schema::TagKind};
 
-/// Distinct strings that are counted. Later ones are ignored, so the most frequent values of a tag
-/// with more are only those among the first.
+/// The maximum number of distinct strings that are counted. Later ones are ignored, so for a tag
+/// with more, the most frequent values are only those among the first.
 const STRINGS_MAX: usize = 100_000;
 
-/// Distinct numbers, dates or timestamps that are listed one by one.
+/// Up to this many distinct numbers, dates or timestamps are listed individually, without bins.
 const UNBINNED_MAX: usize = 32;
 
 const BINS: u64 = 10;
@@ -30,9 +30,9 @@ pub(crate) struct ValueSummary {
 pub(super) struct ValueCounter {
     kind: TagKind,
     with_value: u64,
-    /// Of a tag with ordered values: each as an integer, which takes the least memory.
+    /// The values of an ordered tag, each as an integer, which takes the least memory.
     numbers: Vec<i64>,
-    /// Of any other tag.
+    /// The number of people per value, for any other tag.
     strings: BTreeMap<Value, u64>,
 }
 
@@ -46,7 +46,7 @@ impl ValueCounter {
         }
     }
 
-    /// Counts so many people with this value.
+    /// Counts `people` people with this value.
     pub(super) fn add(&mut self, value: Value, people: u64) {
         self.with_value += people;
         let number = match value {

@@ -1,4 +1,4 @@
-//! The people whom each rule of a tag would match and give its value.
+//! Previews a rule tag: how many people match each rule, and how many get its value.
 
 use tagma_core::{
     OneId, Value,
@@ -79,7 +79,7 @@ impl Previewer<'_> {
         Ok(sizes.take(bound.predicates.len() + 1).collect())
     }
 
-    /// Examples, spread over the rules that give anybody a value.
+    /// Example people, spread over the rules that assign a value to at least one person.
     async fn examples(
         &self,
         tag: &TagDefinition,

@@ -78,7 +78,7 @@ struct PageReader<'a> {
 
 impl ProfileService {
     /// One page of the people who match, in OneID order. The first page starts with those who have
-    /// the text as an identifier, in addition to its size.
+    /// the text as an identifier; they do not count towards the page size.
     ///
     /// # Errors
     /// Invalid beyond a limit; NotFound for an unknown tag; PermissionDenied for a list of all
@@ -148,7 +148,7 @@ impl SearchQuery {
     }
 }
 
-/// Notes the kinds of terms, never their values.
+/// Records the kinds of search terms for the audit log, never their values.
 fn note_search(context: &Context, terms: &SearchTerms, is_identifier: bool) {
     let is_other = terms.name.is_none() && terms.last_digits.is_none();
     let is_identifier = is_identifier || is_other && terms.identifier.is_some();

@@ -230,7 +230,8 @@ async fn favourites_in_sql(
     Ok(groups.filter(|group| !is_top_up(&group.value)).collect())
 }
 
-/// A line that does not count must not fail the summary, as an amount that overflows would.
+/// Computes a column only for counted lines, so that an overflowing amount in an uncounted line
+/// cannot fail the summary.
 fn compute_only_if_counted(branch: &mut Branch, column_name: &str) {
     let is_counted = branch.columns[&name(IS_COUNTED)].clone();
     if let Some(value) = branch.columns.get_mut(&name(column_name))
@@ -243,7 +244,8 @@ fn compute_only_if_counted(branch: &mut Branch, column_name: &str) {
     }
 }
 
-/// `products` are the columns that say what was bought. Favourites are grouped by the first.
+/// Converts a result row to a [`Line`]. `products` are the columns that say what was bought, and
+/// favourites are grouped by the first.
 fn line(
     branch: &Branch,
     columns: &[Column],

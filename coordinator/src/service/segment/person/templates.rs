@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-/// The template that is used for somebody, if any; and what is wrong with those before it.
+/// The template chosen for a person, if any, and the errors of the templates tried before it.
 #[derive(Debug, Default)]
 pub(super) struct Fitting {
     pub(super) template: Option<TemplateDefinition>,
@@ -29,7 +29,7 @@ pub(super) struct Fitting {
 /// The template of that name, or the first that fits the person.
 ///
 /// # Errors
-/// NotFound for a name that there is not, with the nearest one; those of asking.
+/// NotFound for an unknown name, with the nearest one; those of querying the shard.
 pub(super) async fn fitting(
     context: &Context,
     point: &ReadPoint,
@@ -44,7 +44,7 @@ pub(super) async fn fitting(
     if templates.is_empty() {
         return Ok(Fitting::default());
     }
-    // Whom a template fits does not depend on who looks.
+    // Use the cluster's time zone, so that the choice of template does not depend on the caller's.
     let point = point.clone().in_zone(point.cluster_zone.clone());
     let prepare = async {
         let sets: Vec<Expr> = templates.iter().map(|known| known.expr.clone()).collect();

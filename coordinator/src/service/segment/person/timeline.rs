@@ -124,7 +124,7 @@ impl ProfileService {
         entries.truncate(page_size as usize);
         let last = entries.last().filter(|_| has_more);
         let next = last.map(|(position, _)| cursor(*position));
-        // Its other lines are removed last, so that the cursor passes no unread row.
+        // Remove the other lines of occurrences only now, so that the cursor skips no unread row.
         entries.retain(|(position, entry)| {
             entry.occurrence.is_some() || !grouped.rows.contains(&position.sequence)
         });
@@ -139,7 +139,8 @@ impl ProfileService {
     }
 }
 
-/// Staff may not list campaigns, so a row that shows a campaign's name brings its title.
+/// Adds the campaign's title to each outcome row that names one, since staff may not list
+/// campaigns.
 fn add_campaign_titles(
     catalog: &Catalog,
     entries: &mut [(RowPosition, TimelineEntry)],

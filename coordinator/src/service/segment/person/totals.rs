@@ -12,11 +12,11 @@ use crate::error::{Error, Result};
 
 pub(super) const FAVOURITES_MAX: usize = 5;
 
-/// The keys of occurrences that are kept in memory, and likewise the values for favourites. An
-/// account for all walk-in sales has more.
+/// The maximum number of occurrence keys kept in memory, and likewise of values for favourites. An
+/// account that collects all walk-in sales can exceed it.
 const KEYS_MAX: usize = 10_000;
 
-/// The bytes of all those keys and values, which can be long.
+/// The maximum total size of those keys and values, which can be long.
 const KEY_BYTES_MAX: usize = 4 << 20;
 
 /// A line of the event's expansion, whether it counts or not. `None` is NULL.
@@ -53,7 +53,7 @@ pub(super) struct Totals {
     key_bytes: usize,
     /// The lines that are occurrences of their own.
     unkeyed: OccurrenceSpan,
-    /// The first one, in upper case.
+    /// The first currency seen, in upper case.
     currency: Option<String>,
     mixes_currencies: bool,
 }
