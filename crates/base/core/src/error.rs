@@ -1,4 +1,4 @@
-//! What every crate shares about errors: what a caller should do, and how one is told.
+//! Error types that all crates share: the kinds of errors, and the error of a use case.
 
 use std::fmt;
 
@@ -11,8 +11,8 @@ const FULL_DISK_RETRY_MS: u64 = 1_000;
 
 /// Kind of an error, named after what the caller should do.
 ///
-/// Every public error of the workspace has `kind()`; the mapping to gRPC and HTTP codes stands
-/// once, in the proto crate.
+/// Every public error of the workspace has `kind()`. The mapping to gRPC and HTTP codes is in one
+/// place, in the proto crate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ErrorKind {
     /// The request is wrong: change it before sending it again.
@@ -21,21 +21,21 @@ pub enum ErrorKind {
     NotFound,
     /// The thing to create exists with other content.
     AlreadyExists,
-    /// The state has moved since it was read: read again, then retry.
+    /// The state has changed since it was read: read again, then retry.
     Conflict,
-    /// Another node leads: retry there.
+    /// Another node is the leader: retry there.
     NotLeader,
-    /// Not now: retry with back-off.
+    /// Temporarily unavailable: retry with backoff.
     Unavailable,
     /// The outcome is unknown: retry only what is idempotent.
     Timeout,
     /// A limit is reached: slow down, retry after the hint.
     Exhausted,
-    /// The index asked for is no longer readable: ask for a newer one.
+    /// The requested log index is no longer readable: use a newer one.
     Expired,
-    /// Versions do not fit together: upgrade one side.
+    /// The versions are incompatible: upgrade one side.
     Incompatible,
-    /// Stored bytes are damaged: an operator must act.
+    /// Stored data is corrupt: an operator must act.
     Corrupt,
     /// A bug in Tagma: report it.
     Internal,
@@ -91,7 +91,7 @@ impl fmt::Display for ErrorKind {
     }
 }
 
-/// An error and all its sources in one line, a colon between each two.
+/// The messages of an error and all its sources on one line, separated by colons.
 pub fn chain(error: &dyn std::error::Error) -> String {
     let errors = std::iter::successors(Some(error), |&error| error.source());
     Vec::from_iter(errors.map(ToString::to_string)).join(": ")
@@ -113,7 +113,7 @@ pub struct ServiceError {
 }
 
 impl ServiceError {
-    /// An error of a kind, in words for people.
+    /// An error with a kind and a human-readable message.
     pub fn new(kind: ErrorKind, message: impl Into<Message>) -> Self {
         Self::from_message(kind, message.into())
     }
@@ -129,12 +129,12 @@ impl ServiceError {
         }
     }
 
-    /// Wraps another layer's error: its kind, its words and its causes' words.
+    /// Wraps another layer's error. The message includes those of all its sources.
     pub fn wrap(kind: ErrorKind, source: &dyn std::error::Error) -> Self {
         Self::new(kind, chain(source))
     }
 
-    /// Another node leads.
+    /// The error of a node that is not the leader, with the leader's address if it is known.
     pub fn not_leader(leader: Option<String>) -> Self {
         let message = match &leader {
             Some(address) => format!("this node is not the leader: send the request to {address}"),
@@ -160,7 +160,7 @@ impl ServiceError {
         self
     }
 
-    /// Adds what exactly is wrong, for programs.
+    /// Adds a machine-readable reason.
     #[must_use]
     pub fn because(mut self, reason: ErrorReason) -> Self {
         self.reason = Some(reason);
@@ -182,19 +182,19 @@ impl ServiceError {
         Self::new(ErrorKind::NotFound, message).with_diagnostic(diagnostic)
     }
 
-    /// Adds the message for translation, unless it has no ID.
+    /// Adds the translatable form of the message, unless it has no ID.
     #[must_use]
     pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
         self.diagnostic = (!diagnostic.id.is_empty()).then(|| Box::new(diagnostic));
         self
     }
 
-    /// The message for translation.
+    /// The translatable form of the message.
     pub fn diagnostic(&self) -> Option<&Diagnostic> {
         self.diagnostic.as_deref()
     }
 
-    /// What the caller should do.
+    /// The error's kind, which determines what the caller should do.
     pub fn kind(&self) -> ErrorKind {
         self.kind
     }
@@ -209,7 +209,7 @@ impl ServiceError {
         self.retry_after_ms
     }
 
-    /// What exactly is wrong, where a program can act on it.
+    /// The machine-readable reason, if there is one.
     pub fn reason(&self) -> Option<ErrorReason> {
         self.reason
     }

@@ -1,24 +1,24 @@
-//! What exactly is wrong, where a program can act on it: finer than a kind, and only where needed.
+//! Machine-readable error reasons, for the cases where a client needs more detail than the kind.
 //!
-//! Owns the stable names that travel on the wire. Must not hold texts for people.
+//! Owns their stable names on the wire. Must not contain human-readable messages.
 
-/// Why a request was refused, for programs.
+/// A machine-readable reason why a request was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ErrorReason {
-    /// The sequence is not the producer's next: `expected` is. Kind Conflict.
+    /// The write's sequence number is not the producer's next one, `expected`. Kind Conflict.
     OutOfSequence {
         /// The producer's last sequence + 1, staged ones included.
         expected: u64,
     },
-    /// The producer was opened again: this epoch sends no more. Kind Conflict.
+    /// The producer was reopened, so writes from this epoch are rejected. Kind Conflict.
     Fenced,
-    /// Too many requests wait: the same one later. Kind Exhausted.
+    /// Too many requests are queued: retry later. Kind Exhausted.
     QueueFull,
-    /// A disk has too little room: the same request once there is more. Kind Exhausted.
+    /// A disk has too little free space: retry once space is freed. Kind Exhausted.
     DiskFull,
-    /// The request, or a part of it, is larger than is ever taken. Kind Invalid.
+    /// The request, or a part of it, exceeds a size limit. Kind Invalid.
     TooLarge,
-    /// The worker does not know people whom the question names: tell it, and ask again. Kind
+    /// The worker lacks a named set of people that the query uses: send it the set, and retry. Kind
     /// Unavailable.
     PeopleMissing,
     /// The request has no credentials. Kind Unauthenticated.
@@ -51,7 +51,7 @@ impl ErrorReason {
         }
     }
 
-    /// The sequence that is expected; 0 where the reason is another.
+    /// The expected sequence number of `OutOfSequence`; 0 for any other reason.
     pub fn expected_sequence(self) -> u64 {
         match self {
             Self::OutOfSequence { expected } => expected,

@@ -24,11 +24,11 @@ pub struct EventNotice {
     pub order_problems: Vec<OrderProblem>,
     /// Why those three lists may be incomplete or outdated, if they may.
     pub incomplete: Option<EventWarning>,
-    /// The unsettled problems of its tables.
+    /// The unresolved problems of its tables.
     pub table_problems: Vec<TableProblem>,
 }
 
-/// A change of a table's data that may make figures wrong, until a user settles it.
+/// A change of a table's data that may make figures wrong, until a user resolves it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TableProblem {
     /// The table.

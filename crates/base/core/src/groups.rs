@@ -1,10 +1,10 @@
-//! `Groups`: which rows of one person belong together, by the identifiers that they name.
+//! `Groups`: the connected components of one person's rows, linked by shared identifiers.
 //!
-//! Two rows are of one group if they name a common identifier, directly or through other rows. It
-//! is asked once rows are gone: a person whose rows fall into several groups was several people,
-//! and an identifier that no row names was nobody's. Rows tell identifiers apart by the beginnings
-//! of their hashes: within one person of n identifiers two are taken for one with probability
-//! n² / 2³³, which keeps rows together and takes nothing apart.
+//! Two rows are in the same group if they share an identifier, directly or through other rows. This
+//! is used after rows are removed: a person whose rows fall into several groups is really several
+//! people, and an identifier that no row has belongs to no person. Rows store only a prefix of each
+//! identifier's hash. Among a person's n identifiers, two collide with probability n² / 2³³, which
+//! can only keep rows together, never split them.
 
 use std::collections::BTreeMap;
 
@@ -17,22 +17,22 @@ pub const MARK_BYTES: usize = 4;
 /// a delivery outcome. The row follows that OneID, and is no evidence of who a person is.
 pub const ADDRESSED_BY_ONEID: &[u8] = &[0];
 
-/// Something by which rows belong together.
+/// A key that links the rows which have it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mark {
-    /// An identifier, by the beginning of its hash.
+    /// An identifier, represented by the prefix of its hash.
     Identifier([u8; MARK_BYTES]),
-    /// A OneID that rows came in under: for those that do not tell their identifiers.
+    /// The OneID under which rows arrived, for rows that do not record their identifiers.
     Origin(OneId),
 }
 
-/// Groups of marks, and whether any row has them.
+/// A union-find structure over marks, which also records whether each group has any rows.
 #[derive(Debug, Clone, Default)]
 pub struct Groups {
     places: BTreeMap<Mark, usize>,
-    /// Of each place one of the same group, of the group's first one itself.
+    /// Each mark's parent position. A group's root is its own parent.
     parents: Vec<usize>,
-    /// By first place of a group.
+    /// Whether the group has any rows, indexed by its root.
     has_rows: Vec<bool>,
 }
 
@@ -75,12 +75,12 @@ impl Groups {
         Self::default()
     }
 
-    /// Adds a mark that perhaps no row has.
+    /// Adds a mark without a row.
     pub fn know(&mut self, mark: Mark) {
         self.place(mark);
     }
 
-    /// Adds a row with these marks; one without any belongs to nobody and is left out.
+    /// Adds a row, which links all its marks. A row without marks is ignored.
     pub fn row(&mut self, marks: impl IntoIterator<Item = Mark>) {
         let mut marks = marks.into_iter();
         let Some(first) = marks.next() else {
@@ -93,29 +93,29 @@ impl Groups {
         }
     }
 
-    /// Rows with either mark belong together.
+    /// Merges the groups of the two marks.
     pub fn join(&mut self, a: Mark, b: Mark) {
         let (a, b) = (self.place(a), self.place(b));
-        // The earlier place stays first, so that numbers of groups follow the order of adding.
+        // The earlier root stays the root, so that group numbers follow insertion order.
         let (first, other) = (a.min(b), a.max(b));
         self.parents[other] = first;
         self.has_rows[first] |= self.has_rows[other];
     }
 
-    /// Number of the group of rows that a mark is of; `None` where no row has it.
+    /// The number of the mark's group; `None` if the mark is unknown or its group has no rows.
     pub fn of(&self, mark: Mark) -> Option<usize> {
         let group = self.first_of(*self.places.get(&mark)?);
         self.has_rows[group].then_some(group)
     }
 
-    /// Whether there are rows, all of one group, and none of the marks is without them.
+    /// Whether all marks form a single group, and that group has rows.
     pub fn are_one(&self) -> bool {
         let mut firsts = (0..self.parents.len()).filter(|place| self.parents[*place] == *place);
         let first = firsts.next();
         first.is_some_and(|first| self.has_rows[first]) && firsts.next().is_none()
     }
 
-    /// The first place of a mark's group, which is new where the mark is. Shortens the way there.
+    /// The root of the mark's group, adding the mark if it is new. Compresses the path.
     fn place(&mut self, mark: Mark) -> usize {
         let next = self.parents.len();
         let mut place = *self.places.entry(mark).or_insert(next);

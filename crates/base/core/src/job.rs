@@ -1,4 +1,4 @@
-//! What coordinators and workers tell each other about plans and tag runs, as bytes of
+//! The messages that coordinators and workers exchange about plans and tag runs, encoded with
 //! [`crate::catalog::codec`].
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,10 +23,10 @@ pub struct ShardPlan {
     pub predicates: Vec<Predicate>,
     /// Tags that they read.
     pub tags: Vec<TagSlot>,
-    /// What they ask of people's rows.
+    /// Their row subqueries.
     #[serde(default)]
     pub rows: RowPlan,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub as_of: AsOf,
     /// The caller's row scope. Other people are not evaluated, so they cannot cause an error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,10 +44,10 @@ pub struct TagJobSpec {
     pub published: Vec<TagSlot>,
     /// The cluster's default zone.
     pub zone: String,
-    /// Of each tag of rules its conditions, bound at the job's index.
+    /// The conditions of each rule tag, bound at the job's index.
     #[serde(default)]
     pub rules: Vec<RulePlan>,
-    /// Tags whose values took everybody and are there already.
+    /// Global tags whose values are already computed.
     #[serde(default)]
     pub given: Vec<GivenTag>,
     /// The outcomes table as a tag reads it, for each tag that may not read all of its rows.
@@ -86,7 +86,7 @@ impl TagJobSpec {
     }
 }
 
-/// Values of a tag that were computed over everybody.
+/// The precomputed values of a global tag, whose SQL needs data from all shards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GivenTag {
     /// The tag.
@@ -96,23 +96,22 @@ pub struct GivenTag {
     pub rows: Vec<(ShardId, String)>,
 }
 
-/// A query over everybody, as every shard needs to know it: the same question has the same plan
-/// everywhere.
+/// A global SQL query with everything needed to plan it, so that every shard derives the same plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SqlQuestion {
     /// One SELECT.
     pub sql: String,
-    /// The calendar of the SQL.
+    /// The time zone of the SQL.
     pub zone: String,
     /// The cluster's zone, for tables that name none.
     pub cluster_zone: String,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub as_of: AsOf,
     /// Every table at the index.
     pub tables: Vec<TableSchema>,
     /// Every tag defined at the index, as a column of `people`.
     pub published: Vec<TagSlot>,
-    /// Of which kind the values are where it computes a tag.
+    /// The kind of the tag, if the query computes one.
     pub tag: Option<TagKind>,
     /// The only people whose rows it sees; `None`: all people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -127,7 +126,7 @@ pub struct SqlQuestion {
     /// The comments of catalogs, by `table` or `table.column`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub comments: BTreeMap<String, String>,
-    /// Whose threads and memory it uses. Version 0.3.0 neither sends nor reads this.
+    /// The class whose threads and memory it uses. Version 0.3.0 neither sends nor reads this.
     #[serde(default)]
     pub workload: Workload,
 }
@@ -172,12 +171,12 @@ pub struct RulePlan {
     pub scoring: Vec<u8>,
 }
 
-/// What a worker made of a job for one shard: one result per tag, in the spec's order.
+/// A worker's result of a job for one shard: one result per tag, in the spec's order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardJobResult {
     /// People alive in the shard at the job's index.
     pub population: u64,
-    /// Per tag.
+    /// One result per tag.
     pub tags: Vec<TagSectionResult>,
 }
 
@@ -186,18 +185,18 @@ pub struct ShardJobResult {
 pub struct TagSectionResult {
     /// The tag.
     pub name: Name,
-    /// Key of the pack that the section lies in; empty in answers of early versions, which have
-    /// one.
+    /// Key of the pack that contains the section. Empty in responses of early versions, which write
+    /// only one pack.
     #[serde(default)]
     pub pack: String,
-    /// Where the section lies in the pack.
+    /// The section's location in the pack.
     pub section: SectionRef,
-    /// What is in it.
+    /// Statistics of the section's values.
     pub stats: TagStats,
-    /// Of a live tag what its values go on from.
+    /// For a live tag, the base from which its values are updated incrementally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveBase>,
-    /// Where the moments of the values lie in the pack, of a live tag of first or last values.
+    /// For a live tag of first or last values, the location of their row times in the pack.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moments: Option<SectionRef>,
 }
@@ -207,19 +206,19 @@ pub struct TagSectionResult {
 pub struct TagStats {
     /// People with a value.
     pub rows: u64,
-    /// Smallest value.
+    /// The minimum value.
     pub min: Option<Value>,
-    /// Greatest value.
+    /// The maximum value.
     pub max: Option<Value>,
-    /// Most frequent values of bool, category and set, by count, then value: at most
-    /// [`TOP_VALUES_MAX`], of one shard [`TOP_VALUES_PER_SHARD`].
+    /// The most frequent values of a bool, category or set, by count and then value. At most
+    /// [`TOP_VALUES_MAX`] overall, or [`TOP_VALUES_PER_SHARD`] for one shard.
     pub top: Vec<(Value, u64)>,
-    /// Of numbers, dates and timestamps the nine values that part the people into tenths: for each
-    /// tenth the smallest value that so many people do not exceed. A shard reports its own, which
-    /// bound those of all people; older workers report none.
+    /// The nine deciles of numbers, dates and timestamps: the k-th is the smallest value that k
+    /// tenths of the people do not exceed. A shard reports its own, which bound those of all
+    /// people; older workers report none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deciles: Vec<Value>,
-    /// How the rules fell, of a tag of rules.
+    /// For a rule tag, how many people matched no rule or several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleStats>,
     /// People of a live tag who got no value because theirs does not fit its kind, if any.
@@ -227,7 +226,7 @@ pub struct TagStats {
     pub unfit: Option<u64>,
 }
 
-/// How the rules of a tag fell.
+/// How many people a tag's rules left unmatched, or matched more than once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleStats {
     /// People for whom no rule holds.
@@ -236,7 +235,7 @@ pub struct RuleStats {
     pub overlapping: u64,
 }
 
-/// The object that a publish entry names: where every shard's sections lie.
+/// The object that a publish entry refers to, which lists every shard's sections.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagManifest {
     /// One per tag of the run.
@@ -258,7 +257,7 @@ pub struct TagManifestEntry {
     pub duration_ms: u64,
     /// Ascending by shard.
     pub shards: Vec<PackSection>,
-    /// Of a live tag what its values go on from.
+    /// For a live tag, the base from which its values are updated incrementally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveBase>,
     /// How workers update the values of a live tag. It replaces `live`.
@@ -292,15 +291,15 @@ pub struct PackSection {
     pub shard: ShardId,
     /// The pack's key.
     pub pack: String,
-    /// Where in it.
+    /// The section's location in the pack.
     pub section: SectionRef,
-    /// Where in it the moments of the values lie, of a live tag of first or last values.
+    /// For a live tag of first or last values, the location of their row times in the pack.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moments: Option<SectionRef>,
 }
 
 impl TagSectionResult {
-    /// The section as manifests name it; `only` is the pack of an answer that has one.
+    /// The section's manifest entry. `only` is the pack to use if this result names none.
     pub fn placed(&self, shard: ShardId, only: &str) -> PackSection {
         let pack = match self.pack.as_str() {
             "" => only,
@@ -339,12 +338,12 @@ impl TagStats {
     }
 }
 
-/// The most frequent values whose people are all counted. A shard that has told as many values as
-/// it may has others: of a value that it does not tell, nobody knows the number.
+/// The most frequent values whose total count is known exactly. A shard whose list is full may have
+/// omitted values, so a value that is missing from such a list has an unknown total.
 fn most_frequent(shards: &[TagStats]) -> Vec<(Value, u64)> {
     let has_others = |shard: &TagStats| shard.top.len() >= TOP_VALUES_PER_SHARD;
     let with_others = shards.iter().filter(|shard| has_others(shard)).count();
-    // People, and how many of the shards with others have told the value.
+    // Per value: its people, and the number of shards with a full list that report it.
     let mut told: BTreeMap<&Value, (u64, usize)> = BTreeMap::new();
     for shard in shards {
         for (value, people) in &shard.top {
@@ -377,7 +376,7 @@ mod tests {
         };
         let told = 0..TOP_VALUES_PER_SHARD as u64;
         let first: Vec<_> = told.map(|n| (value(n), 5_000 - n)).collect();
-        // Another shard has cut off 1 instead of 3,000; a third one has told all that it has.
+        // The second shard omits value 1 instead of 3,000; the third reports all its values.
         let mut second = first.clone();
         second[1].0 = value(3_000);
         let third = vec![(value(4_000), 9_999), (value(2), 3)];

@@ -1,4 +1,4 @@
-//! What a shard finds in a journal object: the bytes of one shard's section.
+//! The format of one shard's section in a journal object.
 //!
 //! | bytes | meaning |
 //! | --- | --- |
@@ -6,11 +6,11 @@
 //! | 4..4+h | header: [`ShardHeader`] by [`crate::catalog::codec`] |
 //! | rest | the tables' Arrow IPC streams, in the header's order, new rows first, without gaps |
 //!
-//! The outer frame checks the section's checksum. New rows carry `oneid` Int64, `_row` Int64 (row
-//! in the entry: with the log index it becomes `_seq`), `_origin` Int64 and, where they are of
-//! people, `_ids` Binary ([`crate::groups::marks_of`]) beside their columns. Rows that move in keep
-//! their `_seq` and have it in the place of `_row`. From feature level 6, the columns of a large
-//! stream may be packed (`crates/base/cells/src/packed.rs`).
+//! The outer frame checks the section's checksum. Besides their own columns, new rows have `oneid`
+//! Int64, `_row` Int64 (the row in the entry, which with the log index becomes `_seq`), `_origin`
+//! Int64 and, if they belong to people, `_ids` Binary ([`crate::groups::marks_of`]). Rows that move
+//! in keep their `_seq`, which replaces `_row`. From feature level 6, the columns of a large stream
+//! may be packed (`crates/base/cells/src/packed.rs`).
 
 use std::borrow::Cow;
 
@@ -30,24 +30,24 @@ use crate::{
 pub const IDENTITIES: &str = "identities";
 
 /// Name of the built-in table of merges, on the survivor's side:
-/// `oneid, loser, survivor, type, value, source, source_row`. An operator's have no `source_row`,
-/// and empty texts.
+/// `oneid, loser, survivor, type, value, source, source_row`. An operator's merges have no
+/// `source_row`, and empty strings.
 pub const MERGES: &str = "merges";
 
-/// Name of the built-in table of rows that went to no table:
+/// Name of the built-in table of rejected rows:
 /// `oneid` = 0, `table_name, source, source_row, reason, original`.
 pub const DEAD_LETTERS: &str = "dead_letters";
 
-/// Name of the built-in table of identifiers that rules of their types have left out of rows:
-/// `oneid, type, value, source, source_row`. Each has the `_seq`, `_origin` and `_ids` of its row,
-/// and goes where that goes: other rules may let it count again. Segments cannot read it.
+/// Name of the built-in table of identifiers that their type's rules excluded from rows: `oneid,
+/// type, value, source, source_row`. Each has the `_seq`, `_origin` and `_ids` of its row and moves
+/// with that row, since changed rules may accept it later. Segments cannot read it.
 pub const LEFT_OUT: &str = "left_out_identifiers";
 
 /// All tables that every cluster has.
 pub const BUILT_IN: [&str; 4] = [IDENTITIES, LEFT_OUT, MERGES, DEAD_LETTERS];
 
-/// Whether a table tells of people themselves: its rows outlive a load that is undone, and are put
-/// right person by person.
+/// Whether a table records identity itself. Undoing a load does not remove its rows; they are
+/// repaired person by person.
 pub fn is_about_people(table: &str) -> bool {
     [IDENTITIES, MERGES].contains(&table)
 }
@@ -59,17 +59,17 @@ pub struct ShardHeader {
     pub created: Option<CreatedPeople>,
     /// (table, bytes of its stream).
     pub tables: Vec<(Name, u64)>,
-    /// Who is alive no longer, and which rows leave.
+    /// The people who are removed or restored, and the rows that move away.
     #[serde(default)]
     pub people: PeopleMoves,
     /// (table, bytes of its stream) of rows that move in.
     #[serde(default)]
     pub moved: Vec<(Name, u64)>,
-    /// Rows that are nobody's from here on.
+    /// The rows of an undone load, which are hidden from this entry on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retracted: Option<Retraction>,
-    /// Dead letters that were read again, as half-open ranges of `_seq`, ascending and apart: what
-    /// they were until here is there no longer.
+    /// Dead letters that were replayed, which this entry removes. Half-open ranges of `_seq`,
+    /// ascending and disjoint.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reread: Vec<(i64, i64)>,
     /// A step in the deletion of a table.
@@ -114,44 +114,44 @@ pub enum DeletionStep {
     },
 }
 
-/// The rows of a load that is undone, on all shards: in every table but those about people
-/// ([`IDENTITIES`], [`MERGES`]), which are put right person by person.
+/// The rows of an undone load, on all shards. It covers every table except [`IDENTITIES`] and
+/// [`MERGES`], which are repaired person by person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retraction {
     /// The load.
     pub load: ProducerId,
-    /// Half-open ranges of `_seq`, ascending and apart.
+    /// Half-open ranges of `_seq`, ascending and disjoint.
     pub rows: Vec<(i64, i64)>,
 }
 
-/// What an entry does to people of a shard beside creating them.
+/// An entry's changes to a shard's people, other than creating them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeopleMoves {
-    /// Created and merged away by this very entry: never alive, nothing moves for them.
+    /// People created and merged away by this same entry. They are never alive, and no rows move.
     #[serde(default)]
     pub absorbed: Vec<Ordinal>,
-    /// Whose rows leave here.
+    /// The people whose rows move away in this entry.
     #[serde(default)]
     pub left: Vec<Departure>,
-    /// Alive again from here, without the rows that they had.
+    /// People who are alive again from this entry on, without their former rows.
     #[serde(default)]
     pub revived: Vec<Ordinal>,
 }
 
-/// Rows that leave a person.
+/// The rows that move away from one person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Departure {
-    /// Whose.
+    /// The person.
     pub ordinal: Ordinal,
-    /// Those that came in under these OneIDs; `None`: under any.
+    /// Only the rows that arrived under these OneIDs; `None`: under any.
     pub origins: Option<Vec<OneId>>,
-    /// Those that arrived before this `_seq`; `None`: whenever.
+    /// Only the rows that arrived before this `_seq`; `None`: no limit.
     #[serde(default)]
     pub below: Option<i64>,
 }
 
 impl Departure {
-    /// All rows of a person, who is alive no longer.
+    /// Moves all rows of a person, who then no longer exists.
     pub fn of_all(ordinal: Ordinal) -> Self {
         Self {
             ordinal,
@@ -160,13 +160,13 @@ impl Departure {
         }
     }
 
-    /// Whether nothing stays: the person is alive no longer.
+    /// Whether all rows move, so that the person no longer exists.
     pub fn is_whole(&self) -> bool {
         self.origins.is_none() && self.below.is_none()
     }
 }
 
-/// What a section is laid out from.
+/// The input from which a section is encoded.
 #[derive(Debug, Clone, Default)]
 pub struct SectionParts {
     /// People that the entry creates in the shard.
@@ -177,9 +177,9 @@ pub struct SectionParts {
     pub tables: Vec<(Name, Vec<u8>)>,
     /// (table, Arrow IPC stream) of rows that move in.
     pub moved: Vec<(Name, Vec<u8>)>,
-    /// Rows that are nobody's from here on.
+    /// The rows of an undone load, which are hidden from this entry on.
     pub retracted: Option<Retraction>,
-    /// Dead letters that were read again: [`ShardHeader::reread`].
+    /// Dead letters that were replayed: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
     /// A step in the deletion of a table.
     pub deletion: Option<DeletionStep>,
@@ -200,9 +200,9 @@ pub struct ShardSection<'a> {
     pub tables: Vec<(Name, &'a [u8])>,
     /// (table, Arrow IPC stream) of rows that move in.
     pub moved: Vec<(Name, &'a [u8])>,
-    /// Rows that are nobody's from here on.
+    /// The rows of an undone load, which are hidden from this entry on.
     pub retracted: Option<Retraction>,
-    /// Dead letters that were read again: [`ShardHeader::reread`].
+    /// Dead letters that were replayed: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
     /// A step in the deletion of a table.
     pub deletion: Option<DeletionStep>,
@@ -233,21 +233,21 @@ impl ShardSection<'_> {
     }
 }
 
-/// Bytes that are no section.
+/// An error in decoding a section.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Lengths do not add up.
     #[error("a journal section of {length} bytes is truncated: its {part} is incomplete")]
     Short {
-        /// Bytes in all.
+        /// The section's total size in bytes.
         length: usize,
         /// What was expected.
         part: &'static str,
     },
-    /// The header is damaged.
+    /// The header cannot be decoded.
     #[error("cannot read the header of a journal section")]
     Header {
-        /// The decoder's word.
+        /// The decoder's error.
         #[from]
         source: codec::Error,
     },
@@ -263,12 +263,12 @@ impl Error {
     }
 }
 
-/// Lays out a section.
+/// Encodes a section.
 pub fn encode_section(parts: &SectionParts) -> Vec<u8> {
     section_pieces(parts).concat()
 }
 
-/// [`encode_section`] in pieces that follow each other: rows are not copied.
+/// The bytes of [`encode_section`] as consecutive pieces, which avoids copying the rows.
 pub fn section_pieces(parts: &SectionParts) -> Vec<Cow<'_, [u8]>> {
     let directory = |tables: &[(Name, Vec<u8>)]| {
         let sizes = tables.iter();

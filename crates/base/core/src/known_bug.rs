@@ -1,10 +1,9 @@
-//! Faults that Tagma does not have, and that tests put back one at a time: tests that find none of
-//! them have shown nothing.
+//! Deliberate bugs that tests inject one at a time, to prove that the tests can detect them.
 //!
-//! Owns their names. A process gets one as it gets crash points,
-//! `TAGMA_FAILPOINTS=bug.skips_fsync=return`; a test of one component gets one by `is_found`.
-//! Without the feature `failpoints`, which only test builds turn on, [`known_bug`] is `false`, and
-//! what stands behind it is compiled away.
+//! Owns their names. A process enables one like a crash point, with
+//! `TAGMA_FAILPOINTS=bug.skips_fsync=return`, and a component test uses `is_found`. Without the
+//! feature `failpoints`, which only test builds enable, [`known_bug`] is `false` and the code that
+//! it guards is compiled out.
 
 #[cfg(feature = "failpoints")]
 use std::{
@@ -12,55 +11,55 @@ use std::{
     panic::{UnwindSafe, catch_unwind},
 };
 
-/// Bugs that a whole cluster shows: `cargo xtask test known-bugs` has to find each.
+/// Bugs that show in a whole cluster. `cargo xtask test known-bugs` must detect each.
 pub const CLUSTER_BUGS: &[&str] = &[
-    // An fsync does nothing: what was acknowledged is lost with the power.
+    // An fsync does nothing, so a power failure loses acknowledged writes.
     "bug.skips_fsync",
-    // Writers are answered when their object is there, before the log has its reference.
+    // A write is acknowledged once its object is stored, before the log references it.
     "bug.acknowledges_before_commit",
-    // A shard's manifest says that it holds what came while its runs were written.
+    // A shard's manifest claims rows that arrived while its runs were being written.
     "bug.claims_unflushed_rows",
-    // Rows stay in memory although their runs are read, too.
+    // Flushed rows stay in memory, so they are read from both memory and their runs.
     "bug.keeps_flushed_rows",
-    // A linearizable read asks nobody whether there is a newer index.
+    // A linearizable read does not check with a quorum whether there is a newer index.
     "bug.reads_without_quorum",
-    // A question about an earlier index reads the newest versions of tags.
+    // A query at an earlier index reads the newest versions of tags.
     "bug.reads_newest_versions",
-    // A list is replaced whoever has changed it meanwhile.
+    // A list is replaced even if it was changed concurrently.
     "bug.overwrites_lists",
 ];
 
-/// Bugs that one component shows: a test beside it has to find each.
+/// Bugs that show in one component. A test of that component must detect each.
 pub const COMPONENT_BUGS: &[&str] = &[
-    // A batch is taken although a sequence of its producer is missing.
+    // A batch is accepted despite a gap in its producer's sequence numbers.
     "bug.takes_gaps",
-    // A write that is sent again is acknowledged while the first attempt may still fail.
+    // A retried write is acknowledged while the first attempt may still fail.
     "bug.answers_staged_writes",
-    // A change of people takes no number of the chain: batches that were resolved before it count.
+    // An identity change gets no chain number, so batches resolved before it are still accepted.
     "bug.changes_people_outside_the_chain",
-    // A new leader resolves people before its identity map has what earlier ones have committed.
+    // A new leader resolves people before its identity map has earlier leaders' commits.
     "bug.resolves_by_an_old_map",
-    // Whoever is merged away is dead at once, not when the rows have moved.
+    // A merged person is removed immediately, instead of after their rows have moved.
     "bug.buries_before_rows_move",
-    // Rows of a merge go to whom it was decided for, who may have been merged away since.
+    // A merge moves rows to its original survivor, who may have been merged away since.
     "bug.moves_rows_to_the_dead",
-    // Tags of one run are published as often as it is asked for.
+    // A run's tags are published again when the request is repeated.
     "bug.publishes_twice",
-    // The journal forgets what is applied, whoever has still to read it.
+    // The journal is truncated once applied, even if a reader still needs the entries.
     "bug.trims_unread_journal",
-    // What only a pin or an open run reads is forgotten with the floor.
+    // Data below the floor is deleted although a pin or an open run still reads it.
     "bug.forgets_what_is_pinned",
-    // An object that nothing names is deleted, although an entry on its way may name it.
+    // An unreferenced object is deleted although an in-flight entry may reference it.
     "bug.deletes_what_is_under_way",
-    // A manifest of an owner that has been replaced is taken.
+    // A manifest from a shard's former owner is accepted.
     "bug.takes_old_epochs",
-    // A coordinator that has lost its log goes on under its number.
+    // A coordinator that has lost its log rejoins under its old node ID.
     "bug.seats_lost_logs",
-    // A snapshot does not say what producers have sent.
+    // A snapshot omits the state of producers.
     "bug.snapshots_without_producers",
-    // A vote is remembered in memory alone.
+    // A Raft vote is kept only in memory.
     "bug.forgets_votes",
-    // A put without an answer is taken for one that did not happen.
+    // A put that gets no response is assumed not to have happened.
     "bug.takes_silence_for_failure",
     // A new leader sends the messages again that were in flight when the last one stopped.
     "bug.resends_messages_in_flight",
@@ -84,7 +83,7 @@ pub const COMPONENT_BUGS: &[&str] = &[
 
 #[cfg(feature = "failpoints")]
 thread_local! {
-    /// The bug that a test has put back for itself.
+    /// The bug that the test on this thread has injected.
     static IN_THIS_THREAD: Cell<Option<&'static str>> = const { Cell::new(None) };
 }
 
@@ -93,7 +92,7 @@ pub fn is_declared(name: &str) -> bool {
     CLUSTER_BUGS.contains(&name) || COMPONENT_BUGS.contains(&name)
 }
 
-/// Whether the bug `name`, which has to be declared, is put back.
+/// Whether the bug `name`, which must be declared, is currently injected.
 #[inline]
 pub fn known_bug(name: &'static str) -> bool {
     debug_assert!(is_declared(name), "known bug {name} is not declared");
@@ -107,10 +106,10 @@ pub fn known_bug(name: &'static str) -> bool {
     false
 }
 
-/// Runs a test with the bug `name` put back, in this thread and nowhere else: it has to fail.
+/// Runs a test with the bug `name` injected on this thread only, and expects it to fail.
 ///
 /// # Panics
-/// Where the test passes: it does not show what it says.
+/// If the test passes, which means that it does not detect the bug.
 #[cfg(feature = "failpoints")]
 pub fn is_found<T>(name: &'static str, test: impl FnOnce() -> T + UnwindSafe) {
     assert!(is_declared(name), "known bug {name} is not declared");

@@ -1,7 +1,7 @@
 //! The pure domain of Tagma: ids, kinds, values, the segment language, the catalog state machine.
 //!
-//! Owns every word that the other crates share. Must not do IO, read a clock, draw random numbers,
-//! start threads or be `async`: what comes out is a function of what goes in.
+//! Owns the domain types that the other crates share. Must not do IO, read a clock, draw random
+//! numbers, start threads or be `async`: every output is a function of the inputs.
 
 pub mod access;
 pub mod backoff;

@@ -93,24 +93,24 @@ impl fmt::Display for VersionKey {
     }
 }
 
-/// How what new rows say of a person joins the value that is there.
+/// How the aggregate of a person's new rows is combined with their current value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Joining {
     /// `count` and `sum`: they add up.
     Sum,
-    /// `min`: the smaller one stays.
+    /// `min`: the smaller value is kept.
     Least,
-    /// `max`: the greater one stays.
+    /// `max`: the larger value is kept.
     Greatest,
-    /// `first_value`: that of the earlier moment stays.
+    /// `first_value`: the value of the earlier row is kept.
     First,
-    /// `last_value`: that of the later moment stays.
+    /// `last_value`: the value of the later row is kept.
     Last,
 }
 
 impl Joining {
-    /// Whether the moment of a person's value decides, which is then kept beside it.
+    /// Whether the row's time decides which value is kept, so that it is stored with the value.
     pub fn is_by_moment(self) -> bool {
         matches!(self, Self::First | Self::Last)
     }
@@ -121,12 +121,12 @@ impl Joining {
 pub struct LiveBase {
     /// The version holds the rows up to this index.
     pub index: LogIndex,
-    /// The SQL that it was computed by.
+    /// The SQL that computed it.
     pub sql: String,
-    /// The calendar of that SQL.
+    /// The time zone of that SQL.
     pub zone: String,
     /// The one table that it reads, as declared at the index; it names its zone.
     pub table: TableSchema,
-    /// How values go on.
+    /// How new rows update the values.
     pub joining: Joining,
 }

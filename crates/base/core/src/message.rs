@@ -43,7 +43,7 @@ macro_rules! message {
     }};
 }
 
-/// An error, warning or explanation for people. A plain string converts to one without an ID.
+/// A human-readable error, warning or explanation. A plain string converts to one without an ID.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Message {
     /// The English text.

@@ -1,4 +1,4 @@
-//! What every send, sync, task and export states: why it leaves Tagma, and by which medium.
+//! The purpose and the medium that every send, sync, task and export declares.
 
 use serde::{Deserialize, Serialize};
 

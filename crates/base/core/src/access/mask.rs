@@ -4,10 +4,10 @@ use crate::schema::Normalizer;
 
 const MASK: &str = "****";
 
-/// Digits from which a phone number keeps its prefix and its last four digits.
+/// A phone number with at least this many digits keeps its prefix and its last four digits.
 const PHONE_DIGITS_MIN: usize = 10;
 
-/// Characters from which any other value keeps its ends.
+/// Any other value with at least this many characters keeps its ends.
 const CHARS_MIN: usize = 8;
 
 /// Characters that are kept at each end of such a value, at most.

@@ -5,7 +5,7 @@
 
 use crate::sql_text::SqlDialect;
 
-/// Consecutive digits from which a name is treated as a value that lacks its quotes.
+/// A name with this many consecutive digits is treated as a value that lacks its quotes.
 const VALUE_DIGITS: usize = 5;
 
 /// The text with every string and number replaced by `?`, and without comments. The names in

@@ -1,4 +1,4 @@
-//! Positions: in the log, in time, in a shard's line of owners.
+//! Ordered numbers: log indexes, terms, shard epochs, tag versions, query times and row sequences.
 
 use std::fmt;
 
@@ -30,7 +30,7 @@ impl LogIndex {
 #[serde(transparent)]
 pub struct Term(pub u64);
 
-/// Version of a shard's ownership: grows with every assignment, so that an old owner is refused.
+/// Version of a shard's ownership. Each assignment increases it, which fences off the old owner.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -44,7 +44,7 @@ pub struct ShardEpoch(pub u64);
 #[serde(transparent)]
 pub struct TagVersion(pub u64);
 
-/// What `now()` means in an answer: microseconds since 1970-01-01 UTC.
+/// The value of `now()` in a query or tag run: microseconds since 1970-01-01 UTC.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -54,10 +54,10 @@ pub struct AsOf(pub i64);
 /// Indexes that a [`RowSeq`] can hold are below this.
 const INDEX_END: u64 = (1 << 40) - 1;
 
-/// Arrival of a row, stored as the hidden column `_seq`: `log index << 23 | row in entry`.
+/// A row's arrival order, stored as the hidden column `_seq`: `log index << 23 | row in entry`.
 ///
-/// Never changes again, also not when the row moves to another person: it is the tie-break of
-/// every order by time.
+/// It never changes, even when the row moves to another person. It breaks ties wherever rows are
+/// ordered by time.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -73,7 +73,7 @@ impl RowSeq {
         Some(Self(((index.0 << ROW_BITS) | u64::from(row)).cast_signed()))
     }
 
-    /// The first arrival that is not visible at `index`: rows at `index` have smaller values.
+    /// The exclusive upper bound of the sequence numbers that are visible at `index`.
     pub fn end_of(index: LogIndex) -> Self {
         let end = (index.0 + 1).checked_shl(ROW_BITS).map(u64::cast_signed);
         Self(
@@ -82,7 +82,7 @@ impl RowSeq {
         )
     }
 
-    /// The entry that brought the row.
+    /// The index of the log entry that added the row.
     pub fn index(self) -> LogIndex {
         LogIndex(self.0.cast_unsigned() >> ROW_BITS)
     }

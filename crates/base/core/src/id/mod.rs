@@ -1,4 +1,4 @@
-//! Fixed-width newtypes for everything that is counted or named by number.
+//! Fixed-width newtypes for numeric IDs and positions.
 
 mod log;
 mod node;

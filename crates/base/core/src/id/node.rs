@@ -1,10 +1,10 @@
-//! Names of processes.
+//! Node IDs.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Number of a node (coordinator or worker), given once and never reused.
+/// The ID of a node (coordinator or worker), assigned once and never reused.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

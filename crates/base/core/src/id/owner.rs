@@ -1,4 +1,4 @@
-//! What a stored `oneid` means if it is no person's (ADR 135).
+//! The special `oneid` values of stored rows that belong to no person (ADR 135).
 //!
 //! Values below 2^32 name no shard, so they are never a [`super::OneId`]. 0 marks the rows of
 //! reference tables and other rows without an owner, and no filter omits them.

@@ -1,6 +1,6 @@
 //! `PeopleList`: many OneIDs in an entry, a plan or an object, one to three bytes each.
 //!
-//! Owns the encoding alone: ascending OneIDs as LEB128 differences, the first one from 0.
+//! Owns only the encoding: ascending OneIDs as LEB128 deltas, the first one relative to 0.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::OneId;
 
-/// Ascending, distinct OneIDs. A clone costs nothing.
+/// Ascending, distinct OneIDs. Clones share the allocation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PeopleList(Arc<[OneId]>);
 
@@ -25,27 +25,27 @@ impl PeopleList {
         Self(people.into())
     }
 
-    /// Ascending.
+    /// The OneIDs in ascending order.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = OneId> + '_ {
         self.0.iter().copied()
     }
 
-    /// Ascending, in one piece.
+    /// The OneIDs as an ascending slice.
     pub fn as_slice(&self) -> &[OneId] {
         &self.0
     }
 
-    /// Whether somebody is in it.
+    /// Whether the list contains `person`.
     pub fn contains(&self, person: OneId) -> bool {
         self.0.binary_search(&person).is_ok()
     }
 
-    /// How many.
+    /// The number of people.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether nobody is in it.
+    /// Whether the list has no people.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -66,7 +66,7 @@ impl PeopleList {
         bytes
     }
 
-    /// `None` for bytes that no list is encoded as.
+    /// Decodes a list; `None` if the bytes are not a valid encoding.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let mut people = Vec::new();
         let (mut last, mut rest, mut shift) = (0u64, 0u64, 0);

@@ -1,31 +1,31 @@
 //! How much more often a value occurs in one set of people than in another.
 //!
-//! Computed from exact counts. The functions of real numbers are those of `libm`, which are the
-//! same on every machine: an answer that is asked for twice is the same to the last digit.
+//! Computed from exact counts. Transcendental functions come from `libm`, which gives the same
+//! results on every machine, so a repeated query agrees to the last digit.
 
-/// Two-sided 95 % of the normal distribution.
+/// The normal distribution's z-score for a two-sided 95 % interval.
 const Z_95: f64 = 1.959_964;
 
-/// People of one set, as far as one value of a tag is concerned.
+/// The counts of one set of people for one value of a tag.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Part {
     /// Those who have the value.
     pub value: u64,
     /// Those who have any value of the tag.
     pub present: u64,
-    /// All.
+    /// All people in the set.
     pub all: u64,
 }
 
-/// One value in a target, in the baseline that it is measured by, and in the rest: the people of
-/// the baseline who are not in the target.
+/// The counts of one value in the target, the baseline, and the rest (the people of the baseline
+/// who are not in the target).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Contrast {
-    /// Whom the question is about.
+    /// The audience being analyzed.
     pub target: Part,
-    /// What the index compares them with.
+    /// The comparison group of the target group index.
     pub baseline: Part,
-    /// What interval and test compare them with.
+    /// The comparison group of the confidence interval and the significance test.
     pub rest: Part,
 }
 
@@ -40,34 +40,34 @@ pub struct Interval {
     pub high: f64,
 }
 
-/// The pooled two-sided test of two shares being the same.
+/// The result of a pooled, two-sided z-test of whether two shares are equal.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Significance {
     /// Difference of the shares in standard errors.
     pub z: f64,
-    /// Probability of a difference as great by chance alone.
+    /// The p-value: the probability of at least this difference by chance alone.
     pub p: f64,
 }
 
 impl Contrast {
-    /// The target group index: 100 times the share of the value among those of the target who have
-    /// any, over the same share in the baseline. `None` where that is undefined.
+    /// The target group index: 100 × the value's share among the target's people who have any
+    /// value, divided by the same share in the baseline. `None` if that is undefined.
     pub fn tgi(&self) -> Option<f64> {
         index(self.target, self.baseline, |part| part.present)
     }
 
-    /// The same with shares of all people, those without a value included.
+    /// As [`Self::tgi`], with shares of all people, including those without a value.
     pub fn tgi_of_all(&self) -> Option<f64> {
         index(self.target, self.baseline, |part| part.all)
     }
 
-    /// People who have the value, target and rest together: how much the figures stand on.
+    /// The sample size: the people of the target and the rest who have the value.
     pub fn support(&self) -> u64 {
         self.target.value + self.rest.value
     }
 
     /// Ratio of the shares in target and rest with its 95 % interval (Katz and others, 1978);
-    /// `None` where one side has nobody with the value.
+    /// `None` if no person on one side has the value.
     pub fn interval(&self) -> Option<Interval> {
         let (a, n) = (self.target.value as f64, self.target.present as f64);
         let (r, m) = (self.rest.value as f64, self.rest.present as f64);
@@ -85,8 +85,8 @@ impl Contrast {
         })
     }
 
-    /// Whether target and rest differ; `None` if one side has no value of the tag at all, or if
-    /// the value is that of everybody or of nobody.
+    /// Tests whether the target and the rest differ. `None` if one side has no values of the tag,
+    /// or if all or none of the people with a value have this one.
     pub fn significance(&self) -> Option<Significance> {
         let (a, n) = (self.target.value, self.target.present);
         let (r, m) = (self.rest.value, self.rest.present);

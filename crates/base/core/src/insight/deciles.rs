@@ -1,4 +1,4 @@
-//! The nine values that part the people of a tag into tenths, exact, of many tags at once.
+//! Computes the exact deciles of many tags at once, over all shards.
 
 use super::{
     inquiry::{CUTS_MAX, CUTS_PER_TAG_MAX},
@@ -14,7 +14,7 @@ use crate::{
 
 const PARTS: u64 = 10;
 
-/// Tenths on their way: ask, take, until nothing is left to ask.
+/// A search for deciles. Alternate [`Self::ask`] and [`Self::take`] until `ask` returns `None`.
 #[derive(Debug, Clone, Default)]
 pub struct Tenths(Vec<OfTag>);
 
@@ -23,7 +23,7 @@ struct OfTag {
     slot: usize,
     kind: TagKind,
     ranks: Ranks,
-    /// Between which the last question counted; empty: it is done.
+    /// The range boundaries of the last request for this tag.
     cuts: Vec<i128>,
     found: Option<Vec<i128>>,
 }
@@ -39,8 +39,8 @@ pub fn decile_value(kind: TagKind, raw: i64) -> Value {
 }
 
 impl Tenths {
-    /// Adds the tag in a slot of the plan, whose values go from `min` to `max` and which `rows`
-    /// people have. Other kinds than numbers, dates and timestamps have no tenths.
+    /// Adds the tag in a slot of the plan. `rows` people have a value, from `min` to `max`. Tags
+    /// that are not numbers, dates or timestamps have no deciles, and are ignored.
     pub fn add(&mut self, (slot, kind): (usize, TagKind), (min, max): (&Value, &Value), rows: u64) {
         let (true, Some(low), Some(high)) = (kind.is_ordered(), raw(min), raw(max)) else {
             return;
@@ -98,7 +98,7 @@ impl Tenths {
         });
     }
 
-    /// What to ask every shard next, about everybody; `None` once all is known.
+    /// The next request to all shards, over all people; `None` once all deciles are known.
     pub fn ask(&mut self) -> Option<TallySpec> {
         for tag in &mut self.0 {
             tag.found = tag.ranks.each();
@@ -108,7 +108,7 @@ impl Tenths {
         let cuts_max = CUTS_PER_TAG_MAX.min(CUTS_MAX / open.len().max(1));
         let tags = open.iter_mut().map(|tag| {
             let cuts = cuts_through(&tag.ranks.spans(), cuts_max);
-            // Nothing lies above the greatest Int64.
+            // Drops boundaries above `i64::MAX`, which no value reaches.
             let narrow = cuts.iter().map_while(|cut| i64::try_from(*cut).ok());
             let narrow: Vec<i64> = narrow.collect();
             tag.cuts = cuts[..narrow.len()].to_vec();
@@ -123,7 +123,7 @@ impl Tenths {
         })
     }
 
-    /// Takes the answer of all shards to the last question; its first set is everybody.
+    /// Accepts the shards' combined response to the last request. Its first set is all people.
     pub fn take(&mut self, tally: &Tally) {
         let open = self.0.iter_mut().filter(|tag| tag.found.is_none());
         for (tag, counts) in open.zip(&tally.tags) {
@@ -131,13 +131,13 @@ impl Tenths {
                 GroupTally::Cuts(sets) if !sets.is_empty() => {
                     tag.ranks.narrow(&tag.cuts, &sets[0]);
                 }
-                // An answer to another question leaves nothing to find.
+                // A response of the wrong shape ends the search without deciles.
                 _ => tag.ranks = Ranks::default(),
             }
         }
     }
 
-    /// Slots with their nine values, once [`Self::ask`] has nothing left to ask.
+    /// Each slot with its deciles. Call it once [`Self::ask`] returns `None`.
     pub fn finish(self) -> Vec<(usize, Vec<Value>)> {
         let tags = self.0.into_iter().map(|tag| {
             let found = tag.found.unwrap_or_default();

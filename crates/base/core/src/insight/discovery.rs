@@ -1,7 +1,7 @@
-//! Many tests at once: which differences to believe.
+//! Corrects p-values for multiple testing.
 
-/// Benjamini and Hochberg (1995): for each p-value the least false discovery rate at which it still
-/// counts as a discovery among all of them, in the order given.
+/// The Benjamini–Hochberg (1995) adjusted p-values, in the order given: for each test, the lowest
+/// false discovery rate at which it is significant.
 pub fn adjusted(p: &[f64]) -> Vec<f64> {
     let mut order: Vec<usize> = (0..p.len()).collect();
     order.sort_by(|a, b| p[*a].total_cmp(&p[*b]));

@@ -1,4 +1,4 @@
-//! Bins between edges that somebody wrote.
+//! Builds bins from edges that the user specifies.
 
 use super::{
     error::{BINS_MAX, InsightError},
@@ -13,11 +13,10 @@ use crate::{
     value::Value,
 };
 
-/// A bin with the raw values in it; `None`: no value of the tag can be.
+/// A bin and its range of raw values; `None` if the tag cannot have a value in it.
 pub(super) type Bin = (Group, Option<Span>);
 
-/// An edge, and the raw values next to it: the least that is no less, the greatest that is no
-/// greater.
+/// A bin edge, with its value rounded up (`ceiling`) and down (`floor`) to the tag's raw units.
 struct Edge {
     value: Value,
     ceiling: i128,
@@ -28,7 +27,7 @@ struct Edge {
 /// `zone`.
 ///
 /// # Errors
-/// Edges that are no values, do not ascend, or are too few or too many.
+/// If edges are invalid values, are not ascending, or are too few or too many.
 pub(super) fn bins(tag: &TagSlot, texts: &[String], zone: Zone) -> Result<Vec<Bin>, InsightError> {
     let asked = texts.len().saturating_sub(1);
     if !(1..=BINS_MAX).contains(&asked) {
@@ -76,7 +75,7 @@ fn number(value: &Value) -> Option<Decimal> {
     }
 }
 
-/// Values from `low` to `high` that a tag can have.
+/// The range `low..=high` limited to Int64, which tags store; `None` if that is empty.
 fn span(low: i128, high: i128) -> Option<Span> {
     let span = Span {
         low: low.max(i64::MIN.into()),
@@ -108,16 +107,16 @@ fn edge(tag: &TagSlot, text: &str, zone: Zone) -> Result<Edge, InsightError> {
     })
 }
 
-/// A number between two multiples of `10^-scale`, or one of them.
+/// Parses a numeric edge, and rounds it up and down to multiples of `10^-scale`.
 fn of_number(text: &str, scale: u8) -> Option<Edge> {
     let number: Decimal = text.parse().ok()?;
     let (floor, ceiling) = match number.rescale(scale) {
-        // Digits that fall off are cut: towards zero.
+        // Rescaling truncates toward zero.
         Ok(cut) => (
             cut.unscaled() - i128::from(cut > number),
             cut.unscaled() + i128::from(cut < number),
         ),
-        // Beyond 38 digits, and so beyond every value.
+        // The edge needs more than 38 digits, so it is outside the range of all values.
         Err(_) if number.unscaled() < 0 => (i128::MIN / 2, i128::MIN / 2),
         Err(_) => (i128::MAX / 2, i128::MAX / 2),
     };

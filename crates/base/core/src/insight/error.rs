@@ -1,4 +1,4 @@
-//! Why values cannot be grouped as asked.
+//! Errors in how a request groups a tag's values.
 
 use crate::{
     diagnostic::Diagnostic,
@@ -6,16 +6,16 @@ use crate::{
     schema::{Name, TagKind},
 };
 
-/// Bins of one tag in one question.
+/// Maximum number of bins for one tag in one request.
 pub(super) const BINS_MAX: usize = 1_000;
 
-/// Bins of equally many people.
+/// Maximum number of quantile bins.
 pub(super) const QUANTILES_MAX: u32 = 100;
 
-/// An error of a question about the values of tags.
+/// An invalid request for the distribution of a tag's values.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InsightError {
-    /// Bins for values without an order.
+    /// Bins were requested for a tag whose values have no order.
     #[error(
         "tag `{tag}` is of kind {kind}, which cannot be binned: omit the bins to get a count for \
          each value"
@@ -26,14 +26,14 @@ pub enum InsightError {
         /// Its kind.
         kind: TagKind,
     },
-    /// An edge that is no value of the tag.
+    /// An edge that is not a valid value for the tag.
     #[error("invalid bin edge `{text}` for tag `{tag}`: expected {form}")]
     Edge {
         /// The tag.
         tag: Name,
         /// The edge.
         text: String,
-        /// What is understood.
+        /// The expected format.
         form: &'static str,
     },
     /// Edges that do not ascend.
@@ -46,20 +46,20 @@ pub enum InsightError {
         /// The one after it.
         next: String,
     },
-    /// None, or too many.
+    /// The number of bins is 0 or above the limit.
     #[error("{asked} bins requested for tag `{tag}`: the number must be between 1 and {limit}")]
     Bins {
         /// The tag.
         tag: Name,
-        /// As many as were asked for.
+        /// The requested number.
         asked: usize,
-        /// As many as there can be.
+        /// The maximum number.
         limit: usize,
     },
 }
 
 impl InsightError {
-    /// The error for translation.
+    /// The error as a code with parameters, which clients can translate.
     pub fn diagnostic(&self) -> Diagnostic {
         match self {
             Self::NoBins { tag, .. } => Diagnostic::new("no_bins").with("tag", tag),
@@ -71,7 +71,7 @@ impl InsightError {
         }
     }
 
-    /// Always the question's fault.
+    /// Always `Invalid`: the request is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }

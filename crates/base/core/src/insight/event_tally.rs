@@ -20,9 +20,9 @@ const CELLS_MAX: usize = 1 << 17;
 pub struct EventSpec {
     /// One source, and one query whose conditions select the rows.
     pub rows: RowPlan,
-    /// The place of the date or timestamp among the source's columns.
+    /// The position of the date or timestamp among the source's columns.
     pub time: usize,
-    /// The place of the number to add up.
+    /// The position of the numeric column to sum.
     pub value: Option<usize>,
     /// What the rows are grouped by.
     pub split: Option<EventSplit>,
@@ -36,7 +36,7 @@ pub struct EventSpec {
     /// Further results, each in its own layer of every series.
     #[serde(default)]
     pub figures: Vec<EventFigure>,
-    /// The place of a column that is NULL exactly where the lookup of the split has no match.
+    /// The position of a column that is NULL exactly where the split's lookup has no match.
     #[serde(default)]
     pub matched: Option<usize>,
     /// Whether the rows are refund lines, which count as neither rows, people nor occurrences.
@@ -49,8 +49,8 @@ pub struct EventSpec {
     /// Whether the rows of this branch's guests are read too. They are never people.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub counts_guests: bool,
-    /// The place of a column that is true on adjustment lines, if the event has them and the split
-    /// is by a column.
+    /// The position of a column that is true on adjustment lines, if the event has them and the
+    /// split is by a column.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adjustment: Option<usize>,
     /// If set, only the rows of these people count. That of another branch is ignored.
@@ -107,7 +107,7 @@ pub enum SeriesKind {
 /// What the rows of an event analysis are grouped by.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventSplit {
-    /// The column at this place of the source.
+    /// The column at this position of the source.
     Column(usize),
     /// The tag in this slot of the audience's plan.
     Tag(usize),
@@ -121,7 +121,7 @@ pub enum EventSplit {
 pub struct EventCell {
     /// The number of rows.
     pub rows: u64,
-    /// The number of those whose number is NULL.
+    /// The number of those rows whose summed column is NULL.
     pub nulls: u64,
     /// The number of distinct people, if they are counted.
     pub people: u64,
@@ -141,7 +141,7 @@ pub struct EventTally {
     pub groups: BTreeMap<Value, Vec<EventCell>>,
     /// The rows whose value is neither NULL nor one of [`EventSpec::named`].
     pub other: Vec<EventCell>,
-    /// Whether there were more than [`EventSpec::values_max`] values. The series are then void.
+    /// Whether there were more than [`EventSpec::values_max`] values, which invalidates the series.
     pub has_too_many: bool,
     /// The rows for which [`EventSpec::matched`] and the split are NULL.
     #[serde(default)]
@@ -195,7 +195,7 @@ impl EventSpec {
 }
 
 impl EventCell {
-    /// The sum of numbers that exceeded 128 bits. It has more than 38 digits, like no valid sum.
+    /// Marks a sum that overflowed 128 bits. No valid sum equals it, as it has over 38 digits.
     pub const OVERFLOW: i128 = i128::MIN;
 
     /// Adds a number to the sum.

@@ -1,11 +1,11 @@
-//! Finds out whether there are few different values, and which, from counts between cuts alone.
+//! Finds a tag's distinct values if there are few, using only counts per value range.
 
 use crate::order_statistics::Span;
 
-/// So many different values are shown one by one.
+/// Up to this many distinct values are shown individually instead of in bins.
 const FEW: usize = 32;
 
-/// Where the values lie: at least one in each span.
+/// The ranges that contain the values. Each has at least one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FewValues(Vec<Span>);
 
@@ -18,8 +18,8 @@ impl FewValues {
         &self.0
     }
 
-    /// Takes counts between cuts that go through [`Self::spans`]; `None`: there are more than
-    /// [`FEW`] values.
+    /// Narrows the ranges with the counts between `cuts`, which subdivide [`Self::spans`]. `None`
+    /// if there are more than [`FEW`] values.
     pub(super) fn narrow(self, cuts: &[i128], counts: &[u64]) -> Option<Self> {
         let mut left = Vec::new();
         for span in self.0 {
@@ -36,7 +36,7 @@ impl FewValues {
         Some(Self(left))
     }
 
-    /// The values, ascending; `None` while one is still looked for.
+    /// The values, ascending; `None` until every range is narrowed to one value.
     pub(super) fn found(&self) -> Option<Vec<i128>> {
         self.0.iter().map(|span| span.value()).collect()
     }

@@ -1,15 +1,15 @@
-//! Groups of a tag's values: as they are asked for, and as they are answered.
+//! Groups of a tag's values, in requests and in results.
 
 use crate::value::Value;
 
 /// How the values of a tag are to be grouped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum GroupBy {
-    /// Each value of a bool or category. Of numbers, dates and timestamps each value where the
-    /// people asked about have at most 32 different ones, else ten bins of equally many people.
+    /// One group per value of a bool or category. Numbers, dates and timestamps get one per value
+    /// if the queried people have at most 32 distinct values, and otherwise ten quantile bins.
     #[default]
     Auto,
-    /// So many bins of equally many people, as far as equal values allow: 1 to 100.
+    /// This many bins, 1 to 100, with equal numbers of people as far as ties allow.
     Quantiles(u32),
     /// Bins between edges, as text, ascending: `[a, b)`, the last one closed.
     Edges(Vec<String>),
@@ -20,13 +20,13 @@ pub enum GroupBy {
 pub enum Group {
     /// One value.
     Value(Value),
-    /// The values from `low` on and below `high`.
+    /// The values from `low`, inclusive, up to `high`.
     Bin {
-        /// The least.
+        /// The lower bound.
         low: Value,
-        /// The end.
+        /// The upper bound.
         high: Value,
-        /// Whether the end is in it: so it is in the last bin.
+        /// Whether `high` is included, which it is only in the last bin.
         closed: bool,
     },
 }

@@ -1,4 +1,4 @@
-//! One question about the people of several sets, from what shards are to count to the counts.
+//! Counts the people of several sets by tag value, in rounds of requests to the shards.
 
 use super::{
     error::InsightError,
@@ -8,40 +8,40 @@ use super::{
 };
 use crate::{schema::TagKind, segment::TagSlot, time::Zone};
 
-/// Cuts of one question over all its tags: they travel to every worker, and a count for each comes
-/// back.
+/// Maximum range boundaries in one request, over all its tags. Every worker receives them, and
+/// returns a count for each.
 pub(super) const CUTS_MAX: usize = 262_144;
 
-/// Cuts of one tag: more would not save a round, and counting slows down.
+/// Maximum range boundaries for one tag: more would slow counting without saving a round.
 pub(super) const CUTS_PER_TAG_MAX: usize = 16_384;
 
 /// A tag whose values are counted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TagAsked {
-    /// Its place among the plan's tags.
+    /// Its position among the plan's tags.
     pub slot: usize,
-    /// The tag there.
+    /// The tag.
     pub tag: TagSlot,
-    /// In which groups.
+    /// How its values are grouped.
     pub by: GroupBy,
 }
 
-/// People of several sets by the values of one tag.
+/// The numbers of people in several sets, by the values of one tag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TagCounts {
     /// Per set: people who have a value.
     pub present: Vec<u64>,
-    /// Groups in ascending order, each with its people of each set. Bins between given edges leave
-    /// out what lies outside of all.
+    /// The groups in ascending order, each with one count per set. With explicit edges, values
+    /// outside all bins are omitted.
     pub groups: Vec<(Group, Vec<u64>)>,
 }
 
-/// What was asked for, over all shards.
+/// The result of an [`Inquiry`], over all shards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Counted {
-    /// Everybody alive.
+    /// The number of all people.
     pub population: u64,
-    /// Per set.
+    /// The number of people in each set.
     pub sizes: Vec<u64>,
     /// Per cell of [`super::cells`], if asked for.
     pub overlaps: Vec<u64>,
@@ -49,8 +49,8 @@ pub struct Counted {
     pub tags: Vec<Option<TagCounts>>,
 }
 
-/// A question on its way. Its sets are predicates of a plan: first one that holds all others, whose
-/// values decide about bins, then the others, last the population.
+/// A count in progress. Its sets are a plan's predicates: first a superset of the sets being
+/// compared, whose values determine the bins, then those sets, and last the population.
 #[derive(Debug, Clone)]
 pub struct Inquiry {
     tags: Vec<TagProgress>,
@@ -68,14 +68,14 @@ struct TagProgress {
 enum State {
     /// Each value is counted.
     Values,
-    /// Groups of numbers are looked for.
+    /// The bins of an ordered tag are still being determined.
     Numbers(Numbers),
     /// Done; see [`Counted::tags`].
     Known(Option<TagCounts>),
 }
 
 impl TagCounts {
-    /// Nobody has a value.
+    /// The counts of a tag for which no person has a value.
     pub(super) fn of_nobody(sets: usize) -> Self {
         Self {
             present: vec![0; sets],
@@ -85,10 +85,10 @@ impl TagCounts {
 }
 
 impl Inquiry {
-    /// A question about the values of `tags`. Edges without an offset are local to `zone`.
+    /// Starts counting by the values of `tags`. Edges without an offset are local to `zone`.
     ///
     /// # Errors
-    /// [`InsightError`] for groups that a tag cannot have.
+    /// [`InsightError`] if a grouping is invalid for its tag.
     pub fn new(tags: &[TagAsked], overlaps: bool, zone: Zone) -> Result<Self, InsightError> {
         let progress = |asked: &TagAsked| {
             let state = match (asked.tag.kind, &asked.by) {
@@ -114,7 +114,7 @@ impl Inquiry {
         })
     }
 
-    /// What to ask every shard next; `None` once everything is known.
+    /// The next request to all shards; `None` once all counts are known.
     pub fn ask(&mut self) -> Option<TallySpec> {
         let is_first = self.totals.is_none();
         let open = self.tags.iter_mut().filter(|tag| tag.is_open());
@@ -139,21 +139,21 @@ impl Inquiry {
         })
     }
 
-    /// Takes the answer of all shards to the last question.
+    /// Accepts the shards' combined response to the last request.
     pub fn take(&mut self, mut tally: Tally) {
         let mut counts = std::mem::take(&mut tally.tags).into_iter();
         let mut deciles = std::mem::take(&mut tally.deciles).into_iter();
         for tag in self.tags.iter_mut().filter(|tag| tag.is_open()) {
             match counts.next() {
                 Some(counts) => tag.take(counts, deciles.next().unwrap_or_default()),
-                // There is nobody in any shard.
+                // No shard has any people.
                 None => tag.state = State::Known(Some(TagCounts::of_nobody(0))),
             }
         }
         self.totals.get_or_insert(tally);
     }
 
-    /// The answer, once [`Self::ask`] has nothing left to ask.
+    /// The result. Call it once [`Self::ask`] returns `None`.
     pub fn finish(self) -> Counted {
         let mut totals = self.totals.unwrap_or_default();
         let tags = self.tags.into_iter().map(|tag| match tag.state {

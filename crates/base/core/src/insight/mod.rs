@@ -1,10 +1,10 @@
-//! Insight into audiences: how people are spread over the values of tags, what sets an audience
-//! apart from others, and how audiences overlap. What the answers mean stands in
-//! `docs/reference/insights.md`.
+//! Audience insights: how people are distributed over tag values, what distinguishes an audience
+//! from others, and how audiences overlap. `docs/reference/insights.md` defines the results.
 //!
-//! [`Inquiry`] says what shards are to count ([`TallySpec`]) and takes what they have counted
-//! ([`Tally`], which adds up exactly) until every group of values is known: [`Counted`]. From those
-//! counts follow distributions, [`tgi()`] and overlaps. Must not know how a set is evaluated.
+//! [`Inquiry`] produces requests for the shards ([`TallySpec`]) and accepts their counts
+//! ([`Tally`], which adds up exactly) until every group of values is known: [`Counted`].
+//! Distributions, [`tgi()`] and overlaps derive from those counts. This module must not depend on
+//! how a set is evaluated.
 
 mod contrast;
 mod deciles;

@@ -1,4 +1,4 @@
-//! Groups of numbers, dates and timestamps: found by counting, in as few rounds as it takes.
+//! Determines the bins of numbers, dates and timestamps in as few rounds of counting as possible.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::{
     value::Value,
 };
 
-/// Bins of a tag for which nothing was asked.
+/// The default number of quantile bins.
 const QUANTILES: u32 = 10;
 
 /// A range up to this size is counted value by value, even if its deciles are known.
@@ -31,12 +31,12 @@ const PARTS_PER_DECILE: usize = 4;
 /// A decile that has moved since publication is usually within this fraction of its range.
 const DRIFT_DIVISOR: i128 = 64;
 
-/// The groups of one tag on their way.
+/// The state of the search for one tag's bins.
 #[derive(Debug, Clone)]
 pub(super) struct Numbers {
     kind: TagKind,
     stage: Stage,
-    /// Between which the last question counted.
+    /// The range boundaries of the last request.
     cuts: Vec<i128>,
     /// The published deciles, until the first count has checked them.
     deciles: Vec<i64>,
@@ -46,9 +46,9 @@ pub(super) struct Numbers {
 enum Stage {
     /// The bins are known.
     Given(Vec<Bin>),
-    /// Nothing is known yet.
+    /// The range of the values is not known yet.
     Unseen { quantiles: u32, few: bool },
-    /// Where the values lie is known, or where the ends of bins do.
+    /// The range is known, and the search narrows down the distinct values or the bin edges.
     Search {
         quantiles: u32,
         bounds: Span,
@@ -59,7 +59,7 @@ enum Stage {
 
 impl Numbers {
     /// # Errors
-    /// [`InsightError`] for bins that cannot be.
+    /// [`InsightError`] if the requested bins are invalid.
     pub(super) fn new(tag: &TagSlot, by: &GroupBy, zone: Zone) -> Result<Self, InsightError> {
         let stage = match by {
             GroupBy::Auto => Stage::Unseen {
@@ -89,7 +89,7 @@ impl Numbers {
         })
     }
 
-    /// What to count next, between at most about so many cuts.
+    /// What the shards count next. A search uses up to about `cuts_max` range boundaries.
     pub(super) fn ask(&mut self, cuts_max: usize) -> Grouping {
         let cuts = match &self.stage {
             Stage::Unseen { .. } => return Grouping::Bounds,
@@ -113,7 +113,7 @@ impl Numbers {
                 }
             }
         };
-        // Nothing lies above the greatest Int64.
+        // Drops boundaries above `i64::MAX`, which no value reaches.
         let narrow: Vec<i64> = cuts
             .iter()
             .map_while(|cut| i64::try_from(*cut).ok())
@@ -122,8 +122,8 @@ impl Numbers {
         Grouping::Cuts(narrow)
     }
 
-    /// Takes the counts; the groups, once they are known. The first set holds all others.
-    /// `deciles` are those of [`super::Tally::deciles`].
+    /// Accepts one round's counts, and returns the groups once they are known. The first set
+    /// contains all others. `deciles` are those of [`super::Tally::deciles`].
     pub(super) fn take(&mut self, tally: &TagTally, deciles: Vec<i64>) -> Option<TagCounts> {
         let bins = match (&mut self.stage, &tally.groups) {
             (Stage::Given(bins), GroupTally::Cuts(_)) => std::mem::take(bins),
@@ -154,13 +154,13 @@ impl Numbers {
                 }
                 self.search(people, everybody)?
             }
-            // An answer to another question says nothing.
+            // A response of the wrong shape is treated as having no values.
             _ => return Some(TagCounts::of_nobody(tally.present.len())),
         };
         Some(self.counted(bins, tally))
     }
 
-    /// One step closer, and the bins if it was the last one.
+    /// Narrows the search with one round's counts, and returns the bins if it is finished.
     fn search(&mut self, people: u64, counts: &[u64]) -> Option<Vec<Bin>> {
         let Stage::Search {
             quantiles,
@@ -180,7 +180,7 @@ impl Numbers {
         }
     }
 
-    /// The counts between the last cuts, added up by bin: all ends of bins are among the cuts.
+    /// Sums the last round's counts by bin. That is exact, as every bin edge is one of the cuts.
     fn counted(&self, bins: Vec<Bin>, tally: &TagTally) -> TagCounts {
         let GroupTally::Cuts(counts) = &tally.groups else {
             return TagCounts::of_nobody(tally.present.len());
@@ -223,7 +223,7 @@ pub(super) fn cuts_at_deciles(bounds: Span, deciles: &[i64], cuts_max: usize) ->
     cuts
 }
 
-/// The places of the ends of `bins` bins of equally many of `people`: quantiles 0, 1/bins … 1.
+/// The ranks of the edges of `bins` equal-sized bins among `people`: quantiles 0, 1/bins … 1.
 /// `quantile(q)` is the smallest value that at least `max(1, ⌈q·people⌉)` people do not exceed.
 fn ends(bins: u32, people: u64) -> impl Iterator<Item = u64> {
     (0..=bins).map(move |end| {
@@ -238,7 +238,7 @@ fn one_by_one(kind: TagKind, values: &[i128]) -> Vec<Bin> {
     values.iter().map(group).collect()
 }
 
-/// Bins `[a, b)`, the last one closed; of one value: that value.
+/// Bins `[a, b)` between `ends`, the last one closed. A single end gives one single-value group.
 fn between(kind: TagKind, ends: &[i128]) -> Vec<Bin> {
     let last = ends.len().saturating_sub(1);
     if last == 0 {
@@ -258,7 +258,7 @@ fn between(kind: TagKind, ends: &[i128]) -> Vec<Bin> {
     ends.windows(2).enumerate().map(bin).collect()
 }
 
-/// Units of the value's last digit, days or microseconds; `None`: it is no such value.
+/// The raw integer of a value: its unscaled digits, days or microseconds. `None` for other types.
 pub(crate) fn raw(value: &Value) -> Option<i128> {
     match value {
         Value::Int(number) => Some(*number),

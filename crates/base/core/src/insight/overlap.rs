@@ -1,20 +1,20 @@
 //! Which overlaps of several sets are counted, and in which order.
 
-/// Up to so many sets, people are counted by exactly the sets that they are in; beyond, by pairs.
+/// Up to this many sets, every combination of memberships is counted; with more, only pairs.
 pub const COMBINED_SETS_MAX: usize = 6;
 
-/// People who are counted together.
+/// One counted region of the overlap of several sets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cell {
-    /// They are in all of these sets, by number, ascending.
+    /// The numbers of the sets that its people all belong to, ascending.
     pub sets: Vec<usize>,
-    /// Whether they are in no other.
+    /// Whether people who also belong to another set are excluded.
     pub exactly: bool,
 }
 
-/// The cells of so many sets, in the order in which they are counted: of up to
-/// [`COMBINED_SETS_MAX`] sets all 2ⁿ combinations, set i being bit i of the cell's number; else the
-/// pairs, (0, 1), (0, 2) … (1, 2) …
+/// The cells for `sets` sets, in counting order. Up to [`COMBINED_SETS_MAX`] sets, these are all 2ⁿ
+/// combinations, where set i is bit i of the cell's number. With more sets, they are the pairs (0,
+/// 1), (0, 2) … (1, 2) …
 pub fn cells(sets: usize) -> Vec<Cell> {
     if sets > COMBINED_SETS_MAX {
         let pairs = (0..sets).flat_map(|a| (a + 1..sets).map(move |b| vec![a, b]));

@@ -1,4 +1,4 @@
-//! Who comes back: periods of the calendar, and the people who did something in one of them.
+//! Retention analysis: calendar periods, and the people who were active in each.
 
 use crate::{
     id::AsOf,
@@ -9,22 +9,22 @@ use crate::{
 
 use super::overlap::Cell;
 
-/// Periods of one question: a month by days.
+/// Maximum number of periods in one query, enough for a month of days.
 pub const PERIODS_MAX: usize = 31;
 
-/// Consecutive days, weeks or months of a local calendar. The last one is that of the question, as
-/// far as it has gone.
+/// Consecutive days, weeks or months of a local calendar. The last one is the current period, up to
+/// `as_of`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Periods {
-    /// UTC microseconds at which each begins; last what is behind the question.
+    /// The start of each period in UTC microseconds, followed by the microsecond after `as_of`.
     bounds: Vec<i64>,
 }
 
 impl Periods {
-    /// So many periods up to and with that of `as_of`.
+    /// The last `count` periods, up to and including the one that contains `as_of`.
     ///
     /// # Errors
-    /// [`TimeError`] where they leave years 1 to 9999.
+    /// [`TimeError`] if they extend outside years 1 to 9999.
     pub fn until(
         as_of: AsOf,
         (unit, count): (DateUnit, usize),
@@ -80,7 +80,7 @@ pub fn within(rows: &Rows, (from, to): (i64, i64)) -> Expr {
     Expr::Leaf(Scalar::Exists(Box::new(rows))).normalize()
 }
 
-/// People who are in two of the sets whose overlaps were counted.
+/// The number of people in both set `a` and set `b`, from the counts of the overlap cells.
 pub fn shared(cells: &[Cell], counts: &[u64], (a, b): (usize, usize)) -> u64 {
     let counted = cells.iter().zip(counts);
     let both = counted.filter(|(cell, _)| cell.sets.contains(&a) && cell.sets.contains(&b));

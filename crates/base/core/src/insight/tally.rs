@@ -1,4 +1,4 @@
-//! What shards are asked to count, and what they answer, as bytes of [`crate::catalog::codec`].
+//! Counting requests to shards and their responses, encoded with [`crate::catalog::codec`].
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::{
     value::Value,
 };
 
-/// Different values of a tag that are counted one by one, in one shard and over all of them.
+/// Maximum number of a tag's distinct values that are counted individually, per shard and in total.
 pub const VALUES_MAX: usize = 65_536;
 
 /// How the values of a tag are counted.
@@ -23,22 +23,22 @@ pub const VALUES_MAX: usize = 65_536;
 pub enum Grouping {
     /// Each value on its own: bool and category.
     Values,
-    /// The least and the greatest value stored, whoever has it: cuts need not lie beyond.
+    /// Returns the minimum and maximum over all people, which bound the cuts of later rounds.
     Bounds,
-    /// Numbers, dates and timestamps between cuts, which ascend: group 0 lies below the first cut,
-    /// group n from cut n − 1 on. In units of the tag's last digit, in days, in microseconds.
+    /// Counts ordered values per range. The boundaries are ascending raw values (unscaled digits,
+    /// days or microseconds). Group 0 is below the first, and group n starts at boundary n − 1.
     Cuts(Vec<i64>),
 }
 
-/// What to count of the predicates of a plan: sets of their own, of which the last is the
-/// population and counted by nothing.
+/// What to count for a plan's predicates, each of which is a separate set. The last is the
+/// population, for which only the size is counted.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TallySpec {
     /// Slots of the plan's tags, each with the groups of its values.
     pub tags: Vec<(usize, Grouping)>,
-    /// Also how the sets between the first and the last overlap, by [`super::cells`].
+    /// Whether to count the overlaps of all sets but the first and last, by [`super::cells`].
     pub overlaps: bool,
-    /// Also the people of the first set by a number of theirs.
+    /// If set, also counts the people of the first set by key range.
     pub keys: Option<KeyCuts>,
     /// Score the people of the sets instead of counting anything else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -48,13 +48,13 @@ pub struct TallySpec {
 /// People counted over some shards. Shards are disjoint: tallies add up.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tally {
-    /// Per set.
+    /// The number of people in each set.
     pub sizes: Vec<u64>,
     /// Per cell, if asked for.
     pub overlaps: Vec<u64>,
-    /// Per group between the cuts of keys, if asked for; who has no key is in none.
+    /// The number of people per key range, if requested. People without a key are not counted.
     pub keys: Vec<u64>,
-    /// Per tag of the question.
+    /// The counts of each requested tag.
     pub tags: Vec<TagTally>,
     /// The first people by key, if requested and if every worker returned them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -88,21 +88,21 @@ pub struct TagTally {
     pub groups: GroupTally,
 }
 
-/// People of the groups of a tag's values.
+/// The numbers of people in the groups of a tag's values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GroupTally {
-    /// Per value that somebody has: people of each set.
+    /// For each value that occurs, one count per set.
     Values(BTreeMap<Value, Vec<u64>>),
     /// There are too many different values to count each of them.
     TooMany,
-    /// The least and the greatest value; `None` where nobody has one.
+    /// The minimum and maximum raw value; `None` if no person has a value.
     Bounds(Option<(i64, i64)>),
     /// Per set: people of each group.
     Cuts(Vec<Vec<u64>>),
 }
 
 impl Tally {
-    /// Adds what other shards have counted for the same question.
+    /// Adds other shards' counts for the same request.
     pub fn add(&mut self, mut other: Self) {
         if let Some(scores) = other.scores.take() {
             self.scores.get_or_insert_default().merge(scores);
@@ -152,8 +152,8 @@ impl GroupTally {
                 *all = joined.or(*all).or(others);
             }
             (all, Self::TooMany) => *all = Self::TooMany,
-            // Too many already; or an answer to another question, which the caller finds by its
-            // shape.
+            // Either there are already too many values, or the responses have different shapes,
+            // which the caller detects.
             _ => {}
         }
         if matches!(self, Self::Values(all) if all.len() > VALUES_MAX) {

@@ -1,4 +1,4 @@
-//! The target group index of every value of some tags, the most telling first.
+//! The target group index (TGI) of every value of some tags, highest first.
 
 use std::cmp::Ordering;
 
@@ -9,16 +9,16 @@ use super::{
     inquiry::Counted,
 };
 
-/// People with a value, in target and rest together, from which on its figures are tested, unless
-/// told otherwise.
+/// The default minimum support: a value is tested for significance only if this many people of the
+/// target and the rest together have it.
 pub const SUPPORT_MIN: u64 = 100;
 
-/// Whom a target is compared with.
+/// The baseline that a target is compared with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Against {
     /// The population. Sets of the inquiry: population, target.
     Everybody,
-    /// Everybody who is not in the target. Sets: population, target.
+    /// All people outside the target. Sets: population, target.
     Rest,
     /// Another set. Sets: the union, target, the other set.
     Others,
@@ -29,17 +29,17 @@ pub enum Against {
 pub struct ValueTgi {
     /// Number of the tag in the inquiry.
     pub tag: usize,
-    /// The value, or values.
+    /// The value or bin.
     pub group: Group,
-    /// The counts, and what follows from them.
+    /// The counts, from which the index and the statistics are computed.
     pub contrast: Contrast,
     /// Whether enough people have the value for its figures to be tested.
     pub supported: bool,
-    /// The p-value, adjusted for all values of the answer that are tested.
+    /// The p-value, adjusted for multiple testing over all tested values of the result.
     pub q: Option<f64>,
 }
 
-/// All values.
+/// The result of a TGI analysis.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Tgi {
     /// People in the target.
@@ -48,11 +48,11 @@ pub struct Tgi {
     pub baseline: u64,
     /// Those of the baseline who are not in the target.
     pub rest: u64,
-    /// Those with enough people first; among them the greatest index first, the undefined last.
+    /// Values with enough support first; then by descending index, with undefined ones last.
     pub values: Vec<ValueTgi>,
 }
 
-/// The indices that follow from counts.
+/// Computes the index of every counted value.
 pub fn tgi(counted: &Counted, against: Against, support_min: u64) -> Tgi {
     let (target, baseline, rest) = sides(&counted.sizes, against);
     let mut values = Vec::new();
@@ -90,7 +90,7 @@ pub fn tgi(counted: &Counted, against: Against, support_min: u64) -> Tgi {
     }
 }
 
-/// Target, baseline, rest: from the counts of the sets, of which the first holds all others.
+/// The target, baseline and rest counts, from the counts per set. The first set is the union.
 fn sides(counts: &[u64], against: Against) -> (u64, u64, u64) {
     let count = |set: usize| counts.get(set).copied().unwrap_or(0);
     let (union, target) = (count(0), count(1));

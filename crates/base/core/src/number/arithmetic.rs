@@ -92,7 +92,7 @@ impl Decimal {
         Self::signed(negative, size, DIVISION_SCALE).map(Some)
     }
 
-    /// The number with its sign turned; always exact.
+    /// The negated number; always exact.
     pub fn neg(self) -> Self {
         Self::new(-self.unscaled(), self.scale()).unwrap_or(self)
     }

@@ -4,13 +4,13 @@ use std::cmp::Ordering;
 
 use super::{error::NumberError, wide::U256};
 
-/// Digits that a number may have.
+/// Maximum number of digits in a number.
 pub const DIGITS_MAX: u32 = 38;
 
 /// Exclusive bound of the magnitude: 10^38.
 const BOUND: u128 = 10_u128.pow(DIGITS_MAX);
 
-/// `10^0` to `10^38`: every decimal that is read asks for one or two.
+/// `10^0` to `10^38`, precomputed because reading a decimal needs one or two of them.
 const POWERS_OF_TEN: [i128; DIGITS_MAX as usize + 1] = {
     let mut powers = [1; DIGITS_MAX as usize + 1];
     let mut exponent = 1;
@@ -58,7 +58,7 @@ impl Decimal {
         Ok(Self { unscaled, scale })
     }
 
-    /// A sign and a magnitude.
+    /// Builds a decimal from a sign and a magnitude.
     pub(super) fn signed(negative: bool, size: U256, scale: u8) -> Result<Self, NumberError> {
         let size = size.narrow().filter(|size| *size < BOUND);
         let size = size.ok_or(NumberError::Overflow)?.cast_signed();
@@ -90,7 +90,7 @@ impl Decimal {
         ))
     }
 
-    /// The same number with `scale` digits after the point; digits that fall off are cut.
+    /// The number with `scale` digits after the point. Extra digits are truncated toward zero.
     ///
     /// # Errors
     /// [`NumberError::Overflow`] where the number needs more than 38 digits at that scale.

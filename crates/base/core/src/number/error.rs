@@ -1,4 +1,4 @@
-//! Why a number could not be made.
+//! Errors of parsing, converting and computing numbers.
 
 use crate::error::ErrorKind;
 
@@ -11,7 +11,7 @@ pub enum NumberError {
     /// A scale outside 0 to 38.
     #[error("the scale of a decimal must be between 0 and 38, not {0}")]
     Scale(u32),
-    /// The text is no number.
+    /// The text is not a number.
     #[error("not a number: expected digits with an optional sign and at most one decimal point")]
     Text,
     /// NaN or an infinity.
@@ -20,7 +20,7 @@ pub enum NumberError {
 }
 
 impl NumberError {
-    /// Always the input's fault.
+    /// Always `Invalid`: the input is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }

@@ -1,4 +1,4 @@
-//! Floats become decimals once, before they are summed, so that order never shows.
+//! Converts floats to decimals before they are summed, so that sums do not depend on row order.
 
 use super::{decimal::Decimal, error::NumberError, wide::U256};
 
@@ -7,7 +7,7 @@ pub const FLOAT_SCALE: u8 = 9;
 
 const MANTISSA_BITS: u32 = 52;
 const EXPONENT_MASK: u64 = 0x7ff;
-/// Of the least significant bit of the mantissa.
+/// The exponent bias when the mantissa is read as an integer: 1023 + 52.
 const EXPONENT_BIAS: i32 = 1075;
 /// 10^9.
 const UNIT: u128 = 1_000_000_000;

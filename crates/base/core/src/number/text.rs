@@ -1,4 +1,4 @@
-//! Decimals as plain digits, both ways.
+//! Formats and parses decimals as plain digits.
 
 use std::{fmt, str::FromStr};
 

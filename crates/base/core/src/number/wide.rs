@@ -77,7 +77,7 @@ impl U256 {
         }
         let (mut quotient, mut rest) = (Self::ZERO, Self::ZERO);
         for bit in (0..256).rev() {
-            // `rest` is below `divisor`, whose top bit may be set: keep the bit that falls out.
+            // `rest` is below `divisor`, whose top bit may be set, so keep the bit shifted out.
             let fallen = rest.high >> 127 == 1;
             rest = rest.shifted_in(self.bit(bit));
             quotient = quotient.shifted_in(false);

@@ -1,8 +1,8 @@
-//! Finds values by their place in order over all shards, from counts between cuts alone.
+//! Finds the values at given ranks over all shards, using only counts per value range.
 //!
-//! Each count tells between which two cuts a value lies; the next cuts go through what is left.
-//! Values themselves never leave the shards, and the answer is exact. Values are whole numbers:
-//! units of a tag's last digit, days, microseconds.
+//! A *cut* is a range boundary. Each round of counts shows which range contains a value, and the
+//! next round subdivides that range. The values never leave the shards, and the result is exact.
+//! Values are integers: a tag's unscaled digits, days or microseconds.
 
 mod ranks;
 mod span;

@@ -1,21 +1,21 @@
-//! Values that are looked for.
+//! The state of a search for the values at several ranks.
 
 use super::Span;
 
-/// Values by their places, ascending.
+/// The ranks being searched for, ascending, each with the range known to contain its value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Ranks(Vec<Wanted>);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Wanted {
-    /// From 1, the smallest value.
+    /// The rank; the minimum has rank 1.
     place: u64,
-    /// Where the value lies.
+    /// The range that contains the value.
     span: Span,
 }
 
 impl Ranks {
-    /// Looks for the values at these places, which ascend, in `bounds`.
+    /// Searches `bounds` for the values at these ascending ranks.
     pub(crate) fn new(places: impl IntoIterator<Item = u64>, bounds: Span) -> Self {
         let wanted = |place| Wanted {
             place,
@@ -24,20 +24,20 @@ impl Ranks {
         Self(places.into_iter().map(wanted).collect())
     }
 
-    /// Looks for the value at each place, in ascending order, in a span of its own.
+    /// Searches for the value at each of the ascending ranks, each in its own range.
     pub(crate) fn in_spans(wanted: impl IntoIterator<Item = (u64, Span)>) -> Self {
         let wanted = wanted.into_iter();
         Self(wanted.map(|(place, span)| Wanted { place, span }).collect())
     }
 
-    /// Where the values are, found or not.
+    /// The ranges that contain the values, including those already narrowed to one value.
     pub(crate) fn spans(&self) -> Vec<Span> {
         let mut spans: Vec<Span> = self.0.iter().map(|wanted| wanted.span).collect();
         spans.dedup();
         spans
     }
 
-    /// Takes counts between cuts that go through [`Self::spans`].
+    /// Narrows the ranges with the counts between `cuts`, which subdivide [`Self::spans`].
     pub(crate) fn narrow(&mut self, cuts: &[i128], counts: &[u64]) {
         let (mut group, mut through) = (0, counts.first().copied().unwrap_or(0));
         for wanted in &mut self.0 {
@@ -45,7 +45,7 @@ impl Ranks {
                 group += 1;
                 through += counts[group];
             }
-            // An erasure between two rounds can move the place out of its span. The search then
+            // An erasure between two rounds can move the rank out of its span. The search then
             // ends at the nearest value of the span, instead of repeating the round for ever.
             let groups = wanted.span.groups(cuts);
             let nearest = group.clamp(*groups.start(), *groups.end());
@@ -55,14 +55,14 @@ impl Ranks {
         }
     }
 
-    /// The values, ascending, each once; `None` while one is still looked for.
+    /// The distinct values, ascending; `None` until all are found.
     pub(crate) fn found(&self) -> Option<Vec<i128>> {
         let mut values = self.each()?;
         values.dedup();
         Some(values)
     }
 
-    /// The value at each place; `None` while one is still looked for.
+    /// The value at each rank; `None` until all are found.
     pub(crate) fn each(&self) -> Option<Vec<i128>> {
         self.0.iter().map(|wanted| wanted.span.value()).collect()
     }

@@ -17,18 +17,18 @@ impl Span {
         }
     }
 
-    /// The value, if it is only one.
+    /// The span's only value, if it has just one.
     pub(crate) fn value(self) -> Option<i128> {
         (self.low == self.high).then_some(self.low)
     }
 
-    /// The groups between `cuts` that have values of it; group 0 lies below the first cut.
+    /// The groups between `cuts` that overlap this span. Group 0 is below the first cut.
     pub(crate) fn groups(self, cuts: &[i128]) -> RangeInclusive<usize> {
         let group = |value: i128| cuts.partition_point(|cut| *cut <= value);
         group(self.low)..=group(self.high)
     }
 
-    /// What it has in common with a group between `cuts`.
+    /// The intersection with one of the groups between `cuts`; `None` if it is empty.
     pub(crate) fn within(self, cuts: &[i128], group: usize) -> Option<Self> {
         let start = group.checked_sub(1).and_then(|before| cuts.get(before));
         let low = start.map_or(self.low, |start| self.low.max(*start));
@@ -38,8 +38,8 @@ impl Span {
     }
 }
 
-/// Cuts at the ends of every span and through it, into equal parts: about `cuts_max` in all, and at
-/// least two parts of each.
+/// Boundaries that divide every span into equal parts, including its ends. There are about
+/// `cuts_max` in total, but at least two parts per span.
 pub(crate) fn cuts_through(spans: &[Span], cuts_max: usize) -> Vec<i128> {
     let parts = (cuts_max / spans.len().max(1)).max(2) as i128;
     let mut cuts = Vec::new();

@@ -1,5 +1,5 @@
-//! How a load's rows were judged where people are found: counted once for each row that was taken,
-//! whatever is sent again.
+//! Counts of what identity resolution found in a load's rows. Each accepted row is counted once,
+//! even if its request is retried.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::Reason;
 use crate::schema::Name;
 
-/// What was found in rows of a load.
+/// The identity resolution counts of a load's rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoadCounts {
-    /// Rows whose identifiers were looked at: those with a value that cannot be stored, and those
-    /// without a key, were not.
+    /// Rows whose identifiers were examined. This excludes rows without a key, and rows with a
+    /// value that cannot be stored.
     pub rows: u64,
     /// Bytes of the requests that all its rows came in.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -20,7 +20,7 @@ pub struct LoadCounts {
     /// By identifier type.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub identifiers: BTreeMap<Name, IdentifierCounts>,
-    /// Rows that went to the dead letters here, by reason.
+    /// Rows that became dead letters at this stage, by reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused: BTreeMap<Reason, u64>,
     /// Rows, other than deletions, with a null in the table's version column.
@@ -47,7 +47,7 @@ fn is_zero(bytes: &u64) -> bool {
 }
 
 impl LoadCounts {
-    /// Adds another's.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Self) {
         self.rows += other.rows;
         self.bytes += other.bytes;
@@ -63,7 +63,7 @@ impl LoadCounts {
         }
     }
 
-    /// Bytes that it takes in an entry, about.
+    /// The approximate size of these counts in a log entry, in bytes.
     pub fn entry_bytes(&self) -> usize {
         let names = self.identifiers.keys().map(|name| name.as_str().len() + 48);
         16 + names.sum::<usize>() + self.refused.len() * 32

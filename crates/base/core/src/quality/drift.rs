@@ -1,4 +1,4 @@
-//! A difference between two loads of a table that somebody should look at.
+//! Drift: a difference between two loads of a table that a user should review.
 
 use std::fmt;
 
@@ -11,22 +11,22 @@ pub enum DriftRule {
     Rows,
     /// A greater share of rows went to the dead letters.
     Rejected,
-    /// The file before did not have the column.
+    /// The previous file did not have the column.
     Appeared,
-    /// Only the file before has the column.
+    /// Only the previous file has the column.
     Vanished,
-    /// Another share of rows without a value.
+    /// The share of rows without a value changed.
     Nulls,
-    /// Half or twice as many different values, in all and for each value.
+    /// The number of distinct values halved or doubled, both in total and per non-null row.
     Distinct,
-    /// Values far outside of what there was before.
+    /// Values are far outside the previous range.
     Range,
-    /// Another share of rows with a usable identifier.
+    /// The share of rows with a usable identifier changed.
     Coverage,
 }
 
 impl DriftRule {
-    /// Its word, on the wire and in answers.
+    /// The rule's stable name in the API.
     pub fn name(self) -> &'static str {
         match self {
             Self::Rows => "rows",
@@ -48,13 +48,13 @@ pub struct Drift {
     pub rule: DriftRule,
     /// The column; for [`DriftRule::Coverage`] the identifier type; `None`: the whole load.
     pub subject: Option<Name>,
-    /// How it was; empty where there was nothing.
+    /// The previous figure; empty if there was none.
     pub before: Message,
-    /// How it is; empty where there is nothing.
+    /// The current figure; empty if there is none.
     pub now: Message,
 }
 
-/// One line for people, without a line end.
+/// One human-readable line, without a newline.
 impl fmt::Display for Drift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.subject.as_ref().map(Name::as_str).unwrap_or_default();

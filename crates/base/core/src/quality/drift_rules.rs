@@ -1,5 +1,5 @@
-//! The rules of drift. They are promises: `docs/reference/source-quality.md` tells each with its
-//! figures.
+//! The drift rules. They are public behaviour: `docs/reference/source-quality.md` documents each
+//! with its thresholds.
 
 use std::collections::BTreeSet;
 
@@ -12,23 +12,23 @@ use crate::{
 
 /// Rows that both loads must have before shares, values and ranges are compared.
 const ROWS_MIN: u64 = 100;
-/// Points by which a share of nulls must differ.
+/// Percentage points by which the share of nulls must change.
 const NULLS_POINTS: i128 = 10;
-/// Points of nulls in a column that had none.
+/// Percentage of nulls that flags a column which had none.
 const FIRST_NULLS_POINTS: i128 = 1;
-/// Points by which a share of usable identifiers must differ.
+/// Percentage points by which the share of usable identifiers must change.
 const COVERAGE_POINTS: i128 = 5;
-/// Points by which the share of rejected rows must grow.
+/// Percentage points by which the share of rejected rows must grow.
 const REJECTED_POINTS: i128 = 1;
-/// Values by which a count of different values must differ, beside being halved or doubled.
+/// Minimum change in the number of distinct values, besides its being halved or doubled.
 const DISTINCT_MIN: u64 = 2;
-/// Widths of the old range by which a value may lie outside of it.
+/// How far a value may be outside the previous range, in multiples of that range's width.
 const RANGE_WIDTHS: f64 = 2.0;
-/// Days by which a date or timestamp may lie outside of the range besides.
+/// Additional days by which a date or timestamp may be outside the previous range.
 const RANGE_DAYS: f64 = 31.0;
 
-/// What a reader of `now` should know, given the load `before` it: first the load as a whole, then
-/// columns in the file's order, then those that are gone, then identifiers by type.
+/// The drift of load `now` from the load `before` it. The order is: the load as a whole, columns in
+/// the file's order, missing columns, and identifiers by type.
 pub fn drift(before: &LoadQuality, now: &LoadQuality) -> Vec<Drift> {
     let pair = Pair { before, now };
     let mut found = Vec::new();
@@ -83,7 +83,7 @@ impl Pair<'_> {
         is_flagged.then(|| shares(DriftRule::Rejected, None, (before, now)))
     }
 
-    /// A column that is only in one of them: no news where not every column is told.
+    /// Flags a column that only one load has, unless either profile omits some columns.
     fn moved(&self, rule: DriftRule, column: &ColumnProfile) -> Option<Drift> {
         let left_out = |load: &LoadQuality| load.profile.columns_left_out > 0;
         let is_told = !left_out(self.before) && !left_out(self.now);
@@ -100,7 +100,7 @@ impl Pair<'_> {
         })
     }
 
-    /// Of identifier columns, [`Pair::coverage`] says more.
+    /// Flags a changed share of nulls. Identifier columns are left to [`Pair::coverage`].
     fn nulls(&self, old: &ColumnProfile, new: &ColumnProfile) -> Option<Drift> {
         if new.is_identifier {
             return None;
@@ -112,8 +112,8 @@ impl Pair<'_> {
         is_flagged.then(|| shares(DriftRule::Nulls, Some(new.name.clone()), both))
     }
 
-    /// A category keeps its number of values however many rows there are, a number of an order its
-    /// number of values per row: only where neither is so, something has happened.
+    /// Flags a change only if both the distinct count and the distinct count per row changed. The
+    /// first is stable for a category, and the second for a column such as an order number.
     fn distinct(&self, old: &ColumnProfile, new: &ColumnProfile) -> Option<Drift> {
         let filled = |load: &LoadQuality, column: &ColumnProfile| {
             load.profile.rows.saturating_sub(column.nulls)
@@ -157,7 +157,7 @@ impl Pair<'_> {
     }
 }
 
-/// Values outside of the old range, widened on both sides.
+/// Flags values outside the previous range, after widening it on both sides.
 fn range(old: &ColumnProfile, new: &ColumnProfile) -> Option<Drift> {
     let ((low, high), (new_low, new_high)) = (bounds(old)?, bounds(new)?);
     let slack = match (family(old.column_type)?, family(new.column_type)?) {
@@ -207,7 +207,7 @@ fn bounds(column: &ColumnProfile) -> Option<(f64, f64)> {
     Some((read(&column.min)?, read(&column.max)?))
 }
 
-/// Where a printed value lies: a number, days, or microseconds.
+/// Parses a printed value as a number, days or microseconds.
 fn place(text: &str, column_type: ColumnType) -> Option<f64> {
     match family(column_type)? {
         Family::Number => text.parse().ok(),
@@ -218,7 +218,7 @@ fn place(text: &str, column_type: ColumnType) -> Option<f64> {
     }
 }
 
-/// Whether one of two fractions is twice the other; exactly twice only where `inclusive`.
+/// Whether one fraction is more than twice the other, or exactly twice if `inclusive`.
 fn differs_twofold(before: (u64, u64), now: (u64, u64), inclusive: bool) -> bool {
     let wide = u128::from;
     let (before, now) = (wide(before.0) * wide(now.1), wide(now.0) * wide(before.1));

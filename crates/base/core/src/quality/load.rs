@@ -1,4 +1,4 @@
-//! What is kept of a finished load.
+//! The quality record that is stored for a finished load.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{catalog::ProducerId, id::LogIndex};
 pub struct LoadQuality {
     /// The load.
     pub load: ProducerId,
-    /// The file's name, for people.
+    /// The file's name, for display.
     pub file: String,
     /// Index of its last batch with rows; 0: it had none.
     pub index: LogIndex,
@@ -24,14 +24,14 @@ pub struct LoadQuality {
     pub rejected: u64,
     /// People created.
     pub created: u64,
-    /// What its file held.
+    /// The profile of its file.
     pub profile: FileProfile,
-    /// How its rows were judged.
+    /// The identity resolution counts of its rows.
     pub counts: LoadCounts,
 }
 
 impl LoadQuality {
-    /// Rows that went to the dead letters, by reason: those that could not be read, then judged.
+    /// The number of dead letters by reason, from both parsing and identity resolution.
     pub fn refused(&self) -> BTreeMap<Reason, u64> {
         let mut all = self.profile.refused.clone();
         for (reason, rows) in &self.counts.refused {

@@ -1,8 +1,8 @@
-//! The quality of sources: what a loaded file held, how its rows were judged, and how that differs
-//! from the file before (`docs/reference/source-quality.md`).
+//! Source quality: what a loaded file contained, which rows were rejected, and how that differs
+//! from the previous file (`docs/reference/source-quality.md`).
 //!
-//! Owns what is kept of a load, its bounds, and the rules of drift. Must never hold a value of an
-//! identifier: [`FileProfile::admitted`] takes them out before anything enters the log.
+//! Owns a load's quality record, its size limits, and the drift rules. Must never store an
+//! identifier's value: [`FileProfile::admitted`] removes them before anything enters the log.
 
 mod counts;
 mod drift;

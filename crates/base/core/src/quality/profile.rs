@@ -1,4 +1,4 @@
-//! What a file holds, column by column, as whoever read it saw.
+//! Per-column statistics of a file, as collected by the reader that loaded it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,17 +10,17 @@ use crate::{
     schema::{ColumnType, Name, TableSchema},
 };
 
-/// What a file holds. Bounded: see [`FileProfile::admitted`].
+/// The statistics of a file. [`FileProfile::admitted`] limits their size.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileProfile {
-    /// Rows that could be read; columns are about these.
+    /// The number of rows that could be parsed. The column statistics cover only these.
     pub rows: u64,
     /// Rows that could not be read, by reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused: BTreeMap<Reason, u64>,
     /// The file's columns in its order.
     pub columns: Vec<ColumnProfile>,
-    /// How many more columns it has than are told.
+    /// The number of further columns that are omitted from `columns`.
     #[serde(default)]
     pub columns_left_out: u32,
 }
@@ -33,37 +33,37 @@ pub struct ColumnProfile {
     /// Its type in the table.
     #[serde(rename = "type")]
     pub column_type: ColumnType,
-    /// Whether it holds identifiers: then nothing here is one of its values.
+    /// Whether it holds identifiers, in which case the profile contains none of its values.
     #[serde(default)]
     pub is_identifier: bool,
     /// Rows without a value.
     pub nulls: u64,
-    /// Values that are none of the column's type; their rows are not among the profile's.
+    /// Values that are invalid for the column's type. Their rows are not counted in the profile.
     #[serde(default)]
     pub refused: u64,
-    /// Values that do not look as the table's pattern says; `None`: it has none for the column.
+    /// Values that do not match the table's pattern for the column; `None` if there is no pattern.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unlike: Option<u64>,
-    /// Different values.
+    /// The number of distinct values.
     pub distinct: u64,
-    /// Whether these were counted; else estimated, within 5 % nearly always.
+    /// Whether `distinct` is exact. Otherwise it is an estimate, nearly always within 5 %.
     pub is_exact: bool,
-    /// The least value, as it is printed; texts by their bytes, and cut.
+    /// The minimum, as printed and truncated. Strings are compared by their bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min: Option<String>,
-    /// The greatest value.
+    /// The maximum, in the same form.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max: Option<String>,
-    /// The most frequent values that are there more than once, with their rows; none where
-    /// `distinct` is an estimate.
+    /// The most frequent repeated values, with their row counts. Empty if `distinct` is an
+    /// estimate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub top: Vec<(String, u64)>,
 }
 
 impl FileProfile {
-    /// What may be kept of it: columns that `table` has, 256 at most, of the types that they have
-    /// there; values of 32 characters at most, three frequent ones; no value of a column that holds
-    /// identifiers of the table.
+    /// Reduces the profile to what may be stored: at most 256 of `table`'s columns, with the
+    /// table's types; values of at most 32 characters; three frequent values per column; and no
+    /// values of identifier columns.
     #[must_use]
     pub fn admitted(mut self, table: &TableSchema) -> Self {
         let identifiers: BTreeSet<&Name> = table.identifiers.iter().map(|(_, c)| c).collect();
@@ -138,7 +138,7 @@ impl FileProfile {
 }
 
 impl ColumnProfile {
-    /// A column of which nothing was seen.
+    /// The profile of a column before any value is seen.
     pub fn empty(name: Name, column_type: ColumnType) -> Self {
         Self {
             name,
@@ -155,7 +155,7 @@ impl ColumnProfile {
         }
     }
 
-    /// Takes every value out.
+    /// Marks the column as an identifier column, and removes all its values.
     pub fn forget_values(&mut self) {
         self.is_identifier = true;
         (self.min, self.max) = (None, None);
@@ -180,7 +180,7 @@ fn is_short_number(text: &str) -> bool {
     whole.trim_start_matches('-').len() <= 6 && fraction.trim_end_matches('0').len() <= 2
 }
 
-/// The first characters of a text; what is cut ends in `…`.
+/// Truncates a string to the profile's limit, ending it with `…` if it was longer.
 fn cut(text: &str) -> String {
     match text.char_indices().nth(PROFILE_VALUE_CHARS_MAX) {
         None => text.to_owned(),

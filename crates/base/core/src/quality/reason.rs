@@ -1,25 +1,25 @@
-//! Why rows go to no table, as a closed set of words: dead letters say the same at length, and may
-//! quote values; these never do.
+//! The fixed set of reasons for rejecting a row. Unlike the messages of dead letters, these never
+//! quote values.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Why a row went to no table.
+/// Why a row was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub enum Reason {
-    /// It has other fields than the file's heading, or keys that are none of its columns.
+    /// Its fields do not match the file's header row, or it has keys that are not columns.
     Fields,
-    /// A value is none of its column's type.
+    /// A value is invalid for its column's type.
     Value,
-    /// It is no text in the file's encoding.
+    /// It is not valid text in the file's encoding.
     Encoding,
     /// It is longer than a row may be.
     TooLong,
     /// It opens a quote that is never closed.
     OpenQuote,
-    /// It is no JSON object.
+    /// It is not a JSON object.
     NotAnObject,
     /// Every identifier column is empty.
     NoIdentifier,
@@ -29,7 +29,7 @@ pub enum Reason {
     Quarantined,
     /// A column of the table's key is empty.
     NoKey,
-    /// Anything else, and what a newer version calls by another word.
+    /// Any other reason, including one that only a newer version knows.
     Other,
 }
 
@@ -49,7 +49,7 @@ impl Reason {
         Self::Other,
     ];
 
-    /// Its word: stored, on the wire, and shown.
+    /// The stable name, which is stored, sent and shown.
     pub fn name(self) -> &'static str {
         match self {
             Self::Fields => "fields",
@@ -66,7 +66,7 @@ impl Reason {
         }
     }
 
-    /// The reason of that word; [`Reason::Other`] for any that is unknown.
+    /// The reason with this name; [`Reason::Other`] if it is unknown.
     pub fn named(text: &str) -> Self {
         let mut all = Self::ALL.into_iter();
         all.find(|reason| reason.name() == text)

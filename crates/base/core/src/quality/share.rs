@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-/// So many of so many; of none: none.
+/// The fraction `part / of`, which is 0 if `of` is 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Share {
-    /// How many.
+    /// The numerator.
     pub part: u64,
-    /// Of how many.
+    /// The denominator.
     pub of: u64,
 }
 
@@ -17,15 +17,15 @@ impl Share {
         Self { part, of }
     }
 
-    /// By how many points (hundredths of the whole) this is more than `other`, rounded towards
-    /// zero; negative where it is less.
+    /// How many percentage points this exceeds `other` by, rounded toward zero; negative if it is
+    /// less.
     pub fn points_above(self, other: Self) -> i128 {
         let (own, others) = (self.terms(), other.terms());
         let difference = own.0 * others.1 - others.0 * own.1;
         difference * 100 / (own.1 * others.1)
     }
 
-    /// Numerator and denominator; 0 of 1 where there is nothing to have a share in.
+    /// The numerator and denominator, or 0/1 if the denominator is 0.
     fn terms(self) -> (i128, i128) {
         match self.of {
             0 => (0, 1),
@@ -34,7 +34,7 @@ impl Share {
     }
 }
 
-/// `12.3%`, rounded half up; what is neither none nor all is never shown as such.
+/// Formats as `12.3%`, rounded half up, but never rounds a partial share to 0% or 100%.
 impl fmt::Display for Share {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (part, of) = self.terms();

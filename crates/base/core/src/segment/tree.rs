@@ -1,4 +1,4 @@
-//! The segment tree as written: names unresolved, literals as spelled.
+//! The unbound segment tree: names are not resolved, and literals are as written.
 //!
 //! `parse(print(tree)) = tree` for every tree that [`Expr::normalized`] returns unchanged.
 
@@ -15,12 +15,12 @@ use super::{
 };
 use crate::schema::Name;
 
-/// A set of people. `And`, `Or`, `Not` here are ∩, ∪ and population ∖.
+/// A set of people. `And`, `Or` and `Not` are intersection, union and complement.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Expr {
     /// `TRUE`: the population.
     All,
-    /// `FALSE`: nobody.
+    /// `FALSE`: the empty set.
     Nothing,
     /// Intersection of at least two; never directly holds an `And`.
     And(Vec<Expr>),
@@ -30,36 +30,36 @@ pub enum Expr {
     Not(Box<Expr>),
     /// `segment('name')`: the saved segment, by its definition at the index.
     Segment(Name),
-    /// `list('name')`: a kept list, whoever its entries mean at the index.
+    /// `list('name')`: the people to whom a static list's entries resolve at the index.
     List(Name),
     /// People for whom SQL's three-valued logic makes the boolean TRUE.
     Leaf(Scalar),
-    /// `top(metric, n => …, within => …)`: the people of a set with the greatest value, ties to the
-    /// smaller OneID.
+    /// `top(metric, n => …, within => …)`: the people of a set with the highest values. Ties go to
+    /// the smaller OneID.
     Top {
-        /// A number, a date or a timestamp; who has none is not in it.
+        /// A number, a date or a timestamp. People for whom it is NULL are excluded.
         metric: Scalar,
-        /// How many of those who have one.
+        /// How many to select among the people who have a value.
         amount: Amount,
-        /// Out of whom.
+        /// The set to select from.
         within: Box<Expr>,
     },
-    /// `sample(n => …, seed => …, within => …)`: people of a set by lot.
+    /// `sample(n => …, seed => …, within => …)`: a deterministic hash sample of a set.
     Sample {
-        /// How many.
+        /// The size of the sample.
         amount: Amount,
-        /// Of the draw: the same seed draws the same people.
+        /// The hash seed: the same seed selects the same people.
         seed: u32,
-        /// Out of whom.
+        /// The set to sample from.
         within: Box<Expr>,
     },
-    /// `bucket(number, of, seed)`: one of so many parts of about the same size, by lot.
+    /// `bucket(number, of, seed)`: one of `of` hash buckets of about equal size.
     Bucket {
-        /// From 0.
+        /// The bucket's number, counting from 0.
         number: u32,
-        /// How many parts.
+        /// The number of buckets.
         of: u32,
-        /// Of the draw.
+        /// The hash seed.
         seed: u32,
     },
 }
@@ -86,7 +86,7 @@ pub enum Scalar {
     },
     /// `value [NOT] IN (list)`.
     In {
-        /// What is looked for.
+        /// The tested value.
         value: Box<Scalar>,
         /// At least one literal.
         list: Vec<Literal>,
@@ -95,7 +95,7 @@ pub enum Scalar {
     },
     /// `value [NOT] BETWEEN low AND high`, both ends included.
     Between {
-        /// What is compared.
+        /// The tested value.
         value: Box<Scalar>,
         /// Lower end.
         low: Box<Scalar>,
@@ -104,7 +104,7 @@ pub enum Scalar {
         /// `NOT BETWEEN`.
         negated: bool,
     },
-    /// `value [NOT] LIKE pattern`: `%` any run, `_` one scalar value, `\` escapes.
+    /// `value [NOT] LIKE pattern`: `%` matches any string, `_` one character, and `\` escapes.
     Like {
         /// The text.
         value: Box<Scalar>,
@@ -115,16 +115,16 @@ pub enum Scalar {
     },
     /// `value IS [NOT] NULL`.
     IsNull {
-        /// What is asked about.
+        /// The tested value.
         value: Box<Scalar>,
         /// `IS NOT NULL`.
         negated: bool,
     },
-    /// Three-valued AND; stands only below a leaf (in CASE, COALESCE).
+    /// Three-valued AND; appears only inside a leaf, as in CASE or COALESCE.
     And(Vec<Scalar>),
-    /// Three-valued OR; stands only below a leaf.
+    /// Three-valued OR; appears only inside a leaf.
     Or(Vec<Scalar>),
-    /// Three-valued NOT; stands only below a leaf.
+    /// Three-valued NOT; appears only inside a leaf.
     Not(Box<Scalar>),
     /// `left op right` over numbers.
     Arithmetic {
@@ -139,7 +139,7 @@ pub enum Scalar {
     Shift {
         /// A date or timestamp.
         value: Box<Scalar>,
-        /// How far.
+        /// The interval to add.
         by: Interval,
     },
     /// `date_trunc('unit', value)`: the start of the local unit.
@@ -151,34 +151,34 @@ pub enum Scalar {
     },
     /// `days_between(from, to)`: local calendar days, `to - from`.
     DaysBetween {
-        /// Earlier end, for a positive answer.
+        /// The start date or timestamp.
         from: Box<Scalar>,
-        /// Later end, for a positive answer.
+        /// The end date or timestamp.
         to: Box<Scalar>,
     },
     /// `lower(text)`: Unicode lower case.
     Lower(Box<Scalar>),
-    /// `prefix(text, 'start')`: literal, boolean.
+    /// `prefix(text, 'start')`: whether the text starts with the string, without wildcards.
     Prefix {
         /// The text.
         value: Box<Scalar>,
-        /// The start.
+        /// The prefix.
         start: String,
     },
-    /// `contains(text, 'part')`: literal, boolean.
+    /// `contains(text, 'part')`: whether the text contains the string, without wildcards.
     Contains {
         /// The text.
         value: Box<Scalar>,
-        /// The part.
+        /// The substring.
         part: String,
     },
     /// `has_any(set, 'a', …)` or `has_all(set, 'a', …)`: over a set tag, boolean.
     Has {
         /// The set.
         value: Box<Scalar>,
-        /// At least one text.
+        /// At least one string.
         texts: Vec<String>,
-        /// Whether all of the texts are asked for, not one of them.
+        /// Whether all of the strings are required, instead of any.
         all: bool,
     },
     /// `CASE WHEN c THEN v … [ELSE v] END`; the form with an operand is lowered to this one.
@@ -190,24 +190,24 @@ pub enum Scalar {
     },
     /// `COALESCE(a, …)`: the first that is not NULL.
     Coalesce(Vec<Scalar>),
-    /// `(SELECT aggregate FROM …)`: one value out of the person's rows.
+    /// `(SELECT aggregate FROM …)`: an aggregate of the person's rows.
     Subquery(Box<Subquery>),
     /// `EXISTS (SELECT … FROM …)`: whether the person has such a row; never NULL.
     Exists(Box<Rows>),
-    /// `sequence('(?1)(?2)', table, …)`: whether the person's rows hold the pattern; never NULL.
+    /// `sequence('(?1)(?2)', table, …)`: whether the person's rows match the pattern; never NULL.
     Sequence(Box<Sequence>),
-    /// `funnel_step(window, table, …)`: how many steps the person came, from 0 on; never NULL.
+    /// `funnel_step(window, table, …)`: how many steps the person completed, 0 or more; never NULL.
     FunnelStep(Box<FunnelStep>),
-    /// A column of a row; stands only in a subquery.
+    /// A column of a row; appears only in a subquery.
     Column(ColumnRef),
     /// `growth(current, base [, on_zero => 'infinite'])`: current / base, NULL without a base above
     /// 0. Compared with k it is `current op k × base`, without dividing.
     Growth {
-        /// The later period.
+        /// The value in the later period.
         current: Box<Scalar>,
-        /// The earlier one.
+        /// The value in the earlier period.
         base: Box<Scalar>,
-        /// Whether growth from no base at all is greater than every number.
+        /// Whether a positive `current` without a positive `base` exceeds every number.
         infinite: bool,
     },
     /// `month(value)`, `date_part('month', value)` or `extract(month FROM value)`.
@@ -226,7 +226,7 @@ pub enum Scalar {
     PathStep(Box<PathStep>),
 }
 
-/// A constant as spelled.
+/// A constant as written.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Literal {
     /// `NULL`.
@@ -242,7 +242,7 @@ pub enum Literal {
         /// Digits after the point, 0 to 38.
         scale: u8,
     },
-    /// `'text'`: read as the type of the tag that it meets.
+    /// `'text'`: the binder converts it to the type of the value it is compared with.
     Text(String),
     /// `DATE 'yyyy-mm-dd'`: days since 1970-01-01.
     Date(i32),
@@ -265,7 +265,7 @@ pub enum CompareOp {
 }
 
 impl CompareOp {
-    /// Whether it holds of two sides in this order.
+    /// Whether the comparison is true when the left side has this ordering to the right.
     pub fn holds(self, order: Ordering) -> bool {
         match self {
             Self::Eq => order.is_eq(),
@@ -277,7 +277,7 @@ impl CompareOp {
         }
     }
 
-    /// The operator that says the same of the sides exchanged.
+    /// The equivalent operator for swapped operands.
     #[must_use]
     pub fn mirrored(self) -> Self {
         match self {

@@ -1,4 +1,4 @@
-//! What is not wrong but probably not meant.
+//! Warnings about queries that are valid, but whose result may not be what the user expects.
 
 use std::fmt;
 
@@ -9,15 +9,15 @@ use crate::{
     schema::Name,
 };
 
-/// A hint beside an answer.
+/// A warning that is returned with a query's result.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Warning {
-    /// A category has no such value at its version: nobody equals it. Found by those who hold the
-    /// dictionary, not by the binder.
+    /// A category tag's version has no such value, so no person matches it. This is detected where
+    /// the tag's dictionary is available, not by the binder.
     UnknownValue {
         /// The tag.
         tag: Name,
-        /// The value that nobody has.
+        /// The value that no person has.
         value: String,
     },
     /// Shards continued without the rows of a corrupt log entry.

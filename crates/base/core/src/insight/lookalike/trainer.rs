@@ -117,7 +117,7 @@ struct OpenTag {
     /// The published deciles, which suggest where to cut first.
     hints: Vec<i64>,
     deciles: Option<Ranks>,
-    /// Those of the last round.
+    /// The range boundaries of the last round.
     cuts: Vec<i128>,
 }
 

@@ -1,16 +1,15 @@
-//! Whether a person's rows hold a pattern: exact, and linear in the rows.
+//! Tests whether a person's rows match a pattern, exactly and in linear time.
 //!
-//! A pattern is a list of *takes*: each `(?N)` with what stands before it, which says how many rows
-//! lie at least between it and the take before, whether there may be more, and in which span of
-//! time after that one it comes. (`.`, `.*` and times only ever add to this: they move no anchor.)
+//! A pattern compiles to a list of steps, one per `(?N)`. The `.`, `.*` and time items before it
+//! become its constraints: the minimum number of rows since the previous step, whether more are
+//! allowed, and the allowed time since that step.
 //!
-//! For each row and take it is known whether the pattern up to that take can end there. A take can
-//! end at row `p` if the one before can end at some row `q`, far enough before `p` by rows and by
-//! time, and not too far by time. Rows are in order of time, so those far enough before `p` are the
-//! first ones up to some row, which moves forward as `p` does; and if the latest of them that
-//! qualifies is too far by time, so are all others. One row to remember for each take is therefore
-//! enough: nothing is tried twice, there is no limit on what is tried, and the worst case is
-//! (rows × takes) steps, with at most 64 takes.
+//! For each row and step, the search records whether the pattern up to that step can end there. A
+//! step can end at row `p` if the previous one can end at some row `q` that is far enough before
+//! `p` in rows and in time, and not too far in time. Rows are in time order, so those far enough
+//! before `p` form a prefix that grows as `p` advances. If the latest candidate in that prefix is
+//! too old, so are all others. Remembering one row per step is therefore enough: there is no
+//! backtracking and no search limit, and the worst case is rows × steps, with at most 64 steps.
 
 use super::anchor::Anchor;
 use super::pattern::{PatternItem, SequencePattern};
@@ -18,7 +17,7 @@ use crate::segment::tree::CompareOp;
 
 const SECOND: i64 = 1_000_000;
 
-/// A row of a person, as far as its order matters.
+/// A row, reduced to its time and the conditions that it satisfies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Moment {
     /// UTC microseconds.
@@ -27,31 +26,31 @@ pub struct Moment {
     pub conditions: u64,
 }
 
-/// A pattern ready to be looked for.
+/// A compiled pattern, reusable for many people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SequenceSearch {
     takes: Vec<Take>,
-    /// Rows behind the last take, at least.
+    /// Minimum number of rows after the last step.
     behind: usize,
-    /// For each row the takes that can end there, as bits.
+    /// For each row, a bit mask of the steps that can end there.
     ends: Vec<u64>,
 }
 
-/// `(?N)` with what stands before it.
+/// A `(?N)` item, with the constraints from the items before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Take {
-    /// As a bit.
+    /// The condition, as its bit in [`Moment::conditions`].
     condition: u64,
-    /// Rows between the take before and this one, at least.
+    /// Minimum number of rows between the previous step and this one.
     between: usize,
-    /// Whether there may be more.
+    /// Whether more than `between` rows are allowed.
     open: bool,
-    /// Microseconds after the take before.
+    /// Minimum time since the previous step, in microseconds; `most` is the maximum.
     least: i64,
     most: i64,
-    /// Rows that have been looked at for the take before.
+    /// Number of rows examined so far as candidates for the previous step.
     looked: usize,
-    /// Time of the latest of them at which it can end.
+    /// The time of the latest of those rows at which the previous step can end.
     latest: Option<i64>,
 }
 
@@ -80,8 +79,8 @@ impl Take {
         self.open = true;
     }
 
-    /// Whether the take before, which is `before` as a bit, can end where this one wants it: the
-    /// rows up to `place` are `rows`, and `ends` says what can end at those before it.
+    /// Whether this step can be the last of `rows`, given where the previous step can end. `before`
+    /// is the previous step's bit, and `ends` has the mask of each earlier row.
     #[inline]
     fn follows(&mut self, before: u64, rows: &[Moment], ends: &[u64]) -> bool {
         let place = rows.len() - 1;
@@ -141,7 +140,7 @@ impl SequenceSearch {
         self.takes.iter().enumerate().map(anchor).collect()
     }
 
-    /// Whether the pattern is somewhere in the rows of a person: those that satisfy a condition, in
+    /// Whether the pattern occurs in a person's rows. `rows` are those that satisfy a condition, in
     /// order of time and arrival.
     #[inline]
     pub fn finds(&mut self, rows: &[Moment]) -> bool {
@@ -149,7 +148,7 @@ impl SequenceSearch {
         for take in &mut self.takes {
             (take.looked, take.latest) = (0, None);
         }
-        // Where fewer rows are behind, no pattern ends.
+        // A match must leave enough rows for the pattern's trailing `.` items.
         let last = rows.len().saturating_sub(self.behind);
         for (place, row) in rows[..last].iter().enumerate() {
             let mut ends = 0;
@@ -206,7 +205,7 @@ mod tests {
         assert!(finds("(?1).*(?t==8)(?2)", &rows));
         assert!(finds("(?1)(?t>7)(?t<9)(?2)", &rows));
         assert!(!finds("(?1)(?t>8)(?2)", &rows) && !finds("(?1)(?t<8)(?2)", &rows));
-        // The second of two beginnings is near enough, the first of two far enough.
+        // Of two starts, only the second is near enough, and only the first is far enough.
         assert!(finds("(?1)(?t<=2)(?2)", &[(1, 1), (8, 1), (9, 3), (10, 2)]));
         assert!(finds("(?1)(?t>=9)(?2)", &[(1, 1), (8, 1), (10, 2)]));
     }
@@ -224,7 +223,7 @@ mod tests {
         assert!(!SequenceSearch::new(&pattern).finds(&rows));
     }
 
-    /// Tries every way to lay the items over the rows, from `place` on.
+    /// Brute force: tries every way to match the items to the rows, starting at `place`.
     fn tried(items: &[PatternItem], rows: &[Moment], place: usize, anchor: Option<i64>) -> bool {
         let Some((item, rest)) = items.split_first() else {
             return true;
@@ -232,14 +231,14 @@ mod tests {
         match item {
             PatternItem::Any => place < rows.len() && tried(rest, rows, place + 1, anchor),
             PatternItem::Run => (place..=rows.len()).any(|place| tried(rest, rows, place, anchor)),
-            // The time is asked of the row that the next `(?N)` takes: the item waits for it.
+            // The time constraint applies to the row that the next `(?N)` matches.
             PatternItem::After(op, seconds) => {
                 let next = rest
                     .iter()
                     .position(|item| matches!(item, PatternItem::Row(_)));
                 let next = next.expect("a time stands before a row");
                 (place..=rows.len()).any(|place| {
-                    // Which row that is depends on what lies between: try all of them.
+                    // That row depends on the items in between, so try every candidate.
                     (place..rows.len()).any(|taken| {
                         let after = rows[taken].time - anchor.expect("a row before");
                         let micros = seconds * SECOND;
@@ -262,8 +261,8 @@ mod tests {
         }
     }
 
-    /// Whether items without a row of their own can fill the rows from one place to another, the
-    /// times among them holding for the latter.
+    /// Whether items other than `(?N)` can cover the rows between `from` and `to`, with their time
+    /// constraints satisfied by the row at `to`.
     fn reaches(
         items: &[PatternItem],
         rows: &[Moment],
