@@ -66,7 +66,7 @@ pub(crate) struct Components {
     /// Resolves static lists to their members.
     pub(crate) lists: Arc<Lists>,
     pub(crate) served: Arc<Served>,
-    /// An index that held everything committed before this node started; see
+    /// An index that includes everything committed before this node started; see
     /// [`Context::caught_up`].
     pub(crate) committed_at_start: Arc<OnceCell<LogIndex>>,
     pub(crate) sequencer: SequencerHandle,

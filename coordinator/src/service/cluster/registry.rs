@@ -94,7 +94,7 @@ pub(crate) struct Ownership {
     pub(crate) is_removed: bool,
     /// The index that its shards should flush so that the journal can be truncated, or 0.
     pub(crate) flush_through: LogIndex,
-    /// The index since which it alone holds the shards that it owns; 0: one has a replica.
+    /// The index since which it has been the only holder of its shards; 0 if one has a replica.
     pub(crate) sole_holder_since: LogIndex,
     /// The entry that followed the last purge's deletion of objects, or 0.
     pub(crate) purge: LogIndex,

@@ -27,7 +27,7 @@ const PAGE: usize = 1_000;
 /// The maximum number of dead letters per page.
 pub(super) const PAGE_MAX: usize = 10_000;
 
-/// Maximum size of the rows of a page that has more than one letter.
+/// The maximum total size of the rows in a page that has more than one dead letter.
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
 /// How long a read waits for the shards to reach its index.

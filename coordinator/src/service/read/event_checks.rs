@@ -326,7 +326,7 @@ async fn search(
     event: &BusinessEvent,
     findings: &mut Findings,
 ) -> Result<()> {
-    // Reads of amounts need this answer, and then search only the rows that are newer.
+    // This also caches the result for reads of amounts, which then search only newer rows.
     let has_mixed_currencies = mixes_currencies(context, point, event).await?;
     let groups = excluded_groups(context, point, event).await?;
     let of_class = |class| Vec::from_iter(groups.iter().filter_map(|row| excluded(row, class)));

@@ -1,4 +1,4 @@
-//! Checks a sample of a file before it is loaded. A loader holds the file if the sample has an
+//! Checks a sample of a file before it is loaded. A loader holds the file back if the sample has an
 //! unclassified status or a new spelling of consent, would remove stored values, or repeats or
 //! hides stored rows.
 
