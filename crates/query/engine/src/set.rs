@@ -51,7 +51,7 @@ impl OrdinalSet {
         self.0.len()
     }
 
-    /// Whether nobody is in it.
+    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -1,7 +1,7 @@
 //! The cast: a fixed set of people with tags of every kind. They never change, so the oracle knows
 //! the result of any expression about them, whatever faults occur.
 //!
-//! Owns their table, their tags, and the questions about them.
+//! This module defines their table, their tags, and the random queries about them.
 
 use chrono_tz::Tz;
 use tagma_core::schema::{Name, TagKind};

@@ -29,7 +29,7 @@ pub struct Faults {
     pub resets: u64,
     /// Times that all processes and their disk lost power.
     pub power_cuts: u64,
-    /// Times that the disk answered running processes with `EIO`.
+    /// Times that the disk failed with `EIO` under running processes.
     pub failing_disks: u64,
     /// Times that the disk was full.
     pub full_disks: u64,
@@ -95,7 +95,7 @@ pub(super) struct Silences {
 pub struct Figures {
     /// The run's random seed.
     pub seed: u64,
-    /// Seconds from the first request to the last answer.
+    /// Seconds from the start of the clients to the end of the checks.
     pub seconds: u64,
     /// The injected faults.
     pub faults: Faults,
@@ -113,7 +113,7 @@ pub struct Figures {
     pub operations: u64,
     /// The operations on definitions whose outcome is unknown.
     pub unanswered_operations: u64,
-    /// Random expressions that were answered while shards moved and processes died.
+    /// Random expressions that got a response during the run.
     pub expressions: u64,
     /// Epochs of shards under which a worker began to write.
     pub epochs: u64,

@@ -22,7 +22,7 @@ use tagma_proto::pb::cluster::v1::{
 use tokio::runtime::Runtime;
 
 use super::check::Violation;
-use super::clients::{Shared, Told, ask, call};
+use super::clients::{Shared, Outcome, ask, call};
 use super::figures::{Faults, Silences};
 use super::history::{Answer, Question};
 use super::plan::{Fault, Goals};
@@ -233,7 +233,7 @@ impl Nemesis<'_> {
         let mut client = ClusterServiceClient::new(self.shared.lines.to(coordinator));
         let told = self.runtime.block_on(call(client.status(StatusRequest {})));
         match told {
-            Told::Answer(status) => Ok(status),
+            Outcome::Answer(status) => Ok(status),
             other => Err(format!("c{coordinator}: {}", other.said())),
         }
     }

@@ -151,7 +151,7 @@ pub struct Goals {
     pub rows: u64,
     /// Operations on definitions.
     pub operations: u64,
-    /// Random expressions that are answered.
+    /// Random expressions that get a response.
     pub expressions: u64,
     /// Shards whose former owner resumed in the middle of writing.
     pub wake_ups: u64,

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::cast::Cast;
 use super::check::Violation;
-use super::clients::{Crew, Lines, Shared, Told, call};
+use super::clients::{Crew, Lines, Shared, Outcome, call};
 use super::figures::{Broken, Failover, Faults, Figures, Silences};
 use super::history::{Answer, History};
 use super::nemesis::{Nemesis, gate_setting};
@@ -280,10 +280,10 @@ fn begin(cluster: &Cluster, cast: &Cast, (runtime, lines): (&Runtime, &Lines)) -
     Ok(())
 }
 
-fn until_answered<T>(mut ask: impl FnMut() -> Told<T>) -> Result<T> {
+fn until_answered<T>(mut ask: impl FnMut() -> Outcome<T>) -> Result<T> {
     wait_until("the cast is taken", || {
         Ok(match ask() {
-            Told::Answer(answer) => Ok(answer),
+            Outcome::Answer(answer) => Ok(answer),
             other => Err(other.said()),
         })
     })

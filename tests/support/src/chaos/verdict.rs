@@ -18,7 +18,7 @@ use crate::harness::{Client, Cluster, PATIENCE, wait_until};
 /// The maximum number of earlier queries that are repeated at the end.
 const ASKED_AGAIN: usize = 150;
 
-/// Pause before a coordinator that does not answer is asked again.
+/// The pause before a failed call to a coordinator is retried.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Adds every coordinator's tag versions to the history, and repeats a sample of its queries.
@@ -42,8 +42,8 @@ pub(super) async fn look_back(shared: &Shared, history: &mut History) -> Result<
     Ok(())
 }
 
-/// The versions that a coordinator knows, as soon as it answers: it may have been started a moment
-/// ago, after the last fault.
+/// The tag versions that a coordinator lists. It retries, because the coordinator may only just
+/// have restarted after the last fault.
 async fn known_versions(shared: &Shared, coordinator: u64) -> Vec<Version> {
     loop {
         if let Some(known) = versions(shared.lines.to(coordinator)).await {

@@ -73,7 +73,7 @@ pub(super) fn rows(request: &Request) -> WriteRequest {
     }
 }
 
-/// A question in the segment language.
+/// The segment expression of a count query.
 pub(super) fn expression(question: Question) -> String {
     let [one, two] = TAGS;
     match question {

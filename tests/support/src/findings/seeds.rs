@@ -11,7 +11,7 @@ pub use tagma_store::test_seed;
 /// The variable that replaces every seed.
 const VARIABLE: &str = "TAGMA_SEED";
 
-/// A seed and how many questions to ask from it.
+/// A seed, and the number of queries to generate from it.
 #[derive(Debug, Clone, Copy)]
 pub struct Run {
     /// The seed.
@@ -21,7 +21,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// A run of that many questions from [`test_seed`].
+    /// A run of `questions` queries from [`test_seed`].
     pub fn new(questions: u64) -> Self {
         Self {
             seed: test_seed(),

@@ -18,7 +18,7 @@ pub struct WorldShape {
 }
 
 impl WorldShape {
-    /// Small enough for thousands of questions.
+    /// Small enough to evaluate thousands of queries.
     pub const SMALL: Self = Self {
         people: 300,
         last_index: 200,

@@ -33,7 +33,7 @@ pub(super) fn random_zone(rng: &mut StdRng) -> Tz {
 
 /// A world of one shard: person n (from 0, in order of creation) is ordinal n.
 ///
-/// Every kind has at least one tag with versions; one tag has none. Nobody lives before index 1.
+/// Every kind has at least one tag with versions; one tag has none. People exist from index 1 on.
 pub fn random_world(seed: u64, shape: WorldShape) -> World {
     let mut rng = StdRng::seed_from_u64(seed);
     let mut world = World::new(random_zone(&mut rng));
@@ -155,7 +155,7 @@ fn add_list(world: &mut World, number: u32, shape: WorldShape, rng: &mut StdRng)
     let name = Name::new(&format!("名单_{number}")).expect("a name");
     let everybody: Vec<OneId> = world.people.keys().copied().collect();
     let share = *PRESENCE.choose(rng).unwrap_or(&0.5);
-    // The first is there from the start, so that every question can name one.
+    // The first list exists from the start, so that a query at any index can use a list.
     let mut index = if number == 0 { 1 } else { shape.last_index / 3 };
     for _ in 0..3 {
         let listed = everybody.iter().filter(|_| rng.random_bool(share));

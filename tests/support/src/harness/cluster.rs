@@ -382,7 +382,7 @@ impl Cluster {
         Ok((member.context("no such process")?, &self.ground))
     }
 
-    /// A folder for the test's own files.
+    /// A directory for the test's own files.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }

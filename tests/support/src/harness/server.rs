@@ -201,7 +201,7 @@ impl Server {
         &self.client
     }
 
-    /// A folder for the test's own files.
+    /// A directory for the test's own files.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }

@@ -118,7 +118,7 @@ impl World {
         last.map_or(person, |(_, meant)| *meant)
     }
 
-    /// Whether somebody is in the population at `index`.
+    /// Whether a person is in the population at `index`: alive, and not merged into another.
     pub fn lives(&self, person: OneId, index: LogIndex) -> bool {
         let life = self.people.get(&person);
         life.is_some_and(|life| life.alive_at(index)) && self.meaning(person, index) == person

@@ -48,7 +48,7 @@ impl AliveView {
         counts.map(u64::from).sum()
     }
 
-    /// Whether nobody is alive.
+    /// Whether the view has no people.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -112,8 +112,8 @@ impl<'a> Evaluator<'a> {
         Ok(counts)
     }
 
-    /// Calls `visit` for each chunk in which somebody is alive, with the people of every conjunct
-    /// as a set of its own.
+    /// Calls `visit` for each chunk that has living people, with the members of each conjunct as a
+    /// separate set.
     pub(crate) fn each_part(
         &mut self,
         chunks: Range<u32>,

@@ -191,7 +191,7 @@ impl TagSection {
         chunk_len(self.header.population, chunk)
     }
 
-    /// Bounds of a chunk's raw values; `None` where nobody has one.
+    /// Bounds of a chunk's raw values; `None` if it has no values.
     #[inline]
     pub fn bounds(&self, chunk: u32) -> Option<ChunkBounds> {
         match self.overlay.get(chunk as usize) {
@@ -200,7 +200,7 @@ impl TagSection {
         }
     }
 
-    /// Bounds of all raw values; `None` where nobody has one.
+    /// Bounds of all raw values; `None` if there are no values.
     pub fn all_bounds(&self) -> Option<ChunkBounds> {
         let bounds = (0..self.chunks()).filter_map(|chunk| self.bounds(chunk));
         bounds.reduce(|all, bounds| ChunkBounds {

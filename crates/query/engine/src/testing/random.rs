@@ -47,15 +47,15 @@ pub(crate) fn for_seeds(count: u64, test: impl Fn(&mut Random)) {
     let first = variable("TAGMA_RUN_SEED").unwrap_or(0);
     let seeds = variable("TAGMA_SEED").map_or(first..first + count, |seed| seed..seed + 1);
     for seed in seeds {
-        let told = TellSeed(seed);
+        let told = SeedReporter(seed);
         test(&mut Random::new(seed));
         drop(told);
     }
 }
 
-struct TellSeed(u64);
+struct SeedReporter(u64);
 
-impl Drop for TellSeed {
+impl Drop for SeedReporter {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let seed = self.0;

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use super::Violation;
 use crate::chaos::history::Answer;
 
-/// Answers that differ from an earlier one to the same question at the same index and `as_of`.
+/// Finds results that differ from an earlier one for the same query, index and `as_of`.
 pub fn changed(answers: &[Answer]) -> Vec<Violation> {
     let mut first: HashMap<_, &Answer> = HashMap::new();
     let mut wrong = Vec::new();

@@ -13,12 +13,12 @@ use tagma_proto::pb::segment::v1::{
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::cast::{Cast, expression};
 use crate::chaos::check::Violation;
 use crate::generate::{Coverage, Question};
 
-/// Time between two questions.
+/// The pause between two queries.
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// Sends random expressions until the run ends.
@@ -82,14 +82,14 @@ impl Asker {
         let expected = question.members.len() as u64;
         let place = format!("{text}, as of {} in {}", question.as_of, question.zone);
         match call(client.count(request)).await {
-            Told::Answer(answer) if answer.count == expected => {}
-            Told::Answer(answer) => {
+            Outcome::Answer(answer) if answer.count == expected => {}
+            Outcome::Answer(answer) => {
                 let told = format!("{} people at {}", answer.count, answer.log_index);
                 self.differ(place, told, expected);
             }
-            Told::Refused(error) => self.differ(place, format!("{error:?}"), expected),
+            Outcome::Refused(error) => self.differ(place, format!("{error:?}"), expected),
             // No response. Skip this query; the next goes to a random coordinator again.
-            Told::Nothing(_) => return,
+            Outcome::Nothing(_) => return,
         }
         self.shared.expressed();
     }

@@ -24,7 +24,7 @@ use tokio::time::sleep;
 use tonic::{Response, Status};
 
 use super::reader::ask;
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::history::{Input, Operation, Output, Question};
 use crate::chaos::visits::TAGS;
 
@@ -32,7 +32,7 @@ use crate::chaos::visits::TAGS;
 const PAUSE: Duration = Duration::from_millis(15);
 
 /// After one in this many failed attempts, a client abandons a segment write.
-const FORGETS: u32 = 100;
+const ABANDON_ONE_IN: u32 = 100;
 
 /// After this many rejected retries, a change's outcome is recorded as unknown.
 const REFUSALS: u32 = 200;
@@ -199,22 +199,22 @@ impl Definer {
         let what = format!("definer {} changes `{key}`, {}", self.number, self.next);
         let wait = self.shared.wait(what);
         let (mut is_first, mut refusals) = (true, 0);
-        while refusals < REFUSALS && !self.shared.is_in_vain(&wait) {
+        while refusals < REFUSALS && !self.shared.should_abandon(&wait) {
             let coordinator = self.shared.lines.draw(&mut self.random);
             wait.asks(&coordinator.to_string());
             let told = call(change(self.shared.lines.to(coordinator))).await;
             wait.hears(told.said());
             match told {
-                Told::Answer(_) => return Changed::Done,
-                Told::Refused(error) if is_first || error.kind == ErrorKind::AlreadyExists => {
+                Outcome::Answer(_) => return Changed::Done,
+                Outcome::Refused(error) if is_first || error.kind == ErrorKind::AlreadyExists => {
                     return Changed::Refused(error);
                 }
                 // A refusal of this attempt says nothing about those before it.
-                Told::Refused(_) => refusals += 1,
-                Told::Nothing(_) => {}
+                Outcome::Refused(_) => refusals += 1,
+                Outcome::Nothing(_) => {}
             }
             is_first = false;
-            if forgets && self.random.random_ratio(1, FORGETS) {
+            if forgets && self.random.random_ratio(1, ABANDON_ONE_IN) {
                 break;
             }
             sleep(PAUSE).await;
@@ -264,7 +264,7 @@ async fn segment_now(
         log_index: Some(index),
     };
     let mut client = CatalogServiceClient::new(channel);
-    let Told::Answer(listed) = call(client.list_segments(request)).await else {
+    let Outcome::Answer(listed) = call(client.list_segments(request)).await else {
         return Ok(None);
     };
     let found = listed.segments.iter().find(|segment| segment.name == key);
@@ -285,7 +285,7 @@ async fn list_now(shared: &Shared, channel: GrpcChannel, key: &str) -> Result<Op
         log_index: Some(index),
     };
     let mut client = ListServiceClient::new(channel);
-    let Told::Answer(listed) = call(client.list_lists(request)).await else {
+    let Outcome::Answer(listed) = call(client.list_lists(request)).await else {
         return Ok(None);
     };
     let found = listed.lists.iter().find(|list| list.name == key);

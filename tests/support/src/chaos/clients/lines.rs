@@ -15,7 +15,7 @@ use tonic::transport::Endpoint;
 use tonic::{Code, Response, Status};
 
 /// The timeout of a call, after which its outcome is unknown.
-const PATIENCE: Duration = Duration::from_secs(4);
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A gRPC channel to each coordinator.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ pub(in crate::chaos) struct Lines {
 
 /// The outcome of a call.
 #[derive(Debug)]
-pub(in crate::chaos) enum Told<T> {
+pub(in crate::chaos) enum Outcome<T> {
     /// It succeeded.
     Answer(T),
     /// It was rejected with an error that is not transient.
@@ -34,8 +34,8 @@ pub(in crate::chaos) enum Told<T> {
     Nothing(String),
 }
 
-impl<T> Told<T> {
-    /// The answer, if there is one.
+impl<T> Outcome<T> {
+    /// The response, if the call succeeded.
     pub(in crate::chaos) fn answer(self) -> Option<T> {
         match self {
             Self::Answer(answer) => Some(answer),
@@ -95,14 +95,14 @@ impl Lines {
 /// Awaits a call with a timeout, and classifies its outcome.
 pub(in crate::chaos) async fn call<T>(
     call: impl Future<Output = Result<Response<T>, Status>>,
-) -> Told<T> {
-    match timeout(PATIENCE, call).await {
-        Ok(Ok(response)) => Told::Answer(response.into_inner()),
+) -> Outcome<T> {
+    match timeout(CALL_TIMEOUT, call).await {
+        Ok(Ok(response)) => Outcome::Answer(response.into_inner()),
         Ok(Err(status)) if passes(&status) => {
-            Told::Nothing(format!("{:?}: {}", status.code(), status.message()))
+            Outcome::Nothing(format!("{:?}: {}", status.code(), status.message()))
         }
-        Ok(Err(status)) => Told::Refused(from_status(&status)),
-        Err(_) => Told::Nothing(format!("nothing within {PATIENCE:?}")),
+        Ok(Err(status)) => Outcome::Refused(from_status(&status)),
+        Err(_) => Outcome::Nothing(format!("nothing within {CALL_TIMEOUT:?}")),
     }
 }
 

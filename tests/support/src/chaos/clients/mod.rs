@@ -16,7 +16,7 @@ mod writer;
 pub(super) use asker::Asker;
 pub(super) use crew::Crew;
 pub(super) use definer::Definer;
-pub(super) use lines::{Lines, Told, call};
+pub(super) use lines::{Lines, Outcome, call};
 pub(super) use reader::{Reader, ask, ask_again, tell};
 pub(super) use shared::Shared;
 pub(super) use tagger::{Tagger, versions};

@@ -13,11 +13,11 @@ use tagma_proto::pb::segment::v1::{
 };
 use tokio::time::sleep;
 
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::history::{Answer, Question};
 use crate::chaos::visits;
 
-/// Time between two questions.
+/// The pause between two queries.
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// One in this many queries repeats an earlier one.
@@ -99,7 +99,7 @@ pub(in crate::chaos) async fn tell(
     channel: GrpcChannel,
     question: Question,
     linearizable: bool,
-) -> Result<Told<Answer>> {
+) -> Result<Outcome<Answer>> {
     let at_least = if linearizable { shared.newest() } else { 0 };
     let at = ReadAt {
         linearizable,
@@ -129,7 +129,7 @@ async fn count(
     question: Question,
     at: ReadAt,
     at_least: u64,
-) -> Result<Told<Answer>> {
+) -> Result<Outcome<Answer>> {
     let request = CountRequest {
         expression: Some(Expression::Expr(visits::expression(question))),
         at: Some(at),
@@ -137,7 +137,7 @@ async fn count(
     };
     let mut client = SegmentServiceClient::new(channel);
     Ok(match call(client.count(request)).await {
-        Told::Answer(answer) => Told::Answer(Answer {
+        Outcome::Answer(answer) => Outcome::Answer(Answer {
             question,
             index: answer.log_index,
             as_of: answer.as_of_unix_us,
@@ -145,8 +145,8 @@ async fn count(
             at_least,
         }),
         // A coordinator that is behind does not know the index yet.
-        Told::Refused(error) if error.kind == ErrorKind::NotFound => Told::Nothing(error.message),
-        Told::Refused(error) => bail!("{question:?} was refused: {error:?}"),
-        Told::Nothing(why) => Told::Nothing(why),
+        Outcome::Refused(error) if error.kind == ErrorKind::NotFound => Outcome::Nothing(error.message),
+        Outcome::Refused(error) => bail!("{question:?} was refused: {error:?}"),
+        Outcome::Nothing(why) => Outcome::Nothing(why),
     })
 }

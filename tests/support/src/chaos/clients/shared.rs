@@ -75,13 +75,13 @@ impl Shared {
 
     /// Whether to abandon a request because the run ended more than `patience` ago. If so, the
     /// request is recorded as abandoned.
-    pub(super) fn is_in_vain(&self, wait: &Wait) -> bool {
+    pub(super) fn should_abandon(&self, wait: &Wait) -> bool {
         let over = self.over.get();
-        let is_in_vain = over.is_some_and(|over| over.elapsed() > self.patience);
-        if is_in_vain {
+        let should_abandon = over.is_some_and(|over| over.elapsed() > self.patience);
+        if should_abandon {
             lock(&self.given_up).push(wait.tell());
         }
-        is_in_vain
+        should_abandon
     }
 
     /// Descriptions of the requests that clients have abandoned.

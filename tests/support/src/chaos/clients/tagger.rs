@@ -9,7 +9,7 @@ use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::tag::v1::{RunRequest, ShowRequest, tag_service_client::TagServiceClient};
 use tokio::time::sleep;
 
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::history::Version;
 use crate::chaos::visits::TAGS;
 
@@ -56,7 +56,7 @@ impl Tagger {
 pub(in crate::chaos) async fn versions(channel: GrpcChannel) -> Option<Vec<Version>> {
     let name = TAGS[0].to_owned();
     let mut client = TagServiceClient::new(channel);
-    let Told::Answer(shown) = call(client.show(ShowRequest { name })).await else {
+    let Outcome::Answer(shown) = call(client.show(ShowRequest { name })).await else {
         return None;
     };
     let versions = shown.versions.iter().map(|version| Version {

@@ -15,7 +15,7 @@ use tagma_proto::pb::ingest::v1::{
 use tokio::time::sleep;
 
 use super::waits::Wait;
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::check::Violation;
 use crate::chaos::history::{Fate, Request};
 use crate::chaos::visits;
@@ -24,10 +24,10 @@ use crate::chaos::visits;
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// One in this many attempts is sent twice concurrently.
-const TWICE: u32 = 10;
+const DUPLICATE_ONE_IN: u32 = 10;
 
 /// After one in this many attempts without a response, the writer simulates a restart.
-const DIES: u32 = 4;
+const RESTART_ONE_IN: u32 = 4;
 
 /// A producer that writes until the run ends.
 pub(in crate::chaos) struct Writer {
@@ -36,14 +36,14 @@ pub(in crate::chaos) struct Writer {
     /// Rows per request.
     rows: u32,
     random: StdRng,
-    seat: Seat,
+    seat: ProducerSession,
     requests: Vec<Request>,
     contradictions: Vec<Violation>,
 }
 
 /// The session of the writer's producer.
 #[derive(Debug, Clone, Copy, Default)]
-struct Seat {
+struct ProducerSession {
     producer: u64,
     epoch: u64,
     /// The last sequence number that the cluster accepted.
@@ -63,7 +63,7 @@ impl Writer {
             number,
             rows,
             random,
-            seat: Seat::default(),
+            seat: ProducerSession::default(),
             requests: Vec::new(),
             contradictions: Vec::new(),
         }
@@ -95,7 +95,7 @@ impl Writer {
     async fn open(&mut self) -> Result<bool> {
         let name = format!("writer-{}", self.number);
         let wait = self.shared.wait(format!("{name} opens its producer"));
-        while !self.shared.is_in_vain(&wait) {
+        while !self.shared.should_abandon(&wait) {
             let coordinator = self.shared.lines.draw(&mut self.random);
             wait.asks(&coordinator.to_string());
             let mut client = IngestServiceClient::new(self.shared.lines.to(coordinator));
@@ -103,16 +103,16 @@ impl Writer {
             let told = call(client.open_producer(OpenProducerRequest { name })).await;
             wait.hears(told.said());
             match told {
-                Told::Answer(opened) => {
-                    self.seat = Seat {
+                Outcome::Answer(opened) => {
+                    self.seat = ProducerSession {
                         producer: opened.producer,
                         epoch: opened.epoch,
                         last: opened.last_sequence,
                     };
                     return Ok(true);
                 }
-                Told::Refused(error) => bail!("a producer was not opened: {error:?}"),
-                Told::Nothing(_) => sleep(PAUSE).await,
+                Outcome::Refused(error) => bail!("a producer was not opened: {error:?}"),
+                Outcome::Nothing(_) => sleep(PAUSE).await,
             }
         }
         Ok(false)
@@ -125,7 +125,7 @@ impl Writer {
         let what = format!("{request:?} as number {sequence} of its producer");
         let wait = self.shared.wait(what);
         let mut gaps = 0_u32;
-        while !self.shared.is_in_vain(&wait) {
+        while !self.shared.should_abandon(&wait) {
             let write = WriteRequest {
                 producer: self.seat.producer,
                 epoch: self.seat.epoch,
@@ -135,7 +135,7 @@ impl Writer {
             let told = self.deliver(request, write, &wait).await;
             wait.hears(told.said());
             let dies = match told {
-                Told::Answer(answer) => {
+                Outcome::Answer(answer) => {
                     if (answer.rows, answer.rejected) != (u64::from(request.rows), 0) {
                         self.contradict(request, format!("{answer:?}"));
                     }
@@ -143,19 +143,19 @@ impl Writer {
                     self.shared.acknowledged(request.rows, answer.log_index);
                     return Ok(Fate::Acknowledged(answer.log_index));
                 }
-                Told::Refused(error) => match error.reason {
+                Outcome::Refused(error) => match error.reason {
                     // A delayed earlier attempt to open the producer has raised the epoch.
                     Some(ErrorReason::Fenced) => true,
                     // A deposed leader does not know the latest sequence numbers. If the gap
                     // persists, an acknowledged request may be lost, which only reopening shows.
                     Some(ErrorReason::OutOfSequence { .. }) => {
                         gaps += 1;
-                        gaps > 1 || self.random.random_ratio(1, DIES)
+                        gaps > 1 || self.random.random_ratio(1, RESTART_ONE_IN)
                     }
                     _ if error.kind == ErrorKind::NotFound => true,
                     _ => bail!("{request:?} was refused: {error:?}"),
                 },
-                Told::Nothing(_) => self.random.random_ratio(1, DIES),
+                Outcome::Nothing(_) => self.random.random_ratio(1, RESTART_ONE_IN),
             };
             if dies {
                 if !self.open().await? {
@@ -182,10 +182,10 @@ impl Writer {
         request: &Request,
         write: WriteRequest,
         wait: &Wait,
-    ) -> Told<WriteResponse> {
+    ) -> Outcome<WriteResponse> {
         let first = self.shared.lines.draw(&mut self.random);
         let line = self.shared.lines.to(first);
-        if !self.random.random_ratio(1, TWICE) {
+        if !self.random.random_ratio(1, DUPLICATE_ONE_IN) {
             wait.asks(&first.to_string());
             return attempt(line, write).await;
         }
@@ -194,13 +194,13 @@ impl Writer {
         let other = self.shared.lines.to(second);
         let both = tokio::join!(attempt(line, write.clone()), attempt(other, write));
         match both {
-            (Told::Answer(one), Told::Answer(other)) => {
+            (Outcome::Answer(one), Outcome::Answer(other)) => {
                 if one != other {
                     self.contradict(request, format!("sent twice: {one:?}, {other:?}"));
                 }
-                Told::Answer(one)
+                Outcome::Answer(one)
             }
-            (Told::Answer(one), _) | (_, Told::Answer(one)) => Told::Answer(one),
+            (Outcome::Answer(one), _) | (_, Outcome::Answer(one)) => Outcome::Answer(one),
             (told, _) => told,
         }
     }
@@ -211,7 +211,7 @@ impl Writer {
     }
 }
 
-async fn attempt(channel: GrpcChannel, write: WriteRequest) -> Told<WriteResponse> {
+async fn attempt(channel: GrpcChannel, write: WriteRequest) -> Outcome<WriteResponse> {
     let mut client = IngestServiceClient::new(channel);
     call(client.write(write)).await
 }

@@ -6,19 +6,19 @@ use anyhow::{Result, ensure};
 use tagma_proto::pb::cluster::v1::{Shard, StatusResponse};
 
 use super::Nemesis;
-use crate::chaos::clients::{Told, tell};
+use crate::chaos::clients::{Outcome, tell};
 use crate::chaos::history::Question;
 use crate::harness::wait_within;
 
 /// Nanoseconds after a kill in which an acknowledgement may still come from the old leader. It is
 /// shorter than any election.
-const ON_ITS_WAY: u64 = 300_000_000;
+const IN_FLIGHT_NS: u64 = 300_000_000;
 
 /// The minimum time to keep querying after a worker is killed; longer than failure detection takes.
-const COUNTED: Duration = Duration::from_secs(4);
+const QUERY_TIME: Duration = Duration::from_secs(4);
 
 /// How many log entries a holder may lag behind the served index and still count as caught up.
-const NEAR: u64 = 256;
+const LAG_MAX: u64 = 256;
 
 impl Nemesis<'_> {
     /// Kills the leader during writes, and restarts it once a new leader accepts writes.
@@ -32,7 +32,7 @@ impl Nemesis<'_> {
         let died = self.end_one(&leader)?;
         let resumed = wait_within(self.patience, "another leader takes rows", || {
             self.shared.check()?;
-            let first = self.shared.first_after(died + ON_ITS_WAY);
+            let first = self.shared.first_after(died + IN_FLIGHT_NS);
             Ok(first.ok_or("none are taken".to_owned()))
         })?;
         let silence = self.shared.silence(died, resumed);
@@ -85,7 +85,7 @@ impl Nemesis<'_> {
     /// Sends count queries back to back, to each coordinator in turn. Returns the longest time
     /// without a result, in nanoseconds, and the number of failed queries.
     fn count_on(&mut self, died: u64) -> Result<(u64, u64)> {
-        let until = died + nanoseconds(COUNTED);
+        let until = died + nanoseconds(QUERY_TIME);
         let (mut last, mut longest, mut failed) = (died, 0, 0);
         for turn in 0.. {
             let coordinator = turn % self.shared.lines.count() + 1;
@@ -94,7 +94,7 @@ impl Nemesis<'_> {
             let told = self.runtime.block_on(asked)?;
             let now = self.shared.now();
             match told {
-                Told::Answer(answer) => {
+                Outcome::Answer(answer) => {
                     self.answers.push(answer);
                     longest = longest.max(now - last);
                     last = now;
@@ -120,7 +120,7 @@ fn is_held(status: &StatusResponse, holders: usize) -> bool {
     let is_held = |shard: &Shard| {
         let there = shard.holders.iter();
         let mut there = there.map(|holder| holder.applied_log_index);
-        shard.holders.len() == holders && there.all(|at| at > 0 && at + NEAR >= served)
+        shard.holders.len() == holders && there.all(|at| at > 0 && at + LAG_MAX >= served)
     };
     !status.shards.is_empty() && status.shards.iter().all(is_held)
 }

@@ -26,20 +26,20 @@ const POINTS: [&str; 8] = [
 ];
 
 /// The crash points that a shard's owner reaches after its manifest was committed.
-const TAKEN: [&str; 2] = ["flush.after_commit", "compaction.after_commit"];
+const COMMITTED: [&str; 2] = ["flush.after_commit", "compaction.after_commit"];
 
 /// How long to wait for shards to reach a crash point, or for a worker to have an even share.
-const GATHERED: Duration = Duration::from_millis(1_500);
+const GATHER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// How long to watch a resumed worker for accepted writes.
-const WATCHED: Duration = Duration::from_millis(700);
+const WATCH_TIME: Duration = Duration::from_millis(700);
 
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(25);
 
 /// The value of `TAGMA_FAILPOINTS` that lets `gates` stop a worker at any of these points.
 pub(in crate::chaos) fn gate_setting(gates: &Gates) -> String {
-    gates.setting(&[POINTS.as_slice(), &TAKEN].concat())
+    gates.setting(&[POINTS.as_slice(), &COMMITTED].concat())
 }
 
 impl Nemesis<'_> {
@@ -62,7 +62,7 @@ impl Nemesis<'_> {
         let had = had.unwrap_or_default();
         let are_zombies = !had.is_empty() && had == before && all == had.len() as u64;
         let taken = match self.gates.filter(|_| are_zombies) {
-            Some(gates) => Vec::from(TAKEN.map(|point| gates.shut(process, point))),
+            Some(gates) => Vec::from(COMMITTED.map(|point| gates.shut(process, point))),
             None => Vec::new(),
         };
         drop(shut);
@@ -87,7 +87,7 @@ impl Nemesis<'_> {
         let mut names = self.cluster.names();
         names.retain(|name| name.starts_with('w'));
         names.shuffle(&mut self.random);
-        let end = Instant::now() + GATHERED;
+        let end = Instant::now() + GATHER_TIMEOUT;
         self.with_status("", |status| {
             let share = status.shards.len() / names.len();
             let owners = names.iter().map(|name| (name, shards_of(status, name)));
@@ -107,7 +107,7 @@ impl Nemesis<'_> {
         let any = POINTS[1..].choose(&mut self.random).copied();
         for point in any.into_iter().chain([POINTS[0]]) {
             shut.push(gates.shut(process, point)?);
-            let end = Instant::now() + GATHERED;
+            let end = Instant::now() + GATHER_TIMEOUT;
             let standing = || shut.iter().map(Gate::standing).sum::<u64>();
             while standing() < shards as u64 && Instant::now() < end {
                 thread::park_timeout(PAUSE);
@@ -118,7 +118,7 @@ impl Nemesis<'_> {
 
     /// Records a violation if a worker that owns no shard gets a manifest committed.
     fn watch(&mut self, name: &str, taken: &[Gate]) -> Result<()> {
-        let end = Instant::now() + WATCHED;
+        let end = Instant::now() + WATCH_TIME;
         while Instant::now() < end {
             let accepted: u64 = taken.iter().map(Gate::standing).sum();
             // Check twice, since coordinators do not learn of new owners at the same instant.

@@ -82,19 +82,19 @@ impl<'w> Generator<'w> {
         &self.coverage
     }
 
-    /// A question of depth 1 to 6.
+    /// A random query of depth 1 to 6, at a random index.
     pub fn question(&mut self) -> Question {
         self.question_up_to(DEPTH_MAX)
     }
 
-    /// A question of depth 1 to `depth`.
+    /// A random query of depth 1 to `depth`, at a random index.
     pub fn question_up_to(&mut self, depth: usize) -> Question {
         let last = self.last_index();
         let index = LogIndex(self.rng.random_range(1..=last + 3));
         self.question_at(index, depth)
     }
 
-    /// A question of depth 1 to `depth` about the world at `index`.
+    /// A random query of depth 1 to `depth` about the world at `index`.
     pub fn question_at(&mut self, index: LogIndex, depth: usize) -> Question {
         self.move_to(index);
         let depth = self.rng.random_range(1..=depth);
@@ -200,7 +200,7 @@ impl<'w> Generator<'w> {
         choices[choices.len() - 1].1
     }
 
-    /// Whether fewer than one question in 20 has the feature so far.
+    /// Whether the feature is under-covered: fewer than one query in 20 has had it so far.
     fn lags(&self, feature: &str) -> bool {
         self.coverage.count(feature) * 20 < self.coverage.asked
     }

@@ -15,7 +15,7 @@ use crate::oracle::{
 };
 
 /// The table and conditions of a sequence or funnel.
-struct Asked<'q> {
+struct OrderQuery<'q> {
     table: &'q Name,
     /// Rows that fail this filter are ignored.
     filter: Option<&'q Scalar>,
@@ -30,7 +30,7 @@ impl Evaluator<'_> {
         sequence: &Sequence,
         people: &[OneId],
     ) -> Result<Column, OracleError> {
-        let asked = Asked {
+        let asked = OrderQuery {
             table: &sequence.table,
             filter: sequence.filter.as_ref(),
             conditions: &sequence.conditions,
@@ -47,7 +47,7 @@ impl Evaluator<'_> {
         funnel: &FunnelStep,
         people: &[OneId],
     ) -> Result<Column, OracleError> {
-        let asked = Asked {
+        let asked = OrderQuery {
             table: &funnel.table,
             filter: funnel.filter.as_ref(),
             conditions: &funnel.steps,
@@ -64,7 +64,7 @@ impl Evaluator<'_> {
     }
 
     /// The rows of each of `people` in time order, omitting rows without a time.
-    fn events(&self, asked: &Asked<'_>, people: &[OneId]) -> Result<Vec<Vec<Event>>, OracleError> {
+    fn events(&self, asked: &OrderQuery<'_>, people: &[OneId]) -> Result<Vec<Vec<Event>>, OracleError> {
         let rows = Rows {
             table: asked.table.clone(),
             join: None,
