@@ -253,7 +253,7 @@ impl World {
     }
 
     /// Like [`Self::evaluate`], but fails also where a branch that is not taken would fail: an
-    /// expression that passes has an answer in whatever order it is evaluated.
+    /// expression that passes has a result in any order of evaluation.
     ///
     /// # Errors
     /// As above.
