@@ -24,7 +24,7 @@ pub enum ValueType {
     Date,
     /// Instant in UTC microseconds.
     Timestamp,
-    /// Several texts at once: the value of a set tag.
+    /// A set of strings: the value of a set tag.
     Set,
     /// The type of a bare NULL.
     Null,
@@ -47,7 +47,7 @@ pub enum Value {
     Null,
     /// `true` or `false`.
     Bool(bool),
-    /// Integer within Int64 when stored, within 38 digits in between.
+    /// An integer. Stored values fit Int64; intermediate results may have 38 digits.
     Int(i128),
     /// `unscaled × 10^-scale`, at most 38 digits. Equal numbers at two scales are two values here.
     Decimal {
@@ -62,7 +62,7 @@ pub enum Value {
     Date(i32),
     /// Microseconds since 1970-01-01 UTC, years 1 to 9999.
     Timestamp(i64),
-    /// Texts of a set tag: sorted by their bytes, each once, at least one.
+    /// The strings of a set tag: sorted by their bytes, distinct, and at least one.
     Set(Vec<String>),
 }
 
@@ -81,8 +81,8 @@ impl Value {
         }
     }
 
-    /// The value for people: plain digits, `yyyy-mm-dd`, RFC 3339 in UTC, `null`; texts of a set
-    /// joined by `;`.
+    /// The value as display text: plain digits, `yyyy-mm-dd`, RFC 3339 in UTC or `null`. A set's
+    /// strings are joined by `;`.
     pub fn to_text(&self) -> String {
         match self {
             Self::Null => "null".to_owned(),

@@ -1,4 +1,4 @@
-//! One branch of an expansion: what statuses, refunds, totals and `yields_to` mean.
+//! Builds one branch of an expansion, applying statuses, refunds, totals and `yields_to`.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use crate::{
 
 pub(super) struct BranchBuilder<'a> {
     source: EventPart<'a>,
-    /// The source's orders, or what has its refund lines.
+    /// The source's orders, or the table that has its refund lines.
     part: &'a TypedSource,
     is_refund: bool,
     /// Whether it reads the result of a [`LineJoin`].

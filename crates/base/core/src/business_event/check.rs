@@ -72,7 +72,7 @@ fn prefixed(error: DefinitionError, keys: &[&str]) -> DefinitionError {
     }
 }
 
-/// That there is no `kind` with this name, and the most similar of the `known` names.
+/// The message that no `kind` has this name, suggesting the most similar of the `known` names.
 pub(super) fn unknown(kind: &str, name: &str, known: &[String]) -> Message {
     let near = nearest(name, known.iter().map(String::as_str));
     let hint = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));

@@ -61,7 +61,7 @@ impl BusinessEvent {
     /// [`Self::derived_tables`] for a query in `query_zone`; `None`: in the zone of each table.
     ///
     /// # Errors
-    /// The same.
+    /// As [`Self::derived_tables`].
     pub fn derived_tables_in(
         &self,
         scope: &dyn Scope,
@@ -101,7 +101,7 @@ impl<'a> EventPart<'a> {
         &self.typed.sources[self.number].0
     }
 
-    /// What has its refund lines, if it has any.
+    /// The source or refund table that has its refund lines, if it has any.
     pub(super) fn refunds(&self) -> Option<&'a TypedSource> {
         let (orders, table) = &self.typed.sources[self.number];
         let has_lines = self.event.sources[self.number].has_refund_lines();

@@ -62,7 +62,7 @@ fn replace_columns(value: &mut Scalar, replace: &dyn Fn(&ColumnRef) -> Scalar) {
     }
 }
 
-/// A name that the code itself spells.
+/// A built-in name. Panics if it is invalid.
 pub(super) fn fixed_name(text: &str) -> Name {
     Name::new(text).expect("a built-in name is valid")
 }

@@ -99,9 +99,9 @@ pub struct EventMeasure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BuyerType {
-    /// It is in the period that is measured.
+    /// The person's first occurrence is in the measured period.
     New,
-    /// It is not.
+    /// The person's first occurrence is not in the measured period.
     Returning,
 }
 
@@ -126,7 +126,7 @@ pub enum EventAggregate {
     Occurrences,
     /// The number of people.
     People {
-        /// The occurrences that a person needs, from 1.
+        /// The minimum number of occurrences for a person to count; at least 1.
         at_least: u32,
     },
     /// The sum of a column, including refund lines.
@@ -139,7 +139,7 @@ pub enum EventAggregate {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MetricFormat {
-    /// As it is.
+    /// As a plain number.
     #[default]
     Number,
     /// As an amount of money.

@@ -17,7 +17,7 @@ use crate::{
     segment::{ArithmeticOp, BindError, Literal, Scalar, Scope},
 };
 
-/// The operands and operators of a formula, including those of the metrics that it names.
+/// Maximum operands and operators in a formula, including those of the metrics that it names.
 const TERMS_MAX: usize = 100;
 
 /// A metric without references to other metrics.
@@ -31,7 +31,7 @@ pub struct ResolvedMetric {
     pub display: BTreeMap<String, String>,
     /// The distinct aggregates that it needs; at least one.
     pub measures: Vec<EventMeasure>,
-    /// Its value, given theirs.
+    /// The formula that computes its value from the measures.
     pub formula: Formula,
     /// The events of the measures.
     pub events: BTreeMap<Name, BusinessEvent>,

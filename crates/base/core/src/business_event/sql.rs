@@ -54,7 +54,7 @@ impl BusinessEvent {
         if !self.has_key() {
             return Ok(single);
         }
-        // Refund lines add to the sums of their order, but neither date it nor make one.
+        // Refund lines add to their order's sums, but neither set its time nor create an order.
         let time = "min(CASE WHEN NOT is_refund THEN event_lines.ts END)";
         Ok(format!(
             "SELECT oneid, {time} AS ts, \"source\", occurrence{} FROM ({all_lines}) \

@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// The digits of a computed decimal.
+/// The precision of a computed decimal.
 pub(super) const PRECISION: u8 = 38;
 
 /// An expression over stored columns, of which exactly those of lookups are qualified.
@@ -539,7 +539,7 @@ fn status_literal(status: &str, column_type: ColumnType) -> Result<Literal, Mess
     literal.ok_or_else(|| wrong_type(&status, ColumnType::Text, &column_type.to_string()))
 }
 
-/// Accepts what row plans and SQL compute alike, whenever they run.
+/// Accepts only expressions that row plans and SQL compute identically, at any time.
 fn check_supported(scalar: &Scalar) -> Result<(), Message> {
     let is_excluded = |value: &Scalar| match value {
         Scalar::Arithmetic { op, .. } => *op == ArithmeticOp::Div,

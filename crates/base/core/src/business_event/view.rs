@@ -161,7 +161,7 @@ impl TypedEvent {
         let amounts = parts.flat_map(|part| part.amount.iter().chain(&part.refund_column));
         let refunds = self.lines().flat_map(|lines| &lines.refund);
         let types = amounts.chain(refunds).map(|amount| amount.column_type);
-        // An adjustment line has the difference to a sum.
+        // An adjustment line is a total minus a sum of lines, so the sum's type must fit too.
         let with_lines = self.parts().filter(|part| part.lines.is_some());
         let types = types.chain(with_lines.filter_map(TypedSource::sum_type));
         types.reduce(|left, right| common_type(left, right).unwrap_or(left))

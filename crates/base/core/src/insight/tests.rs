@@ -1,4 +1,4 @@
-//! Statistics against figures of others; groups against values that are sorted and counted.
+//! Compares statistics with published libraries, and groups with sorting and counting the values.
 
 mod deciles;
 mod groups;

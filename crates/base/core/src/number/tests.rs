@@ -1,4 +1,4 @@
-//! Numbers at their edges, and against a slow oracle.
+//! Edge cases of numbers, and comparisons with a simple reference implementation.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Rules of drift at their edges, and what is never kept.
+//! The drift rules at their thresholds, and the values that a profile must never store.
 
 use super::*;
 use crate::{
@@ -15,7 +15,7 @@ fn column(text: &str, column_type: ColumnType) -> ColumnProfile {
     ColumnProfile::empty(name(text), column_type)
 }
 
-/// A number between two, `distinct` of them.
+/// An integer column's profile with this range and `distinct` distinct values.
 fn numbers(text: &str, range: (&str, &str), distinct: u64) -> ColumnProfile {
     ColumnProfile {
         distinct,
@@ -245,7 +245,7 @@ fn shares_are_shown_as_neither_none_nor_all_unless_they_are() {
     assert_eq!(shown(u64::MAX, u64::MAX), "100.0%");
 }
 
-/// What the wire brings is cut down before it enters the log.
+/// A profile from a client is reduced before it enters the log.
 #[test]
 fn values_of_identifiers_and_what_is_too_much_are_not_admitted() {
     let table = TableSchema {

@@ -37,7 +37,7 @@ pub struct RowChange {
 }
 
 impl RowChange {
-    /// A change of nothing.
+    /// An empty change for `table`.
     pub fn new(table: Name) -> Self {
         Self {
             table,
@@ -140,8 +140,8 @@ impl HiddenRows {
         }
     }
 
-    /// The rows that became outranked, or ceased to be, after one index and up to another. `after`
-    /// must not be below the floor.
+    /// The rows that became outranked, or ceased to be, after index `after` and up to `through`.
+    /// `after` must not be below the floor.
     pub fn reranked(&self, after: LogIndex, through: LogIndex) -> RowSet {
         let mut rows = RowSet::default();
         let later = self.history.iter().rev().take_while(|(at, _)| *at > after);

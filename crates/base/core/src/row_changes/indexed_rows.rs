@@ -1,7 +1,7 @@
 //! `IndexedRows`: a [`RowSet`] for a scan, which looks up many values in no particular order.
 //!
-//! Rows are sorted by person, so nearly each is in another bitmap than the previous one. Searching
-//! the set's tree for it would take most of a scan's time.
+//! Rows are sorted by person, so nearly every row is in a different bitmap from the previous one.
+//! Searching the set's tree for each bitmap would take most of a scan's time.
 
 use std::sync::{
     Arc, OnceLock,

@@ -16,11 +16,11 @@ pub const IS_DELETION: &str = "#deletion";
 pub struct KeyScan {
     /// The schema to read by, which may not have been applied yet.
     pub table: TableSchema,
-    /// The lowest `_seq` to return. It takes the place of the table's last replacement.
+    /// The lowest `_seq` to return. It is used instead of the table's last replacement.
     pub from: i64,
     /// Which rows to return.
     pub rows: ScannedRows,
-    /// Whether the result also has `_origin` and the time column: the place of a parent's row.
+    /// Whether the result also has `_origin` and the time column, which locate a parent row.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub places: bool,
 }
@@ -40,8 +40,8 @@ pub enum ScannedRows {
     People,
     /// The rows of people who are erased and not purged yet.
     Erased,
-    /// Every stored version of the rows of some people, erased or not, that is dated late. The
-    /// result has only `oneid`, [`TableSchema::dating_column`] and the event column.
+    /// Every stored version of some people's rows, erased or not, that is dated `earliest` or
+    /// later. The result has only `oneid`, [`TableSchema::dating_column`] and the event column.
     Planned {
         /// The OneIDs.
         people: RowSet,

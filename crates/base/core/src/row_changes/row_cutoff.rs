@@ -11,7 +11,7 @@ use crate::{
     time::{MICROS_PER_DAY, MICROS_PER_SECOND, Zone, local_date},
 };
 
-/// A cutoff moves in steps of this share of the maximum age.
+/// A cutoff advances in steps of the maximum age divided by this.
 const STEPS: i64 = 30;
 
 /// The longest time between two rewrites of a table's runs.
@@ -21,9 +21,9 @@ const REMOVAL_INTERVAL_MAX_US: i64 = 7 * MICROS_PER_DAY;
 /// becomes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCutoff {
-    /// The entry that last moved it. Whatever applies that entry sets it.
+    /// The entry that last moved the cutoff. It is set when that entry is applied.
     pub index: LogIndex,
-    /// The table's limit at that entry; `None` if it was removed.
+    /// The table's maximum age at that entry; `None` if the limit was removed.
     pub max_age: Option<MaxAge>,
     /// The instant before which that limit expired rows, UTC microseconds.
     pub before_us: i64,
@@ -33,18 +33,18 @@ pub struct RowCutoff {
     limits: Vec<TimeLimit>,
     /// Rows without a time have expired if their `_seq` is lower.
     pub arrived_before: i64,
-    /// When shards were last told to remove expired rows from their runs, UTC microseconds.
+    /// When shards were last instructed to remove expired rows from their runs, UTC microseconds.
     pub removal_us: i64,
-    /// Whether it moves back with a corrected clock. One that was set below feature level 8 stays.
+    /// Whether it moves back when the clock is corrected. False if set below feature level 8.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_clock: bool,
-    /// `None`: all of these rows are final.
+    /// The state of the grace period; `None` if no expired row can be restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     restorable: Option<Box<Restorable>>,
 }
 
-/// Covers the rows with a lower `_seq` and an earlier time. Raising or removing a table's limit
-/// ends the current one, so that older rows can be loaded again.
+/// Covers the rows with a `_seq` below `end_seq` and a time before `time`. Raising or removing a
+/// table's limit closes the current one, so that older rows can be loaded again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct TimeLimit {
     end_seq: i64,
@@ -107,7 +107,7 @@ impl RowCutoff {
         next
     }
 
-    /// Ends its time limits for the rows from a `_seq` on.
+    /// Closes the open time limits, so that they do not apply to rows from `end_seq` on.
     fn close(&mut self, end_seq: i64) {
         for limit in self.limits.iter_mut().filter(|one| one.end_seq == i64::MAX) {
             limit.end_seq = end_seq;

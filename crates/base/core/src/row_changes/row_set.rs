@@ -113,7 +113,7 @@ impl RowSet {
             .is_some_and(|value| value <= last)
     }
 
-    /// A subset that has at least the values from `first` to `last`, which must not be lower.
+    /// A subset with at least the values from `first` to `last`. Requires `first <= last`.
     #[must_use]
     pub fn around(&self, first: i64, last: i64) -> Self {
         let keys = (first >> BITMAP_BITS)..=(last >> BITMAP_BITS);
@@ -155,7 +155,7 @@ impl RowSet {
         self.combine(other, |own, other| own | other);
     }
 
-    /// Adds the values of `other` that it lacks, and removes those that it has.
+    /// Replaces the set with its symmetric difference with `other`.
     pub(super) fn toggle(&mut self, other: &Self) {
         self.combine(other, |own, other| own ^ other);
     }

@@ -10,21 +10,21 @@ use crate::{
     time::zone,
 };
 
-/// Missed instants of a tag that are counted.
+/// The count of a tag's missed instants stops at this number.
 const MISSED_MAX: u32 = 1_000;
 
 /// Tags that are due at one instant, and run together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DueRun {
-    /// The instant: what `now()` means in the run.
+    /// The scheduled instant, which is the run's `now()`.
     pub as_of: AsOf,
     /// The tags, by name.
     pub tags: Vec<DueTag>,
 }
 
-/// The runs to fire at `now`, the earliest instant first. Of several instants that passed without
-/// a run the newest is due. What is running is not due, what broke off is due again after a while;
-/// tags whose common run failed are due one by one.
+/// The runs to start at `now`, earliest instant first. If a tag missed several instants, only the
+/// newest is due. A running tag is not due, and an interrupted one is due again after a delay. Tags
+/// whose joint run failed are retried separately.
 pub fn agenda(catalog: &Catalog, now: i64) -> Vec<DueRun> {
     let mut runs: BTreeMap<(i64, Option<&Name>), Vec<DueTag>> = BTreeMap::new();
     for (name, tag) in &catalog.tags {
@@ -46,8 +46,8 @@ pub fn agenda(catalog: &Catalog, now: i64) -> Vec<DueRun> {
     runs.collect()
 }
 
-/// Tags whose due values are still to come, but for those that are in `due`: a run of them goes on,
-/// or one broke off and is not due again yet. Who reads them waits.
+/// The tags with a pending scheduled run, other than those in `due`: the run is in progress, or was
+/// interrupted and is not due again yet. Tags that read them must wait.
 pub fn awaited(catalog: &Catalog, due: &[DueRun]) -> BTreeSet<Name> {
     let jobs = catalog.jobs.values().filter(|job| job.is_due);
     let running = jobs.flat_map(|job| job.tags.iter().map(|tag| tag.name.clone()));
@@ -60,7 +60,7 @@ pub fn awaited(catalog: &Catalog, due: &[DueRun]) -> BTreeSet<Name> {
     running.chain(owed.map(|(name, _)| name.clone())).collect()
 }
 
-/// When a tag is due next, seen from `now`; `None`: it has no schedule.
+/// The tag's next scheduled instant after `now`; `None` if it has no schedule.
 pub fn next_due(catalog: &Catalog, name: &str, now: i64) -> Option<AsOf> {
     let (schedule, due) = scheduled(catalog, catalog.tags.get(name)?)?;
     schedule.next_after(now.max(due.last)).map(AsOf)
@@ -77,7 +77,7 @@ fn scheduled<'a>(catalog: &Catalog, tag: &'a TagState) -> Option<(Schedule, &'a 
     Some((Schedule::new(text, zone).ok()?, due))
 }
 
-/// The instant to run for, and how many before it nobody has run for.
+/// The instant that a tag is due for, if any, and the number of earlier instants it missed.
 fn due_instant(catalog: &Catalog, schedule: &Schedule, due: &Due, now: i64) -> Option<(i64, u32)> {
     let is_running = |job| catalog.jobs.contains_key(&job);
     if due.owed.is_some_and(|owed| is_running(owed.job)) {

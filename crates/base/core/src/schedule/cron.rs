@@ -11,11 +11,11 @@ use crate::time::{MICROS_PER_SECOND, Zone};
 /// Enough to list every value of every field.
 const TEXT_BYTES_MAX: usize = 1024;
 
-/// Instants at which something is due.
+/// A cron schedule in a time zone.
 ///
-/// A time of day that does not exist (clocks put forward) is due at the end of the gap, one that
-/// exists twice (clocks put back) the first time; steps, lists and wildcards go by the clock as it
-/// stands.
+/// A fixed time of day that is skipped (clocks put forward) is due at the end of the gap, and one
+/// that repeats (clocks put back) is due the first time. Steps, lists and wildcards follow the wall
+/// clock.
 #[derive(Debug, Clone)]
 pub struct Schedule {
     cron: Cron,
@@ -26,7 +26,7 @@ impl Schedule {
     /// Reads `minute hour day month weekday`, with seconds before them where there are six fields.
     ///
     /// # Errors
-    /// What is wrong with the text, for people.
+    /// A human-readable description of what is wrong with the text.
     pub fn new(text: &str, zone: Zone) -> Result<Self, String> {
         if text.len() > TEXT_BYTES_MAX {
             return Err(format!(
@@ -45,13 +45,13 @@ impl Schedule {
         }
     }
 
-    /// The first due instant after one; `None`: there is none.
+    /// The first scheduled instant after `micros`, if there is one.
     pub fn next_after(&self, micros: i64) -> Option<i64> {
         let next = self.cron.find_next_occurrence(&self.local(micros)?, false);
         next.ok().map(|next| next.timestamp_micros())
     }
 
-    /// The last due instant at or before one; `None`: there is none.
+    /// The last scheduled instant at or before `micros`, if there is one.
     pub fn last_until(&self, micros: i64) -> Option<i64> {
         let last = self
             .cron
@@ -59,7 +59,7 @@ impl Schedule {
         last.ok().map(|last| last.timestamp_micros())
     }
 
-    /// The second of an instant, on the zone's clock.
+    /// An instant in the schedule's zone, rounded down to a second.
     fn local(&self, micros: i64) -> Option<DateTime<chrono_tz::Tz>> {
         let seconds = micros.div_euclid(MICROS_PER_SECOND);
         let utc = DateTime::from_timestamp(seconds, 0)?;

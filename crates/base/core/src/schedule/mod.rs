@@ -1,7 +1,7 @@
-//! When tags run by themselves: which instants are due, and in which order their runs begin.
+//! Scheduled tag runs: which instants are due, and in which order their runs start.
 //!
-//! A due run is an entry of the log, keyed by tag and instant, so that it is fired once. Must not
-//! read a clock: the leader says what time it is, `apply` only compares.
+//! A due run is a log entry keyed by tag and instant, so it starts only once. This module must not
+//! read a clock: the leader supplies the time, and `apply` only compares.
 
 mod agenda;
 mod cron;

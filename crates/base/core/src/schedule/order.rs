@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::DueRun;
 use crate::schema::Name;
 
-/// The first of the runs that waits for nothing: none of its tags reads one that is `running`, or
-/// one of a run before it in the list or of the same instant. Where all wait for each other and
-/// nothing runs, the first.
+/// The position of the first run whose inputs are ready: none of its tags reads a tag that is
+/// `running`, or that another due run of the same or an earlier instant computes. If all runs wait
+/// for each other and nothing is running, returns the first.
 pub fn first_free(
     due: &[DueRun],
     running: &BTreeSet<Name>,

@@ -1,4 +1,4 @@
-//! What is due when, and who goes first.
+//! When schedules are due, and the order of due runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ fn at(text: &str) -> i64 {
     }
 }
 
-/// The instants that follow.
+/// The next `count` scheduled instants after `start`, in the zone `place`.
 fn after(schedule: &str, place: &str, start: &str, count: usize) -> Vec<String> {
     let schedule = Schedule::new(schedule, zone(place).expect("a zone")).expect("a schedule");
     let mut last = at(start);
@@ -90,15 +90,15 @@ fn runs_wait_for_what_they_read() {
         first_free(due, &running, &reads)
     };
     assert_eq!(first(&[], &[]), None);
-    // Of one instant: c before b before a.
+    // For the same instant, c runs before b, and b before a.
     let apart = [run(5, &["a"]), run(5, &["b"]), run(5, &["c"])];
     assert_eq!(first(&apart, &[]), Some(2));
     assert_eq!(first(&apart[..2], &["c"]), None);
     assert_eq!(first(&apart[..2], &[]), Some(1));
-    // Those of one run are ordered within it; a later instant is nobody's input.
+    // A run orders its own tags, and never waits for a run of a later instant.
     assert_eq!(first(&[run(5, &["a", "b", "c"])], &[]), Some(0));
     assert_eq!(first(&[run(5, &["a"]), run(6, &["b"])], &["z"]), Some(0));
-    // Two that read each other's last version.
+    // Two tags that read each other's previous version.
     let circle = [run(5, &["x"]), run(5, &["y"])];
     assert_eq!(first(&circle, &["z"]), None);
     assert_eq!(first(&circle, &[]), Some(0));

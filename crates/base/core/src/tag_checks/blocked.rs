@@ -1,12 +1,12 @@
-//! Which tags wait for another one: what stands on failed values would be nonsense as well.
+//! Finds the tags that a failed input blocks, since values computed from it would be wrong too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::schema::Name;
 
-/// Of the tags of a run that are `good` by themselves those that stand on a failed one, each with
-/// the one that it waits for. `reads` says what each of them reads, `is_failing` whether a tag that
-/// is not good has failed lately. Nobody waits for the last version of itself.
+/// Maps each tag that passed its own checks (`good`) but depends on a failed tag to the input that
+/// blocks it. `reads` has each tag's inputs, and `is_failing` says whether a tag outside `good`
+/// failed recently. A tag is never blocked by its own previous version.
 pub fn held(
     good: &BTreeSet<Name>,
     reads: &BTreeMap<Name, BTreeSet<Name>>,

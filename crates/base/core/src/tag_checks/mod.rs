@@ -1,8 +1,8 @@
-//! What stands between computed values and their publication: the tests of their tag, and the
-//! tags that they were computed from.
+//! The checks before a tag's computed values are published: the tag's own tests, and the state of
+//! the tags that it reads.
 //!
-//! Owns what a test asks and when it fails, as a function of counts over all shards. Who counts,
-//! and what becomes of the tag, is the coordinator's.
+//! Owns what each test requires and when it fails, as a function of counts over all shards. The
+//! coordinator does the counting and decides what happens to the tag.
 
 mod blocked;
 mod offenders;

@@ -1,4 +1,4 @@
-//! Who breaks a test, as a set that shards evaluate.
+//! The people who violate a tag's test, as a predicate that shards evaluate.
 
 use crate::{
     schema::{Millionths, TagKind, TagTest},
@@ -6,8 +6,8 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// The people who break a test of a tag that stands first in the plan; `None` where nobody in
-/// particular does. `others` are the texts of a set tag that the test does not name.
+/// The people who violate a test of the tag in slot 0 of the plan; `None` if the test is not about
+/// individual people. `others` are the strings of a set tag that the test does not list.
 pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Predicate> {
     let value = || {
         Box::new(Node {
@@ -44,7 +44,7 @@ pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Pre
             list: values.clone(),
             negated: true,
         })),
-        // Who has too much of it is nobody's guess, who lacks it is worth a look.
+        // Missing values point to specific people, but too much coverage does not.
         TagTest::Coverage { max, .. } if *max == Millionths::ALL => Some(leaf(NodeKind::IsNull {
             value: value(),
             negated: false,

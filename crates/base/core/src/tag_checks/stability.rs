@@ -1,6 +1,6 @@
-//! The population stability index: how far people have moved between the values of a tag.
+//! The population stability index (PSI): how much the distribution of a tag's values changed.
 //!
-//! People without a value are in none of its groups: what becomes of them is the test `coverage`.
+//! People without a value are in no group. The `coverage` test checks their share.
 
 use std::collections::BTreeSet;
 
@@ -11,15 +11,15 @@ use crate::{
     value::Value,
 };
 
-/// Part of the people that a group without anybody counts as, so that the index exists.
-const NOBODY: f64 = 0.000_1;
+/// The share that is assumed for an empty group, so that the logarithm is defined.
+const EMPTY_SHARE: f64 = 0.000_1;
 
-/// Values that fewer people have, before and after, are one group: one by one they would add up to
-/// noise.
+/// Values below this share, both before and after, are pooled into one group. Separately, their
+/// noise would add up.
 const RARE: f64 = 0.001;
 
-/// In which groups the values of a version are compared with those of the last one: between the
-/// tenths of the last one, or value by value.
+/// The groups in which a new version is compared with the last one: bins between the last one's
+/// deciles for ordered kinds, and single values otherwise.
 pub fn groups(kind: TagKind, last: &TagStats) -> Grouping {
     if !kind.is_ordered() {
         return Grouping::Values;
@@ -30,10 +30,10 @@ pub fn groups(kind: TagKind, last: &TagStats) -> Grouping {
     Grouping::Cuts(cuts)
 }
 
-/// The sum over groups of `(a − b) · ln(a / b)`, where a and b are the parts of the people who are
-/// in the group after and before. `None` where one side has nobody, or too many different values.
+/// The sum over groups of `(a − b) · ln(a / b)`, where a and b are the group's shares of people
+/// after and before. `None` if one side has no people, or too many distinct values.
 ///
-/// Above 0.25 a distribution is commonly taken for another one, below 0.1 for the same.
+/// By convention, above 0.25 is a significant shift, and below 0.1 is no change.
 pub fn stability(before: &GroupTally, after: &GroupTally) -> Option<f64> {
     let groups = match (before, after) {
         (GroupTally::Values(before), GroupTally::Values(after)) => {
@@ -78,7 +78,7 @@ fn index(groups: Vec<(u64, u64)>) -> Option<f64> {
         .filter(|group| *group != (0, 0));
     let terms = counted.map(|group| {
         let (before, after) = parts(group);
-        let (before, after) = (before.max(NOBODY), after.max(NOBODY));
+        let (before, after) = (before.max(EMPTY_SHARE), after.max(EMPTY_SHARE));
         (after - before) * libm::log(after / before)
     });
     Some(terms.sum())

@@ -1,4 +1,4 @@
-//! Tests of tags: what they ask, when they fail, who waits.
+//! Tag checks: what each test requires, when it fails, and which tags it blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Whether a test fails, and what was found instead.
+//! Evaluates a tag's test, and describes a failure.
 
 use crate::{
     Message,
@@ -9,23 +9,23 @@ use crate::{
     value::Value,
 };
 
-/// Other values that a failed test names.
+/// Maximum number of unaccepted values that a failure message lists.
 const VALUES_NAMED: usize = 3;
 
-/// What is known of new values, over all shards.
+/// The figures about a tag's new values, over all shards, against which a test is evaluated.
 #[derive(Debug, Clone, Copy)]
 pub struct Evidence<'a> {
     /// Their statistics.
     pub stats: &'a TagStats,
     /// People alive.
     pub population: u64,
-    /// How many people break the test, where it says who does.
+    /// How many people violate the test, if it is about individual people.
     pub offenders: u64,
-    /// How far the values have drifted; `None` where there is nothing to have drifted from.
+    /// The population stability index; `None` if there is nothing to compare with.
     pub psi: Option<f64>,
 }
 
-/// What was found instead of what the test asks for; `None` where it passes.
+/// A message that describes the failure; `None` if the test passes.
 pub fn judge(test: &TagTest, evidence: &Evidence<'_>) -> Option<Message> {
     let rows = evidence.stats.rows;
     match test {

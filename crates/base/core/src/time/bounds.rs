@@ -1,4 +1,4 @@
-//! Years 1 to 9999.
+//! The supported range of dates and timestamps: years 1 to 9999.
 
 use super::error::TimeError;
 
@@ -15,10 +15,10 @@ pub const TIMESTAMP_MIN: i64 = DATE_MIN as i64 * MICROS_PER_DAY;
 /// 9999-12-31T23:59:59.999999Z in microseconds.
 pub const TIMESTAMP_MAX: i64 = (DATE_MAX as i64 + 1) * MICROS_PER_DAY - 1;
 
-/// Checks that a day lies in years 1 to 9999.
+/// Checks that a day is within years 1 to 9999.
 ///
 /// # Errors
-/// [`TimeError::OutOfRange`] outside.
+/// [`TimeError::OutOfRange`] if it is not.
 pub fn check_date(days: i32) -> Result<i32, TimeError> {
     if (DATE_MIN..=DATE_MAX).contains(&days) {
         return Ok(days);
@@ -26,10 +26,10 @@ pub fn check_date(days: i32) -> Result<i32, TimeError> {
     Err(TimeError::OutOfRange)
 }
 
-/// Checks that an instant, or a local time in microseconds, lies in years 1 to 9999.
+/// Checks that an instant, or a local time in microseconds, is within years 1 to 9999.
 ///
 /// # Errors
-/// [`TimeError::OutOfRange`] outside.
+/// [`TimeError::OutOfRange`] if it is not.
 #[inline]
 pub fn check_timestamp(micros: i64) -> Result<i64, TimeError> {
     if (TIMESTAMP_MIN..=TIMESTAMP_MAX).contains(&micros) {

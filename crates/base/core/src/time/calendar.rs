@@ -1,4 +1,4 @@
-//! Steps on the calendar: shifting, truncating, counting days.
+//! Calendar arithmetic: shifting, truncating and counting days.
 
 use std::ops::Range;
 
@@ -45,7 +45,7 @@ pub fn local_date(micros: i64, zone: Zone) -> Result<i32, TimeError> {
 /// moves to the last one of the other day, even if the clocks change at that midnight.
 ///
 /// # Errors
-/// [`TimeError::OutOfRange`] where a stage leaves years 1 to 9999.
+/// [`TimeError::OutOfRange`] if the result or an intermediate one is outside years 1 to 9999.
 pub fn shift(micros: i64, by: Interval, zone: Zone) -> Result<i64, TimeError> {
     let mut moved = check_timestamp(micros)?;
     if by.months != 0 || by.days != 0 {
@@ -66,7 +66,7 @@ pub fn shift(micros: i64, by: Interval, zone: Zone) -> Result<i64, TimeError> {
 /// A day moved by months (clamped to the month's end), then by days.
 ///
 /// # Errors
-/// [`TimeError::OutOfRange`] where a stage leaves years 1 to 9999.
+/// [`TimeError::OutOfRange`] if the result or an intermediate one is outside years 1 to 9999.
 pub fn shift_date(days: i32, months: i32, by_days: i32) -> Result<i32, TimeError> {
     let mut moved = check_date(days)?;
     if months != 0 {
@@ -105,8 +105,8 @@ pub fn date_trunc_date(unit: DateUnit, days: i32) -> Result<i32, TimeError> {
 
 /// The instant at which the local unit that holds `micros` begins.
 ///
-/// Hours and minutes are counted back from the instant itself, so that a repeated hour keeps its
-/// two beginnings.
+/// Hours and minutes are counted back from the instant itself, so that the two occurrences of a
+/// repeated hour (clocks put back) each have their own start.
 ///
 /// # Errors
 /// [`TimeError::OutOfRange`].

@@ -1,4 +1,4 @@
-//! Why a time could not be read, named or stepped to.
+//! Errors of parsing dates, timestamps and zone names, and of calendar arithmetic.
 
 use crate::{Diagnostic, Message, ToMessage, error::ErrorKind};
 
@@ -34,7 +34,7 @@ pub enum TimeError {
 }
 
 impl TimeError {
-    /// Always the input's fault.
+    /// Always `Invalid`: the input is at fault.
     pub fn kind(&self) -> ErrorKind {
         ErrorKind::Invalid
     }

@@ -1,6 +1,6 @@
 //! Days, instants and calendars: days and microseconds since 1970-01-01, years 1 to 9999.
 //!
-//! Owns reading and writing of dates and timestamps, time zones, and every step on a local
+//! Owns the parsing and printing of dates and timestamps, time zones, and all arithmetic on a local
 //! calendar. Must not read a clock.
 //!
 //! Local times that do not exist (clocks put forward) move forward by the length of the gap; local

@@ -1,4 +1,4 @@
-//! Texts, zones and calendars at their edges.
+//! Edge cases of time parsing, zones and calendar arithmetic.
 
 use super::*;
 use crate::segment::{DateUnit, Interval};

@@ -1,4 +1,4 @@
-//! Dates and timestamps as text, both ways. Strict: what is not in the grammar is an error.
+//! Parses and prints dates and timestamps. Anything outside this grammar is an error.
 //!
 //! | text | grammar |
 //! | --- | --- |
@@ -6,8 +6,8 @@
 //! | timestamp | date, then `T`, `t` or a blank and `HH:MM[:SS[.f…]]` with an optional offset |
 //! | offset | `Z`, `z`, `±HH`, `±HH:MM` or `±HHMM`, a blank before it is allowed |
 //!
-//! A bare date is a timestamp too: its local midnight. Fractions have 1 to 9 digits; what is below
-//! a microsecond is cut.
+//! A bare date is a timestamp too: its local midnight. Fractions have 1 to 9 digits, and are
+//! truncated to microseconds.
 
 use chrono::{Datelike, NaiveDate};
 
@@ -23,7 +23,7 @@ use super::{
 pub enum TimestampText {
     /// With an offset: UTC microseconds.
     Instant(i64),
-    /// Without an offset: local microseconds, in a zone that the reader knows.
+    /// Without an offset: local microseconds, in a zone that the caller supplies.
     Local(i64),
 }
 
@@ -85,7 +85,7 @@ fn cut(text: &str) -> String {
     text.chars().take(64).collect()
 }
 
-/// What is left to read. Every reader answers `None` where the text does not fit.
+/// The remaining input. Each method returns `None` if the text does not match.
 struct Cursor<'a>(&'a [u8]);
 
 impl Cursor<'_> {

@@ -60,7 +60,7 @@ impl WeekStart {
         day - (day + offset).rem_euclid(7)
     }
 
-    /// [`date_trunc_date`] with such weeks.
+    /// [`date_trunc_date`], with weeks that start on this day.
     ///
     /// # Errors
     /// [`TimeError::OutOfRange`].

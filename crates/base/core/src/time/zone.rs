@@ -1,4 +1,4 @@
-//! Time zones by IANA name, and the two directions between local time and instants.
+//! Time zones by IANA name, and conversions between local time and instants.
 
 use std::{fmt, str::FromStr};
 
@@ -16,7 +16,7 @@ impl Zone {
     /// UTC.
     pub const UTC: Self = Self(Tz::UTC);
 
-    /// As `chrono` knows it.
+    /// The zone as a `chrono` time zone.
     pub(crate) fn tz(self) -> Tz {
         self.0
     }
@@ -55,7 +55,8 @@ pub fn utc_to_local(micros: i64, zone: Zone) -> Result<i64, TimeError> {
     check_timestamp(local)
 }
 
-/// The instant of local microseconds: the earlier of two, and past the gap where there is none.
+/// Converts local microseconds to UTC. An ambiguous time gives the earlier instant, and a skipped
+/// time moves forward by the length of the gap.
 ///
 /// # Errors
 /// [`TimeError::OutOfRange`] where instant or local time is outside years 1 to 9999.
@@ -65,7 +66,7 @@ pub fn local_to_utc(micros: i64, zone: Zone) -> Result<i64, TimeError> {
         LocalResult::Single(offset) => offset.fix().local_minus_utc(),
         // The greater offset gives the earlier instant.
         LocalResult::Ambiguous(a, b) => a.fix().local_minus_utc().max(b.fix().local_minus_utc()),
-        // The offset before the gap places the time as far behind the gap as it was inside.
+        // Using the offset from before the gap moves the time forward by the gap's length.
         LocalResult::None => {
             let before = local.checked_sub_days(Days::new(1)).unwrap_or(local);
             let offset = zone.0.offset_from_utc_datetime(&before).fix();

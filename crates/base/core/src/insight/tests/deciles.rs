@@ -1,4 +1,4 @@
-//! Tenths against values that are sorted.
+//! Compares deciles with those of the sorted values.
 
 use crate::{
     insight::{GroupTally, Grouping, TagTally, Tally, Tenths, decile_ranks},
@@ -7,7 +7,7 @@ use crate::{
     value::Value,
 };
 
-/// What two shards count together.
+/// The combined response of the shards to a request.
 fn count(values: &[Vec<i64>], spec: &[(usize, Grouping)]) -> Tally {
     let tags = spec.iter().map(|(slot, grouping)| {
         let Grouping::Cuts(cuts) = grouping else {

@@ -1,4 +1,4 @@
-//! Groups of numbers found by counting between cuts, against the values themselves.
+//! Compares the bins found by rounds of counting with bins computed directly from the values.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +31,7 @@ fn inquiry(kind: TagKind, by: GroupBy) -> Result<Inquiry, InsightError> {
     )
 }
 
-/// What shards would answer of people with these values.
+/// The shards' response for people with these values.
 fn count(values: &[i64], grouping: &Grouping) -> GroupTally {
     match grouping {
         Grouping::Values => GroupTally::TooMany,
@@ -50,7 +50,7 @@ fn count(values: &[i64], grouping: &Grouping) -> GroupTally {
     }
 }
 
-/// The groups, and how many questions it took.
+/// The groups, and the number of rounds needed to find them.
 fn grouped(values: &[i64], kind: TagKind, by: GroupBy) -> (TagCounts, u32) {
     grouped_with(values, kind, by, &[])
 }

@@ -11,7 +11,7 @@ use crate::{
     schema::{MaxAge, TableKind, TableSchema},
 };
 
-/// Moves within this share of the grace period become final together, which bounds their number.
+/// Moves within 1/n of the grace period become final together, which bounds the number of stages.
 const STAGES: i64 = 24;
 
 /// The state of a cutoff that has a grace period.
@@ -49,7 +49,7 @@ impl RowCutoff {
         Some(grace.left_us(first.since_us))
     }
 
-    /// Whether the clock is behind the one that last moved it.
+    /// Whether the cutoff was last moved by a clock that is noticeably ahead of `now_us`.
     pub fn is_ahead_of(&self, now_us: i64) -> bool {
         let is_ahead = |age: MaxAge| {
             let tolerance = Self::step_us(age).min(60 * crate::time::MICROS_PER_SECOND);

@@ -57,7 +57,7 @@ impl Binder<'_> {
         if by.micros != 0 {
             value = self.lifted(value);
         }
-        let value_type = timely(value.value_type);
+        let value_type = time_type(value.value_type);
         let kind = NodeKind::Shift {
             value: Box::new(value),
             by,
@@ -73,7 +73,7 @@ impl Binder<'_> {
         part: &Scalar,
     ) -> Result<Node, BindError> {
         let value = self.time(value, part)?;
-        let value_type = timely(value.value_type);
+        let value_type = time_type(value.value_type);
         let kind = NodeKind::DateTrunc {
             unit,
             value: Box::new(value),
@@ -131,7 +131,7 @@ impl Binder<'_> {
 }
 
 /// The result type of a time operation: an untyped NULL operand gives a timestamp.
-fn timely(value_type: ValueType) -> ValueType {
+fn time_type(value_type: ValueType) -> ValueType {
     match value_type {
         ValueType::Null => ValueType::Timestamp,
         other => other,

@@ -28,7 +28,7 @@ const PATH: &str = "path_step(1, table, start [, label => text] [, gap => INTERV
 
 /// `sequence(pattern, table, condition, …)`.
 pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [pattern, table, conditions @ ..] = positional else {
         return Err(incomplete(at, SEQUENCE));
     };
@@ -57,7 +57,7 @@ pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 
 /// `funnel_step(window, table, step, …)`.
 pub(super) fn funnel_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [window, table, steps @ ..] = positional else {
         return Err(incomplete(at, FUNNEL));
     };
@@ -83,7 +83,7 @@ pub(super) fn funnel_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 
 /// `path_step(offset, table, start, …)`.
 pub(super) fn path_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [offset, table, start] = take(at, PATH, positional)?;
     let known = &["label", "gap", "occurrence", "repeats", "where"];
     let options = Options::read(at, (PATH, known), named)?;
@@ -121,7 +121,7 @@ fn switch(options: &Options<'_>, name: &str, off: &str, on: &str) -> Parsed<bool
 }
 
 /// Splits the arguments at the first named one.
-fn parted(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
+fn split_at_named(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
     let is_named = |ast: &Ast| matches!(ast.kind, AstKind::Named(..));
     let named = arguments.iter().position(is_named);
     arguments.split_at(named.unwrap_or(arguments.len()))

@@ -1,4 +1,4 @@
-//! Values of one person, by text.
+//! Evaluates expressions, written as text, for one person.
 
 use crate::{
     id::AsOf,
@@ -105,7 +105,7 @@ fn all_hold(texts: &[&str]) {
 fn none_hold(texts: &[&str]) {
     for text in texts {
         assert_eq!(holds(text), Ok(false), "{text}");
-        // A complement holds whom the leaf does not hold, NULL or FALSE.
+        // The complement contains the people for whom the leaf is NULL or FALSE.
         assert_eq!(holds(&format!("NOT ({text})")), Ok(true), "NOT ({text})");
     }
 }
@@ -231,7 +231,7 @@ fn arithmetic_is_exact() {
         format!("`7 + {big}` cannot be computed exactly")
     );
     assert_eq!(error.kind(), crate::ErrorKind::Invalid);
-    // Also where the other side decides: no order of evaluation shows.
+    // It fails even if the other operand decides the result, so evaluation order never matters.
     assert!(holds(&format!("b OR n + {big} > 0")).is_err());
     assert!(holds(&format!("(NOT b AND n + {big} > 0) IS NULL")).is_err());
 }

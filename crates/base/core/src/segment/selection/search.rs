@@ -6,7 +6,7 @@ use crate::order_statistics::{Span, cuts_through};
 const CUTS: usize = 8_192;
 
 /// A bound on the magnitude of keys, since numbers have at most 38 digits.
-const BEYOND: i128 = 10_i128.pow(38);
+const KEY_BOUND: i128 = 10_i128.pow(38);
 
 /// Where the first n people end in key order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,8 +62,8 @@ impl Search {
             if through >= place {
                 let low = group.checked_sub(1).map(|before| self.cuts[before]);
                 let span = Span {
-                    low: low.unwrap_or(-BEYOND),
-                    high: self.cuts.get(group).map_or(BEYOND, |cut| cut - 1),
+                    low: low.unwrap_or(-KEY_BOUND),
+                    high: self.cuts.get(group).map_or(KEY_BOUND, |cut| cut - 1),
                 };
                 if let Some(key) = span.value() {
                     return Some(Border::Among {

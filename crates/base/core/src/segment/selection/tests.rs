@@ -1,4 +1,4 @@
-//! Selections against sorting everybody; lots against fixed ones.
+//! Compares selections with sorting all people, and sampling hashes with fixed values.
 
 use super::{Amount, Decision, Key, Next, Order, Selection, bucket_lots, lot};
 use crate::{
@@ -109,7 +109,7 @@ fn the_first_are_those_of_a_sorted_list() {
     }
 }
 
-/// Computed once by hand from the formula; a lot never changes.
+/// The expected values come from the formula. The sampling hash must never change.
 #[test]
 fn lots_are_fixed() {
     for (seed, person, expected) in [

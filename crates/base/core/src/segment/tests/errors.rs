@@ -1,4 +1,4 @@
-//! Errors: what, where, what to do.
+//! Syntax errors: their messages, positions and hints.
 
 use crate::{ErrorKind, segment::parse};
 

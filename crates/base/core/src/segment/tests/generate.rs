@@ -13,7 +13,7 @@ use crate::{
     time::{DATE_MAX, DATE_MIN, TIMESTAMP_MAX, TIMESTAMP_MIN},
 };
 
-/// Tags that trees name: (name, type by position in the binder's tests).
+/// The tag names that generated trees use.
 pub(in crate::segment) const TAGS: [&str; 10] = [
     "age",
     "ltv",
@@ -384,7 +384,7 @@ impl Random {
         }
     }
 
-    /// Words of the language in no order, with noise.
+    /// A random sequence of the language's tokens, mixed with invalid ones.
     pub(in crate::segment) fn soup(&mut self) -> String {
         const WORDS: [&str; 52] = [
             "age", "城市", "\"x y\"", "'text'", "''", "'", "\"", "`a`", "1", "-1", "1.5", "1e5",

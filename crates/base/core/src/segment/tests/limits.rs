@@ -1,4 +1,4 @@
-//! Hostile sizes: an error, never a crash, never a long wait.
+//! Oversized input must give an error, not a crash or a long wait.
 
 use crate::{
     limits::{SEGMENT_DEPTH_MAX, SEGMENT_NODES_MAX, SEGMENT_TEXT_BYTES_MAX},
@@ -65,7 +65,7 @@ fn nesting_of_every_form_is_refused() {
             if text.len() <= SEGMENT_TEXT_BYTES_MAX {
                 assert!(error(&text).contains("nested"), "{open}");
             }
-            // Never closed: no second try of what failed.
+            // Unclosed nesting must fail without backtracking.
             let text = format!("{}{middle}", open.repeat(depth));
             if text.len() <= SEGMENT_TEXT_BYTES_MAX {
                 assert!(parse(&text).is_err(), "{open}");
@@ -89,7 +89,7 @@ fn depth_is_that_of_the_tree_not_of_the_text() {
     let nots = |count: usize| format!("{}x", "NOT ".repeat(count));
     assert!(parse(&nots(SEGMENT_DEPTH_MAX - 1)).is_ok());
     assert!(error(&nots(SEGMENT_DEPTH_MAX)).contains("nested"));
-    // Parentheses are no nodes.
+    // Parentheses do not count as nodes.
     let parentheses = format!("{}x{}", "(".repeat(100), ")".repeat(100));
     assert_eq!(parse(&parentheses).expect("fits").measure().depth, 1);
 }

@@ -35,7 +35,7 @@ fn trees_that_are_not_normal_print_too() {
     }
 }
 
-/// What we print is SQL to the parser that tag SQL goes through, up to functions.
+/// The printed text is valid for the SQL parser that tags use, apart from the functions.
 #[test]
 fn printed_text_is_generic_sql() {
     use sqlparser::{dialect::GenericDialect, parser::Parser};

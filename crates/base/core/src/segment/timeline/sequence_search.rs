@@ -29,7 +29,7 @@ pub struct Moment {
 /// A compiled pattern, reusable for many people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SequenceSearch {
-    takes: Vec<Take>,
+    steps: Vec<PatternStep>,
     /// Minimum number of rows after the last step.
     behind: usize,
     /// For each row, a bit mask of the steps that can end there.
@@ -38,7 +38,7 @@ pub struct SequenceSearch {
 
 /// A `(?N)` item, with the constraints from the items before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Take {
+struct PatternStep {
     /// The condition, as its bit in [`Moment::conditions`].
     condition: u64,
     /// Minimum number of rows between the previous step and this one.
@@ -54,7 +54,7 @@ struct Take {
     latest: Option<i64>,
 }
 
-impl Take {
+impl PatternStep {
     const FREE: Self = Self {
         condition: 0,
         between: 0,
@@ -104,8 +104,8 @@ impl Take {
 impl SequenceSearch {
     /// Prepares the search for a pattern.
     pub fn new(pattern: &SequencePattern) -> Self {
-        let mut takes = Vec::new();
-        let mut next = Take::FREE;
+        let mut steps = Vec::new();
+        let mut next = PatternStep::FREE;
         for item in pattern.items() {
             match item {
                 PatternItem::Any => next.between += 1,
@@ -113,12 +113,12 @@ impl SequenceSearch {
                 PatternItem::After(op, seconds) => next.after(*op, *seconds),
                 PatternItem::Row(number) => {
                     next.condition = 1 << (number - 1);
-                    takes.push(std::mem::replace(&mut next, Take::FREE));
+                    steps.push(std::mem::replace(&mut next, PatternStep::FREE));
                 }
             }
         }
         Self {
-            takes,
+            steps,
             behind: next.between,
             ends: Vec::new(),
         }
@@ -128,16 +128,16 @@ impl SequenceSearch {
     pub fn anchors(&self) -> Vec<Anchor> {
         // A `.` at either end of the pattern matches a row at any distance.
         let edge = |rows: usize| if rows > 0 { i64::MAX } else { 0 };
-        let reach = |edge: i64, takes: &[Take]| {
-            let gaps = takes.iter().map(|take| take.most.max(0));
+        let reach = |edge: i64, steps: &[PatternStep]| {
+            let gaps = steps.iter().map(|step| step.most.max(0));
             gaps.fold(edge, i64::saturating_add)
         };
-        let anchor = |(number, take): (usize, &Take)| Anchor {
-            condition: take.condition,
-            before: reach(edge(self.takes[0].between), &self.takes[1..=number]),
-            after: reach(edge(self.behind), &self.takes[number + 1..]),
+        let anchor = |(number, step): (usize, &PatternStep)| Anchor {
+            condition: step.condition,
+            before: reach(edge(self.steps[0].between), &self.steps[1..=number]),
+            after: reach(edge(self.behind), &self.steps[number + 1..]),
         };
-        self.takes.iter().enumerate().map(anchor).collect()
+        self.steps.iter().enumerate().map(anchor).collect()
     }
 
     /// Whether the pattern occurs in a person's rows. `rows` are those that satisfy a condition, in
@@ -145,22 +145,22 @@ impl SequenceSearch {
     #[inline]
     pub fn finds(&mut self, rows: &[Moment]) -> bool {
         self.ends.clear();
-        for take in &mut self.takes {
-            (take.looked, take.latest) = (0, None);
+        for step in &mut self.steps {
+            (step.looked, step.latest) = (0, None);
         }
         // A match must leave enough rows for the pattern's trailing `.` items.
         let last = rows.len().saturating_sub(self.behind);
         for (place, row) in rows[..last].iter().enumerate() {
             let mut ends = 0;
-            for (number, take) in self.takes.iter_mut().enumerate() {
-                let can_end = row.conditions & take.condition != 0
+            for (number, step) in self.steps.iter_mut().enumerate() {
+                let can_end = row.conditions & step.condition != 0
                     && match number {
-                        0 => place >= take.between,
-                        _ => take.follows(1 << (number - 1), &rows[..=place], &self.ends),
+                        0 => place >= step.between,
+                        _ => step.follows(1 << (number - 1), &rows[..=place], &self.ends),
                     };
                 ends |= u64::from(can_end) << number;
             }
-            if ends >> (self.takes.len() - 1) != 0 {
+            if ends >> (self.steps.len() - 1) != 0 {
                 return true;
             }
             self.ends.push(ends);

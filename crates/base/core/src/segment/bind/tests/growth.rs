@@ -20,7 +20,7 @@ fn holds(text: &str, age: Option<i128>, order: Option<i128>) -> bool {
 
 #[test]
 fn growth_is_decided_by_a_product() {
-    // 2 / 3 is cut to 0.666666666, which is less than two thirds and not equal to itself × 3.
+    // 2 / 3 truncates to 0.666666666, but the comparison uses the exact ratio, which is larger.
     assert!(holds("growth(age, order) > 0.666666666", Some(2), Some(3)));
     assert!(!holds("growth(age, order) = 0.666666666", Some(2), Some(3)));
     assert!(holds("growth(age, order) >= 1.2", Some(12), Some(10)));
@@ -64,7 +64,7 @@ fn growth_in_growth_is_refused_before_it_is_large() {
         bound(&World::empty(), &format!("{base} > 1"))
     };
     assert!(nested(3).is_ok());
-    // Written out, it would have 2^60 parts.
+    // Fully expanded, it would have 2^60 parts.
     let error = nested(60).expect_err("too large").to_string();
     assert!(
         error.contains("too large") && error.contains("tags"),

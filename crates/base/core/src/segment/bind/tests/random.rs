@@ -46,7 +46,7 @@ fn person(plan: &Plan, seed: u64) -> Vec<Value> {
         .collect()
 }
 
-/// Answers about rows are drawn too, of the type that the question has.
+/// The value of an input. A row subquery gets its result for a person without rows.
 fn answer(plan: &Plan, values: &[Value], input: Input) -> Value {
     match input {
         Input::Tag(slot) => values[slot].clone(),

@@ -1,4 +1,4 @@
-//! Questions about rows: which columns, which types, which conditions come first.
+//! Binding row subqueries: their columns, their types, and which conditions are evaluated first.
 
 use super::world::{NOW, World, plan, refused};
 use crate::{
@@ -43,7 +43,7 @@ fn time_and_event_are_readable_by_two_names() {
     let columns = &plan.rows.sources[0].columns;
     let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
     assert_eq!(names, ["action", "at"]);
-    // A date is a time by its midnight in the table's zone, else in that of the expression.
+    // A date time column is read as midnight in the table's zone, or else in the expression's.
     let orders = query("(SELECT max(ts) FROM orders) > now()");
     assert_eq!(orders.value_type, ValueType::Timestamp);
     let RowFigure::Aggregate(_, Some(Node { kind, .. })) = orders.figure else {
@@ -58,7 +58,7 @@ fn times_in_subqueries_are_local_to_the_segment_whatever_zone_the_table_has() {
         let query = query(&format!("EXISTS (SELECT 1 FROM abroad WHERE {condition})"));
         (query.tests, query.checks)
     };
-    // The segment is Shanghai's, the table New York's.
+    // The segment's zone is Shanghai, and the table's is New York.
     let instant = asked("ts >= TIMESTAMP '2024-05-17 10:00:00+08:00'");
     assert_eq!(asked("ts >= TIMESTAMP '2024-05-17 10:00:00'"), instant);
     assert_eq!(asked("ts >= '2024-05-17 10:00:00'"), instant);
@@ -181,7 +181,7 @@ fn rows_in_order_have_conditions_of_their_own() {
         .iter()
         .map(|one| (one.tests.len(), one.checks.len()));
     assert_eq!(parts.collect::<Vec<_>>(), [(1, 1), (0, 1)]);
-    // One reading, and one question whatever it is compared with.
+    // The table is read once, and the funnel is computed once for both comparisons.
     let text = "funnel_step(60, events, event = 'a', event = 'b') >= 1 AND \
                 funnel_step(60, events, event = 'a', event = 'b') < 2 AND \
                 EXISTS (SELECT 1 FROM events)";

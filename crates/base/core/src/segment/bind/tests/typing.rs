@@ -1,4 +1,4 @@
-//! Types: what meets what, and what the error says.
+//! Type checking: which types are compatible, and the error messages for those that are not.
 
 use super::world::{plan, refused};
 use crate::{
@@ -121,9 +121,9 @@ fn numbers_have_the_scale_of_their_operation() {
         ValueType::Decimal(1)
     );
     assert_eq!(scale("days_between(birthday, now())"), ValueType::Int);
-    // A constant that fits is computed.
+    // A constant expression is folded.
     assert_eq!(right("age > 2 * 3").kind, NodeKind::Literal(Value::Int(6)));
-    // One that does not stays, to fail only if it is evaluated.
+    // One that overflows stays unfolded, so that it fails only if it is evaluated.
     let big = "9".repeat(38);
     assert!(matches!(
         right(&format!("age > {big} * 10")).kind,
@@ -139,7 +139,7 @@ fn lists_of_numbers_have_the_type_of_their_value() {
         [decimal(150), decimal(300)]
     );
     assert_eq!(list("age IN (2, 1.0, 1.5)"), [Value::Int(1), Value::Int(2)]);
-    // Nothing fits: the list stays as it is rather than empty.
+    // No item fits the type, so the list is kept instead of becoming empty.
     assert_eq!(
         list("age NOT IN (1.5)"),
         [Value::Decimal {

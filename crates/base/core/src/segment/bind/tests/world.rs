@@ -45,8 +45,8 @@ type Declared = (
     &'static [(&'static str, ColumnType)],
 );
 
-/// Tables: of events with a timestamp, of keys with a date, of attributes without a time, a
-/// reference table, and one with a zone of its own.
+/// An events table with a timestamp, a keyed table with a date, an attributes table without a time,
+/// a reference table, and a table with its own zone.
 const TABLES: [Declared; 5] = [
     (
         "events",
@@ -188,19 +188,19 @@ impl Scope for World {
     }
 }
 
-/// Binds text in Shanghai.
+/// Parses and binds `text` in the Shanghai time zone.
 pub(super) fn bound(world: &World, text: &str) -> Result<Plan, BindError> {
     let tree = parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     bind(&tree, world, NOW, "Asia/Shanghai").map(|(plan, _)| plan)
 }
 
-/// The plan of text that binds.
+/// The plan of `text`, which must bind.
 #[track_caller]
 pub(super) fn plan(text: &str) -> Plan {
     bound(&World::empty(), text).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
-/// The message of text that does not bind, and where in the text it points.
+/// Asserts that `text` fails to bind, with a message containing `parts` and pointing at `column`.
 #[track_caller]
 pub(super) fn refused(text: &str, column: u32, parts: &[&str]) {
     use std::error::Error;
