@@ -62,7 +62,7 @@ impl Message {
         }
     }
 
-    /// That there is no `kind`, such as `tag`, with this name.
+    /// The message that no `kind`, such as `tag`, has this name.
     pub fn unknown(kind: &str, name: &dyn Display) -> Self {
         let diagnostic = Diagnostic::unknown(kind, name, None::<&str>);
         Self::new(format_args!("{kind} `{name}` does not exist"), diagnostic)

@@ -43,7 +43,7 @@ pub struct Counted {
     pub population: u64,
     /// The number of people in each set.
     pub sizes: Vec<u64>,
-    /// Per cell of [`super::cells`], if asked for.
+    /// The number of people in each of [`super::cells`], if requested.
     pub overlaps: Vec<u64>,
     /// Per tag; `None`: it has too many different values to count them one by one.
     pub tags: Vec<Option<TagCounts>>,

@@ -50,7 +50,7 @@ pub struct TallySpec {
 pub struct Tally {
     /// The number of people in each set.
     pub sizes: Vec<u64>,
-    /// Per cell, if asked for.
+    /// The number of people in each overlap cell, if requested.
     pub overlaps: Vec<u64>,
     /// The number of people per key range, if requested. People without a key are not counted.
     pub keys: Vec<u64>,

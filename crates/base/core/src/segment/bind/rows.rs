@@ -377,7 +377,8 @@ impl Binder<'_> {
         let joined = joined.or(source.join.as_ref()).map(|join| &join.table);
         let tables: Vec<&TableSchema> = [&source.table].into_iter().chain(joined).collect();
         let has_tag = || self.scope.tag(column.name.as_str()).is_some();
-        let (table, known) = resolve_column(&tables, column, part).map_err(|error| error.or_tag(has_tag))?;
+        let (table, known) =
+            resolve_column(&tables, column, part).map_err(|error| error.or_tag(has_tag))?;
         let read = RowColumn {
             joined: !table.kind.is_of_people(),
             name: known.name.clone(),

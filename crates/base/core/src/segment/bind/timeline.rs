@@ -79,8 +79,8 @@ impl Binder<'_> {
         ))
     }
 
-    /// The rule of a funnel, in which a row fills only one step. `conditions` are those on one
-    /// table, each with the index of its step.
+    /// The funnel's rule. At feature levels with the new semantics, a row fills only one step.
+    /// `conditions` are those on one table, each with the index of its step.
     pub(super) fn funnel_rule(
         &mut self,
         funnel: &FunnelStep,

@@ -43,7 +43,7 @@ fn time_and_event_are_readable_by_two_names() {
     let columns = &plan.rows.sources[0].columns;
     let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
     assert_eq!(names, ["action", "at"]);
-    // A date time column is read as midnight in the table's zone, or else in the expression's.
+    // A date as `ts` is its midnight in the table's zone, or else in the expression's.
     let orders = query("(SELECT max(ts) FROM orders) > now()");
     assert_eq!(orders.value_type, ValueType::Timestamp);
     let RowFigure::Aggregate(_, Some(Node { kind, .. })) = orders.figure else {
