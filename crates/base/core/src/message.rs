@@ -43,7 +43,7 @@ macro_rules! message {
     }};
 }
 
-/// An error, warning or explanation for people. A plain string converts to one without an ID.
+/// A human-readable error, warning or explanation. A plain string converts to one without an ID.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Message {
     /// The English text.
@@ -62,7 +62,7 @@ impl Message {
         }
     }
 
-    /// That there is no `kind`, such as `tag`, with this name.
+    /// The message that no `kind`, such as `tag`, has this name.
     pub fn unknown(kind: &str, name: &dyn Display) -> Self {
         let diagnostic = Diagnostic::unknown(kind, name, None::<&str>);
         Self::new(format_args!("{kind} `{name}` does not exist"), diagnostic)

@@ -18,7 +18,7 @@ use crate::{
 
 const KEEP_DEFAULT: u32 = 3;
 
-/// Every retained snapshot is listed in the catalog.
+/// Limited because every retained snapshot is listed in the catalog.
 const KEEP_MAX: u32 = 100;
 
 const MAX_AGE_DEFAULT: &str = "7d";
@@ -177,7 +177,7 @@ fn names(fields: &mut Fields<'_>, key: &'static str) -> Vec<Name> {
     names
 }
 
-/// No error quotes a value, because a secret may have been written in the wrong place.
+/// Reads `destination`. Errors never quote a value, which could be a misplaced secret.
 fn destination(fields: &mut Fields<'_>) -> Option<ExportDestination> {
     fields.require("location");
     let line = fields.line_of("location");

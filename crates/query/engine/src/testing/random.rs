@@ -20,7 +20,7 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// Below `end`.
+    /// A number in `0..end`.
     pub(crate) fn below(&mut self, end: u64) -> u64 {
         self.next() % end
     }
@@ -34,7 +34,7 @@ impl Random {
         &from[self.below(from.len() as u64) as usize]
     }
 
-    /// In `low..=high`.
+    /// A number in `low..=high`.
     pub(crate) fn between(&mut self, low: i64, high: i64) -> i64 {
         let span = i128::from(high) - i128::from(low) + 1;
         (i128::from(low) + i128::from(self.next()) % span) as i64
@@ -47,15 +47,15 @@ pub(crate) fn for_seeds(count: u64, test: impl Fn(&mut Random)) {
     let first = variable("TAGMA_RUN_SEED").unwrap_or(0);
     let seeds = variable("TAGMA_SEED").map_or(first..first + count, |seed| seed..seed + 1);
     for seed in seeds {
-        let told = TellSeed(seed);
+        let told = SeedReporter(seed);
         test(&mut Random::new(seed));
         drop(told);
     }
 }
 
-struct TellSeed(u64);
+struct SeedReporter(u64);
 
-impl Drop for TellSeed {
+impl Drop for SeedReporter {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let seed = self.0;

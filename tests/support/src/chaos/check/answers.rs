@@ -1,12 +1,12 @@
-//! Answers at one index and `as_of` are equal for ever; linearizable ones know all that was
-//! acknowledged before.
+//! Checks that a query's result at one index and `as_of` never changes, and that a linearizable
+//! query includes everything acknowledged before it.
 
 use std::collections::HashMap;
 
 use super::Violation;
 use crate::chaos::history::Answer;
 
-/// Answers that differ from an earlier one to the same question at the same index and `as_of`.
+/// Finds results that differ from an earlier one for the same query, index and `as_of`.
 pub fn changed(answers: &[Answer]) -> Vec<Violation> {
     let mut first: HashMap<_, &Answer> = HashMap::new();
     let mut wrong = Vec::new();
@@ -20,7 +20,7 @@ pub fn changed(answers: &[Answer]) -> Vec<Violation> {
     wrong
 }
 
-/// Answers to linearizable questions that are older than they may be.
+/// Results of linearizable queries from an index before an already acknowledged write.
 pub fn stale(answers: &[Answer]) -> Vec<Violation> {
     let old = answers
         .iter()

@@ -1,4 +1,4 @@
-//! Asks about people: now, and again at indexes that were answered before.
+//! A client that counts people at the newest index, and repeats earlier queries at their indexes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,20 +13,20 @@ use tagma_proto::pb::segment::v1::{
 };
 use tokio::time::sleep;
 
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::history::{Answer, Question};
 use crate::chaos::visits;
 
-/// Time between two questions.
+/// The pause between two queries.
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// One in this many questions was asked before.
+/// One in this many queries repeats an earlier one.
 const AGAIN: u32 = 4;
 
-/// One in this many new ones wants to know all that was acknowledged.
+/// One in this many new queries is linearizable.
 const LINEARIZABLE: u32 = 2;
 
-/// Asks until it is over.
+/// Sends count queries until the run ends.
 pub(in crate::chaos) struct Reader {
     shared: Arc<Shared>,
     random: StdRng,
@@ -42,10 +42,10 @@ impl Reader {
         }
     }
 
-    /// Asks until it is over: all answers.
+    /// Queries until the run ends, and returns all results.
     ///
     /// # Errors
-    /// A refusal that no fault explains.
+    /// A query was rejected for a reason that no fault explains.
     pub(in crate::chaos) async fn run(mut self) -> Result<Vec<Answer>> {
         while !self.shared.is_over() {
             let channel = self.shared.lines.any(&mut self.random);
@@ -65,7 +65,7 @@ impl Reader {
     }
 }
 
-/// What somebody wants to know.
+/// A random count query.
 fn question(random: &mut StdRng) -> Question {
     let rows = random.random_range(1..60);
     match random.random_range(0..10) {
@@ -76,10 +76,10 @@ fn question(random: &mut StdRng) -> Question {
     }
 }
 
-/// A new question; `None` where nobody answers.
+/// Sends a new query; `None` if it fails transiently.
 ///
 /// # Errors
-/// A refusal that no fault explains.
+/// The query was rejected for a reason that no fault explains.
 pub(in crate::chaos) async fn ask(
     shared: &Shared,
     channel: GrpcChannel,
@@ -90,16 +90,16 @@ pub(in crate::chaos) async fn ask(
     Ok(told.answer())
 }
 
-/// A new question, and what came of it.
+/// Sends a new query, and returns the call's outcome.
 ///
 /// # Errors
-/// A refusal that no fault explains.
+/// The query was rejected for a reason that no fault explains.
 pub(in crate::chaos) async fn tell(
     shared: &Shared,
     channel: GrpcChannel,
     question: Question,
     linearizable: bool,
-) -> Result<Told<Answer>> {
+) -> Result<Outcome<Answer>> {
     let at_least = if linearizable { shared.newest() } else { 0 };
     let at = ReadAt {
         linearizable,
@@ -108,10 +108,10 @@ pub(in crate::chaos) async fn tell(
     count(channel, question, at, at_least).await
 }
 
-/// The same question at the same index and `as_of`; `None` where nobody answers.
+/// Repeats a query at the same index and `as_of`; `None` if it fails transiently.
 ///
 /// # Errors
-/// A refusal that no fault explains: one of an index that is kept for a day, for example.
+/// The query was rejected for a reason that no fault explains, such as its index having expired.
 pub(in crate::chaos) async fn ask_again(
     channel: GrpcChannel,
     earlier: &Answer,
@@ -129,7 +129,7 @@ async fn count(
     question: Question,
     at: ReadAt,
     at_least: u64,
-) -> Result<Told<Answer>> {
+) -> Result<Outcome<Answer>> {
     let request = CountRequest {
         expression: Some(Expression::Expr(visits::expression(question))),
         at: Some(at),
@@ -137,7 +137,7 @@ async fn count(
     };
     let mut client = SegmentServiceClient::new(channel);
     Ok(match call(client.count(request)).await {
-        Told::Answer(answer) => Told::Answer(Answer {
+        Outcome::Answer(answer) => Outcome::Answer(Answer {
             question,
             index: answer.log_index,
             as_of: answer.as_of_unix_us,
@@ -145,8 +145,8 @@ async fn count(
             at_least,
         }),
         // A coordinator that is behind does not know the index yet.
-        Told::Refused(error) if error.kind == ErrorKind::NotFound => Told::Nothing(error.message),
-        Told::Refused(error) => bail!("{question:?} was refused: {error:?}"),
-        Told::Nothing(why) => Told::Nothing(why),
+        Outcome::Refused(error) if error.kind == ErrorKind::NotFound => Outcome::Nothing(error.message),
+        Outcome::Refused(error) => bail!("{question:?} was refused: {error:?}"),
+        Outcome::Nothing(why) => Outcome::Nothing(why),
     })
 }

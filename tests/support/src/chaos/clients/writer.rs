@@ -1,5 +1,5 @@
-//! Sends rows, exactly once: each request until it is answered, sometimes twice at once, and
-//! sometimes as a process that has died and asks where it stood.
+//! A client that tests exactly-once writes. It retries each request until its outcome is known,
+//! sends some twice concurrently, and sometimes simulates a restart by reopening its producer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tagma_proto::pb::ingest::v1::{
 use tokio::time::sleep;
 
 use super::waits::Wait;
-use super::{Shared, Told, call};
+use super::{Shared, Outcome, call};
 use crate::chaos::check::Violation;
 use crate::chaos::history::{Fate, Request};
 use crate::chaos::visits;
@@ -23,30 +23,30 @@ use crate::chaos::visits;
 /// Time between two requests, and before an attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// One in this many requests is sent twice at once.
-const TWICE: u32 = 10;
+/// One in this many attempts is sent twice concurrently.
+const DUPLICATE_ONE_IN: u32 = 10;
 
-/// One in this many unanswered attempts ends the process that made it.
-const DIES: u32 = 4;
+/// After one in this many attempts without a response, the writer simulates a restart.
+const RESTART_ONE_IN: u32 = 4;
 
-/// A producer that writes until it is over.
+/// A producer that writes until the run ends.
 pub(in crate::chaos) struct Writer {
     shared: Arc<Shared>,
     number: u32,
-    /// Of each request.
+    /// Rows per request.
     rows: u32,
     random: StdRng,
-    seat: Seat,
+    seat: ProducerSession,
     requests: Vec<Request>,
     contradictions: Vec<Violation>,
 }
 
-/// Where the producer stands.
+/// The session of the writer's producer.
 #[derive(Debug, Clone, Copy, Default)]
-struct Seat {
+struct ProducerSession {
     producer: u64,
     epoch: u64,
-    /// Last sequence taken.
+    /// The last sequence number that the cluster accepted.
     last: u64,
 }
 
@@ -63,17 +63,17 @@ impl Writer {
             number,
             rows,
             random,
-            seat: Seat::default(),
+            seat: ProducerSession::default(),
             requests: Vec::new(),
             contradictions: Vec::new(),
         }
     }
 
-    /// Writes until it is over: everything that was sent and what became of it, and requests that
-    /// were answered in two ways.
+    /// Writes until the run ends. Returns every request with its outcome, and the contradictory
+    /// responses that the writer saw.
     ///
     /// # Errors
-    /// A refusal, or an answer that cannot be.
+    /// A request was rejected for a reason that no fault explains.
     pub(in crate::chaos) async fn run(mut self) -> Result<(Vec<Request>, Vec<Violation>)> {
         let mut is_open = self.open().await?;
         while is_open && !self.shared.is_over() {
@@ -91,11 +91,11 @@ impl Writer {
         Ok((self.requests, self.contradictions))
     }
 
-    /// Opens the producer, as a process does that has just started; `false`: given up.
+    /// Opens the producer, as a newly started process would. Returns `false` if it gives up.
     async fn open(&mut self) -> Result<bool> {
         let name = format!("writer-{}", self.number);
         let wait = self.shared.wait(format!("{name} opens its producer"));
-        while !self.shared.is_in_vain(&wait) {
+        while !self.shared.should_abandon(&wait) {
             let coordinator = self.shared.lines.draw(&mut self.random);
             wait.asks(&coordinator.to_string());
             let mut client = IngestServiceClient::new(self.shared.lines.to(coordinator));
@@ -103,29 +103,29 @@ impl Writer {
             let told = call(client.open_producer(OpenProducerRequest { name })).await;
             wait.hears(told.said());
             match told {
-                Told::Answer(opened) => {
-                    self.seat = Seat {
+                Outcome::Answer(opened) => {
+                    self.seat = ProducerSession {
                         producer: opened.producer,
                         epoch: opened.epoch,
                         last: opened.last_sequence,
                     };
                     return Ok(true);
                 }
-                Told::Refused(error) => bail!("a producer was not opened: {error:?}"),
-                Told::Nothing(_) => sleep(PAUSE).await,
+                Outcome::Refused(error) => bail!("a producer was not opened: {error:?}"),
+                Outcome::Nothing(_) => sleep(PAUSE).await,
             }
         }
         Ok(false)
     }
 
-    /// Sends a request until its fate is known, or it is given up.
+    /// Retries a request until its outcome is known or it is abandoned.
     async fn send(&mut self, request: &Request) -> Result<Fate> {
         let sequence = self.seat.last + 1;
         let rows = visits::rows(request);
         let what = format!("{request:?} as number {sequence} of its producer");
         let wait = self.shared.wait(what);
         let mut gaps = 0_u32;
-        while !self.shared.is_in_vain(&wait) {
+        while !self.shared.should_abandon(&wait) {
             let write = WriteRequest {
                 producer: self.seat.producer,
                 epoch: self.seat.epoch,
@@ -135,7 +135,7 @@ impl Writer {
             let told = self.deliver(request, write, &wait).await;
             wait.hears(told.said());
             let dies = match told {
-                Told::Answer(answer) => {
+                Outcome::Answer(answer) => {
                     if (answer.rows, answer.rejected) != (u64::from(request.rows), 0) {
                         self.contradict(request, format!("{answer:?}"));
                     }
@@ -143,19 +143,19 @@ impl Writer {
                     self.shared.acknowledged(request.rows, answer.log_index);
                     return Ok(Fate::Acknowledged(answer.log_index));
                 }
-                Told::Refused(error) => match error.reason {
-                    // An earlier attempt to open the producer was held up on its way.
+                Outcome::Refused(error) => match error.reason {
+                    // A delayed earlier attempt to open the producer has raised the epoch.
                     Some(ErrorReason::Fenced) => true,
-                    // A leader that nobody follows any more does not know the last ones. If the gap
-                    // stays, an acknowledged request may be lost, which only reopening shows.
+                    // A deposed leader does not know the latest sequence numbers. If the gap
+                    // persists, an acknowledged request may be lost, which only reopening shows.
                     Some(ErrorReason::OutOfSequence { .. }) => {
                         gaps += 1;
-                        gaps > 1 || self.random.random_ratio(1, DIES)
+                        gaps > 1 || self.random.random_ratio(1, RESTART_ONE_IN)
                     }
                     _ if error.kind == ErrorKind::NotFound => true,
                     _ => bail!("{request:?} was refused: {error:?}"),
                 },
-                Told::Nothing(_) => self.random.random_ratio(1, DIES),
+                Outcome::Nothing(_) => self.random.random_ratio(1, RESTART_ONE_IN),
             };
             if dies {
                 if !self.open().await? {
@@ -167,7 +167,7 @@ impl Writer {
                     self.contradict(request, told);
                 }
                 if last < sequence {
-                    // Whatever is still on its way has an epoch that is over.
+                    // Any attempt still in flight has an old epoch, and will be rejected.
                     return Ok(Fate::Refused);
                 }
             }
@@ -176,16 +176,16 @@ impl Writer {
         Ok(Fate::Unknown)
     }
 
-    /// One attempt; some are made twice at once, through different coordinators.
+    /// Makes one attempt. Some are sent twice concurrently, each to a random coordinator.
     async fn deliver(
         &mut self,
         request: &Request,
         write: WriteRequest,
         wait: &Wait,
-    ) -> Told<WriteResponse> {
+    ) -> Outcome<WriteResponse> {
         let first = self.shared.lines.draw(&mut self.random);
         let line = self.shared.lines.to(first);
-        if !self.random.random_ratio(1, TWICE) {
+        if !self.random.random_ratio(1, DUPLICATE_ONE_IN) {
             wait.asks(&first.to_string());
             return attempt(line, write).await;
         }
@@ -194,13 +194,13 @@ impl Writer {
         let other = self.shared.lines.to(second);
         let both = tokio::join!(attempt(line, write.clone()), attempt(other, write));
         match both {
-            (Told::Answer(one), Told::Answer(other)) => {
+            (Outcome::Answer(one), Outcome::Answer(other)) => {
                 if one != other {
                     self.contradict(request, format!("sent twice: {one:?}, {other:?}"));
                 }
-                Told::Answer(one)
+                Outcome::Answer(one)
             }
-            (Told::Answer(one), _) | (_, Told::Answer(one)) => Told::Answer(one),
+            (Outcome::Answer(one), _) | (_, Outcome::Answer(one)) => Outcome::Answer(one),
             (told, _) => told,
         }
     }
@@ -211,7 +211,7 @@ impl Writer {
     }
 }
 
-async fn attempt(channel: GrpcChannel, write: WriteRequest) -> Told<WriteResponse> {
+async fn attempt(channel: GrpcChannel, write: WriteRequest) -> Outcome<WriteResponse> {
     let mut client = IngestServiceClient::new(channel);
     call(client.write(write)).await
 }

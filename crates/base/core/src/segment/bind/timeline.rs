@@ -1,4 +1,4 @@
-//! Questions about the order of rows: their tables have a time, their conditions are typed.
+//! Binds `sequence`, `funnel_step` and `path_step`, which require a table with a time column.
 
 use super::{disjoint::are_disjoint, error::BindError, set::Binder};
 use crate::{
@@ -79,8 +79,8 @@ impl Binder<'_> {
         ))
     }
 
-    /// The rule of a funnel, in which a row fills only one step. `conditions` are those on one
-    /// table, each with the index of its step.
+    /// The funnel's rule. At feature levels with the new semantics, a row fills only one step.
+    /// `conditions` are those on one table, each with the index of its step.
     pub(super) fn funnel_rule(
         &mut self,
         funnel: &FunnelStep,
@@ -131,7 +131,7 @@ impl Binder<'_> {
     }
 }
 
-/// How a stored table gets a time column.
+/// The hint that explains how to give a stored table a time column.
 pub(super) fn time_column_hint(table: &Name) -> String {
     format!("set one with `tagma table convert {table} --time COLUMN`")
 }

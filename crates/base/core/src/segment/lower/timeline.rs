@@ -28,14 +28,14 @@ const PATH: &str = "path_step(1, table, start [, label => text] [, gap => INTERV
 
 /// `sequence(pattern, table, condition, …)`.
 pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [pattern, table, conditions @ ..] = positional else {
         return Err(incomplete(at, SEQUENCE));
     };
     let options = Options::read(at, (SEQUENCE, &["where"]), named)?;
     let conditions = rows(at, SEQUENCE, conditions)?;
     let found = SequencePattern::parse(text(SEQUENCE, pattern)?);
-    // The place in the pattern lies behind the quote.
+    // The error's offset is relative to the pattern, which starts after the opening quote.
     let found =
         found.map_err(|error| Problem::new(error.problem).at(pattern.at + 1 + error.offset))?;
     if found.conditions() > conditions.len() {
@@ -57,7 +57,7 @@ pub(super) fn sequence(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 
 /// `funnel_step(window, table, step, …)`.
 pub(super) fn funnel_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [window, table, steps @ ..] = positional else {
         return Err(incomplete(at, FUNNEL));
     };
@@ -83,7 +83,7 @@ pub(super) fn funnel_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
 
 /// `path_step(offset, table, start, …)`.
 pub(super) fn path_step(at: usize, arguments: &[Ast]) -> Parsed<Scalar> {
-    let (positional, named) = parted(arguments);
+    let (positional, named) = split_at_named(arguments);
     let [offset, table, start] = take(at, PATH, positional)?;
     let known = &["label", "gap", "occurrence", "repeats", "where"];
     let options = Options::read(at, (PATH, known), named)?;
@@ -120,8 +120,8 @@ fn switch(options: &Options<'_>, name: &str, off: &str, on: &str) -> Parsed<bool
     Ok(value == on)
 }
 
-/// Arguments without a name, and from the first one that has one on.
-fn parted(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
+/// Splits the arguments at the first named one.
+fn split_at_named(arguments: &[Ast]) -> (&[Ast], &[Ast]) {
     let is_named = |ast: &Ast| matches!(ast.kind, AstKind::Named(..));
     let named = arguments.iter().position(is_named);
     arguments.split_at(named.unwrap_or(arguments.len()))
@@ -134,7 +134,7 @@ fn table_name(ast: &Ast) -> Parsed<Name> {
     Name::new(name).map_err(|error| Problem::new(error.to_string()).at(ast.at))
 }
 
-/// Conditions on a row.
+/// Lowers 1 to `CONDITIONS_MAX` row conditions.
 fn rows(at: usize, form: &str, conditions: &[Ast]) -> Parsed<Vec<Scalar>> {
     match conditions.len() {
         0 => Err(incomplete(at, form)),
