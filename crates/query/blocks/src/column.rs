@@ -338,7 +338,8 @@ fn check_list_copies(array: &ArrayRef, rows: &[u32]) -> Result<()> {
         return Ok(());
     };
     let items = lists.values();
-    let item_bytes = items.get_buffer_memory_size().div_ceil(items.len().max(1));
+    let bytes = items.to_data().get_slice_memory_size()?;
+    let item_bytes = bytes.div_ceil(items.len().max(1));
     let lengths = rows
         .iter()
         .map(|row| lists.value_length(*row as usize) as usize);

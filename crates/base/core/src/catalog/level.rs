@@ -253,11 +253,9 @@ impl ApplyDocuments {
     }
 
     fn needs_row_changes_level(&self) -> bool {
-        let (mut tables, mut records) = (self.tables.iter(), self.records.iter());
-        tables.any(|table| {
+        self.tables.iter().any(|table| {
             table.key_scope.is_some() || table.decimal_mark.is_some() || table.date_order.is_some()
         }) || self.tags.iter().any(|tag| tag.needs_row_changes_level())
-            || records.any(|change| change.level() == ROW_CHANGES_LEVEL)
     }
 
     fn needs_analysis_level(&self) -> bool {
@@ -270,15 +268,16 @@ impl ApplyDocuments {
     /// newer fields, such as templates, column patterns, standing segments, removals and
     /// sensitivity.
     pub fn level(&self) -> u32 {
+        let records = self.records.iter().map(|change| change.level());
+        let identifiers = self.identifiers.iter().map(|declared| declared.level());
+        let others = records.chain(identifiers);
+        others.fold(self.definitions_level(), u32::max)
+    }
+
+    /// The level of everything but records and identifier types. The highest is tested first.
+    fn definitions_level(&self) -> u32 {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;
-        }
-        if self
-            .records
-            .iter()
-            .any(|change| change.level() == SLOTS_LEVEL)
-        {
-            return SLOTS_LEVEL;
         }
         let mut kinds = self.business_events.iter().map(|event| event.kind);
         if self.tags.iter().any(|tag| tag.concept.is_some())
@@ -295,10 +294,6 @@ impl ApplyDocuments {
         let reads_events = self.tags.iter().any(|tag| tag.expanded_sql.is_some());
         if self.has_events_or_metrics() || reads_events || !self.rederived_tags.is_empty() {
             return BUSINESS_EVENTS_LEVEL;
-        }
-        let mut digests = self.identifiers.iter();
-        if let Some(digest) = digests.find(|one| one.normalize.is_digest()) {
-            return digest.level();
         }
         if !self.cutoffs.is_empty() || self.tables.iter().any(|table| table.max_age.is_some()) {
             return PRIVACY_LEVEL;
@@ -325,9 +320,6 @@ impl ApplyDocuments {
         if self.rollback.is_some() || self.tags.iter().any(|tag| !tag.status.is_published()) {
             return GOVERNANCE_LEVEL;
         }
-        if let Some(level) = self.records.iter().map(|change| change.level()).max() {
-            return level;
-        }
         if self.author.is_some() || !self.revisions.is_empty() {
             return AUTHORSHIP_LEVEL;
         }
@@ -345,9 +337,6 @@ impl ApplyDocuments {
             .iter()
             .any(|table| !table.sensitivity.is_empty())
         {
-            return 2;
-        }
-        if self.identifiers.iter().any(|declared| declared.level() > 1) {
             return 2;
         }
         let rules = self.tags.iter().flat_map(|tag| &tag.rules);
@@ -373,7 +362,22 @@ impl ApplyDocuments {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{catalog::Expired, id::LogIndex};
+    use crate::catalog::{Expected, Expired, RecordAction, RecordChange};
+    use crate::id::LogIndex;
+
+    #[test]
+    fn documents_need_the_highest_level_of_their_parts() {
+        let records = ["slot/home", "reply/1", "policy/a"].map(|key| RecordChange {
+            key: key.to_owned(),
+            expected: Expected::Any,
+            action: RecordAction::Delete,
+        });
+        let documents = ApplyDocuments {
+            records: records.into(),
+            ..ApplyDocuments::default()
+        };
+        assert_eq!(documents.level(), SAFE_DEFAULTS_LEVEL);
+    }
 
     #[test]
     fn the_levels_of_releases_can_be_held_and_those_of_a_new_cluster_cannot() {

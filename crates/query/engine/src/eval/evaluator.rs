@@ -134,6 +134,10 @@ impl<'a> Evaluator<'a> {
         })
     }
 
+    /// Calls `visit` with each of `chunks` that has living people, and with its members.
+    ///
+    /// # Errors
+    /// As [`Self::members`].
     pub fn each_member_set(
         &mut self,
         chunks: Range<u32>,

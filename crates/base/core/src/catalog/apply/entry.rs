@@ -169,12 +169,10 @@ impl Catalog {
     fn remember(&mut self, id: super::super::RequestId, outcome: &Outcome) {
         let oldest = self.stamp - REQUEST_MEMORY_MICROS;
         if self.requests.len() >= 1024 {
-            self.requests = self
-                .requests
-                .iter()
-                .filter(|(_, (stamp, _))| *stamp >= oldest)
-                .map(|(id, known)| (id.clone(), known.clone()))
-                .collect();
+            let expired = self.requests.iter().filter(|(_, (at, _))| *at < oldest);
+            for id in Vec::from_iter(expired.map(|(id, _)| id.clone())) {
+                self.requests.remove(&id);
+            }
         }
         self.requests.insert(id, (self.stamp, outcome.clone()));
     }

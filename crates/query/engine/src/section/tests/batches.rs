@@ -37,6 +37,38 @@ fn batches_give_the_same_bytes_as_single_values() {
 }
 
 #[test]
+fn a_default_is_the_value_of_its_people_who_have_no_other() {
+    const PEOPLE: u32 = 140_000;
+    for_seeds(6, |random| {
+        let has_raws = |kind: &TagKind| !matches!(kind, TagKind::Set | TagKind::Text);
+        for kind in KINDS.into_iter().filter(has_raws) {
+            let own = random_model(random, kind, PEOPLE);
+            let Some(default) = own.values().next_back() else {
+                continue;
+            };
+            let one_in = *random.pick(&[2, 100, 1_000_000]);
+            let mut people = vec![ChunkSet::default(); chunk_count(PEOPLE) as usize];
+            let mut all = own.clone();
+            for ordinal in (0..PEOPLE).filter(|_| !random.one_in(one_in)) {
+                people[(ordinal >> 16) as usize].insert(ordinal as u16);
+                all.entry(ordinal).or_insert_with(|| default.clone());
+            }
+            let format = *random.pick(&FORMATS);
+            let mut builder = SectionBuilder::new(kind, PEOPLE).with_format(format);
+            let raw = builder.raw_of(default).expect("fits");
+            builder.set_default(raw, people.into());
+            for (ordinal, value) in &own {
+                builder.push(*ordinal, value.clone()).expect("in order");
+            }
+            let filled = builder.finish();
+            assert_eq!(filled.stats, encode_in(format, kind, PEOPLE, &all).stats);
+            let section = TagSection::parse(filled.bytes, "tag").expect("valid");
+            check(&section, &all).expect("readable");
+        }
+    });
+}
+
+#[test]
 fn a_batch_reports_its_first_error() {
     let error = |kind, ordinals: &[u32], raws: &[i64]| {
         let mut builder = SectionBuilder::new(kind, 10);

@@ -280,6 +280,17 @@ fn a_date_is_cast_to_its_first_instant_where_midnight_is_skipped() {
 }
 
 #[test]
+fn instants_move_by_local_days_whether_or_not_the_clocks_change() {
+    let calls = "max(ts + INTERVAL '2 days'), min(ts - INTERVAL '30 days')";
+    let sql = format!("SELECT oneid, {calls} FROM t GROUP BY oneid");
+    for name in ["America/Havana", "Asia/Shanghai"] {
+        let mut world = random_world(0);
+        world.zone = zone(name);
+        assert_same(&world, &sql, Engine::Blocks);
+    }
+}
+
+#[test]
 fn days_are_counted_between_any_two_times() {
     let later = "ts + INTERVAL '30 hours'";
     let calls = format!(

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use arrow::array::{Array, AsArray, TimestampMicrosecondArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, TimestampMicrosecondType};
-use datafusion::common::{DataFusionError, Result, ScalarValue};
+use datafusion::common::{DataFusionError, Result, ScalarValue, exec_err};
 use datafusion::logical_expr::{
     ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
-use tagma_core::time::{TimestampText, Zone, local_midnight, local_to_utc, parse_timestamp, zone};
+use tagma_core::time::{TimestampText, Zone, check_timestamp, local_midnight, local_to_utc, parse_timestamp, zone};
 
 use crate::arrow_types::timestamp_type;
 
@@ -53,17 +53,21 @@ impl ScalarUDFImpl for InstantCast {
         let values = args.args[0].to_array(args.number_rows)?;
         let data_type = timestamp_type(self.zone);
         let known = cast(&values, &data_type)?;
+        let known = known.as_primitive::<TimestampMicrosecondType>();
+        let known: TimestampMicrosecondArray = known.unary_opt(|own| check_timestamp(own).ok());
         if known.null_count() == values.null_count() {
-            return Ok(ColumnarValue::Array(known));
+            let known = known.with_timezone(self.zone);
+            return Ok(ColumnarValue::Array(Arc::new(known)));
         }
-        let mut instants = Vec::from_iter(known.as_primitive::<TimestampMicrosecondType>());
+        let mut instants = Vec::from_iter(&known);
         for (row, instant) in instants.iter_mut().enumerate() {
             if instant.is_none() && values.is_valid(row) {
                 let value = ScalarValue::try_from_array(&values, row)?;
                 *instant = instant_of(&value, zone);
                 if instant.is_none() && !self.is_try {
-                    // It fails with Arrow's reason.
+                    // Arrow's reason is more exact, if it has one.
                     value.cast_to(&data_type)?;
+                    return exec_err!("{value} is outside the range of timestamps");
                 }
             }
         }
