@@ -1,8 +1,9 @@
-//! The worker: owns shards, follows the journal, stores rows, runs tags, answers questions.
+//! The worker: holds shards, tails the journal, stores rows, runs tags and serves queries.
 //!
-//! Layers: `server` puts a worker together; `grpc` converts and calls `service`; `service` checks
-//! (cluster, epochs, indexes) and calls `exec`; `exec` computes over snapshots of `shard` and the
-//! sections in `tags`; `agent` talks to coordinators, `tasks` keep shards in shape.
+//! Layers: `server` assembles a worker; `grpc` converts messages and calls `service`; `service`
+//! checks the cluster, epochs and indexes, and calls `exec`; `exec` computes over snapshots of
+//! `shard` and the sections in `tags`. `agent` calls the coordinators, and `tasks` runs the
+//! background work.
 
 pub mod agent;
 pub mod exec;

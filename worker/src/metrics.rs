@@ -1,23 +1,23 @@
 //! Names of the worker's metrics, and their recording.
 //!
-//! Base units: seconds, bytes. Nobody else in this crate names a metric; those of SQL are
+//! Units are seconds and bytes. No other module of this crate names a metric; those of SQL are in
 //! [`tagma_sql::metrics`].
 
 use std::time::Duration;
 
 use tagma_core::ErrorKind;
 
-/// Answered requests, by `method` and `outcome` (`ok` or the error's kind).
+/// Completed requests, by `method` and `outcome` (`ok` or the error's kind).
 pub const REQUESTS: &str = "tagma_worker_requests_total";
-/// Time to answer, by `method`.
+/// Request duration, by `method`.
 pub const REQUEST_SECONDS: &str = "tagma_worker_request_seconds";
-/// Time of a flush.
+/// The duration of a flush.
 pub const FLUSH_SECONDS: &str = "tagma_worker_flush_seconds";
-/// Time of a merge of runs.
+/// The duration of a compaction.
 pub const COMPACTION_SECONDS: &str = "tagma_worker_compaction_seconds";
 /// Rows that were moved to superseded runs.
 pub const SUPERSEDED_ROWS: &str = "tagma_worker_superseded_rows_total";
-/// Flushes and merges that failed, by `kind`.
+/// Failed rounds of shard maintenance, such as flushes and compactions, by error `kind`.
 pub const UPKEEP_FAILURES: &str = "tagma_worker_upkeep_failures_total";
 /// Bytes of tag sections in memory.
 pub const TAG_CACHE_BYTES: &str = "tagma_worker_tag_cache_bytes";
@@ -25,7 +25,7 @@ pub const TAG_CACHE_BYTES: &str = "tagma_worker_tag_cache_bytes";
 pub const TAG_LOADS: &str = "tagma_worker_tag_loads_total";
 /// Shards that are open.
 pub const SHARDS_OPEN: &str = "tagma_worker_shards_open";
-/// Shards among them that stand still at a damaged entry.
+/// Open shards that are stalled at a journal entry that they cannot apply.
 pub const SHARDS_STOPPED: &str = "tagma_worker_shards_stopped";
 /// Bytes of rows in memory that are not flushed yet.
 pub const UNFLUSHED_BYTES: &str = "tagma_worker_unflushed_bytes";

@@ -1,6 +1,7 @@
-//! Puts a worker together, starts it, ends it.
+//! Assembles, starts and stops a worker.
 //!
-//! Owns the order of both. Listens nowhere: whoever starts it mounts `grpc::shard_service`.
+//! Owns the order of startup and shutdown. Opens no listener: the caller mounts
+//! `grpc::shard_service`.
 
 use std::io;
 use std::mem::take;
@@ -29,16 +30,16 @@ use crate::tasks::{Ownership, Supervisor, preload_tags, prepare_counts, sweep_di
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How often a worker that is about to stop looks whether its shards are gone.
+/// How often a worker that is shutting down checks whether its shards have been handed over.
 const HAND_OVER_PAUSE: Duration = Duration::from_millis(50);
 
 /// Why a worker cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A setting that makes no sense.
+    /// A setting is invalid.
     #[error("invalid worker settings: {0}")]
     Settings(&'static str),
-    /// The system starts no more threads.
+    /// The operating system cannot start a thread.
     #[error("threads cannot be started")]
     Threads(#[from] io::Error),
     /// SQL cannot be set up: the spill folder cannot be used.
@@ -47,7 +48,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Threads(_) => ErrorKind::Exhausted,
@@ -72,7 +73,7 @@ impl Worker {
     /// as a coordinator answers.
     ///
     /// # Errors
-    /// [`Error`]; nothing runs then.
+    /// See [`Error`]. No task is left running after an error.
     pub fn start(
         settings: Settings,
         store: Store,
@@ -146,7 +147,7 @@ impl Worker {
 }
 
 impl WorkerHandle {
-    /// What it answers.
+    /// The service that handles the worker's requests.
     pub fn service(&self) -> &Arc<Service> {
         &self.service
     }
@@ -156,9 +157,9 @@ impl WorkerHandle {
         self.health.clone()
     }
 
-    /// Asks for other workers to take over what this one holds, and waits until they have, for
-    /// `limit` at most, and only while there is a leader who can see to it; how many shards are
-    /// left. Where there is no other worker, none are.
+    /// Asks for other workers to take over this one's shards, and waits until they have: for at
+    /// most `limit`, and only while there is a leader to reassign them. Returns the number of
+    /// shards left, which is 0 if no other worker can take them.
     #[tagma_macros::boxed]
     pub async fn hand_over(&self, limit: Duration) -> usize {
         let Service { owned, contact, .. } = self.service.as_ref();
@@ -171,8 +172,8 @@ impl WorkerHandle {
         owned.to_hand_over()
     }
 
-    /// Ends all tasks: shards are closed as they are, what is not flushed is in the journal. End
-    /// the listener first, so that requests finish.
+    /// Stops all tasks and closes the shards without a flush; unflushed rows are in the journal.
+    /// Stop the listener first, so that requests can finish.
     #[tagma_macros::boxed]
     pub async fn shutdown(self) {
         self.stop.cancel();
@@ -197,7 +198,7 @@ fn sql(settings: &Settings, store: &Store) -> Result<SqlRuntime, Error> {
     sql.map_err(|source| Error::Sql(Box::new(source)))
 }
 
-/// Registers, then keeps heartbeats and ownership going.
+/// Registers the worker, spawns its background tasks, and then reports metrics until `stop`.
 async fn live(
     settings: Settings,
     home: Arc<dyn CoordinatorClient>,
@@ -276,8 +277,9 @@ async fn live(
     watch_metrics(&service, &stop).await;
 }
 
-/// Ends the process where its store is another cluster's: one that was restored has objects under
-/// the same keys as the old one, and each would write where the other never looks.
+/// Exits the process if its store belongs to another cluster. A restored cluster uses the same
+/// object keys as the original, so the worker would write objects where its coordinators never read
+/// them.
 fn check_store(store: Option<&str>, coordinators: &str) {
     if let Some(store) = store
         && store != coordinators

@@ -1,4 +1,4 @@
-//! What an operator can set about a worker.
+//! The settings of a worker.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,20 +16,20 @@ pub struct Settings {
     pub address: String,
     /// Name of the cluster that the store belongs to; `None`: that of the coordinators.
     pub store_cluster: Option<String>,
-    /// What it may be lost together with, as a rack or a data centre; empty: not told.
+    /// Its failure domain, such as a rack or a data centre; empty if not set.
     pub zone: String,
-    /// How many shards it takes beside others, at least 1.
+    /// Its weight in shard placement, relative to other workers; at least 1.
     pub capacity: u32,
     /// Whether this is a StatefulSet's pod, which registers as a new worker after a removal.
     pub auto_join: bool,
-    /// Another role of this process: its queries and the worker's have memory, disk and time
-    /// together, whatever the next four say. `None`: the worker has its own.
+    /// The SQL runtime of another role in this process. If set, the worker shares its memory, disk
+    /// and time limits, and ignores the next four settings.
     pub shared_sql: Option<SqlRuntime>,
     /// Folder for queries that do not fit into memory.
     pub spill_dir: PathBuf,
-    /// Bytes that it may grow to.
+    /// The maximum size of the spill directory.
     pub spill_bytes: u64,
-    /// Bytes that all queries together may hold.
+    /// The memory limit for all SQL queries together.
     pub sql_memory_bytes: usize,
     /// How long one query may run.
     pub sql_time: Duration,
@@ -45,16 +45,16 @@ pub struct Settings {
     pub exec_threads: usize,
     /// Threads that run SQL.
     pub sql_threads: usize,
-    /// How often each coordinator is told how far the shards are.
+    /// The interval of heartbeats to each coordinator.
     pub heartbeat: Duration,
-    /// Silence of all coordinators after which nothing is answered.
+    /// The time without contact with a leader after which the worker rejects requests.
     pub contact_limit: Duration,
-    /// When shards flush and merge.
+    /// The thresholds for flushes, compactions and cleanup.
     pub upkeep: UpkeepLimits,
 }
 
 impl Settings {
-    /// Usual settings of the worker `name` at `address`.
+    /// The default settings for the worker `name` at `address`.
     pub fn new(name: &str, address: &str, spill_dir: PathBuf) -> Self {
         let threads = std::thread::available_parallelism().map_or(2, usize::from);
         Self {

@@ -1,4 +1,4 @@
-//! `ShardService` over gRPC: converts, calls the service, converts back.
+//! `ShardService` over gRPC: converts each request, calls the service, and converts the result.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -22,26 +22,26 @@ use crate::metrics;
 use crate::server::WorkerHandle;
 use crate::service::{self, PurgeRequest, PurgeTarget, RunTags, Service};
 
-/// The service on the wire.
+/// The gRPC adapter of the worker's service.
 pub struct ShardGrpc {
     service: Arc<Service>,
 }
 
 impl ShardGrpc {
-    /// Puts a service on the wire.
+    /// Wraps `service` for gRPC.
     pub fn new(service: Arc<Service>) -> Self {
         Self { service }
     }
 }
 
-/// What a worker serves: for a listener, or for a channel within the process.
+/// The worker's gRPC service, to mount on a listener or an in-process channel.
 pub fn shard_service(worker: &WorkerHandle) -> ShardServiceServer {
     ShardServiceServer::new(ShardGrpc::new(Arc::clone(worker.service())))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
-/// Records the outcome and makes it a response.
+/// Records the request's metrics, and converts an error to a gRPC status.
 fn answer<T>(
     method: &'static str,
     start: Instant,

@@ -1,11 +1,11 @@
-//! A declared table from the wire.
+//! Converts a declared table from its wire type to a schema.
 
 use tagma_core::schema::{
     Column, ColumnType, KeyScope, Name, Parent, ParentLink, TableKind, TableSchema,
 };
 use tagma_proto::pb::catalog::v1 as pb;
 
-/// The schema of a table as `CatalogService.ListTables` tells it.
+/// The schema of a table from the response of `CatalogService.ListTables`.
 pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
     let kind = TableKind::named(&table.kind)
         .ok_or_else(|| format!("table `{}` has unknown kind `{}`", table.name, table.kind))?;
@@ -25,9 +25,9 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         event: optional(&table.event)?,
         timezone: Some(table.timezone).filter(|zone| !zone.is_empty()),
         identifiers: identifiers.collect::<Result<_, String>>()?,
-        // Not told; it only says which columns a file brings.
+        // Not in the response. It only affects which columns are loaded from a file.
         keep_ids: false,
-        // Whoever reads files looks at them.
+        // Only the loader uses patterns.
         patterns: Vec::new(),
         sensitivity: Vec::new(),
         display_names: Default::default(),

@@ -1,7 +1,8 @@
-//! Who may be answered: cluster, contact, ownership, epoch, index.
+//! Decides whether a request may be served: checks the cluster, leader contact, shard assignment,
+//! epoch and index.
 //!
-//! Owns the order of the checks, and waiting for an index that is on its way. Owner and replicas
-//! answer alike: what they hold at an index is the same.
+//! Owns the order of the checks, and the wait for an index that is not applied yet. Owners and
+//! replicas serve reads alike, because they have the same data at a given index.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -14,21 +15,21 @@ use crate::agent::Slot;
 use crate::exec::Snapshot;
 use crate::shard::{Shard, Status};
 
-/// What every request names.
+/// The fields that every request has.
 #[derive(Debug, Clone)]
 pub struct Address {
     /// Name of the cluster.
     pub cluster_id: String,
-    /// The index to answer at.
+    /// The index to read at.
     pub index: LogIndex,
     /// The last entry that changed the results at every index, which the shard must have applied.
     pub removed: LogIndex,
-    /// Until when the caller waits.
+    /// The request's deadline.
     pub deadline: Instant,
 }
 
 impl Service {
-    /// The shard as of the index.
+    /// Checks the request, waits for its index, and returns a snapshot of the shard at that index.
     ///
     /// # Errors
     /// See [`Error`].
@@ -40,7 +41,7 @@ impl Service {
         self.check_cluster(&address.cluster_id)?;
         let open = self.open_shard(shard, epoch)?;
         reach(&open, address).await?;
-        // A shard may be lost while it was waited for.
+        // The shard may have been reassigned during the wait.
         self.open_shard(shard, epoch)?;
         let state = open.state();
         let (index, floor) = (address.index, state.floor());
@@ -84,8 +85,8 @@ impl Service {
     }
 }
 
-/// Whether two epochs are the same, or as far apart as one new owner makes them: workers and
-/// coordinators do not hear of it at the same instant. It changes no answer.
+/// Whether two epochs differ by at most one. Workers and coordinators learn of a new owner at
+/// different times, and a change of owner does not affect results.
 fn is_near(own: ShardEpoch, asked: ShardEpoch) -> bool {
     own.0.abs_diff(asked.0) <= 1
 }

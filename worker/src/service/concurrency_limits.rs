@@ -1,8 +1,8 @@
-//! How much this worker does at once, by what it costs.
+//! The worker's concurrency limits, by class of request.
 //!
-//! Owns the limits. They are wider than those of one coordinator, since several ask; who is refused
-//! asks another holder, or here again. What coordinators themselves ask one at a time (tag runs,
-//! landings, parts of SQL) is never rejected.
+//! They are higher than those of one coordinator, because several coordinators send requests. A
+//! rejected request is retried here or on another holder. Work that coordinators already send one
+//! at a time (tag runs, row moves, parts of SQL) is never rejected.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -22,13 +22,13 @@ const SHARD_SCAN_BYTES: usize = 48 * 1024 * 1024;
 /// The run that has the spare permit gets this many times less memory for its sections.
 const SPARE_MEMORY_DIVISOR: usize = 4;
 
-/// A gate for each class of requests.
+/// The admission control for each class of requests.
 pub struct Gates {
-    /// Sizes of sets, and questions about people who are named: milliseconds.
+    /// Counts, and lookups of given people, which take milliseconds.
     pub(super) counts: Gate,
-    /// Counts by value, and lists of members until the first comes.
+    /// Counts by value, and member lists until their stream starts.
     pub(super) insights: Gate,
-    /// Those of both that read rows of everybody; whoever waits here has a place there already.
+    /// Requests of either class that scan all people's rows. They already hold that class's permit.
     pub(super) rows: Gate,
     /// Permits to collect the rows that move out of one shard.
     pub(super) collections: Semaphore,
@@ -37,7 +37,7 @@ pub struct Gates {
 }
 
 impl Gates {
-    /// Gates for the number of evaluation threads and the size of the compaction pool.
+    /// Derives the limits from the number of evaluation threads and the compaction memory.
     pub fn new(threads: usize, compaction_memory_bytes: usize) -> Self {
         let gate = |class, a_thread: usize| {
             let at_once = a_thread * threads.max(1);

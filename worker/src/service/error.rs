@@ -1,4 +1,4 @@
-//! Why a request is refused.
+//! The errors of the worker's requests.
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use crate::{exec, shard};
 /// Result of a request.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// An error of answering a request.
+/// Why a request failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The worker is not in touch with its cluster.
+    /// The worker has had no recent contact with a leader.
     #[error(
         "this worker has had no recent contact with a coordinator that has a leader, so its \
          shards may have been reassigned: retry, or check `tagma cluster status`"
@@ -23,9 +23,9 @@ pub enum Error {
     /// The request is for another cluster.
     #[error("this worker belongs to cluster {own}, not to {asked}")]
     Cluster {
-        /// The worker's.
+        /// The worker's cluster ID.
         own: String,
-        /// The request's.
+        /// The request's cluster ID.
         asked: String,
     },
     /// The shard is not this worker's.
@@ -40,62 +40,62 @@ pub enum Error {
         /// The shard.
         shard: ShardId,
     },
-    /// The shard is known under another epoch.
+    /// The request's epoch is too far from the one that the worker knows.
     #[error("shard {shard} is at epoch {own} on this worker, but the request is for epoch {asked}")]
     Epoch {
         /// The shard.
         shard: ShardId,
-        /// The worker's.
+        /// The worker's epoch.
         own: ShardEpoch,
-        /// The request's.
+        /// The request's epoch.
         asked: ShardEpoch,
     },
-    /// The shard did not get as far as the index in time.
+    /// The shard did not apply the index before the deadline.
     #[error("shard {shard} has applied index {applied} and has not reached index {index} yet")]
     NotYet {
         /// The shard.
         shard: ShardId,
-        /// Where it is.
+        /// The shard's applied index.
         applied: LogIndex,
-        /// What was asked for.
+        /// The requested index.
         index: LogIndex,
     },
-    /// The shard stands still before the index.
+    /// The shard is stalled before the index.
     #[error("shard {shard} is stalled at index {applied} and cannot reach index {index}")]
     Stopped {
         /// The shard.
         shard: ShardId,
-        /// Where it is.
+        /// The shard's applied index.
         applied: LogIndex,
-        /// What was asked for.
+        /// The requested index.
         index: LogIndex,
-        /// Why.
+        /// Why the shard is stalled.
         #[source]
         source: Arc<shard::Error>,
     },
-    /// The index is below what is kept.
+    /// The index is below the oldest readable one.
     #[error("index {index} is no longer readable in shard {shard}: the oldest is {floor}")]
     Expired {
         /// The shard.
         shard: ShardId,
-        /// What was asked for.
+        /// The requested index.
         index: LogIndex,
-        /// The oldest that is kept.
+        /// The oldest readable index.
         floor: LogIndex,
     },
-    /// The answer was not there when the caller stopped waiting.
+    /// The deadline passed before the result was ready.
     #[error(
         "rows could not be read within the deadline: query a shorter time range or increase the \
          timeout"
     )]
     Late,
-    /// Too much is under way: nothing of it was begun.
+    /// A concurrency limit was reached, so the request was not started.
     #[error(transparent)]
     Full(#[from] Full),
-    /// The plan names people whom this worker was not told, or has forgotten.
+    /// The plan refers to a list of people that was never sent to this worker, or was evicted.
     #[error("the query refers to a list of people that is not cached on this worker")]
     PeopleMissing,
-    /// The person is of another shard.
+    /// The person belongs to another shard.
     #[error("the person is not in shard {shard}")]
     Stranger {
         /// The shard.
@@ -109,16 +109,16 @@ pub enum Error {
         /// The error, with its causes.
         reason: String,
     },
-    /// The request does not fit together.
+    /// The request is inconsistent.
     #[error("invalid request: {0}")]
     Request(&'static str),
-    /// The answer could not be computed.
+    /// Executing the request failed.
     #[error("the result cannot be computed")]
     Exec(#[from] exec::Error),
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::OutOfContact
@@ -137,7 +137,7 @@ impl Error {
         }
     }
 
-    /// What exactly is wrong, where the asker can act on it.
+    /// A machine-readable reason, if the caller can act on it.
     pub fn reason(&self) -> Option<ErrorReason> {
         match self {
             Self::PeopleMissing => Some(ErrorReason::PeopleMissing),
@@ -145,7 +145,7 @@ impl Error {
         }
     }
 
-    /// Milliseconds to wait before the same request.
+    /// The delay in milliseconds before the request should be retried.
     pub fn retry_after_ms(&self) -> Option<u64> {
         match self {
             Self::Full(full) => Some(full.retry_after_ms()),

@@ -22,11 +22,11 @@ pub struct RunTags {
     pub shard: (ShardId, ShardEpoch),
     /// The job.
     pub job: JobId,
-    /// What `now()` means.
+    /// The value of `now()`.
     pub as_of: AsOf,
     /// [`TagJobSpec`] as bytes of the core's codec.
     pub spec: Bytes,
-    /// Per published tag of the spec its manifest object; empty: never published.
+    /// The manifest key of each published tag in the spec; empty if it was never published.
     pub tag_manifests: Vec<String>,
     /// Feature level of the log, which selects the format of the sections.
     pub feature_level: u32,
@@ -36,7 +36,7 @@ impl Service {
     /// Computes the tags of a job over one shard and stores their sections.
     ///
     /// # Errors
-    /// See [`Error`]; nothing that was stored is named anywhere then.
+    /// See [`Error`]. After an error, no manifest refers to the packs that were already stored.
     pub async fn run_tags(&self, run: RunTags) -> Result<Pack> {
         let spec: TagJobSpec = codec::decode(&run.spec, "tag job").map_err(exec::Error::from)?;
         if spec.published.len() != run.tag_manifests.len() {

@@ -1,5 +1,5 @@
-//! People whom coordinators have told before they ask: lists with more people than fit into each
-//! question.
+//! Caches lists of people that are too large to include in each query. Coordinators send them
+//! separately, before the query.
 
 use tagma_cache::WeightedCache;
 use tagma_core::id::PeopleList;
@@ -8,8 +8,8 @@ use tagma_core::segment::Predicate;
 use super::Service;
 use super::error::{Error, Result};
 
-/// People by the names that plans have for them. What was not asked for lately is forgotten: the
-/// asker tells it again.
+/// Lists of people, by the names that plans use for them. A list that was not used recently may be
+/// evicted, and the coordinator then sends it again.
 pub struct HeldPeople(WeightedCache<String, PeopleList>);
 
 impl HeldPeople {
@@ -18,7 +18,7 @@ impl HeldPeople {
         Self(WeightedCache::new(bytes))
     }
 
-    /// The sets, with people in the place of their names.
+    /// Replaces each reference to a list in `sets` with the list's people.
     ///
     /// # Errors
     /// [`Error::PeopleMissing`].
@@ -35,10 +35,10 @@ impl HeldPeople {
 }
 
 impl Service {
-    /// Remembers people for later questions.
+    /// Caches a list of people under `name`, for later queries.
     ///
     /// # Errors
-    /// [`Error::Cluster`], [`Error::Request`] for bytes that are no list of people.
+    /// [`Error::Cluster`], or [`Error::Request`] if `people` cannot be decoded.
     pub fn hold_people(&self, cluster_id: &str, name: String, people: &[u8]) -> Result<()> {
         self.check_cluster(cluster_id)?;
         let people = PeopleList::decode(people);

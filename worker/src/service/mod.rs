@@ -1,4 +1,4 @@
-//! What a worker answers, in domain types: checks who may be answered, then computes.
+//! The worker's use cases, in domain types. Each one checks the request, then calls `exec`.
 //!
 //! Owns the checks. Knows no wire type.
 
@@ -34,27 +34,27 @@ pub(crate) use tagma_sql::{
     },
 };
 
-/// Answers for the shards of this worker.
+/// Serves requests for the shards of this worker.
 pub struct Service {
     /// Name of the cluster, once it is known.
     pub cluster_id: Arc<OnceLock<String>>,
-    /// When a live leader was last heard of.
+    /// The last contact with a live leader.
     pub contact: Arc<Contact>,
     /// The shards.
     pub owned: Arc<Owned>,
     /// Tag versions.
     pub tags: Arc<Tags>,
-    /// People whom questions name.
+    /// Cached lists of people that queries refer to.
     pub people: Arc<HeldPeople>,
     /// Recently decoded plans.
     pub plans: PlanCache,
-    /// Where packs go.
+    /// The object store, to which tag runs write their packs.
     pub store: Store,
-    /// How much is done at once.
+    /// The concurrency limits.
     pub gates: Gates,
-    /// Threads that count, and answer about people who are named.
+    /// Threads for counts and for lookups of given people.
     pub quick: Arc<Pool>,
-    /// Threads that evaluate everything else: however much that is, counts have theirs.
+    /// Threads for all other evaluation, separate so that it cannot starve counts.
     pub pool: Arc<Pool>,
     /// Threads that read the rows of single people, and update live tags.
     pub serving: Arc<SqlThreads>,

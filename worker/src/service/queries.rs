@@ -1,4 +1,4 @@
-//! Questions over shards: count, tally, members, people, one person's rows and identifiers.
+//! Queries over shards: counts, tallies, members, lookups, and a person's rows and identifiers.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -25,7 +25,7 @@ use crate::exec::{
 };
 use crate::tags::{Access, ReadKind};
 
-/// People whose rows are read at the same time.
+/// The number of people whose rows are read concurrently.
 const PEOPLE_AT_ONCE: usize = 32;
 
 /// Up to this many values and memberships are read on the request's own thread, because waking
@@ -41,7 +41,7 @@ pub struct Read {
     pub shards: Vec<(ShardId, ShardEpoch)>,
     /// [`ShardPlan`] as bytes of the core's codec.
     pub plan: Bytes,
-    /// Per tag slot of the plan its manifest object; empty: never published.
+    /// The manifest key of each tag slot in the plan; empty if the tag was never published.
     pub tag_manifests: Vec<String>,
 }
 
@@ -55,7 +55,7 @@ pub struct IdentifiersAnswer {
 }
 
 impl Service {
-    /// Counts the people of cumulative predicates.
+    /// Counts, for each predicate, the people who match it and all earlier ones.
     ///
     /// # Errors
     /// See [`Error`].
@@ -97,7 +97,8 @@ impl Service {
     /// See [`Error`].
     pub async fn members(&self, read: Read, of: MembersOf) -> Result<MemberStream> {
         let targets = self.targets(&read, ReadKind::Scan).await?;
-        // Free again once the first can come: the rest comes as slowly as it is read.
+        // The permit is released when the stream starts, because the client sets the pace after
+        // that.
         let _place = self.gates.insights.enter().await?;
         let target = only(self.answered(&read, targets, None).await?)?;
         let (pool, threads) = (Arc::clone(&self.pool), Arc::clone(&self.threads));
@@ -129,7 +130,7 @@ impl Service {
         })
     }
 
-    /// Asks about one person.
+    /// Evaluates the plan's predicates and tags for one person.
     ///
     /// # Errors
     /// See [`Error`].
@@ -146,11 +147,12 @@ impl Service {
         Ok(answer.map_err(exec::Error::from)??)
     }
 
-    /// In which sets of the plan each of `people` is, in their order; with `with_values` also what
-    /// they have of its tags.
+    /// Tests each of `people` against the plan's sets, and returns the results in the same order.
+    /// With `with_values`, it also returns their values of the plan's tags.
     ///
     /// # Errors
-    /// See [`Error`]; a set that has no answer for somebody is no error.
+    /// See [`Error`]. A set that cannot be evaluated for a person is reported in the result
+    /// instead.
     pub async fn people(
         &self,
         read: Read,
@@ -260,7 +262,7 @@ impl Service {
         })
     }
 
-    /// The rows of people who leave the shard.
+    /// Collects the rows that move after a merge or an unmerge; see [`exec::collect_rows`].
     ///
     /// # Errors
     /// See [`Error`].
@@ -291,7 +293,7 @@ impl Service {
             let permit = self.gates.collections.acquire().await;
             Some(permit.expect("the semaphore is never closed"))
         };
-        // Seconds of decoding: not where requests are answered, and beside that of other shards.
+        // Decoding can take seconds, so it runs on SQL threads, in parallel with other shards.
         let moving = async move { exec::collect_rows(&snapshot, &blocks, &collect).await };
         let threads = if is_point_read {
             &self.serving
@@ -302,7 +304,7 @@ impl Service {
         Ok(moving.map_err(exec::Error::from)?)
     }
 
-    /// Rows of one shard that went to no table; see [`exec::dead_letters`].
+    /// The dead letters of one shard; see [`exec::dead_letters`].
     ///
     /// # Errors
     /// See [`Error`].
@@ -318,7 +320,7 @@ impl Service {
         Ok(found.map_err(exec::Error::from)?)
     }
 
-    /// People of one shard whom an undone load may have left wrong; see [`exec::unsettled`].
+    /// The people of one shard who may need repair after an undone load; see [`exec::unsettled`].
     ///
     /// # Errors
     /// See [`Error`].
@@ -352,7 +354,7 @@ impl Service {
         self.with_rows(read, limited, keys).await
     }
 
-    /// The targets, with who is in the leaves that ask about rows, and where people's `keys` lie.
+    /// Evaluates the targets' row subqueries, and bins people by `keys` if those are given.
     async fn with_rows(
         &self,
         read: &Read,
@@ -379,7 +381,7 @@ impl Service {
             .shards
             .iter()
             .map(|shard| self.target(read, &plan, *shard, kind));
-        // All at once; the error told is that of the first shard in order.
+        // Shards are opened concurrently. The error returned is that of the first shard in order.
         join_all(targets).await.into_iter().collect()
     }
 
@@ -397,7 +399,7 @@ impl Service {
         } else {
             Access::Loaded
         };
-        // Live tags may have many rows to take in.
+        // Updating live tags may require reading many rows, so the deadline applies.
         let manifests = &read.tag_manifests;
         let sections = snapshot.sections_for(&self.tags, &plan.tags, manifests, access, kind);
         let sections = in_time(&read.address, sections).await??;
@@ -405,7 +407,7 @@ impl Service {
     }
 }
 
-/// The target of a question about one shard.
+/// The single target of a request that must name exactly one shard.
 fn only<T>(mut targets: Vec<T>) -> Result<T> {
     match (targets.pop(), targets.is_empty()) {
         (Some(target), true) => Ok(target),
@@ -413,7 +415,7 @@ fn only<T>(mut targets: Vec<T>) -> Result<T> {
     }
 }
 
-/// What `work` gives, if that is before the deadline; else it ends.
+/// Runs `work`, or cancels it and returns `Error::Late` at the request's deadline.
 async fn in_time<F: Future>(address: &Address, work: F) -> Result<F::Output> {
     let answer = tokio::time::timeout_at(address.deadline.into(), work).await;
     answer.map_err(|_| Error::Late)

@@ -1,6 +1,6 @@
 //! Defers compaction, repartitioning and splits while a bulk load lasts.
 //!
-//! Owns how long they wait. Purges and the removal of rows never do.
+//! Owns how long they are deferred. Purges and the removal of rows are never deferred.
 
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use super::handle::Shard;
 use super::limits::{BULK_PAUSE, UpkeepLimits};
 use super::superseded::WriteLoad;
 
-/// The flush from which on a load that never pauses is compacted all the same.
+/// After this many flushes, a load that never pauses is compacted anyway.
 const DEFERRED_FLUSHES_MAX: u32 = 8;
 
 /// The flushes of a bulk load that maintenance has not caught up with.

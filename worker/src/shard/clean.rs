@@ -1,11 +1,12 @@
-//! Deleting a shard's objects that nobody reads any more.
+//! Garbage collection of a shard's objects.
 //!
-//! Owns the read window: an object is deleted only after it has been known as dead here for that
-//! long, so that whoever reads by an older manifest is done. Dead is what the manifest that stands
-//! lists as garbage, the manifests before it among that, and what an earlier epoch has left without
-//! a name: nothing of an earlier epoch is committed any more. What this epoch has put in vain stays
-//! until the next one. While a backup is made nothing goes: it reads what was named when it began.
-//! [`super::replaced`] finds the objects that need not wait for the window.
+//! Owns the read window: an object is deleted only after this owner has known it to be dead for
+//! that long, so that readers of an older manifest can finish. An object is dead if the current
+//! manifest lists it as garbage, which includes earlier manifests. So is an unreferenced object of
+//! an earlier epoch, which can no longer be committed. Unreferenced objects of the current epoch
+//! stay until the next one. Nothing is deleted during a backup, which reads the objects that were
+//! referenced when it began. [`super::replaced`] finds the objects that need not wait for the
+//! window.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use super::replaced::ReplacedObjects;
 /// Safety margin between the last known reader of an object and its deletion.
 const UNUSED_GRACE: Duration = Duration::from_secs(60);
 
-/// Dead objects, and since when they are known to be.
+/// Dead objects, each with the time at which it was first seen to be dead.
 #[derive(Debug, Default)]
 pub struct Dead {
     since: BTreeMap<String, Instant>,
@@ -43,7 +44,7 @@ impl Dead {
         is_due
     }
 
-    /// Takes a listing of dead objects; those that have been dead for `window`.
+    /// Records the currently dead objects, and returns those that have been dead for `window`.
     fn due(&mut self, dead: Vec<String>, now: Instant, window: Duration) -> Vec<String> {
         let before = std::mem::take(&mut self.since);
         for key in dead {
@@ -56,10 +57,11 @@ impl Dead {
     }
 }
 
-/// Deletes what has been dead for long enough, where it is time to look; how many objects.
+/// Deletes the objects that have been dead for long enough, and returns their number. The store is
+/// listed only once per cleanup interval.
 ///
 /// # Errors
-/// [`super::Error::Store`]; what was deleted until then is gone.
+/// [`super::Error::Store`] or `Archive`. Objects that were deleted before the error stay deleted.
 pub async fn clean(upkeep: &mut Maintenance, now: Instant) -> Result<usize> {
     let answer = Arc::clone(&upkeep.owned.borrow());
     if answer.keep_objects {
@@ -151,7 +153,7 @@ async fn delete(upkeep: &mut Maintenance, keys: &[String]) -> Result<usize> {
     Ok(keys.len())
 }
 
-/// What the manifest that stands says of objects.
+/// The keys that the current manifest refers to, as live objects or as garbage.
 struct Named<'a> {
     live: BTreeSet<&'a str>,
     garbage: BTreeSet<&'a str>,

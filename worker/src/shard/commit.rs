@@ -1,8 +1,8 @@
-//! Putting a manifest in the place of another, when the answer may get lost.
+//! Commits a shard's manifest, allowing for lost responses.
 //!
-//! Owns the question "whose manifest stands?" after anything but a plain yes. A commit is repeated
-//! until that is known: it is a compare-and-set, so repeating it does no harm, while giving up
-//! half-way would leave the shard with a base that may be wrong.
+//! After any failure, the next heartbeat response shows which manifest is current. The commit is
+//! retried until that is known. It is a compare-and-set, so a retry is harmless, whereas giving up
+//! would leave the shard with a base that may be wrong.
 
 use std::sync::Arc;
 
@@ -14,18 +14,18 @@ use super::error::{Error, Result};
 use super::maintenance::Maintenance;
 use crate::agent::{BeatAnswer, CoordinatorError, ManifestCommit};
 
-/// What a coordinator says about the shard.
+/// Which manifest is current, according to a heartbeat response.
 #[derive(Debug, PartialEq, Eq)]
 enum Standing {
-    /// The new manifest stands.
+    /// The new manifest was committed.
     New,
-    /// The old one does, as far as that coordinator knows.
+    /// The old manifest is still current, as far as that coordinator knows.
     Base,
-    /// Another epoch, owner or manifest.
+    /// The shard has another epoch, owner or manifest.
     Lost,
 }
 
-/// Commits `manifest` over the upkeep's base; an index at which it stands.
+/// Replaces the current manifest with `manifest`, and returns an index at which it is committed.
 pub(super) async fn commit(upkeep: &mut Maintenance, manifest: ManifestRef) -> Result<LogIndex> {
     let (shard, epoch) = (upkeep.shard.id(), upkeep.epoch);
     let lost = || Error::Lost { shard, epoch };
@@ -62,7 +62,8 @@ pub(super) async fn commit(upkeep: &mut Maintenance, manifest: ManifestRef) -> R
     }
 }
 
-/// The next answer of a coordinator that knows the base: an older one would show another manifest.
+/// The next heartbeat response whose catalog includes the base. An older one would show an earlier
+/// manifest.
 async fn next_answer(
     answers: &mut watch::Receiver<Arc<BeatAnswer>>,
     base_since: LogIndex,
@@ -90,7 +91,7 @@ fn standing(upkeep: &Maintenance, shard: ShardId, answer: &BeatAnswer, new: &str
     }
 }
 
-/// Whether the same commit may be taken later.
+/// Whether the error is transient, so that the same commit may succeed later.
 fn passes(error: &CoordinatorError) -> bool {
     use ErrorKind as K;
     matches!(

@@ -1,12 +1,12 @@
-//! Many small runs → fewer large ones.
+//! Compaction: merges many small runs into fewer large ones.
 //!
-//! Owns which runs are merged: those of one level of one partition, once there are more than
-//! the limit; the result is a run of the next level. A run that is larger than all others together
-//! is left out: rows that move, or come late, are few in each month, and would have all rows of it
-//! written anew. What is due in a table goes together: rows of two years fill 24 partitions at
-//! once, and each manifest names everything that the shard has.
-//! No row is dropped, which is the business of `rewrite`, so no answer changes at any index. Inputs
-//! stay stored, since readers may hold older snapshots; the manifest lists them as garbage.
+//! Owns which runs are merged: those of one level of one partition, once there are more than the
+//! limit. The result is a run of the next level. A run that is larger than all others together is
+//! skipped; otherwise a few moved or late rows would cause a whole month to be rewritten. All due
+//! merges of a table share one manifest, because two years of rows fill 24 partitions at the same
+//! time and each manifest lists the whole shard. No row is dropped (`rewrite` does that), so no
+//! result changes at any index. Inputs stay stored, since readers may hold older snapshots; the
+//! manifest lists them as garbage.
 //!
 //! No output is larger than the maximum run size. A run that is too large to be merged with
 //! another of its size does not count towards its level's limit. Superseded runs are merged only
@@ -55,11 +55,11 @@ pub(super) struct Output<'a> {
     pub(super) superseded_at: Option<LogIndex>,
 }
 
-/// Merges every full level of every partition of one table, if there is one; whether it merged any.
-/// It stops early if a flush becomes due while it waits for memory.
+/// Merges all full levels of one table, in every partition, and returns whether it merged any. It
+/// stops early if a flush becomes due while it waits for memory.
 ///
 /// # Errors
-/// See [`Error`]. After any but `Lost`, everything is as before.
+/// See [`Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn compact(upkeep: &mut Maintenance) -> Result<bool> {
     let due = choose(&upkeep.checkpoint.manifest, &upkeep.limits);
     if due.is_empty() {
@@ -265,14 +265,14 @@ fn first_within<'a>(runs: impl Iterator<Item = &'a RunMeta>, max_bytes: u64) -> 
     within.cloned().map(Arc::new).collect()
 }
 
-/// Those runs of a full level that are merged.
+/// The runs of a full level that are similar enough in size to be merged.
 fn alike<'a>(runs: &[&'a RunMeta]) -> impl Iterator<Item = &'a RunMeta> {
     let most = rows_merged(runs.iter().map(|run| run.rows).collect());
     runs.iter().copied().filter(move |run| run.rows <= most)
 }
 
-/// Rows of the largest run that is merged, given those of all. One with more than all smaller ones
-/// together stays where it is, as long as there are two others.
+/// Given the row counts of a level's runs, returns that of the largest run to merge. A run with
+/// more rows than all smaller ones together is skipped, as long as two others remain.
 fn rows_merged(mut rows: Vec<u64>) -> u64 {
     rows.sort_unstable();
     let mut smaller: u64 = rows.iter().sum();

@@ -1,4 +1,4 @@
-//! What can go wrong with a shard.
+//! Errors from tailing, storing and opening a shard.
 
 use tagma_core::{ErrorKind, LogIndex, ShardEpoch, ShardId, catalog::codec};
 
@@ -8,11 +8,11 @@ use crate::agent::CoordinatorError;
 /// Result of work on a shard.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// An error of following, storing or opening a shard.
+/// An error from tailing, storing or opening a shard.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A journal entry is damaged: the shard stands still at the index before it.
+    /// A journal entry is corrupt, so the shard stalls at the index before it.
     #[error("shard {shard}: its section of journal entry {index} is corrupt")]
     Entry {
         /// The shard.
@@ -23,18 +23,18 @@ pub enum Error {
         #[source]
         source: section::Error,
     },
-    /// No coordinator can read the next journal entry: the shard stands still before it.
+    /// No coordinator can read the next journal entry, so the shard stalls before it.
     #[error("shard {shard}: journal entry {index} cannot be read by any coordinator")]
     Journal {
         /// The shard.
         shard: ShardId,
-        /// The entry, or the one after everything that was read.
+        /// The index after the last one applied. The unreadable entry is this one or a later one.
         index: LogIndex,
-        /// What the last coordinator said.
+        /// The error from the last coordinator that was tried.
         #[source]
         source: CoordinatorError,
     },
-    /// A journal entry does not follow the one before it.
+    /// A journal entry is inconsistent with the shard's state.
     #[error(
         "shard {shard}: journal entry {index} is inconsistent with the entries applied before it"
     )]
@@ -43,7 +43,7 @@ pub enum Error {
         shard: ShardId,
         /// The entry.
         index: LogIndex,
-        /// What does not fit.
+        /// The inconsistency.
         #[source]
         source: OutOfStep,
     },
@@ -52,7 +52,7 @@ pub enum Error {
     Manifest {
         /// Its key.
         key: String,
-        /// The decoder's word.
+        /// The decoding error.
         #[source]
         source: codec::Error,
     },
@@ -73,22 +73,22 @@ pub enum Error {
     /// A run could not be written or merged.
     #[error("a run cannot be written")]
     Run(#[from] tagma_sql::run::Error),
-    /// No coordinator took the manifest.
+    /// No coordinator committed the manifest.
     #[error("no coordinator committed the manifest of shard {shard}")]
     Commit {
         /// The shard.
         shard: ShardId,
-        /// Its answer.
+        /// The coordinator's error.
         #[source]
         source: CoordinatorError,
     },
     /// The archive may still need the objects that are to be deleted.
     #[error("objects cannot be deleted until the log is archived")]
     Archive(#[source] CoordinatorError),
-    /// The declared tables could not be learnt.
+    /// The declared tables could not be fetched.
     #[error("the table definitions cannot be fetched")]
     Tables(#[source] CoordinatorError),
-    /// Rows came for a table that the coordinator asked does not know yet.
+    /// Rows arrived for a table definition that the queried coordinator does not know yet.
     #[error("table `{table}` is not yet known to the coordinator that was queried")]
     UnknownTable {
         /// Its name.
@@ -107,7 +107,7 @@ pub enum Error {
     Lost {
         /// The shard.
         shard: ShardId,
-        /// The epoch that has passed.
+        /// The epoch under which this worker owned it.
         epoch: ShardEpoch,
     },
     /// A task of the shard ended in a panic.
@@ -115,14 +115,14 @@ pub enum Error {
     Panicked {
         /// The shard.
         shard: ShardId,
-        /// How.
+        /// The task's panic.
         #[source]
         source: tokio::task::JoinError,
     },
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The error's category, which determines how the caller should react.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Entry { source, .. } => source.kind(),

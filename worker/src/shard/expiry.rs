@@ -1,7 +1,7 @@
-//! Dead letters that no readable index has any more leave the shard's runs.
+//! Removes expired dead letters from a shard's runs.
 //!
-//! Owns which runs hold some: one that holds younger letters, too, is written anew with these
-//! alone.
+//! A run with only expired dead letters is dropped. One that also has newer ones is rewritten with
+//! just those.
 
 use std::sync::Arc;
 
@@ -18,10 +18,10 @@ use super::error::Result;
 use super::maintenance::Maintenance;
 use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
 
-/// Drops letters that arrived up to `through`; whether there were any.
+/// Drops the dead letters that arrived up to `through`, and returns whether it dropped any.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn expire_letters(upkeep: &mut Maintenance, through: LogIndex) -> Result<bool> {
     let end = RowSeq::end_of(through).0;
     let mut tables = upkeep.checkpoint.manifest.tables.iter();

@@ -1,8 +1,8 @@
-//! Rows in memory → runs, and a manifest that names them.
+//! Flush: writes a shard's in-memory rows to runs, and commits a manifest that lists them.
 //!
-//! Owns that it never changes an answer: rows leave memory in the same
-//! exchange of snapshots in which their runs come in. What is put and not committed is garbage
-//! that no manifest names.
+//! A flush never changes a result: one atomic swap of the shard's state removes the rows from
+//! memory and adds their runs. Objects that are stored but never committed are unreferenced
+//! garbage.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub(super) struct Part {
     pub(super) batches: Vec<RecordBatch>,
 }
 
-/// A run ready to be put.
+/// An encoded run that is ready to be stored.
 pub(super) struct NewRun {
     pub(super) schema: TableSchema,
     pub(super) meta: RunMeta,
@@ -41,7 +41,7 @@ pub(super) struct NewRun {
 /// Writes what the shard holds in memory to runs and commits a manifest that names them.
 ///
 /// # Errors
-/// See [`Error`]. After any but `Lost`, everything is as before and a later flush can succeed.
+/// See [`Error`]. After any error but `Lost`, the shard is unchanged and a later flush can succeed.
 pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
     let before = upkeep.shard.state();
     crash_point("flush.before_encode");
@@ -71,7 +71,7 @@ pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
     }
     let mut next = checkpoint(&upkeep.checkpoint, epoch, &before, &runs);
     if known_bug("bug.claims_unflushed_rows") {
-        // As with a slow store. A local flush often ends before any row arrives.
+        // Simulate a slow store. A local flush often ends before another row arrives.
         tokio::time::sleep(std::time::Duration::from_millis(300)).await;
         next.manifest.flushed = upkeep.shard.state().applied;
     }
@@ -178,7 +178,7 @@ pub(super) fn encode_part(
     Ok(framed(part.schema, encoded, nonce))
 }
 
-/// Puts a run into an object of its own.
+/// Wraps an encoded run in a store object.
 pub(super) fn framed(schema: TableSchema, encoded: EncodedRun, nonce: Nonce) -> NewRun {
     let mut object = ObjectBuilder::new(ObjectKind::Run, nonce);
     let section = object.section(0, &encoded.bytes);

@@ -1,6 +1,6 @@
-//! `Shard`: the handle that tail, upkeep and readers share.
+//! `Shard`: the handle that the journal tail, maintenance and readers share.
 //!
-//! Owns the exchange of snapshots and who is woken by it. Does no IO.
+//! Swaps the shard's state atomically, and notifies the tasks that wait for it. Does no IO.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,17 +23,17 @@ use super::section::Section;
 use super::state::{OutOfStep, ShardState};
 use super::unflushed_limit::UnflushedLimit;
 
-/// How a shard is doing.
+/// Whether a shard is applying the journal.
 #[derive(Debug, Clone)]
 pub enum Status {
     /// It follows the journal.
     Running,
-    /// It stands still at its applied index; what is below can still be read.
+    /// It is stalled at its applied index, up to which it can still be read.
     Stopped(Arc<Error>),
 }
 
 impl Status {
-    /// Why it stands still, with all causes; `None`: it does not.
+    /// Why the shard is stalled, with all causes; `None` if it is running.
     pub fn reason(&self) -> Option<String> {
         let Self::Stopped(error) = self else {
             return None;
@@ -42,13 +42,13 @@ impl Status {
     }
 }
 
-/// One shard that this worker holds, be it the owner or not.
+/// A shard that this worker holds, as its owner or as a replica.
 #[derive(Debug)]
 pub struct Shard {
     id: ShardId,
     epoch: AtomicU64,
     state: ArcSwap<ShardState>,
-    /// Held while a next state is made of the current one.
+    /// Serializes changes of `state`. The value is the time since which entries are unflushed.
     writing: Mutex<Option<Instant>>,
     last_applied: Mutex<Option<Instant>>,
     news: watch::Sender<(LogIndex, Status)>,
@@ -82,12 +82,12 @@ impl Shard {
         self.id
     }
 
-    /// The newest epoch that this worker knows of it: its owner's, whoever that is.
+    /// The shard's newest epoch that this worker knows, whichever worker is the owner.
     pub fn epoch(&self) -> ShardEpoch {
         ShardEpoch(self.epoch.load(Ordering::Relaxed))
     }
 
-    /// Another worker owns it, or this one does: what is held stays.
+    /// Records a change of owner. The shard's state is kept.
     pub fn set_epoch(&self, epoch: ShardEpoch) {
         self.epoch.store(epoch.0, Ordering::Relaxed);
     }
@@ -97,17 +97,17 @@ impl Shard {
         self.state.load_full()
     }
 
-    /// How it is doing.
+    /// Whether the shard is running or stalled.
     pub fn status(&self) -> Status {
         self.news.borrow().1.clone()
     }
 
-    /// Applied index and status, whenever one changes.
+    /// Watches the applied index and the status.
     pub fn news(&self) -> watch::Receiver<(LogIndex, Status)> {
         self.news.subscribe()
     }
 
-    /// Cancelled when the shard is held no longer.
+    /// Cancelled when this worker closes the shard.
     pub fn closed(&self) -> &CancellationToken {
         &self.closed
     }
@@ -127,7 +127,7 @@ impl Shard {
         self.state.load().applied.0 >= self.catch_up_index.load(Ordering::Relaxed)
     }
 
-    /// Since when something waits to be flushed.
+    /// The time since which the shard has had unflushed entries; `None` if it has none.
     pub fn unflushed_since(&self) -> Option<Instant> {
         *self.writing.lock()
     }
@@ -140,7 +140,7 @@ impl Shard {
     /// Applies an entry; readers see it from here on.
     ///
     /// # Errors
-    /// `OutOfStep`; nothing has changed then.
+    /// `OutOfStep`, in which case the state is unchanged.
     pub fn apply(&self, index: LogIndex, section: Section) -> Result<(), OutOfStep> {
         let mut since = self.writing.lock();
         let next = self.state.load().with_entry((self.id, index), section)?;
@@ -150,7 +150,8 @@ impl Shard {
         Ok(())
     }
 
-    /// Learns that nothing else comes up to `through`.
+    /// Advances the applied index to `through`, up to which there is no further entry for the
+    /// shard.
     pub fn advance(&self, through: LogIndex) {
         let _writing = self.writing.lock();
         let state = self.state.load();
@@ -159,7 +160,7 @@ impl Shard {
         }
     }
 
-    /// Puts `runs` in the place of the rows up to `before.applied`, which they hold.
+    /// Replaces the in-memory rows up to `before.applied` with `runs`, which contain them.
     pub fn flushed(&self, before: &ShardState, runs: &BTreeMap<Name, Vec<Arc<RunMeta>>>) {
         let mut since = self.writing.lock();
         let state = self.state.load();
@@ -168,8 +169,8 @@ impl Shard {
         self.publish(next);
     }
 
-    /// Takes a manifest that another worker has put: rows that are in its runs leave memory.
-    /// `false`: the shard has not got as far.
+    /// Switches to a manifest that another worker has committed, and frees the in-memory rows that
+    /// its runs contain. Returns `false` if the shard has not applied the manifest's index yet.
     pub fn adopt(&self, manifest: &ShardManifest) -> bool {
         let mut since = self.writing.lock();
         let state = self.state.load();
@@ -189,7 +190,8 @@ impl Shard {
         self.publish_runs(self.state.load().with_rewritten(table, old, new));
     }
 
-    /// Dead letters before the `_seq` `end` are stored no longer; see [`ShardState`].
+    /// Records the removal of dead letters below the `_seq` `end`; see
+    /// [`ShardState::without_letters`].
     pub fn letters_expired(&self, end: i64, old: &[String], young: Vec<RunMeta>) {
         let _writing = self.writing.lock();
         self.publish_runs(self.state.load().without_letters(end, old, young));
@@ -222,7 +224,7 @@ impl Shard {
         self.publish(ShardState::clone(&self.state.load()).with_purge(purge));
     }
 
-    /// Forgets what only indexes below `oldest` need.
+    /// Raises the oldest readable index to `oldest`, and drops the history before it.
     pub fn raise_floor(&self, oldest: LogIndex) {
         let _writing = self.writing.lock();
         let state = self.state.load();
@@ -231,7 +233,7 @@ impl Shard {
         }
     }
 
-    /// Stands still from here on.
+    /// Marks the shard as stalled by `error`.
     pub fn stop(&self, error: Error) {
         let stopped = Status::Stopped(Arc::new(error));
         self.news.send_modify(|news| news.1 = stopped);

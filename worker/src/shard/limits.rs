@@ -1,6 +1,6 @@
-//! When a shard flushes, merges and cleans up, and how it cuts runs.
+//! The thresholds for a shard's flushes, compactions and cleanup, and the sizes of its runs.
 //!
-//! Owns the figures and whether they make sense; does neither.
+//! Validates them and decides when a flush is due, but performs no maintenance.
 
 use std::time::{Duration, Instant};
 
@@ -11,25 +11,26 @@ use tagma_core::limits::{
 use super::handle::Shard;
 use super::partition::PARTITION_ROWS;
 
-/// Entries without anything for a shard after which it commits a manifest all the same, so that
-/// the journal can be trimmed. Many more than there are shards, since each such commit is an entry.
+/// After this many log entries without data for a shard, it commits a manifest anyway, so that the
+/// journal can be truncated. Far more than the number of shards, since each such commit is an
+/// entry.
 const IDLE_ENTRIES: u64 = 4_096;
 
 const CLEAN_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
-/// Longer than any question takes.
+/// The default read window, which is longer than any query.
 const CLEAN_WINDOW: Duration = Duration::from_secs(60 * 60);
 
 /// Maximum size of a run's object, which is written with one request to the object store.
 pub const RUN_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Delivery outcomes that are flushed. They arrive at all shards together, beside the memory of
-/// their send or campaign.
+/// The number of delivery outcomes that triggers a flush. It is lower than for other rows, because
+/// outcomes arrive at all shards together, while their send or campaign also uses memory.
 const OUTCOME_ROWS: usize = FLUSH_ROWS / 2;
 
-/// Rows of one table that are flushed during a bulk load: as many as a compaction would merge.
+/// The row threshold of a flush during a bulk load: as many rows as a compaction would merge.
 const BULK_ROWS: usize = (RUNS_PER_LEVEL_MAX + 1) * FLUSH_ROWS;
-/// Bytes that are flushed during a bulk load; well below those at which coordinators pause writes.
+/// The byte threshold of a flush during a bulk load; well below that at which writes are paused.
 const BULK_BYTES: usize = 3 * FLUSH_BYTES;
 /// Time without an entry after which a bulk load counts as finished.
 pub(super) const BULK_PAUSE: Duration = Duration::from_secs(2);
@@ -41,7 +42,7 @@ pub(super) fn flush_level(rows: usize) -> u8 {
 
 /// What a shard holds in memory.
 struct Unflushed {
-    /// Of the table that has the most.
+    /// The unflushed rows of the table that has the most.
     rows: usize,
     bytes: usize,
     /// Time since the first entry.
@@ -50,19 +51,19 @@ struct Unflushed {
     pause: Duration,
 }
 
-/// Limits of the upkeep of a shard.
+/// The thresholds of shard maintenance.
 #[derive(Debug, Clone)]
 pub struct UpkeepLimits {
-    /// Rows of one table in memory that are flushed, at least 1.
+    /// A flush is due when one table has this many rows in memory; at least 1.
     pub rows: usize,
-    /// Bytes of all tables in memory that are flushed, at least 1.
+    /// A flush is due when all tables together have this many bytes in memory; at least 1.
     pub bytes: usize,
-    /// Age of the oldest entry in memory at which it is flushed, above 0.
+    /// A flush is due when the oldest entry in memory has this age; above 0.
     pub age: Duration,
-    /// Rows of a table of events in the shard from which on it is flushed by month. A table with
-    /// table-wide keys needs a quarter of them.
+    /// An event table with at least this many rows in the shard is flushed by month. A table with
+    /// table-wide keys needs a quarter as many.
     pub partition_rows: u64,
-    /// Rows of one event that earn a section of their own.
+    /// The number of rows from which an event type gets its own section in a run.
     pub section_rows: usize,
     /// Runs that a level may hold, at least 1; with one more they are merged.
     pub runs_per_level: usize,
@@ -70,9 +71,9 @@ pub struct UpkeepLimits {
     pub run_bytes: usize,
     /// Memory for the unflushed rows of all shards of the worker, which get equal parts of it.
     pub unflushed_bytes: usize,
-    /// How often the shard's objects are listed for those that nobody reads, above 0.
+    /// How often the shard's objects are listed to find dead ones; above 0.
     pub clean_interval: Duration,
-    /// For how long they stay: as long as anybody reads by an older manifest.
+    /// How long a dead object is kept, so that readers of an older manifest can finish.
     pub clean_window: Duration,
 }
 
@@ -94,8 +95,8 @@ impl Default for UpkeepLimits {
 }
 
 impl UpkeepLimits {
-    /// The first figure that makes no sense: with 0 rows, bytes, or age a shard would flush
-    /// without rest, with 0 runs merge one run for ever.
+    /// A message for the first invalid limit, if any. With 0 rows, bytes or age, a shard would
+    /// flush continuously, and with 0 runs per level it would compact forever.
     pub fn fault(&self) -> Option<&'static str> {
         let faults = [
             (
@@ -128,7 +129,7 @@ impl UpkeepLimits {
         faults.find(|(wrong, _)| *wrong).map(|(_, what)| what)
     }
 
-    /// Whether `shard` is to flush at `now`.
+    /// Whether a flush of `shard` is due at `now`.
     pub fn reached(&self, shard: &Shard, now: Instant) -> bool {
         let state = shard.state();
         if state.unflushed == 0 {
@@ -151,7 +152,8 @@ impl UpkeepLimits {
         self.is_due(&unflushed, shard.unflushed_limit().flush_bytes())
     }
 
-    /// `memory_bytes` is what the worker's memory allows.
+    /// Whether a flush is due. `memory_bytes` is the threshold that follows from the worker's
+    /// memory.
     fn is_due(&self, unflushed: &Unflushed, memory_bytes: usize) -> bool {
         if unflushed.age >= self.age || unflushed.bytes >= memory_bytes {
             return true;

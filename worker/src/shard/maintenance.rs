@@ -1,7 +1,7 @@
-//! What flush and compaction of one shard work with.
+//! The state that the flushes and compactions of one shard share.
 //!
-//! Owns the manifest that stands. One upkeep for as long as this worker owns a shard without a
-//! break, used by one task: so a manifest always replaces the one that this worker put before it.
+//! Owns the current manifest. One task uses one `Maintenance` for each uninterrupted period of
+//! ownership, so each new manifest replaces the one that this task last saw.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,13 +26,13 @@ use crate::agent::{BeatAnswer, CoordinatorClient};
 /// Interval between checks for a due flush while a shard waits for compaction memory.
 const FLUSH_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Upkeep of one shard.
+/// The maintenance state of one owned shard.
 pub struct Maintenance {
     /// The shard.
     pub shard: Arc<Shard>,
-    /// The epoch under which it is owned: that of the shard may have moved on.
+    /// The epoch under which this worker owns the shard. The shard's own epoch may be newer by now.
     pub epoch: ShardEpoch,
-    /// Where its objects go.
+    /// The store of the shard's objects.
     pub store: Store,
     /// Reads its runs.
     pub blocks: BlockReader,
@@ -42,19 +42,20 @@ pub struct Maintenance {
     pub cluster_id: String,
     /// Declared tables.
     pub schemas: Arc<Schemas>,
-    /// The newest answer to a heartbeat.
+    /// The newest heartbeat response.
     pub owned: watch::Receiver<Arc<BeatAnswer>>,
-    /// When to flush and merge.
+    /// The thresholds for flushes, compactions and cleanup.
     pub limits: UpkeepLimits,
     /// Memory for compactions, shared with the worker's other shards.
     pub compaction_memory: CompactionMemory,
-    /// Key of the manifest that stands; `None`: none yet.
+    /// The key of the current manifest; `None` if there is none yet.
     pub base: Option<String>,
-    /// An index at which it stands: answers from before say nothing about it.
+    /// An index at which `base` was committed. Older heartbeat responses may show an earlier
+    /// manifest.
     pub base_since: LogIndex,
-    /// What it says.
+    /// The contents of the current manifest.
     pub checkpoint: Checkpoint,
-    /// Its objects that nobody reads any more.
+    /// The shard's objects that await deletion.
     pub dead: Dead,
 }
 
@@ -89,10 +90,10 @@ impl Maintenance {
         }
     }
 
-    /// Stores `next` and puts it in the place of the manifest that stands.
+    /// Stores `next` and commits it as the shard's manifest. `points` are the crash points to pass.
     ///
     /// # Errors
-    /// See [`super::Error`]; then the old one stands, or the shard is lost.
+    /// See [`super::Error`]. The old manifest is then still current, or the shard has been lost.
     pub(super) async fn replace(
         &mut self,
         mut next: Checkpoint,
@@ -104,7 +105,7 @@ impl Maintenance {
         let (shard, epoch) = (self.shard.id(), self.epoch);
         let flushed = next.manifest.flushed;
         let key = manifest_key(shard, epoch, flushed, nonce);
-        // Whoever opens the shard may be reading it still.
+        // A worker that is opening the shard may still be reading the old manifest.
         let replaced = self.base.clone().map(|key| Garbage::new(key, 0, flushed));
         next.manifest.garbage.extend(replaced);
         let object = next.encode(nonce);

@@ -1,4 +1,4 @@
-//! The shard manifest: what a shard is at its flushed index, as a stored object.
+//! The shard manifest: a stored object that describes a shard at its flushed index.
 //!
 //! Owns the format and the keys of a shard's objects. An object of kind `ShardManifest` with two
 //! sections:
@@ -8,8 +8,8 @@
 //! | 0 | [`ShardManifest`] as bytes of `tagma_core::catalog::codec` |
 //! | 1 | the people, as `LiveBitmap::encode` lays them out |
 //!
-//! A manifest never changes an answer: the state that it leads to, followed by the rest of the
-//! journal, is the state that was there.
+//! A manifest never changes a result: loading it and replaying the rest of the journal gives the
+//! same state as before.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,34 +34,34 @@ use super::state::{ShardState, TableState};
 const OUTLINE: u64 = 0;
 const PEOPLE: u64 = 1;
 
-/// What a shard is at its flushed index, people apart.
+/// A shard's state at its flushed index, except for its set of people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardManifest {
     /// The shard.
     pub shard: ShardId,
     /// Epoch of the owner that wrote it.
     pub epoch: ShardEpoch,
-    /// Everything up to here is in.
+    /// The manifest includes all entries up to this index.
     pub flushed: LogIndex,
-    /// Ordinals given.
+    /// The number of ordinals assigned.
     pub ordinals: Ordinal,
     /// Tables with rows, by name.
     pub tables: Vec<TableManifest>,
-    /// Objects that no manifest from this one on reads, oldest first: what a clean-up may delete
-    /// once no reader is left who took an older manifest.
+    /// The objects that this and later manifests no longer use, oldest first. Cleanup deletes them
+    /// once no reader of an older manifest is left.
     #[serde(default)]
     pub garbage: Vec<Garbage>,
-    /// Rows that are elsewhere from some index on.
+    /// Rows that have moved to another person, and the index of each move.
     #[serde(default, skip_serializing_if = "nothing_left")]
     pub departed: Arc<Departed>,
-    /// Rows that are nobody's from some index on.
+    /// Rows of undone loads, and the index of each undo.
     #[serde(default, skip_serializing_if = "nothing_retracted")]
     pub retracted: Arc<Retracted>,
-    /// Dead letters that are not what they were from some index on.
+    /// Dead letters that were replayed, and the index of each replay.
     #[serde(default, skip_serializing_if = "nothing_reread")]
     pub reread: Arc<Reread>,
-    /// Rows of loads that were undone up to here are in no run any more, and a purge may have
-    /// dropped others, so that no earlier index can be read.
+    /// No index before this one can be read: the rows of loads that were undone up to it are no
+    /// longer in any run, and a purge may have dropped others.
     #[serde(default, skip_serializing_if = "nothing_cleared")]
     pub cleared: LogIndex,
     /// Tables that were deleted.
@@ -78,7 +78,7 @@ pub struct ShardManifest {
     pub purge: PurgeRecord,
 }
 
-/// Manifests of shards that nothing ever left stay as they always were.
+/// Omits the field if it is empty, so that such a manifest keeps its earlier encoding.
 fn nothing_left(departed: &Departed) -> bool {
     departed.is_empty()
 }
@@ -106,7 +106,7 @@ fn nothing_cleared(cleared: &LogIndex) -> bool {
 /// A table's runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableManifest {
-    /// A schema that holds the rows of all its runs.
+    /// A schema that is wide enough for the rows of all its runs.
     pub schema: TableSchema,
     /// Its runs.
     pub runs: Vec<RunMeta>,
@@ -138,17 +138,17 @@ impl Garbage {
     }
 }
 
-/// A manifest and the people that go with it.
+/// A manifest together with the shard's set of people.
 #[derive(Debug, Clone)]
 pub struct Checkpoint {
-    /// All but the people.
+    /// Everything except the set of people.
     pub manifest: ShardManifest,
-    /// Who was alive, as of the flushed index.
+    /// The living people, as of the flushed index.
     pub people: LiveBitmap,
 }
 
 impl Checkpoint {
-    /// A shard in which nothing has happened.
+    /// The checkpoint of a shard that has applied no entries.
     pub fn empty(shard: ShardId, epoch: ShardEpoch) -> Self {
         let manifest = ShardManifest {
             shard,
@@ -172,7 +172,7 @@ impl Checkpoint {
         }
     }
 
-    /// The framed object.
+    /// Encodes the checkpoint as a store object.
     pub fn encode(&self, nonce: Nonce) -> Bytes {
         let mut object = ObjectBuilder::new(ObjectKind::ShardManifest, nonce);
         object.section(OUTLINE, codec::encode(&self.manifest));
@@ -180,10 +180,10 @@ impl Checkpoint {
         object.finish()
     }
 
-    /// Verifies the object `key` of `shard`.
+    /// Verifies and decodes `object`, the manifest of `shard` that is stored under `key`.
     ///
     /// # Errors
-    /// Corrupt where a byte is not as written, or it is another shard's; Incompatible for a newer
+    /// Corrupt if the object is corrupt or belongs to another shard; Incompatible for a newer
     /// format.
     pub fn decode(shard: ShardId, object: Bytes, key: &str) -> Result<Self> {
         let reader = ObjectReader::parse(object, ObjectKind::ShardManifest, key)?;
@@ -305,14 +305,14 @@ impl ShardManifest {
         self.hidden.get(table).cloned().unwrap_or_default()
     }
 
-    /// Keys of the objects that its runs lie in; several may lie in one.
+    /// The keys of the objects that contain its runs. Several runs may share one object.
     pub fn run_keys(&self) -> impl Iterator<Item = &str> {
         let runs = self.tables.iter().flat_map(|table| &table.runs);
         runs.map(|run| run.key.as_str())
     }
 
-    /// The table's entry, added without runs where there is none. Its schema is the widest that a
-    /// run was written by: what merging them needs.
+    /// The table's entry, which is added if it is missing. It keeps the widest schema with which
+    /// any run was written, as a compaction needs.
     pub fn table_mut(&mut self, schema: &TableSchema) -> &mut TableManifest {
         let found = self
             .tables
@@ -345,8 +345,8 @@ pub(super) fn manifest_key(
     format!("{folder}/{epoch}/manifest-{flushed:020}-{nonce}")
 }
 
-/// Key of a run. The nonce makes it unique; characters of the table's name that not every store
-/// takes are left out.
+/// The key of a run, made unique by the nonce. It omits the characters of the table's name that
+/// some stores do not accept.
 pub(super) fn run_key(
     (shard, epoch): (ShardId, ShardEpoch),
     table: &Name,

@@ -1,11 +1,11 @@
-//! One shard: what it holds, how it follows the journal, how it is stored and found again.
+//! One shard: its state, tailing the journal, storage and recovery.
 //!
-//! Owns shard state and the objects of a shard (manifests, runs). Must not answer questions
+//! Owns shard state and the objects of a shard (manifests, runs). Must not execute queries
 //! (`exec`), nor decide what is owned (`agent`).
 //!
-//! One writer: the tail applies entries, flush and compaction exchange rows in memory for runs;
-//! all three go through [`Shard`]. A replica neither flushes nor merges: it takes the manifests
-//! that the owner puts. Readers take snapshots, which nothing disturbs.
+//! All changes go through [`Shard`], one at a time: the tail applies entries, and flushes and
+//! compactions replace rows and runs. A replica neither flushes nor compacts; it adopts the owner's
+//! manifests. Readers use immutable snapshots.
 
 mod bulk_load;
 mod clean;

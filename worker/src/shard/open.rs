@@ -1,7 +1,7 @@
-//! A shard from its manifest: recovery after a start, or holding it beside other workers.
+//! Opens a shard from its manifest, after a restart or a new assignment.
 //!
 //! Owns the checks before a shard is served: the manifest is verified as a whole, and every run
-//! that it names must be there in its full length. Rows are verified block by block when read.
+//! that it lists must exist with its full length. Rows are verified block by block when read.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,11 +16,12 @@ use super::manifest::Checkpoint;
 
 const CHECKS_IN_FLIGHT: usize = 16;
 
-/// Loads the shard as the manifest `key` has it; without one, nothing has happened in it yet. Runs
-/// in `checked` are known to be there; those that are found to be come to them.
+/// Loads the shard from the manifest `key`, or starts an empty one for `None`. Runs in `checked`
+/// are known to exist and are skipped; newly checked ones are added to it.
 ///
 /// # Errors
-/// Corrupt, naming the object that is damaged, cut or missing; Unavailable where the store is.
+/// Corrupt, naming the corrupt, truncated or missing object; Unavailable if the object store is
+/// unavailable.
 pub async fn open(
     store: &Store,
     (shard, epoch): (ShardId, ShardEpoch),
@@ -36,10 +37,10 @@ pub async fn open(
     Ok((Arc::new(shard), checkpoint))
 }
 
-/// What the manifest `key` of a shard says.
+/// Reads and decodes the manifest `key` of a shard.
 ///
 /// # Errors
-/// Corrupt, naming the object that is damaged or missing; Unavailable where the store is.
+/// Corrupt, naming the corrupt or missing object; Unavailable if the object store is unavailable.
 pub async fn read_checkpoint(store: &Store, shard: ShardId, key: &str) -> Result<Checkpoint> {
     let object = store.read(key).await.map_err(missing)?;
     Checkpoint::decode(shard, object, key)
@@ -77,7 +78,7 @@ async fn check_run(store: Store, key: String, end: u64) -> Result<(), StoreError
     Ok(())
 }
 
-/// What a manifest names must exist.
+/// Reports a missing object as corruption, because the catalog or a manifest refers to it.
 fn missing(error: StoreError) -> StoreError {
     match error {
         StoreError::NotFound { key } => StoreError::Corrupt {

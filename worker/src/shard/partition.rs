@@ -15,7 +15,7 @@ use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::time::MICROS_PER_DAY;
 use tagma_sql::run::Partition;
 
-/// Rows of a table of events in a shard from which on it is flushed by month.
+/// An event table with at least this many rows in a shard is flushed by month.
 pub(super) const PARTITION_ROWS: u64 = 1_000_000;
 
 /// A table with table-wide keys is partitioned from the threshold divided by this. By default, that

@@ -47,14 +47,14 @@ struct PurgeFilter {
     through: LogIndex,
     erased: Erased,
     departed: Arc<Departed>,
-    /// The people whom rows have left since the previous purge.
+    /// The people from whom rows have moved away since the previous purge.
     left: RowSet,
     reread: Arc<Reread>,
     /// Dead letters with a lower `_seq` have expired.
     first_letter: i64,
 }
 
-/// A run, and what replaces it unless no row stays.
+/// A run and its replacement, which is `None` if no row is kept.
 struct Rewritten {
     schema: TableSchema,
     old: Arc<RunMeta>,
@@ -64,7 +64,7 @@ struct Rewritten {
 /// Continues the purge that the coordinator has requested, if there is one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, a later call continues the work.
+/// See [`super::Error`]. After any error but `Lost`, a later call continues the work.
 pub async fn purge(upkeep: &mut Maintenance, checked: &mut CheckedRuns) -> Result<()> {
     let shard = Arc::clone(&upkeep.shard);
     let (request, deleted) = {

@@ -27,7 +27,7 @@ pub struct PurgeTarget {
 /// The purges of a shard, as its manifest records them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PurgeRecord {
-    /// What no run has any longer.
+    /// What has already been removed from all runs.
     pub done: PurgeTarget,
     /// The `through` of the purge that last committed a manifest.
     pub started: LogIndex,

@@ -32,10 +32,10 @@ const DECODED_FACTOR: u64 = 4;
 #[derive(Debug, Default)]
 pub struct RepartitionProgress(BTreeSet<String>);
 
-/// Takes one step for the first table that is due; whether there was one.
+/// Takes one step for the first table that is due, and returns whether there was one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn repartition(
     upkeep: &mut Maintenance,
     progress: &mut RepartitionProgress,

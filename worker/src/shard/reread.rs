@@ -1,7 +1,8 @@
-//! `Reread`: dead letters that were read again, and from when on.
+//! `Reread`: which dead letters were replayed, and at which index.
 //!
-//! Stored letters never change: one that has become a row of its table, or that stays for another
-//! reason, keeps its `_seq`; what it was before is left out by readers. Owns that rule.
+//! Stored dead letters never change. A replay turns one into a row of its table, or stores a new
+//! version with another reason under the same `_seq`. Readers must then omit the earlier version,
+//! which this module filters out.
 
 use arrow::array::{Array, BooleanArray, RecordBatch};
 use arrow::compute::filter_record_batch;
@@ -12,16 +13,16 @@ use tagma_core::id::RowSeq;
 use tagma_core::schema::HIDDEN_COLUMNS;
 use tagma_sql::columns::numbers;
 
-/// Letters that one entry has read again.
+/// The dead letters that one entry replayed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Letters {
-    /// From this index on they are not what they were.
+    /// The entry's index, from which their earlier versions are hidden.
     at: LogIndex,
-    /// Half-open ranges of `_seq`, ascending and apart; never none.
+    /// Half-open ranges of `_seq`, ascending and disjoint; never empty.
     rows: Vec<(i64, i64)>,
 }
 
-/// All letters of a shard that were read again, by entry, oldest first.
+/// The replayed dead letters of a shard, by entry, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Reread(Vec<Letters>);
@@ -32,7 +33,7 @@ impl Letters {
         self.rows.get(next).is_some_and(|(start, _)| *start <= seq)
     }
 
-    /// Whether letters from `first` to `last` may be among them.
+    /// Whether any `_seq` in `first..=last` may be among them.
     fn overlaps(&self, first: i64, last: i64) -> bool {
         let start = self.rows.first().map_or(i64::MAX, |(start, _)| *start);
         let end = self.rows.last().map_or(i64::MIN, |(_, end)| *end);
@@ -41,19 +42,19 @@ impl Letters {
 }
 
 impl Reread {
-    /// Whether there are none.
+    /// Whether no replay is recorded.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Letters are read again at `at`.
+    /// Records that the entry at `at` replayed these ranges of `_seq`.
     pub fn add(&mut self, at: LogIndex, rows: Vec<(i64, i64)>) {
         if !rows.is_empty() {
             self.0.push(Letters { at, rows });
         }
     }
 
-    /// Letters before this `_seq` are stored no longer: ranges of nothing else are forgotten.
+    /// Drops the ranges that are entirely below `end`, because those dead letters were removed.
     pub fn forget(&mut self, end: i64) {
         self.0.retain_mut(|letters| {
             letters.rows.retain(|(_, last)| *last > end);
@@ -61,15 +62,15 @@ impl Reread {
         });
     }
 
-    /// The letters of `batch` that are there at `index`; it needs `_seq` and `_from`.
+    /// The dead letters of `batch` that are visible at `index`.
     ///
     /// # Errors
-    /// `SchemaError` where one of them is missing.
+    /// `SchemaError` if `_seq` or `_from` is missing.
     pub fn staying(&self, batch: RecordBatch, index: LogIndex) -> Result<RecordBatch, ArrowError> {
         self.select(batch, index, index)
     }
 
-    /// The letters of `batch` that are there at `index` or at a later one.
+    /// The dead letters of `batch` that are visible at `index` or at a later one.
     ///
     /// # Errors
     /// As [`Reread::staying`].
@@ -81,7 +82,7 @@ impl Reread {
         self.select(batch, index, LogIndex(u64::MAX))
     }
 
-    /// The letters that arrived up to `last_arrival`, and were not read again up to `index`.
+    /// The versions that were written up to `last_arrival`, and not replayed up to `index`.
     fn select(
         &self,
         batch: RecordBatch,
@@ -133,7 +134,8 @@ mod tests {
         );
         let batch = batch.expect("a batch");
         let mut reread = Reread::default();
-        // Both are read again at 9: the second stays for another reason, until it is a row at 12.
+        // Two are replayed at 9. The second is rejected for another reason, and becomes a row at
+        // 12.
         reread.add(LogIndex(9), vec![(seq(5, 0), seq(5, 2))]);
         reread.add(LogIndex(12), vec![(seq(5, 1), seq(5, 2))]);
         let left_at = |reread: &Reread, index| {

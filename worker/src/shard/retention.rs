@@ -44,7 +44,7 @@ struct TableRemoval {
     is_finished: bool,
     /// The keys of the runs that it has written.
     written: BTreeSet<String>,
-    /// With the flushed index that it was made at.
+    /// The removal's plan, with the flushed index at which it was made.
     plan: Option<(LogIndex, ExpiredRemoval)>,
 }
 
@@ -69,10 +69,10 @@ pub fn unexpired_letters(
     filter_record_batch(&batch, &BooleanArray::from(Vec::from_iter(stays)))
 }
 
-/// Takes one step of a removal that is due; whether there was one.
+/// Takes one step of a removal that is due, and returns whether there was one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn remove_expired(
     upkeep: &mut Maintenance,
     progress: &mut RemovalProgress,
@@ -206,7 +206,7 @@ fn table_named<'a>(manifest: &'a ShardManifest, name: &str) -> Option<&'a TableM
     tables.find(|table| table.schema.name.as_str() == name)
 }
 
-/// Stores what `stays` leaves of each run, and adds the keys to `put`.
+/// Rewrites each run with only the rows that `stays` keeps, and adds the new keys to `put`.
 async fn rewrite_all(
     upkeep: &Maintenance,
     schema: &TableSchema,

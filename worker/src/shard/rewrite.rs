@@ -1,8 +1,8 @@
-//! Runs written anew without some of their rows.
+//! Rewrites runs without some of their rows.
 //!
-//! Owns that no other row goes with them, and that what was there before is garbage, as after a
-//! compaction. Which rows go is the business of `expiry`, `undone` and `purge`: those that no
-//! readable index has any more.
+//! All other rows are kept, and the old run becomes garbage, as after a compaction. The callers
+//! (`expiry`, `undone`, `retention` and `purge`) choose the rows to drop: those that are visible at
+//! no readable index.
 
 use std::sync::Arc;
 
@@ -17,15 +17,15 @@ use super::flush::framed;
 use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage, run_key};
 
-/// Crash points of the manifest that names the new runs: it is a compaction that leaves rows out.
+/// The crash points around the commit of rewritten runs, shared with compaction.
 pub(super) const POINTS: [&str; 3] = [
     "compaction.after_put",
     "compaction.before_commit",
     "compaction.after_commit",
 ];
 
-/// Puts the rows of `run` that `stays` leaves of each batch as another run, which nothing names
-/// yet; `None`: there are none.
+/// Stores a copy of `run` with only the rows that `stays` keeps; `None` if it keeps none. No
+/// manifest refers to the copy yet.
 pub(super) async fn rewrite(
     upkeep: &Maintenance,
     schema: &TableSchema,
@@ -67,11 +67,11 @@ pub(super) async fn rewrite(
     }))
 }
 
-/// What came of writing a run. Where that has failed, the runs `put` before it are deleted: nothing
-/// will ever name them, and every further attempt would leave as many, until there is no room.
+/// Returns `written`. If it is an error, first deletes the objects in `put`: no manifest will refer
+/// to them, and each retry would leave more of them until the store is full.
 ///
 /// # Errors
-/// That of writing it.
+/// The error in `written`.
 pub(super) async fn or_take_back<T>(
     upkeep: &Maintenance,
     put: &[String],
@@ -91,7 +91,7 @@ pub(super) async fn or_take_back<T>(
     written
 }
 
-/// Puts `new` in the place of the runs `old` of a table.
+/// Replaces a table's runs `old` with `new` in the manifest, and lists the old ones as garbage.
 pub(super) fn replace_runs(
     next: &mut Checkpoint,
     schema: &TableSchema,
@@ -115,7 +115,7 @@ pub(super) fn largest_bytes<'a>(runs: impl IntoIterator<Item = &'a Arc<RunMeta>>
     runs.into_iter().map(|run| run.bytes).max().unwrap_or(0)
 }
 
-/// Keys of the objects that runs lie in.
+/// The object keys of `runs`.
 pub(super) fn keys(runs: &[Arc<RunMeta>]) -> Vec<String> {
     runs.iter().map(|run| run.key.clone()).collect()
 }

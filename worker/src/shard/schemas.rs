@@ -1,9 +1,10 @@
 //! Schemas of the tables whose rows a shard stores.
 //!
-//! Owns what is known of declared tables, learnt from the coordinators when rows are flushed that
-//! no known schema can hold: a table only gains columns and wider types, so an older schema is
-//! right for rows that fit it. They are also refreshed periodically, because a conversion to
-//! another kind does not show in the rows. Built-in tables have the columns that their rows have.
+//! Caches the schemas of declared tables, and fetches them from the coordinators when a flush has
+//! rows that do not fit the cached one. A table only gains columns and wider types, so an older
+//! schema is right for rows that fit it. Schemas are also refreshed periodically, because a
+//! conversion to another kind does not show in the rows. A built-in table's schema is derived from
+//! its rows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,11 +34,11 @@ fn is_built_in(table: &Name) -> bool {
 }
 
 impl Schemas {
-    /// A schema of `table` that holds its rows; `rows` is what these look like, batch by batch.
+    /// A schema of `table` that fits batches with the Arrow schemas `rows`.
     ///
     /// # Errors
-    /// `Tables` where no coordinator answers, `UnknownTable` where it lags behind the journal:
-    /// both pass.
+    /// `Tables` if no coordinator responds, `UnknownTable` if the coordinator lags behind the
+    /// journal. Both are transient.
     pub async fn of(
         &self,
         (home, cluster_id): (&Arc<dyn CoordinatorClient>, &str),
@@ -97,7 +98,7 @@ impl Schemas {
     }
 }
 
-/// Whether rows that look so can be stored by `schema`.
+/// Whether batches with the Arrow schema `rows` can be stored under `schema`.
 fn holds(schema: &TableSchema, rows: &Schema) -> bool {
     let fields = rows.fields().iter();
     let mut columns = fields.filter(|field| !HIDDEN_COLUMNS.contains(&field.name().as_str()));

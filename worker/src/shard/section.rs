@@ -1,8 +1,9 @@
-//! A shard's section of a journal entry, decoded: people created, rows with their hidden columns.
+//! Decodes a shard's section of a journal entry: the people created, and the rows with their hidden
+//! columns.
 //!
-//! Owns `_seq` (from the entry's index and `_row`) and `_from`, and every check of bytes that came
-//! from elsewhere. Keeps the columns of a stream as they come: tables are declared in the catalog,
-//! which is not known here.
+//! Computes `_seq` (from the entry's index and `_row`) and `_from`, and validates the received
+//! bytes. Other columns are kept as they arrive, because the catalog, which declares them, is not
+//! available here.
 
 use std::sync::Arc;
 
@@ -32,18 +33,18 @@ const ADDED_ROW_BYTES: usize = 16;
 /// of a few rows, these take more memory than the stream.
 const COLUMN_OVERHEAD_BYTES: usize = 320;
 
-/// What an entry brings to a shard.
+/// The changes that one journal entry makes to a shard.
 #[derive(Debug, Clone, Default)]
 pub struct Section {
     /// People that it creates.
     pub created: Option<CreatedPeople>,
-    /// What else it does to people.
+    /// Its other changes to people, from merges and unmerges.
     pub people: PeopleMoves,
-    /// Its rows by table; a table may come twice, new rows and rows that move in.
+    /// Its rows by table. A table may appear twice: for new rows and for rows that move in.
     pub tables: Vec<(Name, HotRows)>,
-    /// Earlier rows that are nobody's from here on.
+    /// Earlier rows that this entry undoes.
     pub retracted: Option<Retraction>,
-    /// Dead letters that were read again, as half-open ranges of `_seq`.
+    /// Dead letters that were replayed, as half-open ranges of `_seq`.
     pub reread: Vec<(i64, i64)>,
     /// A step in the deletion of a table.
     pub deletion: Option<DeletionStep>,
@@ -53,30 +54,30 @@ pub struct Section {
     pub erased: Option<ErasedData>,
 }
 
-/// Why bytes are no section of the shard.
+/// Why a shard's section of a journal entry is invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// They are not the bytes that were written.
+    /// The checksum does not match.
     #[error("its checksum is {found:08x}, expected {expected:08x}")]
     Checksum {
-        /// Of the bytes.
+        /// The checksum of the received bytes.
         found: u32,
-        /// As told.
+        /// The checksum that was sent with them.
         expected: u32,
     },
-    /// The outline is damaged.
+    /// The section's metadata is corrupt.
     #[error("its metadata cannot be decoded")]
     Outline(#[from] journal::Error),
-    /// A table's stream is damaged.
+    /// A table's Arrow stream is corrupt.
     #[error("its rows of table `{table}` cannot be decoded")]
     Stream {
         /// The table.
         table: Name,
-        /// The decoder's word.
+        /// The decoding error.
         #[source]
         source: ArrowError,
     },
-    /// A table's rows are not what a section may hold.
+    /// A table's rows fail validation.
     #[error("its rows of table `{table}` are invalid: {reason}")]
     Rows {
         /// The table.
@@ -84,7 +85,7 @@ pub enum Error {
         /// What is wrong.
         reason: String,
     },
-    /// It creates people elsewhere.
+    /// The section creates people in another shard.
     #[error("it creates people in a different shard ({found})")]
     Shard {
         /// The shard named.
@@ -105,7 +106,7 @@ impl Error {
 /// Verifies and decodes the section of `shard` in entry `index`.
 ///
 /// # Errors
-/// [`Error`] for any bytes but those of a section of this shard.
+/// See [`Error`]: the bytes are not a valid section of this shard.
 pub(super) fn decode(
     shard: ShardId,
     index: LogIndex,
@@ -155,9 +156,10 @@ pub(super) fn decode(
 /// How rows come to the shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Arrival {
-    /// Nobody had them before: they arrive with the entry.
+    /// Newly loaded rows, whose `_seq` derives from this entry.
     New,
-    /// From other people: they keep their arrival and are visible here from the entry on.
+    /// Rows moved from other people. They keep their `_seq`, and are visible here from this entry
+    /// on.
     Moved,
 }
 
@@ -171,7 +173,7 @@ fn decode_rows(
         table: table.clone(),
         source,
     };
-    // A copy: the rows stay for a while, and the rest of their message need not.
+    // Decode into a copy, so that the long-lived rows do not keep the whole message in memory.
     let (_, read) = ipc_batches(stream).map_err(damaged)?;
     let (mut batches, mut bytes) = (Vec::with_capacity(read.len()), stream.len());
     for batch in read {
@@ -195,7 +197,7 @@ fn decode_rows(
     })
 }
 
-/// `batch` with [`HIDDEN_COLUMNS`] first and `_row` gone.
+/// `batch` with [`HIDDEN_COLUMNS`] first and without `_row`.
 fn with_hidden(
     (shard, index): (ShardId, LogIndex),
     batch: &RecordBatch,
@@ -242,7 +244,8 @@ fn with_hidden(
     RecordBatch::try_new(Arc::new(Schema::new(fields)), columns).map_err(|e| e.to_string())
 }
 
-/// What rows are known by; null where the entry is older than that, or they are nobody's.
+/// The column of each row's identifiers; all null if the entry predates it or the rows have no
+/// person.
 fn identifiers(batch: &RecordBatch, name: &str) -> Result<ArrayRef, String> {
     let wanted = hidden_data_type(name);
     match batch.column_by_name(name) {
@@ -257,7 +260,7 @@ fn identifiers(batch: &RecordBatch, name: &str) -> Result<ArrayRef, String> {
     }
 }
 
-/// Whole numbers of any width as Int64, which is how they are stored; everything else as it is.
+/// Casts integers of any width to Int64, as they are stored. Other columns are unchanged.
 fn as_stored(field: &Arc<Field>, column: &ArrayRef) -> Result<(Arc<Field>, ArrayRef), String> {
     if !field.data_type().is_integer() || *field.data_type() == DataType::Int64 {
         return Ok((Arc::clone(field), Arc::clone(column)));
@@ -312,7 +315,7 @@ fn arrivals(index: LogIndex, rows: &Int64Array) -> Result<Int64Array, String> {
     Ok(Int64Array::from(arrivals))
 }
 
-/// Arrivals of rows that move: all before the entry.
+/// Checks that the `_seq` of every moved row precedes the entry.
 fn earlier(index: LogIndex, seqs: &Int64Array) -> Result<Int64Array, String> {
     let is_earlier = |seq: &&i64| (0..index.0).contains(&RowSeq(**seq).index().0);
     match seqs.values().iter().find(|seq| !is_earlier(seq)) {

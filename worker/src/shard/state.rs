@@ -1,7 +1,8 @@
 //! What a shard holds at its applied index: people, rows in memory, runs.
 //!
-//! A value: one writer makes the next one from it, readers keep the one that they took. Owns the
-//! order of application and what a flush or a compaction puts in the place of what. Does no IO.
+//! The state is immutable: the writer derives the next one, and readers keep the one that they
+//! loaded. Owns the order in which an entry's changes apply, and how flushes and compactions
+//! replace rows and runs. Does no IO.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,11 +26,11 @@ use super::section::Section;
 /// Rows that one entry brought to one table, with their hidden columns.
 #[derive(Debug, Clone)]
 pub struct HotRows {
-    /// The entry.
+    /// The entry's log index.
     pub index: LogIndex,
     /// The rows.
     pub batches: Vec<RecordBatch>,
-    /// How many.
+    /// The number of rows.
     pub rows: usize,
     /// Estimated bytes of memory: the stream that they came in, and what decoding added.
     pub bytes: usize,
@@ -47,17 +48,17 @@ pub struct TableState {
 /// A shard as of its applied index. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct ShardState {
-    /// Everything up to here is in.
+    /// The state includes all entries up to this index.
     pub applied: LogIndex,
-    /// Everything up to here is in runs and manifest.
+    /// The runs and the manifest include all entries up to this index.
     pub flushed: LogIndex,
-    /// Who is alive, from the floor on.
+    /// The living people at each readable index.
     pub people: LiveBitmap,
-    /// Rows that are elsewhere from some index on.
+    /// Rows that have moved to another person, and the index of each move.
     pub departed: Arc<Departed>,
-    /// Rows that are nobody's from some index on.
+    /// Rows of undone loads, and the index of each undo.
     pub retracted: Arc<Retracted>,
-    /// Dead letters that are not what they were from some index on.
+    /// Dead letters that were replayed, and the index of each replay.
     pub reread: Arc<Reread>,
     /// Tables that were deleted.
     pub deleted: Arc<DeletedTables>,
@@ -67,34 +68,34 @@ pub struct ShardState {
     pub erased: Arc<Erased>,
     /// What purges have removed from its runs.
     pub purge: PurgeRecord,
-    /// Ordinals given so far: the next person's.
+    /// The number of ordinals assigned, which is also the next person's ordinal.
     pub ordinals: Ordinal,
-    /// Entries with something for the shard that are not flushed.
+    /// The number of unflushed entries that changed this shard.
     pub unflushed: u64,
     /// Tables by name, built-in ones included.
     pub tables: BTreeMap<Name, Arc<TableState>>,
 }
 
-/// Why an entry does not fit what was applied before.
+/// Why an entry is inconsistent with the shard's state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OutOfStep {
-    /// People are numbered without gaps.
+    /// The entry's first new ordinal is not the next one. Ordinals are assigned without gaps.
     #[error("it creates people starting at ordinal {found}, but the next ordinal is {expected}")]
     Ordinal {
-        /// What the entry says.
+        /// The entry's first new ordinal.
         found: Ordinal,
-        /// What would follow.
+        /// The shard's next ordinal.
         expected: Ordinal,
     },
     /// More people than ordinals.
     #[error("it creates more people than the shard has ordinals")]
     Full,
-    /// Nobody comes back who was never there.
+    /// The entry restores a person who never existed.
     #[error("it restores ordinal {found}, which was never assigned (the next ordinal is {next})")]
     Unborn {
-        /// What the entry says.
+        /// The ordinal that the entry restores.
         found: Ordinal,
-        /// The first that nobody has had.
+        /// The shard's next unassigned ordinal.
         next: Ordinal,
     },
     /// The entry is older than the newest applied.
@@ -144,10 +145,10 @@ impl ShardState {
             .sum()
     }
 
-    /// The state after an entry; entries that are in already change nothing.
+    /// The state after applying an entry. One that was already applied changes nothing.
     ///
     /// # Errors
-    /// `OutOfStep` where the entry cannot be the next one.
+    /// `OutOfStep` if the entry is inconsistent with the state.
     pub fn with_entry(
         &self,
         (shard, index): (ShardId, LogIndex),
@@ -208,7 +209,7 @@ impl ShardState {
         Arc::make_mut(&mut self.deleted).record(index, step);
     }
 
-    /// Who is alive from `index` on.
+    /// Updates the set of living people for the entry at `index`.
     fn people(
         &mut self,
         (shard, index): (ShardId, LogIndex),
@@ -235,7 +236,7 @@ impl ShardState {
         people.map_err(OutOfStep::Order).map(drop)
     }
 
-    /// Who is alive again, one by one.
+    /// The people whom `moves` restores, as ranges of one ordinal each.
     fn revived(&self, moves: &PeopleMoves) -> Result<Vec<std::ops::Range<Ordinal>>, OutOfStep> {
         let next = self.ordinals;
         let one = |ordinal: &Ordinal| match *ordinal < next {
@@ -274,7 +275,7 @@ impl ShardState {
         }
     }
 
-    /// The state after learning that nothing else comes up to `through`.
+    /// The state with its applied index advanced to `through`, and no other change.
     pub fn through(&self, through: LogIndex) -> Self {
         Self {
             applied: self.applied.max(through),
@@ -282,7 +283,8 @@ impl ShardState {
         }
     }
 
-    /// The state in which rows up to `flushed` are those of `runs`, by table.
+    /// The state after a flush of `entries` entries: `runs` replace the in-memory rows up to
+    /// `flushed`.
     pub fn with_flush(
         &self,
         flushed: LogIndex,
@@ -309,8 +311,8 @@ impl ShardState {
         next
     }
 
-    /// The state in which what a manifest has is read from its runs. It must not go beyond what is
-    /// applied.
+    /// The state with its runs replaced by those of `manifest`, and without the in-memory rows that
+    /// they contain. The manifest's flushed index must not exceed the applied one.
     pub fn with_manifest(&self, manifest: &ShardManifest) -> Self {
         let mut next = self.clone();
         for table in next.tables.values_mut() {
@@ -328,7 +330,7 @@ impl ShardState {
         }
         next.people.fold(manifest.cleared);
         next.flushed = manifest.flushed;
-        // Perhaps none: then the next flush comes sooner than it has to.
+        // The later entries may have nothing for this shard. The next flush is then merely early.
         next.unflushed = u64::from(self.applied > manifest.flushed);
         next.with_purge(manifest.purge)
     }
@@ -342,7 +344,7 @@ impl ShardState {
         self
     }
 
-    /// The state in which `new` stand for the runs of `table` with the keys `old`.
+    /// The state in which `new` replaces the runs of `table` with the keys `old`.
     pub fn with_rewritten(&self, table: &str, old: &[String], new: Vec<RunMeta>) -> Self {
         let mut next = self.clone();
         let Some(table) = self.deleted.current_name(table, self.flushed) else {
@@ -356,8 +358,8 @@ impl ShardState {
         next
     }
 
-    /// The state in which dead letters before the `_seq` `end` are stored no longer: `young` stand
-    /// for the runs with the keys `old`.
+    /// The state after dead letters below the `_seq` `end` were removed: `young` replaces the runs
+    /// with the keys `old`.
     pub fn without_letters(&self, end: i64, old: &[String], young: Vec<RunMeta>) -> Self {
         let mut next = self.with_rewritten(DEAD_LETTERS, old, young);
         Arc::make_mut(&mut next.reread).forget(end);

@@ -102,7 +102,7 @@ impl LastCheck {
     }
 }
 
-/// Takes the kind and key scope of converted tables into the manifest; whether there were any.
+/// Copies the kind and key scope of converted tables into the manifest; `true` if there were any.
 pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
     let home = (&upkeep.home, upkeep.cluster_id.as_str());
     let applied = upkeep.shard.state().applied;
@@ -129,7 +129,7 @@ pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
 /// Returns whether it split one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn split_superseded(
     upkeep: &mut Maintenance,
     progress: &mut SplitProgress,

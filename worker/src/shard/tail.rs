@@ -1,9 +1,9 @@
-//! Following the journal: one task per open shard, from its applied index on, for ever.
+//! Tails the journal: one task per open shard applies the entries after its applied index.
 //!
-//! Owns the choice of the coordinator that is followed and what happens to entries that cannot be
-//! applied. Must not skip one: a damaged entry is asked for again at every other coordinator, and
-//! if it is damaged at all of them the shard stands still at the index before it. Where the journal
-//! has forgotten the next entry, the shard is closed: a newer manifest has it.
+//! Chooses the coordinator to read from, and handles entries that cannot be applied. Must not skip
+//! one: a corrupt entry is requested from every other coordinator, and if all fail, the shard
+//! stalls at the index before it. If the next entry was truncated from the journal, the shard is
+//! closed, to be reopened from a newer manifest.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,22 +23,22 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_
 /// Interval between checks of whether a flush has freed memory.
 const FLUSH_POLL: Duration = Duration::from_millis(20);
 
-/// Why following ended at one coordinator.
+/// Why a tail from one coordinator ended.
 enum Ended {
-    /// The line broke.
+    /// The stream ended or failed.
     Line(Option<CoordinatorError>),
     /// An entry cannot be applied.
     Entry(LogIndex, Error),
 }
 
-/// Follows the journal until the shard is closed or stands still.
+/// Applies the journal until the shard is closed or stalls.
 pub async fn follow(shard: Arc<Shard>, home: Arc<dyn CoordinatorClient>, cluster_id: String) {
     let known = home.coordinators();
-    // Each shard begins at another one.
+    // Spread the shards over the coordinators.
     let mut known = known.iter().cycle().skip(shard.id().get().into());
     let mut coordinator = known.next().copied().unwrap_or_default();
     let mut failures = 1;
-    // The entry that cannot be applied, and the coordinators that had nothing better.
+    // The entry that cannot be applied, and the coordinators that were already tried for it.
     let mut damaged: Option<(LogIndex, BTreeSet<usize>)> = None;
     loop {
         let before = shard.state().applied;
@@ -84,7 +84,7 @@ pub async fn follow(shard: Arc<Shard>, home: Arc<dyn CoordinatorClient>, cluster
     }
 }
 
-/// Whose turn it is after `last`.
+/// The coordinator after `last`, in round-robin order.
 fn next(coordinators: &[usize], last: usize) -> usize {
     let later = coordinators.iter().find(|number| **number > last);
     later.or(coordinators.first()).copied().unwrap_or(last)
@@ -124,7 +124,7 @@ async fn follow_one(
     Ended::Line(None)
 }
 
-/// A coordinator that cannot read the next entry is not a broken line.
+/// Classifies a stream error: `Corrupt` is a problem with the next entry, not with the connection.
 fn ended(shard: &Shard, source: CoordinatorError) -> Ended {
     if source.kind != ErrorKind::Corrupt {
         return Ended::Line(Some(source));
@@ -174,7 +174,7 @@ async fn wait_for_memory(shard: &Shard) {
     }
 }
 
-/// Decodes away from the threads that wait for IO; whatever bytes do to the decoder ends there.
+/// Decodes on the blocking pool, which also contains any panic that corrupt bytes cause.
 async fn decode(shard: &Arc<Shard>, entry: TailEntry) -> Result<Section, Error> {
     let (id, index) = (shard.id(), entry.index);
     let work = move || section::decode(id, index, &entry.section, entry.crc32c);

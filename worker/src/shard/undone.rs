@@ -1,7 +1,7 @@
-//! Rows of undone loads that no readable index has any more leave the shard's runs.
+//! Removes the rows of undone loads from a shard's runs.
 //!
-//! Owns when that is: once every index before the undoing is out of reach. Rows that tell of people
-//! themselves stay, since they hold the values of identifiers that other rows may name.
+//! This happens once no index before the undo is readable. The rows of the built-in tables about
+//! people stay, since they hold the values of identifiers that other rows may refer to.
 
 use std::sync::Arc;
 
@@ -13,20 +13,21 @@ use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
 use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
 
-/// Drops them; whether there were any.
+/// Removes the rows of undone loads that are due, and returns whether it rewrote any runs.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn drop_undone(upkeep: &mut Maintenance) -> Result<bool> {
     let manifest = &upkeep.checkpoint.manifest;
-    // What came before an undoing is in runs once that is.
+    // Once an undo is flushed, all rows of its load are in runs.
     let through = upkeep.shard.state().floor().min(manifest.flushed);
     if !manifest.retracted.has_between(manifest.cleared, through) {
         return Ok(false);
     }
     let undone = Arc::new(manifest.retracted.between(manifest.cleared, through));
     let deleted = Arc::clone(&manifest.deleted);
-    // Dead letters of a deleted table's streams are in no range: they are found by its name.
+    // Dead letters from a deleted table's streams are in no undone range, so match them by table
+    // name.
     let has_deleted = deleted.has_between(manifest.cleared, through);
     let runs_of = |table: &TableManifest| {
         let by_name = has_deleted && table.schema.name.as_str() == DEAD_LETTERS;
@@ -46,7 +47,7 @@ pub async fn drop_undone(upkeep: &mut Maintenance) -> Result<bool> {
     let mut next = upkeep.checkpoint.clone();
     next.manifest.cleared = through;
     if tables.is_empty() {
-        // The next manifest says so.
+        // The next manifest stores the new `cleared` index.
         upkeep.checkpoint = next;
         return Ok(false);
     }

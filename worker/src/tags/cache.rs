@@ -1,7 +1,7 @@
-//! Tag sections in memory, loaded when they are first requested, or ahead after a start.
+//! Caches tag sections, which are loaded on first use or preloaded after a start.
 //!
-//! Owns the way from (manifest object, tag, shard) to a section, and every check on it. Objects
-//! are immutable, so what is held never goes stale.
+//! Resolves (manifest key, tag, shard) to a section, and verifies it. Objects are immutable, so
+//! cached entries never go stale.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -61,7 +61,7 @@ pub enum Error {
     Load {
         /// The tag.
         tag: Name,
-        /// The store's word.
+        /// The error from the object store.
         #[source]
         source: tagma_store::Error,
     },
@@ -70,11 +70,11 @@ pub enum Error {
     Manifest {
         /// Its key.
         key: String,
-        /// The decoder's word.
+        /// The decoding error.
         #[source]
         source: codec::Error,
     },
-    /// A manifest does not name the tag that was published by it.
+    /// The manifest does not list the tag that it should have published.
     #[error("manifest {key} does not list tag `{tag}`")]
     Missing {
         /// The manifest's key.
@@ -87,14 +87,14 @@ pub enum Error {
     Section {
         /// The tag.
         tag: Name,
-        /// The reader's word.
+        /// The parsing error.
         #[source]
         source: section::Error,
     },
 }
 
 impl Error {
-    /// What the caller should do. An object that is referred to and gone is damage.
+    /// The error's category. A referenced object that is missing counts as corruption.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Load { source, .. } => match source.kind() {
@@ -141,11 +141,11 @@ impl Tags {
         }
     }
 
-    /// The section of `tag` in `shard` that the manifest object `key` names; `None` where the
-    /// shard has none, since nobody lived in it.
+    /// The section of `tag` in `shard` that the manifest `key` lists; `None` if the shard had no
+    /// people at the time.
     ///
     /// # Errors
-    /// [`Error`], naming the object that is damaged or gone.
+    /// [`Error`], naming the corrupt or missing object.
     pub async fn section(
         &self,
         key: &str,
@@ -155,7 +155,7 @@ impl Tags {
         self.section_for(key, tag, shard, Access::Loaded).await
     }
 
-    /// The same for a given kind of access.
+    /// Like [`Self::section`], with a given kind of access.
     ///
     /// # Errors
     /// As [`Self::section`].
@@ -278,7 +278,7 @@ impl Tags {
         recipe.ok_or_else(|| missing(key, tag))
     }
 
-    /// What the tags of the runs in progress read.
+    /// The cached outlines of the tag runs in progress.
     pub(crate) fn outlines(&self) -> &OutlineCache {
         &self.outlines
     }

@@ -1,7 +1,6 @@
 //! Live tags in memory: for each version and shard, its plan and its values at recent indexes.
 //!
-//! Computes nothing: that is `exec::live`. What is evicted is computed again from the published
-//! version.
+//! `exec::live` computes the values. An evicted tag is recomputed from its published version.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -31,7 +30,7 @@ const CHECKPOINTS: usize = 3;
 /// A tag that was not read for this long is dropped.
 const IDLE_MAX: Duration = Duration::from_secs(60 * 60);
 
-/// The same for a version that another one has replaced.
+/// The idle time after which a version that another one has replaced is dropped.
 const REPLACED_IDLE_MAX: Duration = Duration::from_secs(60);
 
 /// For this long after a count, its tags are updated before an index is served.
@@ -247,7 +246,8 @@ impl LiveTag {
         }
     }
 
-    /// States from before all checkpoints are dropped: they keep old copies of rewritten chunks.
+    /// Keeps the newest state as a checkpoint. States from before all checkpoints are dropped,
+    /// because they keep old copies of rewritten chunks in memory.
     fn checkpoint(&self) {
         let states = &mut *self.states.lock();
         let last = states.checkpoints.back().map(|state| state.index);
@@ -319,14 +319,14 @@ impl LiveTags {
         }
     }
 
-    /// A version that is in use, which counts as `read`.
+    /// Looks up a version, and records `read` on it.
     pub(crate) fn get(&self, key: &LiveKey, read: LastRead) -> Option<Arc<LiveTag>> {
         let tag = Arc::clone(self.tags.lock().get(&key.shard)?.get(key)?);
         tag.record(read);
         Some(tag)
     }
 
-    /// The same, which is added if it is missing.
+    /// Like `get`, but adds the version if it is missing.
     pub(crate) fn insert(&self, key: LiveKey, recipe: LiveRecipe, read: LastRead) -> Arc<LiveTag> {
         let new = Arc::new(LiveTag::new(key.clone(), recipe, read));
         let mut shards = self.tags.lock();
@@ -360,7 +360,8 @@ impl LiveTags {
         }
         *self.evicted.lock() = Some(Instant::now());
         self.warn_of_full_cache();
-        // Lookups need no state. A tag goes before its inputs, whose keys its own contains.
+        // Evict by last scan, since lookups need no state. On a tie, a tag is evicted before its
+        // inputs: its key contains theirs, so it is longer.
         let mut all = self.all();
         all.sort_by_cached_key(|tag| (tag.last_read().scan, Reverse(tag.key.version.len())));
         for tag in all {
@@ -434,7 +435,7 @@ impl LiveTags {
         newest.into_values().collect()
     }
 
-    /// Those of them that are loaded and were recently counted.
+    /// The tags in use in a shard that are loaded and were recently counted.
     pub(crate) fn counted(&self, shard: ShardId) -> Vec<Arc<LiveTag>> {
         let mut tags = self.in_use(shard);
         let is_recent = |time: Instant| time.elapsed() < COUNTED_IDLE_MAX;

@@ -1,4 +1,4 @@
-//! Published tag versions: found, verified, held in memory, and what live ones have become.
+//! Loads, verifies and caches published tag versions, and keeps the current values of live tags.
 
 mod baselines;
 mod cache;

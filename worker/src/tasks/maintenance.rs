@@ -1,7 +1,7 @@
-//! Upkeep of one shard by its owner: flush when due, bring live tags up to it, merge what has
-//! become too many, move superseded rows aside; delete what is left.
+//! The maintenance loop of an owned shard: flushes, updates live tags, compacts, deletes garbage,
+//! purges, removes expired rows and splits off superseded ones.
 //!
-//! Owns the pace. Must not decide what a flush or a merge does.
+//! Owns the order and the timing of these steps, but not what they do.
 
 use std::time::{Duration, Instant};
 
@@ -16,9 +16,9 @@ use crate::shard::{
 };
 use crate::tags::Tags;
 
-/// How often a shard without news is looked at, at most.
+/// The longest time between two rounds for a shard that receives no entries.
 const TICK: Duration = Duration::from_secs(1);
-/// Longest time that live tags may hold a shard's upkeep up.
+/// The longest time that maintenance waits for an update of live tags.
 const LIVE_PATIENCE: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 
@@ -34,7 +34,7 @@ struct Progress {
     needs_compaction: bool,
 }
 
-/// Keeps the shard in shape until it is closed or lost; whether it was lost.
+/// Maintains the shard until it is closed or its ownership is lost; `true` in the latter case.
 pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     let closed = upkeep.shard.closed().clone();
     let mut news = upkeep.shard.news();
@@ -71,11 +71,12 @@ pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     }
 }
 
-/// Brings live tags up to the shard, unless that takes too long.
+/// Updates live tags to the shard's applied index, waiting at most `LIVE_PATIENCE`.
 pub(super) async fn keep_up_live_for_a_while(tags: &Tags, shard: &Shard) {
     tokio::select! {
         () = shard.closed().cancelled() => {}
-        // What goes on by then goes on by itself: new rows do not wait for it.
+        // An update in progress continues in its own task, so that it does not delay the next
+        // flush.
         () = tokio::time::sleep(LIVE_PATIENCE) => {}
         () = keep_up_live(tags, shard) => {}
     }
@@ -95,7 +96,7 @@ async fn work(upkeep: &mut Maintenance, tags: &Tags, progress: &mut Progress) ->
         flush(upkeep).await?;
         metrics::flushed(start.elapsed());
         progress.bulk_load.record_flush(load, &upkeep.limits);
-        // Before new rows lie in one run with old ones.
+        // Update live tags before a compaction mixes the new rows with old ones in one run.
         keep_up_live_for_a_while(tags, &upkeep.shard).await;
     }
     if adopt_conversions(upkeep).await || flushes {
@@ -107,13 +108,13 @@ async fn work(upkeep: &mut Maintenance, tags: &Tags, progress: &mut Progress) ->
         while compact(upkeep).await? {
             metrics::compacted(start.elapsed());
             start = Instant::now();
-            // New rows do not wait in memory for the next merge, which comes after them.
+            // A due flush takes priority over further compactions.
             if upkeep.limits.reached(&upkeep.shard, start) {
                 break;
             }
         }
     }
-    // Before what a damaged run may make fail again and again.
+    // Clean up first, because a corrupt run can make the following steps fail in every round.
     let objects = clean(upkeep, Instant::now()).await?;
     if objects > 0 {
         tracing::info!(shard = %upkeep.shard.id(), objects, "deleted unreferenced objects");

@@ -1,4 +1,4 @@
-//! What runs beside requests: the tasks of open shards.
+//! The worker's background tasks.
 
 mod disk_cache;
 mod live;

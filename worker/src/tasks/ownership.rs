@@ -1,8 +1,8 @@
-//! From what coordinators say to shards that are open: opens, follows, keeps up, closes.
+//! Opens, tails, maintains and closes shards according to the coordinators' assignments.
 //!
-//! Owns the tasks of every shard that this worker holds. Owner or replica is what it does with
-//! one, not what it holds: a shard stays open when that changes. One that cannot be opened is tried
-//! again for as long as it is given.
+//! Owns the tasks of every shard that this worker holds. Owners and replicas hold the same data, so
+//! a shard stays open when its role changes. A failed open is retried for as long as the shard is
+//! assigned.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,39 +33,39 @@ pub struct Ownership {
     pub home: Arc<dyn CoordinatorClient>,
     /// Name of the cluster.
     pub cluster_id: String,
-    /// Where objects lie.
+    /// The object store.
     pub store: Store,
     /// Reads runs.
     pub blocks: BlockReader,
     /// Declared tables.
     pub schemas: Arc<Schemas>,
-    /// Tags, of which live ones are kept up.
+    /// The tag cache, whose live tags these tasks update.
     pub tags: Arc<Tags>,
-    /// When shards flush and merge.
+    /// The thresholds for flushes, compactions and cleanup.
     pub limits: UpkeepLimits,
     /// Memory that the compactions of all shards share.
     pub compaction_memory: CompactionMemory,
     /// The shards.
     pub owned: Arc<Owned>,
-    /// The newest answer to a heartbeat.
+    /// The newest heartbeat response.
     pub answers: watch::Receiver<Arc<BeatAnswer>>,
-    /// All tasks.
+    /// Tracks the spawned tasks, so that shutdown can wait for them.
     pub tracker: TaskTracker,
     /// Records panics of the shards' tasks.
     pub supervisor: Supervisor,
 }
 
-/// The manifest of a shard that stands, as far as this worker knows.
+/// A shard's current manifest, as far as this worker knows.
 #[derive(Debug)]
 struct Standing {
     /// Its key; `None`: there is none yet.
     manifest: Option<String>,
-    /// What it says.
+    /// Its contents.
     checkpoint: Checkpoint,
 }
 
 impl Ownership {
-    /// Follows the answers until `stop`; then everything is closed.
+    /// Applies each heartbeat response's assignments until `stop`, then closes all shards.
     pub async fn run(self: Arc<Self>, stop: CancellationToken) {
         let mut answers = self.answers.clone();
         loop {
@@ -108,7 +108,7 @@ impl Ownership {
         shard.set_catch_up_index(answer.applied);
         let bytes = self.unflushed_bytes_per_shard(&answer);
         shard.unflushed_limit().update(bytes, shard.state().flushed);
-        // Taken away, perhaps, at the last moment.
+        // The shard may have been reassigned while it was opening.
         if closed.is_cancelled() || !self.owned.opened(&shard) {
             return;
         }
@@ -126,10 +126,11 @@ impl Ownership {
         self.owned.close(&shard);
     }
 
-    /// Does with an open shard what the newest answer says, until it is closed or cannot go on.
+    /// Acts as the shard's owner or replica, as the newest heartbeat response says, until the shard
+    /// is closed or must be reopened.
     async fn serve(&self, shard: &Arc<Shard>, mut standing: Option<Standing>) {
         let mut answers = self.answers.clone();
-        // Without coordinators nobody says anything any more.
+        // `has_changed` fails once the heartbeat loops have ended.
         while !shard.closed().is_cancelled() && answers.has_changed().is_ok() {
             let answer = Arc::clone(&answers.borrow_and_update());
             let Some((role, held)) = answer.shard(shard.id()) else {
@@ -146,11 +147,11 @@ impl Ownership {
                         pause(shard, BACKOFF.delay(1)).await;
                     }
                 }
-                // Much may have been said meanwhile.
+                // The assignment may have changed meanwhile, so read it again.
                 continue;
             };
             if role == Role::Owner {
-                // What stands after that, the next answer says.
+                // When the ownership ends, the next heartbeat response names the current manifest.
                 self.own(shard, held.epoch, known).await;
                 continue;
             }
@@ -162,8 +163,8 @@ impl Ownership {
         }
     }
 
-    /// Flushes and merges for as long as this worker is the shard's owner under an epoch, and
-    /// nobody else puts a manifest.
+    /// Runs maintenance for as long as this worker owns the shard under `epoch`, and no other
+    /// worker commits a manifest.
     async fn own(&self, shard: &Arc<Shard>, epoch: ShardEpoch, standing: Standing) {
         let id = shard.id();
         tracing::info!(shard = %id, %epoch, "shard ownership acquired");
@@ -175,14 +176,14 @@ impl Ownership {
         };
         let lost = tokio::select! {
             lost = keep_up(upkeep, &self.tags) => lost,
-            // Whatever it is at, nothing of it is committed any more.
+            // Cancel the work in progress, which can no longer be committed.
             _ = answers.wait_for(is_over) => true,
         };
         tracing::info!(shard = %id, %epoch, lost, "shard ownership ended");
     }
 
-    /// Takes what another worker has written: the manifest that stands now. `None`: the shard does
-    /// not get as far, and has to be opened anew.
+    /// Loads the current manifest and switches the shard to it. `None` if the shard is closed or
+    /// stalls before the manifest's index, so that it must be reopened.
     async fn adopt(
         &self,
         shard: &Arc<Shard>,
@@ -201,7 +202,7 @@ impl Ownership {
             () = shard.closed().cancelled() => return Ok(None),
             _ = news.wait_for(is_decided) => {}
         }
-        // Before new rows lie in one run with old ones.
+        // Update live tags before the new runs mix new rows with old ones.
         keep_up_live_for_a_while(&self.tags, shard).await;
         let is_taken = shard.adopt(&checkpoint.manifest);
         Ok(is_taken.then(|| Standing {
@@ -210,8 +211,8 @@ impl Ownership {
         }))
     }
 
-    /// The shard as it stands: its owner may write more while another worker opens it, and the
-    /// journal before that may be forgotten.
+    /// Opens the shard from its newest manifest. It starts again if the owner commits another one
+    /// meanwhile, because the journal before that one may be truncated.
     async fn open(
         &self,
         mut held: OwnedShard,
@@ -249,7 +250,7 @@ impl Ownership {
         }
     }
 
-    /// The shard with the manifest that stands now, if that is another one.
+    /// The assignment with the newest manifest, if that differs from the one in `held`.
     fn newer_manifest(&self, held: &OwnedShard) -> Option<OwnedShard> {
         let answer = self.answers.borrow();
         let (_, now) = answer.shard(held.shard)?;
@@ -272,7 +273,7 @@ impl Ownership {
             limits: self.limits.clone(),
             compaction_memory: self.compaction_memory.clone(),
             base: standing.manifest,
-            // It is that of an answer, and answers never go back.
+            // The manifest is from a heartbeat response, and later responses are never older.
             base_since: LogIndex::ZERO,
             checkpoint: standing.checkpoint,
             dead: Dead::default(),
