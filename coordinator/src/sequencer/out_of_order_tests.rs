@@ -1,4 +1,4 @@
-//! What is held, what comes out, and when.
+//! Tests of which out-of-order writes are buffered, and when they are released.
 
 use tagma_core::ErrorKind;
 use tokio::sync::oneshot;
@@ -31,7 +31,7 @@ async fn a_write_comes_out_when_its_predecessor_is_there() {
     let last = |producer: ProducerId| if producer.0 == 1 { 2 } else { 7 };
     assert_eq!(key(early.take_ready(last)), Some((1, 3)));
     assert_eq!(key(early.take_ready(last)), None);
-    // A write that was taken meanwhile comes out, too: it has an answer.
+    // A write that was accepted meanwhile is released too, so that it gets its response.
     assert_eq!(key(early.take_ready(|_| 20)), Some((1, 4)));
     assert_eq!(key(early.take_ready(|_| 20)), Some((2, 9)));
     assert_eq!((early.bytes, early.expires_at()), (0, None));

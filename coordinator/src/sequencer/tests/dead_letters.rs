@@ -35,7 +35,7 @@ async fn open(desk: &Desk) -> (ProducerId, u64) {
     }
 }
 
-/// Letters of shard 2 numbered from 0: why each is one, and its row.
+/// A replay of dead letters of shard 2, numbered from 0 and given as (reason, original row).
 fn prepare(desk: &Desk, by: (ProducerId, u64), letters: &[(&str, &str)]) -> PreparedWrite {
     let letter = |(number, (reason, original)): (i64, &(&str, &str))| {
         let letter = StoredDeadLetter {

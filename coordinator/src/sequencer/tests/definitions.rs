@@ -1,4 +1,4 @@
-//! Writes and definitions that meet.
+//! Tests of concurrent writes and changes of definitions.
 
 use tagma_core::{ErrorKind, Term};
 
@@ -40,7 +40,7 @@ async fn a_write_counts_by_the_definitions_before_it_in_the_log() {
 #[tokio::test]
 async fn a_batch_that_fails_while_a_definition_waits_fails_both_and_nothing_is_skipped() {
     let desk = Desk::open().await;
-    // Nothing can be put where a file has the folder's name.
+    // A file in place of the journal directory makes every put fail.
     let folder = Desk::objects(&desk.node).join("journal");
     std::fs::write(&folder, "in the way").expect("written");
     let write = desk.handle.write(desk.prepare(1, &["100"]));

@@ -1,4 +1,4 @@
-//! A sequencer at work, and writes for it.
+//! A test fixture: a running sequencer, and writes for it.
 
 use std::{path::PathBuf, sync::Arc};
 
@@ -23,7 +23,7 @@ use crate::{
     testing::{Alone, documents},
 };
 
-/// What the table `visits` is.
+/// The definition of the table `visits`.
 const VISITS: &str = "identifier: phone
 ---
 table: visits
@@ -32,7 +32,7 @@ identifiers: {phone: phone}
 columns: {page: text}
 ";
 
-/// A sequencer with all that it stands on, and one producer.
+/// A running sequencer with its dependencies, and one producer.
 pub(super) struct Desk {
     pub(super) node: Alone,
     pub(super) directory: Arc<Directory>,
@@ -43,7 +43,7 @@ pub(super) struct Desk {
 }
 
 impl Desk {
-    /// One that leads, over the table `visits`.
+    /// Starts a leading sequencer, with the table `visits`.
     pub(super) async fn open() -> Self {
         let node = Alone::start().await;
         let key = HashKey::from_bytes(&[5; 32]).expect("a key");
@@ -83,19 +83,19 @@ impl Desk {
         desk
     }
 
-    /// Where a node's objects lie.
+    /// The directory of a node's objects.
     pub(super) fn objects(node: &Alone) -> PathBuf {
         node.folder.path().join("objects")
     }
 
-    /// Definitions, by way of the sequencer.
+    /// Applies definitions through the sequencer.
     pub(super) async fn define(&self, yaml: &str) -> Result<()> {
         let documents: ApplyDocuments = documents(yaml);
         let request = RequestId(tagma_store::Nonce::random().to_string());
         self.handle.define(documents, request).await.map(drop)
     }
 
-    /// The producer's next rows, one visit by each phone, prepared by what is defined now.
+    /// A write with one visit for each phone, prepared under the current definitions.
     pub(super) fn prepare(&self, sequence: u64, phones: &[&str]) -> PreparedWrite {
         let text = |values: &[&str]| -> ArrayRef { Arc::new(StringArray::from(values.to_vec())) };
         let pages = vec!["home"; phones.len()];

@@ -63,7 +63,7 @@ async fn an_erasure_overtakes_a_merge_and_reaches_every_shard() {
         assert!(erased.rows.iter().eq([7, 9]));
     }
 
-    // The rows of the merge had been read before.
+    // The rows of the merge were read before the erasure.
     let landing = MergedRows {
         people: vec![person(2)],
         ..leaving(decided)

@@ -9,7 +9,7 @@ use super::{
     tables::{prepare, raw, text},
 };
 
-/// Rows that may name a person twice.
+/// A table whose rows can have two identifiers.
 const CONTACTS: &str = "identifier: mail
 ---
 table: contacts

@@ -1,4 +1,4 @@
-//! An operator's word, between writes.
+//! Tests of operators' identity changes between writes.
 
 use std::{io::Cursor, sync::Arc};
 
@@ -47,13 +47,13 @@ pub(super) async fn change(
         .await
 }
 
-/// Why a change cannot be.
+/// The kind and message of the error with which a change is rejected.
 async fn refused(desk: &Desk, wanted: PeopleChange) -> (ErrorKind, String) {
     let error = change(desk, "refused", wanted).await.expect_err("refused");
     (error.kind(), error.to_string())
 }
 
-/// Two people, of whom the second is merged into the first by an operator; the decision's index.
+/// Creates two people, merges the second into the first manually, and returns the decision's index.
 pub(super) async fn merged(desk: &Desk) -> LogIndex {
     let write = desk.handle.write(desk.prepare(1, &["100", "200"])).await;
     assert_eq!(write.expect("taken").created, 2);
@@ -70,7 +70,7 @@ pub(super) async fn merged(desk: &Desk) -> LogIndex {
     );
     let pending = desk.node.raft.catalog().pending_merges.clone();
     assert_eq!(pending.get(&person(2)), Some(&merged.index));
-    // Sent again it is the same request; under another name it is another one.
+    // A retry with the same request ID gets the same outcome; another ID is a new request.
     assert_eq!(change(desk, "merge", merge.clone()).await, Ok(merged));
     assert_eq!(refused(desk, merge).await.0, ErrorKind::Conflict);
     merged.index
@@ -143,7 +143,7 @@ async fn a_merge_is_undone_once_it_has_landed_and_its_rows_come_back() {
     desk.close().await;
 }
 
-/// Three rows of the holder: two that came in under the person who is back, one of its own.
+/// Three rows of the holder: two whose origin is the unmerged person, and one of its own.
 fn rows() -> bytes::Bytes {
     let numbers = |values: [i64; 3]| -> ArrayRef { Arc::new(Int64Array::from(values.to_vec())) };
     let (own, back) = (person(1).get(), person(2).get());
@@ -158,7 +158,7 @@ fn rows() -> bytes::Bytes {
     stream.into_inner().expect("finished").into()
 }
 
-/// What a shard finds in an entry, its streams decoded to (oneid, `_seq`).
+/// A shard's section of an entry, with its rows decoded to (oneid, `_seq`).
 struct Found {
     people: tagma_core::journal::PeopleMoves,
     moved: Vec<(i64, i64)>,
@@ -188,7 +188,7 @@ async fn section(desk: &Desk, index: LogIndex, shard: u16) -> Found {
     }
 }
 
-/// Rows go to whom they came in under; the holder loses what was collected, and no more.
+/// Checks that rows move to their origin, and that the holder loses only the collected rows.
 async fn check_landing(desk: &Desk, index: LogIndex, read_at: LogIndex) {
     let back = person(2).get();
     let found = section(desk, index, 2).await;
@@ -243,10 +243,10 @@ async fn separations_identifiers_and_quarantine_are_judged_where_they_stand_in_t
     assert_eq!(refused(&desk, release).await, (ErrorKind::Conflict, not_in));
     let nobody = PeopleChange::Unmerge(NamedPerson::OneId(OneId::new(person(1).shard(), 9)));
     assert_eq!(refused(&desk, nobody).await.0, ErrorKind::NotFound);
-    // A record brings the identifier again: somebody new.
+    // A record with the unbound identifier creates a new person.
     let written = desk.handle.write(desk.prepare(2, &["200"])).await;
     assert_eq!(written.expect("taken").created, 1);
-    // A name that was used for something else.
+    // A request ID that is reused for another change returns the first outcome.
     let other = change(
         &desk,
         "lift",

@@ -20,7 +20,7 @@ use crate::{
     testing::{Alone, documents},
 };
 
-/// A sequencer whose identity map follows nothing, so that it waits before it leads.
+/// A sequencer whose identity map never advances, so that it never starts to serve requests.
 fn held_up(node: &Alone) -> (Sequencer, SequencerHandle) {
     held_up_on(&node.raft, &Desk::objects(node))
 }
@@ -50,7 +50,7 @@ async fn a_full_queue_refuses_with_a_hint() {
     assert_eq!(error.kind(), ErrorKind::Exhausted, "{error}");
     assert!(error.retry_after().is_some_and(|ms| ms > 0));
     assert_eq!(error.reason(), Some(ErrorReason::QueueFull));
-    // Who hands leadership over ends what is under way, however much waits.
+    // A barrier, as for a leadership transfer, waits for a full queue instead of failing.
     assert!(handle.still().now_or_never().is_none(), "it waits for room");
 }
 
@@ -61,7 +61,7 @@ async fn who_waits_for_a_leader_that_is_gone_is_told() {
     let stop = CancellationToken::new();
     let before = node.raft.catalog().applied;
     let task = tokio::spawn(sequencer.run(stop.clone()));
-    // Its barrier is in the log: it waits for the map now, and requests wait for it.
+    // Once its barrier entry is applied, the sequencer waits for the map, and requests queue up.
     node.until(|catalog| catalog.applied > LogIndex(before.0))
         .await;
     let requests = (0..3).map(|number| {
@@ -88,7 +88,7 @@ async fn a_new_leader_takes_nothing_before_its_map_has_what_came_before() {
     let before = node.raft.catalog().applied;
     let task = tokio::spawn(sequencer.run(stop.clone()));
     node.until(|catalog| catalog.applied > before).await;
-    // The log goes on, far longer than a definition takes.
+    // Commit other entries for far longer than a definition would take.
     let others = async {
         for _ in 0..20 {
             node.propose(Command::Barrier).await;

@@ -1,11 +1,11 @@
-//! Writes that are sent again while the first attempt is under way.
+//! Tests of writes that are retried while the first attempt is in flight.
 
 use super::desk::Desk;
 
 #[tokio::test]
 async fn a_retry_is_never_told_more_than_has_become_of_the_first_attempt() {
     let desk = Desk::open().await;
-    // Nothing can be put where a file has the folder's name.
+    // A file in place of the journal directory makes every put fail.
     let folder = Desk::objects(&desk.node).join("journal");
     std::fs::write(&folder, "in the way").expect("written");
     let attempt = || desk.handle.write(desk.prepare(1, &["100"]));

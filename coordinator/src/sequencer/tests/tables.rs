@@ -1,4 +1,4 @@
-//! Rows of tables with a key, rows of nobody, and writes that meet a table that becomes wider.
+//! Tests of keyed tables, reference tables, and writes during a widening of a table's columns.
 
 use std::sync::Arc;
 
@@ -112,7 +112,7 @@ async fn rows_of_nobody_come_to_every_shard_and_are_counted_once() {
     desk.define(STORES).await.expect("defined");
     let catalog = desk.node.raft.catalog();
     let write = prepare(&desk, &catalog, stores(&desk, 1)).expect("prepared");
-    // In one batch with rows of people, so that neither takes the other's identifiers.
+    // Batch it with rows of people, to check that their identifiers are not mixed up.
     let visits = desk.prepare(2, &["100", "200", "100"]);
     let bytes = write.bytes as u64;
     let (stored, visited) = tokio::join!(desk.handle.write(write), desk.handle.write(visits));
@@ -178,7 +178,7 @@ async fn a_write_that_was_prepared_before_its_table_became_wider_counts() {
     };
     assert_eq!(amount_at(narrow), (ColumnType::Int, false));
     assert_eq!(amount_at(catalog.applied), (decimal, true));
-    // A client that does not know it yet sends ints; they are stored as decimals.
+    // A client with the old schema sends ints, which are stored as decimals.
     let late = prepare(&desk, &catalog, lines(&desk, 2)).expect("prepared");
     let stored = late.columns.schema();
     let field = stored.field_with_name("amount").expect("stored");

@@ -21,7 +21,7 @@ use crate::{
     service::Context,
 };
 
-/// Values that one report describes.
+/// Maximum number of examples in a report.
 const EXAMPLES_MAX: usize = 10;
 
 /// The identifiers that some loads quarantined.
@@ -81,7 +81,7 @@ impl IdentityService {
     /// The identifiers that records of `producers` took beyond their sharing limit.
     ///
     /// # Errors
-    /// Those of workers and of the identity map.
+    /// If reading from a worker or the identity map fails.
     pub(crate) async fn quarantined_by(&self, producers: &[u64]) -> Result<QuarantineReport> {
         let context = self.context();
         let producers: BTreeSet<u64> = producers.iter().copied().collect();

@@ -1,7 +1,7 @@
 //! Named points at which tests kill the process, and their set-up from the environment.
 //!
-//! Owns the list of names and the way to die (`SIGKILL`, so that nothing is flushed or unwound).
-//! Without the feature `failpoints`, which only test builds turn on, [`crash_point`] is nothing.
+//! Owns the list of names and how the process dies (`SIGKILL`, so nothing is flushed or unwound).
+//! Without the feature `failpoints`, which only test builds enable, [`crash_point`] is a no-op.
 
 #[cfg(all(test, feature = "failpoints"))]
 mod kill_tests;
@@ -9,21 +9,21 @@ mod setup;
 
 pub use setup::{Error, VARIABLE, init_crash_points};
 
-/// Every crash point. A name says the way through the system and the step that it stands at.
+/// All crash points. Each name has the form `operation.step`.
 pub const CRASH_POINTS: &[&str] = &[
     // A put to a local directory, `durable_local`.
     "put.before_stage",    // nothing written yet
-    "put.after_stage",     // payload written to its stage, not fsynced
-    "put.after_fsync",     // stage fsynced, not at its destination
+    "put.after_stage",     // staging file written, not fsynced
+    "put.after_fsync",     // staging file fsynced, not at its destination
     "put.after_link",      // at its destination, the directory not fsynced
-    "put.after_dir_fsync", // durable, not answered
+    "put.after_dir_fsync", // durable, not returned
     // A data batch at the leader.
     "commit.before_put",     // batch resolved, its object not put
     "commit.after_put",      // object durable, not referenced
-    "commit.before_propose", // its turn in the order has come
-    "commit.after_propose",  // the log has taken the entry
-    "commit.before_ack",     // applied, the client not told
-    // One entry on its way into a coordinator's state.
+    "commit.before_propose", // next in order, not proposed
+    "commit.after_propose",  // the entry is committed
+    "commit.before_ack",     // applied, not acknowledged
+    // A coordinator applying one log entry.
     "apply.before",         // committed, not applied
     "apply.after_catalog",  // the catalog has it
     "apply.after_identity", // the identity map has it
@@ -55,27 +55,27 @@ pub const CRASH_POINTS: &[&str] = &[
     "checkpoint.after_put",     // checkpoint object durable
     "checkpoint.before_commit", // not proposed
     "checkpoint.after_commit",  // committed, layers not folded
-    // The leader settling people after a load was undone.
-    "undo.after_retract", // the load's rows are nobody's, nobody was looked at
-    "undo.before_settle", // people were looked at, nothing else is taken
-    "undo.after_settle",  // some people are settled
-    "undo.before_finish", // all are, the catalog does not know
-    "undo.after_finish",  // it does, who waits was not told
-    // People resolved anew by other rules.
-    "reresolve.after_begin",   // rules rest, nobody was looked at
-    "reresolve.before_change", // people were looked at, nothing else is taken
-    "reresolve.after_change",  // some people are as the rules say
-    "reresolve.before_finish", // all are, the catalog does not know
-    "reresolve.after_finish",  // it does, who waits was not told
+    // The leader repairing identities after a load was undone.
+    "undo.after_retract", // the load's rows are removed, no person is read yet
+    "undo.before_settle", // rows are read, the write barrier is held
+    "undo.after_settle",  // some people are repaired
+    "undo.before_finish", // all are done, not recorded in the catalog
+    "undo.after_finish",  // recorded, the client not notified
+    // The leader re-resolving people under changed rules.
+    "reresolve.after_begin",   // begun, no person is read yet
+    "reresolve.before_change", // rows are read, the write barrier is held
+    "reresolve.after_change",  // some people are re-resolved
+    "reresolve.before_finish", // all are done, not recorded in the catalog
+    "reresolve.after_finish",  // recorded, the client not notified
     // The leader moving child rows to their parents.
     "children.after_hints",   // the hints are taken, and exist only in memory
     "children.after_refresh", // the parent's key map has the rewritten origins
     "children.after_scan",    // the rows to move are known, and none is copied
     "children.after_copy",    // one request of copies is committed
-    // The leader deleting objects that nothing names.
+    // The leader deleting unreferenced objects.
     "clean.before_delete", // chosen, still there
     "clean.after_delete",  // gone
-    // A backup on its way to its place.
+    // A backup being copied to its destination.
     "backup.after_copy",  // an object is copied, others are not
     "backup.before_keep", // all are, no backup names them
     // The snapshots of a scheduled export.
@@ -90,11 +90,11 @@ pub const CRASH_POINTS: &[&str] = &[
     "rewrite.after_propose",  // the versions name them
 ];
 
-/// Kills the process if the point `name`, one of [`CRASH_POINTS`], is set to `return`. Set to
-/// `return(FOLDER)` it stands still there while a test keeps the point's gate shut. Takes any other
-/// action of the `fail` crate (sleep, pause, …) as it is.
+/// Kills the process if the point `name`, one of [`CRASH_POINTS`], is set to `return`. If it is set
+/// to `return(FOLDER)`, blocks while a test holds the lock on the point's gate file. All other
+/// actions of the `fail` crate (sleep, pause, …) work as usual.
 ///
-/// Blocks as those actions do, which is what a test asks for.
+/// These actions block the calling thread, which is what the tests need.
 #[inline]
 pub fn crash_point(name: &'static str) {
     debug_assert!(
@@ -129,17 +129,17 @@ pub fn injected_clock_offset_us() -> i64 {
     offset.flatten().unwrap_or(0)
 }
 
-/// Stands still at the point `name` as long as its gate is shut: `FOLDER/PROCESS/NAME/gate`, a file
-/// that a test has locked. A file beside it tells the test of each thread that stands there.
+/// Blocks at the point `name` while a test holds the lock on `FOLDER/PROCESS/NAME/gate`. Each
+/// blocked thread creates a file next to it, so that the test can count them.
 #[cfg(feature = "failpoints")]
 fn stand(name: &str, folder: &std::path::Path) {
     let place = folder.join(std::process::id().to_string()).join(name);
-    // Without a gate nobody is to stand here.
+    // Without a gate file, the test does not want this point to block.
     let Ok(gate) = std::fs::File::open(place.join("gate")) else {
         return;
     };
     let own = place.join(crate::object::Nonce::random().to_string());
-    // Where this fails, the gate is being opened, and nobody counts any more.
+    // This fails only while the test is removing the gate, and no longer counts the files.
     let _told = std::fs::write(own, "");
     // A blocked runtime thread can stall unrelated tasks and all I/O, unless it hands them over.
     let flavor = tokio::runtime::Handle::try_current().map(|runtime| runtime.runtime_flavor());

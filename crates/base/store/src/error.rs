@@ -21,7 +21,7 @@ pub enum Error {
         /// Key of the object.
         key: String,
     },
-    /// The key is taken by an object that another writer created.
+    /// The key already has an object that another writer created.
     #[error("object {key} already exists and was created by another writer")]
     Exists {
         /// Key of the object.
@@ -57,7 +57,7 @@ pub enum Error {
         /// Version that this build reads and writes.
         supported: u16,
     },
-    /// The store answered neither yes nor no to a create, and reading back failed as well.
+    /// A create had no definite outcome, and reading the object back failed as well.
     #[error("it is unknown whether object {key} was created")]
     OutcomeUnknown {
         /// Key of the object.
@@ -73,31 +73,31 @@ pub enum Error {
          OSS, COS or OBS bucket, with versioning disabled; OBS may not support them at all)"
     )]
     NotCreateOnly {
-        /// What the store calls itself.
+        /// The display name of the store.
         store: String,
     },
-    /// The store did not give back what was put a moment before.
+    /// The store returned different bytes than were just written.
     #[error("{store} returned different bytes than were written: check the volume or bucket")]
     NotFaithful {
-        /// What the store calls itself.
+        /// The display name of the store.
         store: String,
     },
-    /// Options of a bucket that cannot work.
+    /// The options of a bucket are invalid.
     #[error("cannot reach {store}: {what}")]
     Settings {
         /// The bucket.
         store: String,
-        /// What is wrong and what would be right.
+        /// What is wrong, and how to fix it.
         what: String,
     },
-    /// The bucket does not let us in, and will not until somebody acts.
+    /// The bucket rejects requests, and will until an operator fixes its settings.
     #[error("{store} rejected the request: {advice}")]
     Refused {
-        /// What the store calls itself.
+        /// The display name of the store.
         store: String,
         /// What to do.
         advice: &'static str,
-        /// Its reply.
+        /// The bucket's error.
         #[source]
         source: object_store::Error,
     },
@@ -124,7 +124,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// What the caller should do.
+    /// The kind of error, which determines how the caller reacts.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::NotFound { .. } => ErrorKind::NotFound,
@@ -154,7 +154,7 @@ impl Error {
         }
     }
 
-    /// Damage in `object`.
+    /// A `Corrupt` error for `object`.
     pub(crate) fn corrupt(object: &str, what: impl Into<String>) -> Self {
         Self::Corrupt {
             object: object.to_owned(),
@@ -167,7 +167,7 @@ fn access_kind(error: &object_store::Error) -> ErrorKind {
     use object_store::Error as E;
     match error {
         E::NotFound { .. } => ErrorKind::NotFound,
-        // Whose object it is has been looked at before: there was none, and others were putting.
+        // `create` has read back and found no object: a concurrent put conflicted, so retry.
         E::AlreadyExists { .. } | E::Precondition { .. } => ErrorKind::Unavailable,
         E::NotModified { .. } => ErrorKind::Conflict,
         E::InvalidPath { .. } | E::UnknownConfigurationKey { .. } => ErrorKind::Invalid,

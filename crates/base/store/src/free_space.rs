@@ -1,12 +1,12 @@
-//! How much room a disk has left.
+//! Measures free disk space.
 
 use std::io;
 use std::path::Path;
 
-/// Bytes that this process may still write to the disk on which `folder` lies. Blocks for a moment.
+/// Bytes available to this process on the file system of `folder`. Blocks briefly.
 ///
 /// # Errors
-/// Of the system, where the folder is not there.
+/// If `statvfs` fails, as for a missing directory.
 pub fn free_space(folder: &Path) -> io::Result<u64> {
     let disk = rustix::fs::statvfs(folder)?;
     Ok(disk.f_bavail.saturating_mul(disk.f_frsize))

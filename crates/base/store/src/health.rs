@@ -16,7 +16,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Requests overlap, so a store with any lower latency passes every check.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The checks after a response in which a node that reads and writes nothing sends no request.
+/// Number of checks after a response during which an idle node sends no request.
 pub(crate) const IDLE_CHECKS: u32 = 6;
 
 const STORE_FAULT: &str = "requests to the object store fail or time out";

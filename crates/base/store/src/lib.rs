@@ -1,4 +1,4 @@
-//! The durable object store of Tagma: where bytes are when an acknowledgement says "durable".
+//! The durable object store of Tagma, in a local directory or a bucket.
 //!
 //! Owns:
 //! - [`DurableLocal`], an `object_store::ObjectStore` over a directory whose puts, copies and

@@ -1,9 +1,8 @@
 //! `Store`: the handle by which coordinators and workers reach stored objects.
 //!
-//! Owns the outcome of creates (whose object is it?), key validation and the error kinds. Must
-//! not overwrite a framed object; only `write_file` replaces what it finds. Does not
-//! retry reads: the cloud clients below it do, and what a local file system refuses once it refuses
-//! again.
+//! Owns the outcome of creates (which writer's object is stored), key validation and the error
+//! kinds. Must not overwrite a framed object; only `write_file` replaces an existing one. Does not
+//! retry reads: the cloud clients already do, and a local read would fail again.
 
 use std::fmt;
 use std::ops::Range;
@@ -52,10 +51,10 @@ pub struct Store {
     disk_cache: Option<DiskCache>,
 }
 
-/// How long writes to a directory are worth gathering before they are put: a put is an fsync.
+/// How long writes to a directory are batched before a put, which costs an fsync.
 const GATHER_LOCAL: Duration = Duration::from_millis(50);
 
-/// The same for a bucket: a put is a request, slower and paid for.
+/// How long writes to a bucket are batched: a put is a request, which is slower and billed.
 const GATHER_BUCKET: Duration = Duration::from_millis(250);
 
 impl Store {
@@ -77,10 +76,10 @@ impl Store {
         })
     }
 
-    /// A store in a bucket, with credentials of the environment (`AWS_…`). Reaches nothing yet.
+    /// A store in a bucket, with the credentials that `options` select. Sends no request yet.
     ///
     /// # Errors
-    /// `Settings` where the options cannot work.
+    /// `Settings` if the options are invalid.
     pub fn open_bucket(url: &BucketUrl, options: &BucketOptions) -> Result<Self> {
         Ok(Self {
             gather: GATHER_BUCKET,
@@ -122,18 +121,18 @@ impl Store {
         self.location.as_deref()
     }
 
-    /// The folder that objects lie in, if it is one.
+    /// The store's directory; `None` for a bucket.
     pub fn folder(&self) -> Option<&Path> {
         self.folder.as_deref().map(PathBuf::as_path)
     }
 
-    /// How long small writes should be gathered, while another is under way, before they are put
-    /// as one object.
+    /// How long small writes should be batched, while another put is in flight, before they are
+    /// stored as one object.
     pub fn gather(&self) -> Duration {
         self.gather
     }
 
-    /// The implementation beneath, for readers that speak its trait (SQL scans).
+    /// The underlying `ObjectStore`, for readers that need that trait (SQL scans).
     pub fn object_store(&self) -> Arc<dyn ObjectStore> {
         Arc::clone(&self.inner)
     }
@@ -218,7 +217,7 @@ impl Store {
             .map_err(failed)
     }
 
-    /// The whole object, piece by piece as it comes; for what is too large to be held.
+    /// The whole object as a stream, for objects that are too large to keep in memory.
     ///
     /// # Errors
     /// `NotFound` if there is none; `Access`, in the stream as well.
@@ -354,7 +353,7 @@ impl Store {
     /// Deletes the object; on success it is gone for good.
     ///
     /// # Errors
-    /// `NotFound` if there is none (S3 does not tell, and succeeds).
+    /// `NotFound` if there is none, except on S3, which reports success.
     #[tagma_macros::boxed]
     pub async fn delete(&self, key: &str) -> Result<()> {
         let location = object_path(key)?;
@@ -374,8 +373,8 @@ impl Store {
         }
     }
 
-    /// Shows that the store is fit: it looks for an object that is not there, creates it, tries
-    /// to create it again, reads it back and deletes it. Call it at start.
+    /// Checks that the store is usable: looks up a missing object, creates it, tries to create it
+    /// again, reads it back and deletes it. Call it at start.
     ///
     /// # Errors
     /// `NotCreateOnly` if the second create succeeds: such a store must not be used.
@@ -405,7 +404,7 @@ impl Store {
         self.probes.responds(self.inner.as_ref()).await
     }
 
-    /// Tells a range past the end of the object from a failed read.
+    /// The error for a failed range read: `Corrupt` if the object is too short for the range.
     async fn explain_range(
         &self,
         key: &str,

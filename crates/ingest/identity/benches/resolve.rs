@@ -3,7 +3,7 @@
 //! `cargo bench -p tagma-identity --bench resolve [-- [limits] IDENTIFIERS…]`, one million by
 //! default. A person has three identifiers and two records with two of them each; batches have
 //! 20,000 records. With `limits`, each type may have three values per person in a week, so that
-//! every new identifier asks the rules.
+//! every new identifier is checked against a limit.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
@@ -20,8 +20,8 @@ use tagma_identity::{
 
 const RECORDS_PER_BATCH: u64 = 20_000;
 const SHARDS: u16 = 64;
-/// Identifiers in memory after which a checkpoint takes them, as servers do it: at least so many,
-/// and one part of so many of the whole map.
+/// The checkpoint threshold that servers use: (minimum identifiers in memory, divisor for their
+/// minimum share of the whole map).
 const FOLD_AT: (usize, u64) = (262_144, 32);
 
 fn main() {
@@ -87,7 +87,7 @@ fn run(people: u64, rules: &Rules) {
     let mut resolver = Resolver::new();
     let mut most_memory = 0.0f64;
     let started = Instant::now();
-    // The first records of everybody, then the second ones.
+    // The first record of every person, then the second ones.
     for round in 0..2 {
         for start in (0..people).step_by(RECORDS_PER_BATCH as usize) {
             let end = people.min(start + RECORDS_PER_BATCH);
@@ -122,7 +122,7 @@ fn batch(
 ) {
     let values: Vec<[String; 2]> = people
         .map(|person| {
-            // Neighbours in time are no neighbours in value.
+            // Scatter the values, so that consecutive people do not have consecutive numbers.
             let person = person.wrapping_mul(0x9e37_79b1) % (1 << 40);
             [0, 1].map(|number| format!("+86{}{person:011}", round + number))
         })
@@ -218,7 +218,7 @@ fn report(
     println!("  the slowest one in        {slowest:>8.2} s");
     let open = || {
         let begun = Instant::now();
-        // As a node that starts: it trusts no file before it has read it.
+        // Like a starting node, verify every file before opening it.
         for file in &files.files {
             tagma_identity::verify_file(dir.path(), file).unwrap();
         }

@@ -1,4 +1,4 @@
-//! From options to clients: addresses, credentials, patience.
+//! Builds bucket clients from options: endpoints, credentials, timeouts and retries.
 //!
 //! Reads the environment, and must not print what it finds there.
 
@@ -20,13 +20,13 @@ use super::url::{BucketUrl, Provider, aws_endpoint};
 use super::{encryption, native};
 use crate::error::{Error, Result};
 
-/// Pauses between repetitions grow to this.
+/// Maximum backoff between retries.
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
-/// The bucket. Reaches nothing yet.
+/// Creates the client of a bucket. Sends no request yet.
 ///
 /// # Errors
-/// `Settings` where the options cannot work.
+/// `Settings` if the options are invalid.
 pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn ObjectStore>> {
     let wrong = |what: String| Error::Settings {
         store: url.to_string(),
@@ -91,10 +91,10 @@ fn check_credentials(provider: Provider, base: &AmazonS3Builder) -> Result<(), S
     ))
 }
 
-/// Where requests go.
+/// The region and endpoint for requests.
 struct Address {
     region: String,
-    /// With the bucket in it, unless it is path style.
+    /// Includes the bucket in its host name, unless path-style addressing is used.
     endpoint: String,
 }
 
@@ -131,7 +131,7 @@ fn address(
         .or_else(|| set(AmazonS3ConfigKey::Endpoint));
     let region = match (region, &given, url.provider) {
         (Some(region), _, _) => region,
-        // Those who name an endpoint of their own need no region; requests are signed with one.
+        // A custom endpoint needs no region, but request signing does, so use a default.
         (None, Some(_), Provider::S3) => "us-east-1".to_owned(),
         (None, Some(_), _) => "default".to_owned(),
         (None, None, _) => {
@@ -143,7 +143,7 @@ fn address(
     Ok(Address { region, endpoint })
 }
 
-/// The service's URL, with the bucket in its host where requests are to look like that.
+/// The service's URL, with the bucket in its host name unless path-style addressing is used.
 fn endpoint(service: &str, url: &BucketUrl, options: &BucketOptions) -> Result<String, String> {
     let service = service.trim_end_matches('/');
     let (scheme, host) = match service.split_once("://") {

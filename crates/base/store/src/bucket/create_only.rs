@@ -1,11 +1,11 @@
-//! `Bucket`: the object store trait over a bucket whose create-only puts are create-only.
+//! `Bucket`: an `ObjectStore` over a bucket, whose create-only puts work with every provider.
 //!
-//! Owns the choice of client for a put. What forbids a put to overwrite is a header, another one
-//! for each provider. So create-only puts go through a second client that sends it, signed, with
-//! every request, and as overwriting puts, which they then are not. `object_store`'s own way to
-//! create knows only the header of S3, and gives up at a time-out, since it cannot know that
-//! repeating is harmless; here the nonce in the object tells (`store/create.rs`). That the header
-//! is honoured is for the probe at start to show.
+//! Chooses the client for each put. Every provider has its own header that forbids overwriting. So
+//! create-only puts go through a second client, which signs and sends that header with every
+//! request, and are passed to it in overwrite mode. `object_store`'s own create mode supports only
+//! the header of S3, and gives up after a timeout because it cannot know that a retry is safe. Here
+//! the nonce in the object makes it safe (`store/create.rs`). The startup probe checks that the
+//! header is honoured.
 
 use std::fmt;
 use std::sync::Arc;
@@ -26,13 +26,13 @@ use super::meter::Meter;
 use super::options::BucketOptions;
 use super::url::BucketUrl;
 
-/// A folder of a bucket.
+/// The objects under one prefix of a bucket.
 #[derive(Debug)]
 pub(super) struct Bucket {
     url: BucketUrl,
     meter: Meter,
     plain: Arc<dyn ObjectStore>,
-    /// For create-only puts. `None`: those of `plain` work.
+    /// The client for create-only puts; `None` if `plain` supports them.
     forbidding: Option<PrefixStore<AmazonS3>>,
     /// For other puts, if they request server-side encryption.
     encrypting: Option<PrefixStore<AmazonS3>>,

@@ -1,13 +1,13 @@
 //! A bucket of S3 or a compatible service, of Google or of Azure, as an object store.
 //!
-//! Owns how such a bucket is named and reached: address, credentials from the environment,
-//! patience with replies, and by which header a put is made to fail where the key is taken. The
-//! protocol itself is `object_store`'s.
+//! Owns how such a bucket is named and reached: endpoint, credentials from the environment,
+//! timeouts and retries, and the header that makes a put fail if the key exists. `object_store`
+//! implements the protocol itself.
 //!
 //! Credentials are never printed.
 //!
-//! Must not interpret object contents, and must not decide whose object it is: a put repeated
-//! after a lost answer finds its own object, which `store/create.rs` knows how to tell.
+//! Must not interpret object contents or decide which writer created an object: a put that is
+//! retried after a lost response finds its own object, which `store/create.rs` recognises.
 
 mod client;
 mod connector;

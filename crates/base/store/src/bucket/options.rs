@@ -1,23 +1,23 @@
-//! How a bucket is reached.
+//! The options for connecting to a bucket.
 
 use std::fmt;
 use std::time::Duration;
 
-/// Where a bucket is and how long its replies are waited for. What is not given comes from the
-/// environment (`AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, `AWS_REGION`), or is its provider's.
+/// The connection settings of a bucket. Unset values come from the environment
+/// (`AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, `AWS_REGION`) or from the provider's defaults.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BucketOptions {
     /// URL of the service, without the bucket.
     pub endpoint: Option<String>,
     /// Region, as the provider names it.
     pub region: Option<String>,
-    /// Whether the bucket stands in the path of URLs (MinIO) instead of before the host.
+    /// Whether the bucket is in the URL's path (as for MinIO) instead of in the host name.
     pub path_style: bool,
     /// Whether an endpoint without TLS is accepted.
     pub allow_http: bool,
-    /// By what requests are signed.
+    /// The credentials that sign requests.
     pub credentials: Credentials,
-    /// How long and how often.
+    /// Timeouts and retries.
     pub patience: Patience,
     /// The server-side encryption that every write requests.
     pub encryption: Encryption,
@@ -38,19 +38,18 @@ pub enum Encryption {
     },
 }
 
-/// By what requests are signed. Never printed.
+/// The credentials that sign requests. Never printed.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub enum Credentials {
-    /// What the process finds around it, as for every client of S3: `AWS_ACCESS_KEY_ID` and
-    /// `AWS_SECRET_ACCESS_KEY` (`AWS_SESSION_TOKEN`), a web identity, a container's or an
-    /// instance's role.
+    /// The standard sources of S3 clients: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`
+    /// (`AWS_SESSION_TOKEN`), a web identity, or the role of a container or an instance.
     #[default]
     Environment,
-    /// These, and nothing of the environment.
+    /// An explicit access key. The environment is ignored.
     Keys {
-        /// Name of the key.
+        /// The access key ID.
         id: String,
-        /// The key.
+        /// The secret access key.
         secret: String,
     },
 }
@@ -64,21 +63,21 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// Time-outs and repetitions of requests.
+/// Timeouts and retries of requests.
 ///
-/// 5xx, 408, 429 and broken connections are tried again, with pauses that double and jitter;
-/// what a time-out leaves open is tried again where that is harmless.
+/// 5xx, 408, 429 and broken connections are retried with exponential backoff and jitter. A request
+/// that times out is retried only if that is safe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Patience {
-    /// For a connection.
+    /// Timeout for opening a connection.
     pub connect: Duration,
-    /// For a whole request. A download that is making progress continues with another one.
+    /// Timeout for a whole request. A download that is making progress continues with another one.
     pub request: Duration,
-    /// Repetitions of a request, at most.
+    /// Maximum number of retries of a request.
     pub retries: usize,
-    /// Pause before the first one.
+    /// Delay before the first retry.
     pub first_pause: Duration,
-    /// After this time since the first attempt there is no further one.
+    /// No retry starts later than this after the first attempt.
     pub retry_for: Duration,
 }
 
@@ -87,7 +86,7 @@ impl Default for Patience {
         Self {
             connect: Duration::from_secs(5),
             request: Duration::from_secs(60),
-            // More than fit into `retry_for`.
+            // So high that `retry_for` is the effective limit.
             retries: 1_000,
             first_pause: Duration::from_millis(100),
             retry_for: Duration::from_secs(90),

@@ -1,13 +1,13 @@
-//! What to do about a bucket that refuses us: the likely mistakes, told by their replies.
+//! Turns a bucket's rejection into advice for the operator on the likely misconfiguration.
 //!
-//! Owns sentences for operators. `object_store` keeps status codes in its text alone, so that is
-//! where they are looked for. Decides no outcome: that a put failed is known without it.
+//! `object_store` exposes status codes only in its error text, so the text is searched. The advice
+//! does not affect whether a put counts as failed.
 
 use std::error::Error as StdError;
 
 use object_store::Error;
 
-/// Replies that no repetition changes, by what their text holds, and what to do about them.
+/// Errors that no retry can fix: (substring of the error text, advice).
 const ADVICE: [(&str, &str); 9] = [
     (
         "169.254.169.254",
@@ -46,7 +46,7 @@ const CREDENTIALS: &str = "the credentials are invalid or lack permission: check
      AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the system clock, and grant permission to get, \
      put, delete and list objects (gs:// and az:// use the GOOGLE_… and AZURE_… variables)";
 
-/// What to do, if the error is a bucket's refusal.
+/// Advice for the operator, if the error is a known rejection by a bucket.
 pub(crate) fn advice(error: &Error) -> Option<&'static str> {
     let text = chain(error);
     let fits = |(part, _): &&(&str, &'static str)| text.contains(part);

@@ -1,13 +1,13 @@
 //! Names of buckets: `s3://bucket/prefix`, `oss://…`, `cos://…`, `obs://…`, `gs://…`, `az://…`.
 //!
-//! Owns what the schemes stand for. Reaches nothing.
+//! Maps each scheme to its provider. Makes no network requests.
 
 use std::fmt;
 use std::str::FromStr;
 
 use object_store::path::Path as ObjectPath;
 
-/// Whose bucket it is: how it is addressed, and what makes a put create-only.
+/// The storage provider, which determines the endpoint and how a put is made create-only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Provider {
     /// Amazon S3, MinIO, and everything else that honours `If-None-Match: *`.
@@ -46,7 +46,7 @@ impl Provider {
         }
     }
 
-    /// The header that makes a put fail where the key is taken, and its value.
+    /// The name and value of the header that makes a put fail if the key exists.
     pub(super) const fn forbidding_header(self) -> (&'static str, &'static str) {
         match self {
             Self::S3 | Self::Azure => ("if-none-match", "*"),
@@ -57,7 +57,7 @@ impl Provider {
         }
     }
 
-    /// Where buckets of a region are, unless an endpoint is given. Azure has accounts instead.
+    /// The default endpoint of a region. For Azure, `region` is the account name.
     pub(super) fn endpoint(self, region: &str) -> String {
         match self {
             Self::S3 => aws_endpoint("s3", region),
@@ -76,18 +76,18 @@ pub(super) fn aws_endpoint(service: &str, region: &str) -> String {
     format!("https://{service}.{region}.amazonaws.com{suffix}")
 }
 
-/// A bucket and a folder in it, which may be empty.
+/// A bucket and an optional key prefix in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BucketUrl {
-    /// Whose bucket.
+    /// The storage provider.
     pub provider: Provider,
     /// Its name.
     pub bucket: String,
-    /// Folder of all keys, without slashes at its ends; empty for the whole bucket.
+    /// The prefix of all keys, without leading or trailing slashes; empty for the whole bucket.
     pub prefix: String,
 }
 
-/// A text that names no bucket.
+/// The error for a string that is not a valid bucket URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{text}` is not a bucket URL: use s3://BUCKET[/PREFIX] (or oss://, cos://, obs://, gs://, \
@@ -98,7 +98,7 @@ pub struct WrongUrl {
 }
 
 impl BucketUrl {
-    /// Whether the text means a bucket, rightly or wrongly written, rather than a file.
+    /// Whether `text` has the scheme of a bucket URL, valid or not, rather than being a file path.
     pub fn is_meant(text: &str) -> bool {
         let schemes = Provider::ALL.map(Provider::scheme);
         let scheme = text.split_once("://").map(|(scheme, _)| scheme);

@@ -1,4 +1,4 @@
-//! Crash points kill: shown by running this test binary as a child with each `put` point set.
+//! Tests that crash points kill, by running this binary as a child with each `put` point set.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Output};
@@ -13,7 +13,7 @@ use crate::DurableLocal;
 const ROOT: &str = "TAGMA_STORE_TEST_ROOT";
 const SIGKILL: i32 = 9;
 
-/// Runs as the child of the tests below; alone it has nothing to do.
+/// The child process of the tests below. Does nothing when run directly.
 #[test]
 fn child_puts_three_objects() {
     let Ok(root) = std::env::var(ROOT) else {

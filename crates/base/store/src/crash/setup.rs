@@ -1,7 +1,7 @@
 //! Setting crash points and known bugs from an environment variable.
 //!
 //! Owns its syntax, `name=actions;name=actions`, with the actions of the `fail` crate:
-//! `flush.after_put=2*off->1*return` lets two pass and dies at the third.
+//! `flush.after_put=2*off->1*return` kills the process the third time it reaches that point.
 
 use std::env;
 
@@ -12,7 +12,7 @@ use super::{CLOCK_FAULT, CRASH_POINTS, JOB_FAULT};
 /// The environment variable that [`init_crash_points`] reads.
 pub const VARIABLE: &str = "TAGMA_FAILPOINTS";
 
-/// A setting of crash points that makes no sense.
+/// An invalid configuration of crash points.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {

@@ -81,7 +81,7 @@ impl DiskCache {
     /// verify its bytes.
     ///
     /// # Errors
-    /// Those of `download`.
+    /// The errors of `download`.
     pub async fn read_through<E>(
         &self,
         key: &str,
@@ -108,7 +108,7 @@ impl DiskCache {
         Ok(bytes)
     }
 
-    /// Taken before the request whose bytes are inserted.
+    /// The current generation. Read it before the request whose bytes are passed to `insert`.
     pub(crate) fn generation(&self) -> u64 {
         self.0.index.lock().generation
     }

@@ -18,7 +18,7 @@ const ROOT: &str = "TAGMA_STORE_TEST_ROOT";
 const FAILING: &str = "TAGMA_STORE_TEST_FAILING";
 const SIGABRT: i32 = 6;
 
-/// Fails for what its name says.
+/// Fails the kind of fsync that its string names.
 #[derive(Debug)]
 struct Failing(String);
 
@@ -38,7 +38,7 @@ impl Fsync for Failing {
     }
 
     fn directory(&self, _directory: &File, path: &Path) -> io::Result<()> {
-        // Those of opening must succeed: only directories below the root are failed.
+        // The fsyncs during `open` must succeed, so only a directory below the root fails.
         if path.ends_with("folder") {
             self.outcome("directory")
         } else {
@@ -47,7 +47,7 @@ impl Fsync for Failing {
     }
 }
 
-/// Runs as the child of the test below; alone it has nothing to do.
+/// The child process of the test below. Does nothing when run directly.
 #[test]
 fn child_puts_one_object() {
     let (Ok(root), Ok(failing)) = (std::env::var(ROOT), std::env::var(FAILING)) else {

@@ -1,8 +1,8 @@
 //! Directories of objects: created when first needed, durable before anything is put in them.
 //!
-//! Owns the memory of which directories this handle has made durable. A directory that exists
-//! may still be unknown to the disk (another process made it and has not fsynced yet), so each is
-//! made durable once per handle, whether it existed or not.
+//! Tracks which directories this handle has made durable. An existing directory may not be durable
+//! yet (another process created it and has not fsynced), so each is fsynced once per handle,
+//! whether it existed or not.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -21,7 +21,7 @@ pub(super) struct Directories {
     durable: Mutex<BTreeSet<PathBuf>>,
 }
 
-/// An open directory that is itself durable and whose entries can be made so.
+/// An open, durable directory, whose entries can be fsynced.
 #[derive(Debug)]
 pub(super) struct Directory<'a> {
     file: File,
@@ -44,8 +44,8 @@ impl Directories {
         if let Some(parent) = root.parent() {
             match File::open(parent) {
                 Ok(file) => fsync_or_die(fsync.directory(&file, parent), parent),
-                // A mount point may lie in a directory that this user may not read; whoever
-                // mounted it there is then its owner.
+                // A mount point's parent may be unreadable for this user. Its durability is then
+                // the responsibility of the administrator who mounted it.
                 Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
                 Err(error) => return Err(error),
             }
@@ -84,7 +84,7 @@ impl Directories {
         self.open_directory(&current)
     }
 
-    /// Opens the directory that `file`, which exists, lies in.
+    /// Opens the parent directory of `file` without creating it.
     pub(super) fn existing_parent_of(&self, file: &Path) -> object_store::Result<Directory<'_>> {
         let path = file.parent().unwrap_or(&self.root);
         let handle = File::open(path).map_err(lookup("open directory", path))?;

@@ -1,4 +1,4 @@
-//! A failed step of a local write, in the shape that the object store trait wants.
+//! Converts a failed step of a local write into an `object_store` error.
 //!
 //! Owns the wording. Keeps the `io::Error` as source, so that a full disk stays recognisable.
 
@@ -42,7 +42,7 @@ pub(super) fn step<'a>(
     }
 }
 
-/// As [`step`], where the object itself is looked for: a missing file is a missing object.
+/// As [`step`], for a step that accesses the object itself: a missing file becomes `NotFound`.
 pub(super) fn lookup<'a>(
     name: &'static str,
     path: &'a Path,
@@ -59,7 +59,7 @@ pub(super) fn lookup<'a>(
     }
 }
 
-/// The destination of a create-only step is taken.
+/// The error for a create-only write whose destination already exists.
 pub(super) fn taken(path: &Path, source: io::Error) -> object_store::Error {
     let path = path.display().to_string();
     object_store::Error::AlreadyExists {

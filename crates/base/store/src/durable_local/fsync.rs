@@ -1,8 +1,8 @@
 //! The only place that calls fsync, and the rule about its failure.
 //!
-//! Owns the seam by which tests watch and fail it. Must not retry: after a failed fsync the
-//! kernel may mark the lost pages clean, so a second call would succeed and lie ("Can
-//! Applications Recover from fsync Failures?", USENIX ATC 2020).
+//! The `Fsync` trait lets tests observe and fail it. Must not retry: after a failed fsync the
+//! kernel may mark the lost pages clean, so a second call would falsely succeed ("Can Applications
+//! Recover from fsync Failures?", USENIX ATC 2020).
 
 use std::fmt::Debug;
 use std::fs::File;

@@ -46,7 +46,7 @@ impl DurableLocal {
     /// processes left in its staging folder. Blocks.
     ///
     /// # Errors
-    /// Of the file system, if the directory cannot be created, read, written or locked.
+    /// If the directory cannot be created, read, written or locked.
     pub fn open(root: &Path) -> io::Result<Self> {
         Self::open_with(root, Arc::new(OsFsync))
     }

@@ -1,8 +1,8 @@
 //! Power cuts: a model of the disk that keeps only what was fsynced.
 //!
-//! Content reaches the model when its file is fsynced, a name when its directory is. After every
-//! answered operation the model must hold it, and at every single fsync it must hold no half
-//! object. Taking any one fsync out of the write path fails a test here.
+//! Content reaches the model when its file is fsynced, a name when its directory is. The model must
+//! contain every completed operation, and no partial object at any fsync. Removing any one fsync
+//! from the write path fails a test here.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -40,7 +40,7 @@ impl Disk {
     }
 }
 
-/// Performs no fsync but notes what it would have saved.
+/// Records what each fsync would have made durable, without performing it.
 #[derive(Debug)]
 struct Recorder {
     top: PathBuf,
@@ -48,7 +48,7 @@ struct Recorder {
 }
 
 impl Recorder {
-    /// What a cut now would leave below the directory `top`.
+    /// The objects that a power cut would now leave below the directory `top`.
     fn after_cut(&self) -> BTreeMap<String, Option<Vec<u8>>> {
         let top = std::fs::metadata(&self.top).expect("top").ino();
         let mut found = BTreeMap::new();
@@ -191,8 +191,8 @@ async fn copies_deletes_and_multipart_puts_survive() {
     fixture.assert_survivors(&[("n/b", "onetwo")]);
 }
 
-/// A process killed between its link and its fsync leaves an object that is visible and not
-/// durable; the next one that is told "exists" must be able to rely on it.
+/// A process killed between its link and its fsync leaves an object that is visible but not
+/// durable. The next writer that gets "exists" must be able to rely on it.
 #[tokio::test]
 async fn exists_is_answered_only_for_what_survives() {
     let fixture = open();

@@ -1,8 +1,8 @@
 //! The writing steps: put, link, copy, delete, each durable when it returns.
 //!
-//! Owns their order, which is what makes them safe; the module docs give the reasons. Blocks, so
-//! it runs on blocking threads only. Directories are opened before the step that they must
-//! witness: after that step nothing but an fsync may fail.
+//! Owns their order, which makes them safe; the parent module's docs give the reasons. Blocks, so
+//! it runs on blocking threads only. A directory is opened before the step that changes it, so that
+//! only its fsync can fail after that step.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
@@ -19,7 +19,7 @@ use super::staging::Stage;
 use super::volume::Volume;
 use crate::crash::crash_point;
 
-/// Whether a taken destination is replaced.
+/// Whether an existing destination is replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
     /// An existing object is an error.
@@ -73,7 +73,7 @@ pub(super) fn link(
     Ok(true)
 }
 
-/// Moves a completely written stage to `destination`.
+/// Moves a completely written staging file to `destination`.
 pub(super) fn publish(
     volume: &Volume,
     stage: Stage,
@@ -105,8 +105,8 @@ fn place(
     };
     if let Err(error) = outcome {
         if error.kind() == io::ErrorKind::AlreadyExists {
-            // Whoever is told "exists" may find the object to be its own and rely on it, while
-            // the thread that linked it has not come to its fsync yet.
+            // The caller may recognise the existing object as its own and rely on it, although the
+            // thread that linked it has not fsynced the directory yet.
             parent.sync();
             return Err(taken(destination, error));
         }

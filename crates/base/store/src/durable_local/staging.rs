@@ -1,8 +1,8 @@
-//! Files on their way: written under `.staging/` and moved to their destination when durable.
+//! Staging files: written under `.staging/`, and moved to their destination once durable.
 //!
-//! Owns `.staging/`: one folder per open handle, held by a lock that dies with its process, so
-//! that an opening process removes what dead ones left and never what a living one is writing.
-//! Nothing here needs to survive a power cut, so nothing here is fsynced but the staged content.
+//! Each open handle has a directory in `.staging/`, with a lock that is released when its process
+//! ends. Opening thus removes the leftovers of dead processes, and never the files of a live one.
+//! Nothing here must survive a power cut, so only the staged content is fsynced.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
@@ -18,10 +18,10 @@ use crate::object::Nonce;
 /// Name of the folder under the root.
 pub(super) const STAGING: &str = ".staging";
 
-/// Locked while a handle is opened, so that no folder is seen half made.
+/// Lock file that is held while a handle opens, so that no other sees its directory half created.
 const OPENING: &str = "opening";
 
-/// In each folder: locked as long as the handle that owns the folder lives.
+/// Lock file in each staging directory, held for the lifetime of the handle that owns it.
 const OWNER: &str = "owner";
 
 /// The staging folder of one handle.
@@ -34,7 +34,7 @@ pub(super) struct Staging {
 }
 
 impl Staging {
-    /// Takes a folder of its own and removes those whose owners are dead.
+    /// Creates this handle's staging directory, and removes those of dead processes.
     pub(super) fn open(root: &Path) -> io::Result<Self> {
         let staging = root.join(STAGING);
         create_directory(&staging)?;
@@ -66,7 +66,7 @@ impl Staging {
         })
     }
 
-    /// A second name for the existing file `from`.
+    /// Hard-links the existing file `from` into the staging directory.
     pub(super) fn link(&self, from: &Path) -> object_store::Result<StagePath> {
         let path = self.free_path();
         fs::hard_link(from, &path).map_err(lookup("link", from))?;
@@ -168,7 +168,7 @@ fn remove_folder(path: &Path) -> io::Result<()> {
 }
 
 fn is_owned(folder: &Path) -> io::Result<bool> {
-    // Opened for writing, since locks over NFS ask for it.
+    // Opened for writing, because locks over NFS require it.
     let owner = match OpenOptions::new().write(true).open(folder.join(OWNER)) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),

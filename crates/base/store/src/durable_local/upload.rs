@@ -1,4 +1,4 @@
-//! Multipart puts: parts are written to one stage as they come, which is then put like any other.
+//! Multipart puts: the parts are written to one staging file, which is then published as usual.
 //!
 //! Owns the check that all parts were written before anything is published.
 

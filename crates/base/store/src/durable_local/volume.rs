@@ -1,4 +1,4 @@
-//! What every write to one directory shares: its folders, its staging, its fsync.
+//! `Volume`: the state that all writes to one store directory share: directories, staging, fsync.
 //!
 //! Owns the translation of object paths to file paths.
 
@@ -19,7 +19,7 @@ pub(super) struct Volume {
     pub(super) directories: Directories,
     pub(super) staging: Staging,
     pub(super) fsync: Arc<dyn Fsync>,
-    /// Reads need no durability: they are those of `object_store`.
+    /// Serves reads, which need no durability, through `object_store`'s own implementation.
     pub(super) reads: LocalFileSystem,
 }
 

@@ -55,18 +55,18 @@ impl ObjectBuilder {
         }
     }
 
-    /// Makes room for `sections` sections of `bytes` bytes in all: without it those that are there
-    /// are copied whenever the object grows.
+    /// Reserves memory for `sections` sections of `bytes` bytes in total, so that the buffer is not
+    /// copied as it grows.
     pub fn reserve(&mut self, sections: usize, bytes: usize) {
         let each = self.header.alignment as usize + ENTRY_LENGTH;
         let frame = sections * each + WORD as usize + FOOTER_LENGTH;
         self.body.reserve(bytes + frame);
     }
 
-    /// Appends a section and tells where it lies, for references kept elsewhere.
+    /// Appends a section and returns its location, for references stored elsewhere.
     ///
     /// # Panics
-    /// If the object has a section with this id: ids are chosen by the writer, never read.
+    /// If the object already has a section with this id. Ids come from code, never from input.
     pub fn section(&mut self, id: u64, bytes: impl AsRef<[u8]>) -> SectionRef {
         self.section_of(id, &[bytes])
     }
@@ -81,7 +81,7 @@ impl ObjectBuilder {
             "section id {id} is used twice in one object"
         );
         let length: usize = pieces.iter().map(|piece| piece.as_ref().len()).sum();
-        // With room for the frame, or a large last section is copied once more when that comes.
+        // Also reserve the directory and footer, or adding them copies a large last section again.
         let frame = self.ids.len() * ENTRY_LENGTH + WORD as usize + FOOTER_LENGTH;
         self.pad(self.header.alignment);
         self.body.reserve(length + frame);
@@ -98,7 +98,7 @@ impl ObjectBuilder {
         section
     }
 
-    /// The sections so far, in order: (id, place).
+    /// The id and location of each section so far, in order.
     pub fn directory(&self) -> &[(u64, SectionRef)] {
         &self.directory
     }

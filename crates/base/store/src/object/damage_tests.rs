@@ -1,5 +1,4 @@
-//! Damage: whatever happens to the bytes, the reader errs or gives the same sections, and never
-//! panics.
+//! On any corruption, the reader returns an error or the original sections, and never panics.
 //!
 //! A failure prints its seed; `TAGMA_SEED=<seed>` runs the same case again.
 

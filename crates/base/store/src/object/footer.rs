@@ -1,4 +1,4 @@
-//! The last 48 bytes of an object: where its directory is, and that nothing is missing.
+//! The last 48 bytes of an object, which locate its directory and reveal truncation.
 //!
 //! Owns their encoding, and that directory, footer and object length agree.
 
@@ -44,7 +44,7 @@ impl Footer {
     /// Reads and verifies the footer at the end of the whole object `bytes`.
     ///
     /// # Errors
-    /// `Corrupt` if the object is cut, extended or damaged there.
+    /// `Corrupt` if the object is truncated or extended, or its footer is invalid.
     pub(super) fn decode(bytes: &[u8], object: &str) -> Result<Self> {
         let at = bytes.len().saturating_sub(FOOTER_LENGTH);
         let tail = &bytes[at..];

@@ -1,7 +1,7 @@
-//! The first 64 bytes of an object: what it is and whose it is.
+//! The first 64 bytes of an object: its kind and its writer's nonce.
 //!
-//! Owns their encoding. They are readable alone: a create that was answered "exists" reads back
-//! just these to learn whose object it is.
+//! Owns their encoding. They can be read alone: a create that finds an existing object reads just
+//! these bytes to learn whether it is its own.
 
 use super::kind::ObjectKind;
 use super::layout::{MAGIC, PAGE, VERSION, WORD, array};

@@ -24,11 +24,11 @@ pub enum ObjectKind {
     IdentityCheckpoint = 7,
     /// The catalog at one index.
     CatalogSnapshot = 8,
-    /// The entries of a kept list.
+    /// The entries of a static list.
     List = 9,
-    /// Values of a tag that were computed over everybody, on their way to a shard.
+    /// Precomputed values of a global tag, stored for a shard to read.
     TagRows = 10,
-    /// The mark that a cluster keeps its objects here.
+    /// The marker that a cluster uses this store.
     Cluster = 11,
     /// Records of the audit log.
     Audit = 12,

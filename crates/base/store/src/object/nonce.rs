@@ -1,7 +1,7 @@
 //! The nonce that tells one writer's object from another's under the same key.
 //!
-//! Owns its drawing and its printed form. It is no secret and no identity: two attempts of one
-//! writer to put the same bytes share it, everything else has its own.
+//! Owns its generation and formatting. It is neither a secret nor a writer's identity: retries of
+//! the same put share it, and every other put has its own.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use std::fmt;
 pub struct Nonce(pub [u8; 16]);
 
 impl Nonce {
-    /// A nonce that nobody else has drawn.
+    /// A new random nonce.
     pub fn random() -> Self {
         Self(rand::random())
     }

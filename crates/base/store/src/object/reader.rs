@@ -94,7 +94,7 @@ impl ObjectReader {
         })
     }
 
-    /// Where a section lies, if the object has it.
+    /// The location of a section, if the object has it.
     pub fn section_ref(&self, id: u64) -> Option<SectionRef> {
         self.sections.get(&id).copied()
     }
@@ -128,7 +128,7 @@ fn read_directory(bytes: &[u8], footer: &Footer, name: &str) -> Result<Vec<(u64,
         .collect())
 }
 
-/// Checks that sections and directory lie exactly where a writer puts them, zeros between.
+/// Checks that the sections and the directory are at their canonical offsets, padded with zeros.
 fn check_places(
     bytes: &[u8],
     alignment: u32,

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::error::{Error, Result};
 
-/// Where a section lies in its object, and its checksum.
+/// The location of a section in its object, and its checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SectionRef {
     /// Offset from the start of the object in bytes.
@@ -20,13 +20,13 @@ pub struct SectionRef {
 }
 
 impl SectionRef {
-    /// The bytes of the object that the section occupies; empty if it would pass 2⁶⁴.
+    /// The byte range of the section in its object. The end saturates at `u64::MAX`.
     pub fn range(&self) -> Range<u64> {
         self.offset..self.offset.saturating_add(self.length)
     }
 }
 
-/// Gives `bytes` back if they are the section that `section` refers to.
+/// Returns `bytes` if they have the length and checksum of `section`.
 ///
 /// For readers that fetch one section by its range, with the reference from elsewhere. `object`
 /// is the key, for the message.

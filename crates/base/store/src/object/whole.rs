@@ -1,6 +1,6 @@
-//! A whole object as whoever copies it sees it: bytes with a nonce and one checksum.
+//! Verifies a whole object of any kind, for code that copies objects.
 //!
-//! Owns the verification of every byte of an object, whatever it is for.
+//! Every byte is checked, and the result identifies the object by nonce, size and checksum.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use super::nonce::Nonce;
 use super::reader::ObjectReader;
 use crate::error::Result;
 
-/// What tells a copy from anything else.
+/// The nonce, size and checksum by which a copy of an object is verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WholeObject {
     /// The writer's nonce.

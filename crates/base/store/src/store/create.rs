@@ -1,9 +1,9 @@
-//! Create-only puts, and whose object it is when the answer leaves that open.
+//! Create-only puts, and the resolution of their ambiguous outcomes.
 //!
-//! Owns the read-back of the nonce. A store may answer "exists" to a writer whose own first
-//! attempt landed (a repeated request on S3), "exists" where nothing is (a 409 during another's
-//! request), or nothing usable (a time-out after the put landed). The nonce in the header
-//! decides all three.
+//! A store may report "exists" to a writer whose own first attempt succeeded (a retried request on
+//! S3), report "exists" although there is no object (a 409 during another writer's request), or
+//! give no result (a timeout after the put succeeded). Reading back the nonce in the header
+//! resolves all three.
 
 use std::time::Duration;
 
@@ -16,18 +16,18 @@ use super::object_path;
 use crate::error::{Error, Result};
 use crate::object::{HEADER_LENGTH, Header, Nonce};
 
-/// Attempts while the store says "exists" and shows nothing.
+/// Maximum attempts while the store reports "exists" but has no such object.
 const ATTEMPTS: u32 = 5;
 
 /// The delays between those attempts.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_millis(400));
 
-/// How a create came to succeed.
+/// Which attempt created the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Created {
     /// This call put the object.
     Now,
-    /// An earlier attempt with the same nonce, or this one without its answer, had put it.
+    /// An earlier attempt with the same nonce created it, or this one did and lost the response.
     Before,
 }
 
@@ -116,7 +116,7 @@ async fn read_nonce(store: &dyn ObjectStore, location: &ObjectPath, key: &str) -
     let header = store.get_range(location, 0..HEADER_LENGTH as u64).await;
     let header = match header {
         Ok(header) => header,
-        // A range past the end is an error of its own in every store; the size tells.
+        // Each store has its own error for a range past the end, so check the size instead.
         Err(source) => match store.head(location).await {
             Ok(meta) if meta.size < HEADER_LENGTH as u64 => Bytes::new(),
             _ => return Err(Error::access("read back", key, source)),

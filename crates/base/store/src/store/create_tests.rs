@@ -1,4 +1,4 @@
-//! Whose object is it? Creates against stores that answer wrongly.
+//! Tests of creates against stores that lose responses or give misleading ones.
 
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ async fn exists_without_an_object_is_tried_again_and_not_for_ever() {
 
     let store = Store::new(Arc::new(Faulty::puts([fault; 100])));
     let error = create(&store, &object("ours")).await.expect_err("given up");
-    // Nothing is there, so that it may well be created later.
+    // No object exists, so a retry may succeed.
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     assert!(matches!(error, Error::Access { .. }), "{error}");
 }

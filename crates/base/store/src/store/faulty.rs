@@ -1,6 +1,6 @@
-//! A store for tests whose next puts and reads answer as scripted, over an in-memory one.
+//! An in-memory store for tests, whose puts and reads fail as scripted.
 //!
-//! Owns the ways in which real stores answer wrongly.
+//! It imitates the lost and misleading responses of real stores.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -18,11 +18,11 @@ use object_store::{
 /// What happens to one put.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Fault {
-    /// It lands, but its answer is lost.
+    /// The object is stored, but the response is lost.
     LandsUnanswered,
-    /// It neither lands nor is answered.
+    /// The object is not stored, and there is no response.
     IsLost,
-    /// It is answered "exists" without landing.
+    /// The store reports "exists" and stores nothing.
     ExistsWithoutCause,
     /// It replaces what is there.
     Overwrites,
@@ -37,7 +37,7 @@ pub(super) struct Faulty {
 }
 
 impl Faulty {
-    /// The faults of the next puts, in order; after them all is well.
+    /// A store with these faults for its next puts, in order. Later puts work normally.
     pub(super) fn puts(faults: impl IntoIterator<Item = Option<Fault>>) -> Self {
         Self {
             puts: Mutex::new(faults.into_iter().collect()),

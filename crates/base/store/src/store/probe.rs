@@ -201,8 +201,8 @@ fn is_denied(error: &object_store::Error) -> bool {
 
 async fn examine(store: &dyn ObjectStore, location: &ObjectPath, key: &str) -> Result<bool> {
     let failed = |doing, error| refused(store, doing, key, error);
-    // Without the right to list, a bucket says "forbidden" of an object that is not there, and no
-    // put without an answer could ever be judged. Only a GET's rejection has an error code.
+    // Without list permission, a bucket reports a missing object as "forbidden", so the outcome of
+    // an ambiguous put could not be resolved. Only a GET's rejection has an error code.
     match store.get(location).await {
         Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
         Err(error) => return Err(failed("look for", error)),
@@ -210,7 +210,7 @@ async fn examine(store: &dyn ObjectStore, location: &ObjectPath, key: &str) -> R
     let first = Bytes::from_static(b"first");
     match put(store, location, first.clone()).await {
         Ok(_) => {}
-        // The key is ours alone: this is an attempt of ours whose answer was lost.
+        // The key is random, so an earlier attempt of this put succeeded and lost its response.
         Err(error) if is_taken(&error) => {}
         Err(error) => return Err(failed("create", error)),
     }
@@ -236,7 +236,7 @@ async fn examine(store: &dyn ObjectStore, location: &ObjectPath, key: &str) -> R
     Ok(has_version)
 }
 
-/// An error of a step, with what to do about it where it is a bucket's refusal.
+/// The error of a probe step, with advice if it is a known rejection by a bucket.
 fn refused(
     store: &dyn ObjectStore,
     doing: &'static str,

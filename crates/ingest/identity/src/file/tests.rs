@@ -1,4 +1,4 @@
-//! Map files: size, damage, transport, and what the list of files promises.
+//! Tests of map files: size, corruption, transfer, and the file list.
 
 use std::fs;
 use std::os::unix::fs::FileExt;
@@ -143,7 +143,7 @@ fn many_are_answered_at_once_as_each_is_alone() {
             .map(|hash| map.lookup(*hash).expect("in memory"));
         assert!(alone.eq(found.iter().copied()));
     }
-    // Those at the ends of pages among them, and some who are not there.
+    // Includes people at page boundaries, and some who do not exist.
     for step in [1, 7, 1_001] {
         let mut people: Vec<_> = (0..5_100).step_by(step).map(person).collect();
         people.sort_unstable();
@@ -179,7 +179,7 @@ fn files_that_stay_are_verified_anew_and_opened_anew_only_where_replaced() {
         dir.path().join(&files.files[0].name),
         dir.path().join("copy"),
     );
-    // What has rotted since it was last read is found after the next checkpoint.
+    // Corruption of an already verified page is detected after the next checkpoint.
     let whole = fs::read(&file).expect("read");
     let in_place = fs::OpenOptions::new()
         .write(true)
@@ -246,13 +246,13 @@ fn a_checkpoint_writes_what_is_new_and_few_older_files_again() {
         }
     }
     check(&map, 20_000);
-    // 40,000 identifiers: written whole each time, they would be 20 times as many.
+    // Rewriting all 40,000 identifiers at each checkpoint would write 20 times as many.
     assert!(written < 4 * 49 * 40_000 + 40 * 3 * 17_000, "{written}");
 }
 
 #[test]
 fn many_partitions_and_ranges_answer_with_bounded_bytes() {
-    // More than one forward and one reverse file, and the promise of at most 64 bytes each.
+    // Several forward and reverse files, with at most 64 bytes per identifier.
     let people = 600_000;
     let dir = tempfile::tempdir().expect("a directory");
     let files = write_checkpoint(dir.path(), &sample(people)).expect("written");
@@ -269,7 +269,7 @@ fn many_partitions_and_ranges_answer_with_bounded_bytes() {
     assert!(map.memory_bytes() < 64 * 1024, "{}", map.memory_bytes());
 }
 
-/// What can be asked of a damaged checkpoint: an error that names a file, or the right answers.
+/// Queries a corrupt checkpoint, which must give correct results or an error that names a file.
 fn ask(dir: &Path, files: &CheckpointFiles, people: u32) -> Result<(), Error> {
     let map = open(dir, files)?;
     let damaged = |error: crate::map::Error| match error {
@@ -418,7 +418,7 @@ fn only_old_map_files_are_removed_and_open_ones_stay_readable() {
     check(&open(dir.path(), &new).expect("opens"), 3_000);
 }
 
-/// Added to, never edited: published checkpoints hold these bytes for ever.
+/// Never edit these bytes, only add cases: published checkpoints contain them.
 #[test]
 fn golden_bytes() {
     let dir = tempfile::tempdir().expect("a directory");

@@ -1,4 +1,4 @@
-//! Layers: both directions, bytes that never change, bytes that may be anything.
+//! Tests of layers: lookups in both directions, golden bytes, and decoding of arbitrary bytes.
 
 use proptest::prelude::*;
 use tagma_core::{ErrorKind, OneId};
@@ -92,7 +92,7 @@ fn one_identifier_attached_twice_is_refused() {
     assert_eq!(error.kind(), ErrorKind::Internal);
 }
 
-/// Added to, never edited: journal objects hold these bytes for ever.
+/// Never edit these bytes, only add cases: journal objects contain them.
 #[test]
 fn golden_bytes() {
     let golden = concat!(
@@ -146,7 +146,7 @@ fn golden_bytes() {
     assert_eq!(Layer::decode(&bytes), Ok(sample()));
 }
 
-/// Added to, never edited: an operator's word is a section of its own.
+/// Never edit these bytes, only add cases. An operator's unbindings have their own section.
 #[test]
 fn golden_bytes_of_an_identifier_that_an_operator_has_unbound() {
     let identifier = identifier(0x60, 3, (2 << 32) | 5);

@@ -1,4 +1,4 @@
-//! Lists that are followed step by step against lists that are found anew at every index.
+//! Compares lists that are updated incrementally with lists that are recomputed at every index.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ fn person(ordinal: u8) -> OneId {
     OneId::from_i64((1 << 32) | i64::from(ordinal)).expect("a OneID")
 }
 
-/// What one layer does, as far as it can be done.
+/// The action of one layer. It is skipped if it is impossible.
 #[derive(Debug, Clone, Copy)]
 enum Act {
     Create(u8),
@@ -65,7 +65,7 @@ fn layer(map: &IdentityMap, act: Act) -> Option<Layer> {
                 layer.attach(identifier(value, person(people)));
             }
         }
-        // To somebody else, too: that is what undoing a load does.
+        // The identifier may already have another owner, as when a load is undone.
         Act::Give(value, to) if is_there(to) => layer.attach(identifier(value, person(to))),
         Act::Take(value) => {
             let known = map.lookup(hash(value)).expect("readable")?;
@@ -99,7 +99,7 @@ fn layer(map: &IdentityMap, act: Act) -> Option<Layer> {
     Some(layer.finish().expect("a layer"))
 }
 
-/// The living among them.
+/// The list's members at `index`, without aliases.
 fn living(map: &IdentityMap, meant: &Meant, index: LogIndex) -> BTreeSet<OneId> {
     let (first, later) = meant.people(index).expect("within the stretch");
     let all = first.iter().chain(later.iter());
@@ -150,7 +150,7 @@ proptest! {
     }
 }
 
-/// Added to, never edited: objects hold these bytes for as long as a list is kept.
+/// Never edit these bytes, only add cases: stored lists contain them.
 #[test]
 fn golden_bytes() {
     let identifier = |first| IdentifierHash([first; 16]);

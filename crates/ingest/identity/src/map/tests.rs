@@ -72,7 +72,7 @@ fn staged_layers_are_seen_committed_and_dropped() {
     assert_eq!((with_all.len(), with_all.index()), (4, LogIndex::ZERO));
     assert!(oneid(&with_all, 4).is_some());
 
-    // The dropped OneIDs are given again.
+    // The dropped OneIDs are assigned again.
     let mut placement = after_first;
     map.push(LogIndex(9), layer(&mut placement, &[8]), 0)
         .expect("follows");
@@ -203,7 +203,7 @@ fn an_identifier_that_moves_is_its_newest_owners() {
     assert_eq!(map.identifiers_of(second).expect("readable").len(), 2);
 }
 
-/// One step of a map's life.
+/// One operation in a random history of a map.
 #[derive(Debug, Clone)]
 enum Step {
     Push(Vec<u32>),
@@ -227,7 +227,7 @@ fn step() -> impl Strategy<Value = Step> {
 struct Life {
     map: IdentityMap,
     placement: Placement,
-    /// Value → (index, owner), from a list.
+    /// The reference model: value → (index, owner).
     expected: BTreeMap<u32, (u64, OneId)>,
     dir: tempfile::TempDir,
 }
@@ -305,7 +305,7 @@ impl Life {
             assert_eq!(attached[0].hash, hash(*value));
             assert_eq!(attached[0].index, Some(LogIndex(*index)));
         }
-        // Twice each: an answer that is asked for again is the same.
+        // Look up each value twice, to check that duplicates get the same result.
         let known = || self.expected.keys().chain(probes);
         let all: Vec<u32> = known().chain(known()).copied().collect();
         let mut found = Vec::new();

@@ -90,7 +90,7 @@ fn a_digest_has_its_length_in_hexadecimal_digits_of_either_case() {
 
 #[test]
 fn a_value_is_blocked_in_all_forms() {
-    // Of 13800138000, nothing, `null` and 11111111111.
+    // The digests of 13800138000, the empty string, `null` and 11111111111.
     for digest in [
         "7945bd83237335e5376ff44d62e4f0ae",
         "d41d8cd98f00b204e9800998ecf8427e",
@@ -99,7 +99,7 @@ fn a_value_is_blocked_in_all_forms() {
     ] {
         assert!(is_blocked("a", digest), "{digest}");
     }
-    // Of 8613800138000 and 8611111111111.
+    // The digests of 8613800138000 and 8611111111111.
     assert!(is_blocked("b", "3188d9b70320caec2e668ab7ccc50a27"));
     assert!(is_blocked("b", "a17201e7befeb03952bd76040ae4a86c"));
     // The type `a` blocks its digest.
@@ -110,7 +110,7 @@ fn a_value_is_blocked_in_all_forms() {
 
 #[test]
 fn the_digest_of_a_usable_value_is_not_junk() {
-    // Of 0 and 11111111111.
+    // The digests of 0 and 11111111111.
     assert!(!is_blocked(
         "member_md5",
         "cfcd208495d565ef66e7dff9f98764da"

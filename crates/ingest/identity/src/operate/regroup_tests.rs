@@ -1,5 +1,4 @@
-//! People after loads were undone, against groups that are found by hand from the rows that are
-//! left.
+//! Compares people after undos with groups that are computed naively from the remaining rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,14 +13,14 @@ use crate::layer::{Layer, LayerBuilder};
 use crate::map::IdentityMap;
 use crate::resolve::{RecordIdentifier, Records, Resolution, Resolver, Rules};
 
-/// Values of identifiers, all of one type.
+/// Number of distinct identifier values, all of one type.
 const VALUES: u8 = 9;
 
 #[derive(Debug, Clone)]
 enum Step {
     /// A record of a load.
     Record(u8, BTreeSet<u8>),
-    /// The load has never been.
+    /// Undoes a load.
     Undo(u8),
 }
 
@@ -34,7 +33,7 @@ struct Row {
 struct World {
     map: IdentityMap,
     rows: Vec<Row>,
-    /// Everybody who should live.
+    /// The people who are expected to exist.
     alive: BTreeSet<OneId>,
 }
 
@@ -132,7 +131,7 @@ impl World {
         self.push(layer.finish().expect("a layer"));
     }
 
-    /// People, as the rows that are left say.
+    /// Checks the map's people against the groups that the remaining rows form.
     fn check(&self) {
         let mut groups: Vec<BTreeSet<u8>> = Vec::new();
         for row in &self.rows {
@@ -204,7 +203,7 @@ fn who_was_merged_away_by_the_load_alone_is_alive_again() {
     world.check();
     assert_eq!(world.map.forest().root(second), second);
     assert_eq!(world.alive, [first, second].into());
-    // The same again, and without the older one.
+    // Merge the two again, then also undo the load of the older person.
     world.record(3, &[1, 2].into());
     assert_eq!(world.alive, [first].into());
     world.undo(3);
@@ -250,7 +249,7 @@ fn rows_that_have_lost_their_identifiers_hold_nobody_together() {
     for (load, ids) in [(0, [1, 1]), (0, [1, 1]), (1, [1, 2])] {
         world.record(load, &ids.into());
     }
-    // What the second one named means nobody any more.
+    // The second row has no valid identifiers left.
     world.rows[1].ids.clear();
     world.undo(1);
     assert_eq!(world.map.lookup(hash(2)).expect("readable"), None);

@@ -1,4 +1,4 @@
-//! An operator's changes by hand; random lives with them are the resolver's tests.
+//! Operators' changes by example; random histories with them are among the resolver's tests.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ pub(super) fn land(map: &mut IdentityMap, loser: OneId) {
     push(map, layer.finish().expect("a layer"));
 }
 
-/// Four people with one identifier each, of their number, at index 1.
+/// A map at index 1 with four people, where person `n` has the identifier `hash(n)`.
 pub(super) fn four() -> IdentityMap {
     let mut map = IdentityMap::empty(KeyFingerprint([0; 16]));
     let mut placement = Placement::new(1);
@@ -81,7 +81,7 @@ fn unmerge_gives_the_subtree_back_and_keeps_the_two_apart() {
     let again = unmerge(&map, person(2)).expect_err("apart");
     assert!(matches!(again, Error::NotMerged(_)));
 
-    // By whatever OneID the two are named.
+    // The separation applies through aliases of the two as well.
     let joined = merge(&map, person(3), person(0)).expect_err("apart");
     assert!(matches!(joined, Error::Separated(..)));
     let layer = lift(&map, person(0), person(3)).expect("separated");
@@ -133,7 +133,7 @@ fn unbind_hides_an_identifier_from_its_index_on() {
         [hash(0)]
     );
 
-    // Attached anew, to somebody else and back: only the last word counts.
+    // Attach it to another person and then back: only the newest entry counts.
     for (value, owner) in [(1, 3), (1, 1)] {
         let mut layer = LayerBuilder::default();
         layer.attach(NewIdentifier {

@@ -29,7 +29,7 @@ const VALUES: u8 = 6;
 /// A type and a value. A digest has the value of its phone number.
 type Id = (u16, u8);
 
-/// The keys of the documents of the card, the phone and the device.
+/// Extra YAML keys for the definitions of the card, phone and device types.
 type Keys = [String; 3];
 
 struct World {

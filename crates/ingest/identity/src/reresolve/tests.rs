@@ -1,4 +1,4 @@
-//! People after rules have changed, against a world that had these rules from the start.
+//! Compares people after a change of rules with a model that had these rules from the start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::resolve::{RecordIdentifier, Records, Resolution, Resolver, Rules};
 /// Values of each type.
 const VALUES: u8 = 6;
 
-/// Types, and as many priorities.
+/// Number of types, each with its own priority.
 const TYPES: u16 = 3;
 
 const SHARDS: u16 = 2;
@@ -27,10 +27,10 @@ const SHARDS: u16 = 2;
 /// (type, value).
 type Identifier = (u16, u8);
 
-/// What the types say.
+/// The rules of the identifier types.
 #[derive(Debug, Clone, Default)]
 struct Said {
-    /// Values per person and days that count, by type; none: any number.
+    /// By type: (values per person, window in days); `None`: no limit.
     limits: [Option<(u32, Option<u32>)>; TYPES as usize],
     unique: [bool; TYPES as usize],
     /// Whether the last type is the strongest.
@@ -93,7 +93,7 @@ struct World {
     day: i32,
 }
 
-/// Who has which rows and identifiers, whatever their OneIDs.
+/// The rows and identifiers of each person, without their OneIDs.
 type Sight = BTreeSet<(BTreeSet<u64>, BTreeSet<IdentifierHash>)>;
 
 impl World {
@@ -114,7 +114,7 @@ impl World {
             .expect("follows");
     }
 
-    /// A record, `later` days after the last one. Its row has the number of the record.
+    /// Adds a record `later` days after the last one. `number` identifies its row.
     fn record(&mut self, number: u64, named: &BTreeSet<Identifier>, later: i32) {
         self.day += later;
         let mut records = Records::new();
@@ -159,7 +159,7 @@ impl World {
         self.push(layer.finish().expect("a layer"));
     }
 
-    /// Other rules, and everybody as they would have them; how many are not as before.
+    /// Switches to other rules, re-resolves all people, and returns how many changed.
     fn change(&mut self, said: &Said) -> usize {
         self.said = said.clone();
         let forest = self.map.forest();
@@ -224,7 +224,7 @@ impl World {
         outcome
     }
 
-    /// Rows that name nobody any more are left out.
+    /// The people for comparison. Rows without kept identifiers are omitted.
     fn sight(&self) -> Sight {
         let mut people: BTreeMap<OneId, BTreeSet<u64>> = BTreeMap::new();
         for row in self.rows.iter().filter(|row| !row.kept.is_empty()) {
@@ -269,10 +269,10 @@ fn record() -> impl Strategy<Value = Step> {
     (ids, 0..3i32).prop_map(|(ids, later)| Step::Record(ids, later))
 }
 
-/// Records have indexes this far apart: merges land in between.
+/// The distance between the indexes of records, which leaves indexes for landing merges.
 const APART: u64 = 100;
 
-/// Lives through the steps, and compares after each change of rules.
+/// Runs the steps, and compares the result after each change of rules.
 fn live(first: &Said, steps: &[Step]) {
     let mut world = World::new(first);
     let mut records: Vec<(u64, &BTreeSet<Identifier>, i32)> = Vec::new();
@@ -306,7 +306,7 @@ proptest! {
         live(&first, &[steps, vec![Step::Rules(last)]].concat());
     }
 
-    /// What was attached anew counts as new in windows: nothing comes after the first change.
+    /// A reattached value counts as new in windows, so no record follows the first rule change.
     #[test]
     fn windows_count_from_the_day_of_each_row(
         first in said(true),
@@ -335,7 +335,7 @@ fn people(world: &World) -> Vec<Vec<u64>> {
 
 #[test]
 fn a_value_that_is_blocked_joins_nobody_any_more_until_it_counts_again() {
-    // Three customers and the number of the shop.
+    // Three customers who share the shop's phone number.
     let shop = (1, 0);
     let mut world = world(&[&[(0, 1), shop], &[(0, 2), shop], &[shop], &[(0, 3), shop]]);
     assert_eq!(people(&world), [[1, 2, 3, 4]]);
@@ -346,7 +346,7 @@ fn a_value_that_is_blocked_joins_nobody_any_more_until_it_counts_again() {
     assert_eq!(world.change(&blocked), 1);
     assert_eq!(people(&world), [[1], [2], [4]]);
     assert_eq!(world.map.lookup(hash(shop)).expect("readable"), None);
-    // The row that names nobody stays with whoever kept the OneID.
+    // The row without usable identifiers stays with the person who kept the OneID.
     assert_eq!(world.rows[2].person, world.rows[0].person);
     assert_eq!(world.change(&blocked), 0);
     assert_eq!(world.change(&Said::default()), 3);
@@ -392,14 +392,14 @@ fn what_an_operator_has_said_holds() {
     };
     let mut world = world(&[&[(0, 1), (1, 1)], &[(0, 2), (1, 2)], &[(0, 3)]]);
     let person = |world: &World, row: usize| world.map.forest().root(world.rows[row].origin);
-    // Merged by hand against the limit: they stay one.
+    // A manual merge that exceeds the limit is preserved.
     let (first, second) = (person(&world, 0), person(&world, 1));
     let joined = operate::merge(&world.map, first, second).expect("two people");
     world.push(joined.layer);
     world.land(second);
     world.change(&limited);
     assert_eq!(people(&world), [vec![1, 2], vec![3]]);
-    // Kept apart: no rule joins them, though a row names both.
+    // No rule merges separated people, even if a row names both.
     world.change(&Said::default());
     let parted = operate::unmerge(&world.map, second).expect("merged");
     world.push(parted.layer);
@@ -426,12 +426,12 @@ fn what_an_operator_has_unbound_does_not_come_back_by_rows_from_before() {
     assert_eq!(people(&world), [vec![1, 3], vec![2]], "the third lost it");
     let unbound = operate::unbind(&world.map, &[hash(taken)]).expect("somebody's");
     world.push(unbound.layer);
-    // Rows are read as naming only what is somebody's.
+    // When rows are read back, unattached identifiers are omitted.
     world.rows[1].kept.retain(|one| one.hash != hash(taken));
 
     assert_eq!(world.change(&Said::default()), 0);
     assert_eq!(world.map.lookup(hash(taken)).expect("readable"), None);
-    // A later record brings it again, for itself alone.
+    // A later record attaches it again, without affecting the earlier rows.
     world.record(9 * APART, &[(0, 3), taken].into(), 0);
     assert_eq!(world.change(&Said::default()), 0);
     assert_eq!(people(&world), [vec![1, 3], vec![2], vec![9]]);

@@ -1,4 +1,4 @@
-//! The forest against a list of edges searched by hand, and on damaged bytes.
+//! Compares the forest with a linear search of a list of edges, and decodes corrupt bytes.
 
 use proptest::prelude::*;
 use tagma_core::ErrorKind;

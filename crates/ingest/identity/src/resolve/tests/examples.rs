@@ -1,4 +1,4 @@
-//! Creating, attaching, refusing: batches by hand.
+//! Example batches that create people, attach identifiers and reject records.
 
 use tagma_core::{ErrorKind, LogIndex};
 

@@ -1,4 +1,4 @@
-//! The resolver: examples by hand, and long random lives against an oracle of plain collections.
+//! Tests of the resolver: examples, and long random histories compared with a simple oracle.
 
 mod examples;
 mod oracle;

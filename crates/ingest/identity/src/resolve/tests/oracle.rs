@@ -1,4 +1,4 @@
-//! `Oracle`: the rules over plain maps and lists, searched from end to end.
+//! `Oracle`: a reference implementation of the rules, with plain maps and linear searches.
 //!
 //! People are creation numbers. Shares nothing with the resolver but the hash that breaks ties
 //! between identifiers of one strength.
@@ -12,13 +12,13 @@ use super::{Id, identifier};
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TypeSpec {
     pub(super) priority: u16,
-    /// Values, and days of the window (`None`: ever).
+    /// (values per person, window in days); a window of `None` is unlimited.
     pub(super) limit: Option<(usize, Option<i32>)>,
     pub(super) unique: bool,
     pub(super) quarantine: usize,
 }
 
-/// One merge that holds.
+/// A merge that has not been undone.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Link {
     survivor: usize,
@@ -26,7 +26,7 @@ pub(super) struct Link {
     to: Option<Id>,
 }
 
-/// Who is who.
+/// The expected state of identity.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Oracle {
     pub(super) types: BTreeMap<u16, TypeSpec>,
@@ -41,7 +41,7 @@ pub(super) struct Oracle {
     pub(super) suppressed: BTreeSet<Id>,
     /// Every identifier that a record has named.
     pub(super) named: BTreeSet<Id>,
-    /// How often each rule spoke.
+    /// How often each rule applied.
     pub(super) counts: BTreeMap<&'static str, u64>,
 }
 
@@ -87,7 +87,7 @@ impl Oracle {
         }
     }
 
-    /// What an act means here, and whether it can be; if so, it is done.
+    /// Picks an act's people or identifier, applies it if possible, and returns whether it was.
     pub(super) fn act(&mut self, act: Act) -> (Chosen, bool) {
         let some = |number: usize| number % self.people.max(1);
         match act {
@@ -226,7 +226,7 @@ impl Oracle {
         kept.find(|id| self.person(*id) == Some(person))
     }
 
-    /// Which of two separated people loses a record, whose identifiers are strongest first.
+    /// The separated person whose identifiers are dropped from a record. `ids` are strongest first.
     fn weaker(&self, ids: &[Id], loser: usize, survivor: usize) -> usize {
         let rank = |person| {
             let id = ids.iter().find(|id| self.person(**id) == Some(person))?;

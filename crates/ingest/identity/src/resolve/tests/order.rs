@@ -8,7 +8,7 @@ use super::oracle::Oracle;
 use super::world::{Step, World};
 use super::*;
 
-/// Identifiers of one person, of all people, in order.
+/// The sorted identifiers of each person, for all people.
 fn partition(map: &IdentityMap) -> Vec<Vec<crate::key::IdentifierHash>> {
     let order = map.creation_order();
     let people = (0..order.count()).filter_map(|number| order.person(number));

@@ -1,4 +1,4 @@
-//! Long random lives: any batch sizes, any shard count, roll-backs, the same people.
+//! Long random histories give the same people for any batch sizes, shard count and rollbacks.
 
 use std::collections::BTreeMap;
 
@@ -54,12 +54,12 @@ fn life() -> impl Strategy<Value = Vec<Step>> {
     (8u32..60).prop_flat_map(|values| prop::collection::vec(step(values), 200))
 }
 
-/// What the oracle makes of a life.
+/// The oracle's expected results for a history.
 struct Foretold {
     oracle: Oracle,
     /// Origin of each record.
     rows: Vec<Option<usize>>,
-    /// By step.
+    /// For each operator step, its chosen arguments and whether it is possible.
     chosen: BTreeMap<usize, (Chosen, bool)>,
 }
 
@@ -112,7 +112,7 @@ proptest! {
     }
 }
 
-/// The lives above are worth something only if they meet every rule.
+/// The random histories above are only useful if they trigger every rule.
 #[test]
 fn random_lives_meet_every_rule() {
     use proptest::strategy::ValueTree;

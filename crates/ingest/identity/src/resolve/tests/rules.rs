@@ -35,7 +35,7 @@ fn the_person_created_first_survives_and_people_of_the_batch_land_at_once() {
         resolved.merges,
         [merge(two, one, 1, 2, true), merge(one, zero, 3, 6, false)]
     );
-    // The strongest identifier of the record that meant each.
+    // The evidence is the record's strongest identifier of each of the two people.
     let evidence = |by, to| Evidence::of(identifier(by).hash, identifier(to).hash);
     let decided = |loser, survivor, evidence| ForestChange::Decided {
         loser,
@@ -51,7 +51,7 @@ fn the_person_created_first_survives_and_people_of_the_batch_land_at_once() {
         ]
     );
     assert_eq!(resolved.counts.merged, 2);
-    // Rows go to who the person is at the end of the batch, under what they came in as.
+    // Each row goes to its person at the end of the batch, and keeps its origin.
     let existing = |origin| Resolution::Existing {
         oneid: zero,
         origin,
@@ -77,7 +77,7 @@ fn a_limit_drops_the_weakest_identifier_until_the_person_fits() {
     let of: [&[Id]; 5] = [
         &[(1, 0), (2, 0), (2, 1)],
         &[(1, 1), (2, 2)],
-        // Would have three of type 2: the merge does not happen, nor does the third attach.
+        // A third value of type 2 exceeds the limit, whether it is merged or attached.
         &[(1, 0), (2, 2)],
         &[(1, 0), (2, 3), (3, 3)],
         &[(2, 0), (2, 1), (2, 2), (2, 3)],
@@ -147,7 +147,7 @@ fn unique_types_keep_people_apart_under_their_own_name() {
     let unique = DropReason::Unique { type_number: 1 };
     assert_eq!(resolved.dropped[0], dropped(2, 4, unique));
     assert_eq!(unique.name(), "unique");
-    // The last record ends as somebody new: its strongest identifier alone.
+    // The last record keeps only its strongest identifier, and creates a new person.
     let origin = person(1, 2);
     let oneid = origin;
     assert_eq!(
@@ -163,7 +163,7 @@ fn no_merge_makes_a_person_of_more_than_fifty() {
     let people: Vec<[Id; 1]> = (0..60).map(|value| [(1, value)]).collect();
     let people: Vec<&[Id]> = people.iter().map(|record| &record[..]).collect();
     resolve(&mut map, &rules, 0, &people);
-    // Each by an identifier of its own, so that none is used too often.
+    // Each merge uses different identifiers, so that none is quarantined.
     let chain: Vec<[Id; 2]> = (1..60).map(|value| [(1, value - 1), (1, value)]).collect();
     let chain: Vec<&[Id]> = chain.iter().map(|record| &record[..]).collect();
     let resolved = resolve(&mut map, &rules, 0, &chain);
@@ -218,7 +218,7 @@ fn people_who_are_kept_apart_stay_so_and_the_record_goes_to_the_survivor() {
     map.push(map.index().next(), apart, 0).expect("follows");
     let of: [&[Id]; 3] = [
         &[(1, 0), (1, 1), (2, 7)],
-        // The third person joins the separated one, and is then kept apart with it.
+        // The third person merges with a separated one, and inherits the separation.
         &[(1, 2), (1, 0)],
         &[(1, 2), (1, 1)],
     ];

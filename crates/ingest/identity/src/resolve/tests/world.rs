@@ -1,5 +1,5 @@
-//! `World`: an identity map that lives through the same steps as the oracle, in batches that are
-//! staged, committed, rolled back and landed as chance has it.
+//! `World`: an identity map that runs the same steps as the oracle, in batches that are staged,
+//! committed, rolled back and landed at random.
 
 use std::collections::BTreeMap;
 
@@ -13,17 +13,17 @@ use crate::forest::{ForestChange, Suppression};
 use crate::layer::{Layer, LayerBuilder};
 use crate::operate;
 
-/// One step of a life.
+/// One step of a random history.
 #[derive(Debug, Clone)]
 pub(super) enum Step {
     Record(Vec<Id>),
-    /// So many days pass.
+    /// This many days pass.
     Days(i32),
-    /// An operator's word.
+    /// An operator's change.
     Operate(Act),
 }
 
-/// What an operator does; numbers choose among what there is, by remainder.
+/// An operator's change. Each number selects an existing item, modulo the number of items.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Act {
     Merge(usize, usize),
@@ -34,7 +34,7 @@ pub(super) enum Act {
     Erase(usize),
 }
 
-/// An act whose numbers are people and identifiers, as the oracle has chosen.
+/// An act with the people and identifiers that the oracle has selected for it.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Chosen {
     Merge(usize, usize),
@@ -45,12 +45,12 @@ pub(super) enum Chosen {
     Erase(usize),
 }
 
-/// Numbers as chance has it, the same for one seed.
+/// A deterministic pseudorandom number generator (xorshift).
 #[derive(Debug, Clone)]
 pub(super) struct Chance(pub(super) u64);
 
 impl Chance {
-    /// Less than `end`.
+    /// A random number below `end`.
     pub(super) fn below(&mut self, end: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -75,7 +75,7 @@ pub(super) fn rules(types: &BTreeMap<u16, TypeSpec>, guard: usize) -> Rules {
     Rules::new(&declared).guarded_at(guard)
 }
 
-/// Where the world stood before a staged layer.
+/// The state before a staged layer, for rolling it back.
 #[derive(Debug, Clone)]
 struct Before {
     step: usize,
@@ -88,7 +88,7 @@ struct Before {
 
 pub(super) struct World<'a> {
     steps: &'a [Step],
-    /// What each step of an operator is, and whether it can be.
+    /// For each operator step, its chosen arguments and whether it is possible.
     chosen: &'a BTreeMap<usize, (Chosen, bool)>,
     types: &'a BTreeMap<u16, TypeSpec>,
     rules: Rules,
@@ -151,7 +151,7 @@ impl<'a> World<'a> {
         self.map = self.map.rebased(Arc::new(opened)).expect("newer");
     }
 
-    /// Lives through all steps, in batches of less than `batch` records.
+    /// Runs all steps, in batches of fewer than `batch` records.
     pub(super) fn live(&mut self, batch: u64) {
         while self.at < self.steps.len() || !self.staged.is_empty() {
             match self.chance.below(10) {
@@ -286,7 +286,7 @@ impl<'a> World<'a> {
         self.checkpoint();
     }
 
-    /// The put of a staged layer failed: it and all later ones go, and come again.
+    /// Simulates a failed put: drops a staged layer and all later ones, and repeats their steps.
     fn roll_back(&mut self) {
         let keep = self.chance.below(self.staged.len() as u64 + 1) as usize;
         let Some(before) = self.staged.get(keep).cloned() else {
