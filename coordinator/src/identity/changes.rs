@@ -6,7 +6,7 @@ use tagma_core::LogIndex;
 use tagma_identity::Layer;
 
 /// Maximum number of identifiers and forest changes in the buffer: about 50 MB.
-const HELD_MAX: usize = 1 << 20;
+const BUFFERED_MAX: usize = 1 << 20;
 
 /// The layers of the latest batches that changed identity, oldest first.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl Changes {
     pub(super) fn push(&mut self, index: LogIndex, layer: Arc<Layer>) {
         self.held += weight(&layer);
         self.layers.push_back((index, layer));
-        while self.held > HELD_MAX
+        while self.held > BUFFERED_MAX
             && let Some((index, layer)) = self.layers.pop_front()
         {
             self.held -= weight(&layer);
@@ -77,7 +77,7 @@ mod tests {
         assert_eq!(between(&changes, 2, 9), None);
         assert_eq!(between(&changes, 3, 8), Some(vec![5, 8]));
         assert_eq!(between(&changes, 8, 20), Some(vec![9]));
-        changes.held = HELD_MAX;
+        changes.held = BUFFERED_MAX;
         changes.push(LogIndex(11), layer);
         assert_eq!(between(&changes, 4, 20), None);
         assert_eq!(between(&changes, 9, 20), Some(vec![11]));

@@ -12,7 +12,7 @@ use super::changes::Changes;
 use crate::error::{Error, Result};
 
 /// How long a query waits for the map, which stalls at a corrupt journal object.
-const QUESTION_PATIENCE: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The identity map of this node.
 pub(crate) struct Directory {
@@ -88,7 +88,7 @@ impl Directory {
     /// # Errors
     /// Unavailable if the map does not reach the index in time.
     pub(crate) async fn reached_soon(&self, index: LogIndex) -> Result<()> {
-        self.reached_within(index, QUESTION_PATIENCE).await
+        self.reached_within(index, QUERY_TIMEOUT).await
     }
 
     async fn reached_within(&self, index: LogIndex, patience: Duration) -> Result<()> {

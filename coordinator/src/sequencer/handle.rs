@@ -27,11 +27,11 @@ use crate::{
 pub(super) const QUEUE_REQUESTS: usize = 256;
 
 /// How long a write of a stream waits for space in the queue.
-const ROOM_PATIENCE: Duration = Duration::from_secs(10);
+const ENQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a request waits for its response. A stalled leader, such as one whose identity map
 /// cannot advance, must not block callers for ever.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The response timeout for an undo or a replacement, which may first rank all keys of a table.
 const RANKING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -101,7 +101,7 @@ impl SequencerHandle {
     pub(crate) async fn write(&self, write: PreparedWrite) -> Result<Recorded> {
         let (reply, answer) = oneshot::channel();
         self.send(Request::Write(Box::new(write), reply))?;
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, RESPONSE_TIMEOUT).await
     }
 
     /// Queues rows, waiting for space, and returns the channel for the response. Writes are
@@ -114,7 +114,7 @@ impl SequencerHandle {
         write: PreparedWrite,
     ) -> Result<oneshot::Receiver<Result<Recorded>>> {
         let (reply, answer) = oneshot::channel();
-        let room = tokio::time::timeout(ROOM_PATIENCE, self.queue.reserve()).await;
+        let room = tokio::time::timeout(ENQUEUE_TIMEOUT, self.queue.reserve()).await;
         let room = room.map_err(|_| full())?.map_err(|_| stopped())?;
         room.send((Request::Write(Box::new(write), reply), self.term));
         Ok(answer)
@@ -125,7 +125,7 @@ impl SequencerHandle {
     /// # Errors
     /// As [`SequencerHandle::write`].
     pub(crate) async fn answer(answer: oneshot::Receiver<Result<Recorded>>) -> Result<Recorded> {
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, RESPONSE_TIMEOUT).await
     }
 
     /// Applies definitions, and returns when they are committed.
@@ -139,7 +139,7 @@ impl SequencerHandle {
     ) -> Result<Defined> {
         let (reply, answer) = oneshot::channel();
         self.send(Request::Define(Box::new(documents), request, reply))?;
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, RESPONSE_TIMEOUT).await
     }
 
     /// Applies an operator's change to people, and returns when it is committed. A repeated request
@@ -156,7 +156,7 @@ impl SequencerHandle {
         let (reply, answer) = oneshot::channel();
         let timeout = match change {
             PeopleChange::Retract(_) | PeopleChange::Replace(_) => RANKING_TIMEOUT,
-            _ => ANSWER_PATIENCE,
+            _ => RESPONSE_TIMEOUT,
         };
         self.send(Request::Change(Box::new(change), request, reply))?;
         answered(answer, timeout).await
@@ -169,7 +169,7 @@ impl SequencerHandle {
     pub(crate) async fn land(&self, leaving: MergedRows) -> Result<LogIndex> {
         let (reply, answer) = oneshot::channel();
         self.send(Request::Land(Box::new(leaving), reply))?;
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, RESPONSE_TIMEOUT).await
     }
 
     /// Acquires a write barrier: all entries in flight are applied, and no other request is served
@@ -192,7 +192,7 @@ impl SequencerHandle {
         let (reply, answer) = oneshot::channel();
         let room = self.queue.reserve().await.map_err(|_| stopped())?;
         room.send((Request::AddShards(shards, reply), self.term));
-        answered(answer, ANSWER_PATIENCE).await
+        answered(answer, RESPONSE_TIMEOUT).await
     }
 
     /// Does `work` between two batches and off the async threads, once the key map of `parent` is

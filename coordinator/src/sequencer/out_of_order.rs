@@ -13,7 +13,7 @@ use super::pending::Reply;
 use crate::error::Error;
 
 /// How long a write waits for its predecessor, which may never arrive.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PREDECESSOR_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum buffered bytes, over all producers.
 const BYTES_MAX: usize = 8 * BATCH_BYTES;
 /// Maximum number of buffered writes.
@@ -54,7 +54,7 @@ impl OutOfOrderWrites {
             return None;
         }
         let held = BufferedWrite {
-            until: Instant::now() + PATIENCE,
+            until: Instant::now() + PREDECESSOR_TIMEOUT,
             write,
             replies,
             refusal,

@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// Maximum time for which a write barrier blocks writes.
-const STILL_MAX: Duration = Duration::from_secs(10);
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of building an entry; `None` if there is nothing to do.
 type MaybeBuilt = Result<Option<BuiltPeople>>;
@@ -116,7 +116,7 @@ impl TermLoop<'_> {
             looked = looked => looked,
             // The barrier is only valid in this term.
             _ = leadership.wait_for(|now| !now.is_leader || now.term != term) => return Ok(()),
-            () = tokio::time::sleep(STILL_MAX) => return Ok(()),
+            () = tokio::time::sleep(BARRIER_TIMEOUT) => return Ok(()),
         };
         let Ok((looked, reply)) = looked else {
             return Ok(());

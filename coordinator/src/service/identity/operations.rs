@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// Timeout for moving rows, including those of an earlier merge. A client may time out sooner.
-const MOVING_PATIENCE: Duration = Duration::from_secs(60);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An operator's change, with people as the operator named them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl IdentityService {
         }
         let request = request
             .unwrap_or_else(|| RequestId(format!("people-{}", tagma_store::Nonce::random())));
-        let deadline = Instant::now() + MOVING_PATIENCE;
+        let deadline = Instant::now() + MOVE_TIMEOUT;
         let _waiting = MergeWaiters::shared(context).wait();
         let is_unmerge = matches!(operation, Operation::Unmerge(_));
         let change = self.change(&operation).await?;

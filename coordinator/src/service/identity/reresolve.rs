@@ -35,7 +35,7 @@ use crate::{
 const RERESOLVE_STEP: Duration = Duration::from_secs(2);
 
 /// How long a count of people waits for the shards to reach the newest index.
-const COUNTING_PATIENCE: Duration = Duration::from_secs(30);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of people who currently exist.
 ///
@@ -44,7 +44,7 @@ const COUNTING_PATIENCE: Duration = Duration::from_secs(30);
 pub(crate) async fn population(context: &Context) -> Result<u64> {
     let catalog = context.catalog();
     context
-        .served_at(catalog.applied, COUNTING_PATIENCE)
+        .served_at(catalog.applied, COUNT_TIMEOUT)
         .await?;
     let everybody = ShardPlan {
         predicates: vec![Predicate::All],
@@ -95,13 +95,13 @@ pub(in crate::service) async fn foretell(
     let reading = HistoryScan::new(context, rules).await?;
     let mut foreseen = ReresolvePreview::default();
     for part in reading.concerned().await? {
-        foretell_part(&reading, part, (&mut foreseen, sample)).await?;
+        preview_part(&reading, part, (&mut foreseen, sample)).await?;
     }
     Ok(foreseen)
 }
 
 /// Adds one part to the preview, halving it while it has too many rows.
-async fn foretell_part(
+async fn preview_part(
     reading: &HistoryScan<'_>,
     part: Groups,
     (foreseen, sample): (&mut ReresolvePreview, usize),

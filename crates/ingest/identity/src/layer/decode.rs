@@ -5,7 +5,7 @@ use tagma_core::OneId;
 use tagma_core::limits::SHARDS_MAX;
 
 use super::encode::{
-    IDENTIFIER_BYTES, IDENTIFIERS, MAGIC, PEOPLE, PERSON_BYTES, UNBOUND, UNBOUND_AS_SAID, VERSION,
+    IDENTIFIER_BYTES, IDENTIFIERS, MAGIC, PEOPLE, PERSON_BYTES, UNBOUND, UNBOUND_BY_OPERATOR, VERSION,
 };
 use super::{Error, Layer, LayerBuilder, NewIdentifier};
 use crate::codec::{Reader, Short};
@@ -39,7 +39,7 @@ impl Layer {
         let mut last_kind = 0;
         for _ in 0..sections {
             let (kind, reserved, count) = (reader.u16()?, reader.u16()?, reader.u32()?);
-            if kind > UNBOUND_AS_SAID {
+            if kind > UNBOUND_BY_OPERATOR {
                 return Err(Error::Version { version, kind });
             }
             if kind <= last_kind || reserved != 0 || count == 0 {
@@ -72,7 +72,7 @@ fn read_records(
 ) -> Result<(), Error> {
     let width = match kind {
         PEOPLE => PERSON_BYTES,
-        IDENTIFIERS | UNBOUND | UNBOUND_AS_SAID => IDENTIFIER_BYTES,
+        IDENTIFIERS | UNBOUND | UNBOUND_BY_OPERATOR => IDENTIFIER_BYTES,
         _ => CHANGE_BYTES,
     };
     let length = count.checked_mul(width).ok_or(Error::TooLarge)?;
@@ -81,7 +81,7 @@ fn read_records(
     for _ in 0..count {
         match kind {
             PEOPLE => builder.create(one_id(&mut records)?),
-            IDENTIFIERS | UNBOUND | UNBOUND_AS_SAID => {
+            IDENTIFIERS | UNBOUND | UNBOUND_BY_OPERATOR => {
                 let identifier = NewIdentifier {
                     hash: IdentifierHash(records.array()?),
                     type_number: records.u16()?,
@@ -93,7 +93,7 @@ fn read_records(
                 last = Some(identifier.hash);
                 match kind {
                     UNBOUND => builder.unbind(identifier),
-                    UNBOUND_AS_SAID => builder.unbind_as_said(identifier),
+                    UNBOUND_BY_OPERATOR => builder.unbind_as_said(identifier),
                     _ => builder.attach(identifier),
                 }
             }

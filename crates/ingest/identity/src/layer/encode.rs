@@ -21,7 +21,7 @@ pub(super) const PEOPLE: u16 = 1;
 pub(super) const IDENTIFIERS: u16 = 2;
 pub(super) const FOREST: u16 = 3;
 pub(super) const UNBOUND: u16 = 4;
-pub(super) const UNBOUND_AS_SAID: u16 = 5;
+pub(super) const UNBOUND_BY_OPERATOR: u16 = 5;
 
 /// Bytes of a record of each kind.
 pub(super) const PERSON_BYTES: usize = 8;
@@ -40,7 +40,7 @@ impl Layer {
             (IDENTIFIERS, self.len() - unbound - said),
             (FOREST, self.changes.len()),
             (UNBOUND, unbound),
-            (UNBOUND_AS_SAID, said),
+            (UNBOUND_BY_OPERATOR, said),
         ];
         let sections = counts.iter().filter(|(_, count)| *count > 0).count();
         bytes.extend_from_slice(&MAGIC);
@@ -68,8 +68,8 @@ impl Layer {
             IDENTIFIERS => self
                 .identifiers()
                 .for_each(|identifier| encode_identifier(&identifier, bytes)),
-            UNBOUND | UNBOUND_AS_SAID => self
-                .unbound_as(kind == UNBOUND_AS_SAID)
+            UNBOUND | UNBOUND_BY_OPERATOR => self
+                .unbound_as(kind == UNBOUND_BY_OPERATOR)
                 .for_each(|identifier| encode_identifier(&identifier, bytes)),
             _ => {
                 for change in &self.changes {

@@ -298,10 +298,10 @@ impl<'a> Person<'a> {
             members: left.members,
             untold: left.untold,
         };
-        person.join_untold();
+        person.join_rows_without_ids();
         person.join_digests(&left.digests);
         person.join_nameless();
-        person.join_as_said();
+        person.join_manual_merges();
         Ok(person)
     }
 
@@ -329,7 +329,7 @@ impl<'a> Person<'a> {
     }
 
     /// Rows that do not record their identifiers count as naming all identifiers of their origin.
-    fn join_untold(&mut self) {
+    fn join_rows_without_ids(&mut self) {
         for identifier in &self.identifiers {
             if self.untold.contains(&identifier.origin) {
                 let untold = Mark::Origin(identifier.origin);
@@ -371,7 +371,7 @@ impl<'a> Person<'a> {
     }
 
     /// Unites the groups of OneIDs that an operator has merged.
-    fn join_as_said(&mut self) {
+    fn join_manual_merges(&mut self) {
         for origin in &self.tree[1..] {
             let edge = self.map.forest().open_edge(*origin);
             let Some(edge) = edge.filter(|edge| edge.evidence == Evidence::default()) else {

@@ -63,7 +63,7 @@ impl Found<'_> {
     }
 
     /// Preserves manual merges, by uniting the first groups of the two merged OneIDs.
-    fn join_as_said(&mut self) {
+    fn join_manual_merges(&mut self) {
         let first = self.first_groups();
         for person in &self.past.people {
             for loser in self.map.forest().subtree(*person) {
@@ -97,7 +97,7 @@ impl Found<'_> {
         &mut self,
         (placement, layer): (&mut Placement, &mut LayerBuilder),
     ) -> Result<Owners, Error> {
-        self.join_as_said();
+        self.join_manual_merges();
         let mut owners = Owners {
             owners: BTreeMap::new(),
             forest: self.map.forest().clone(),

@@ -29,7 +29,7 @@ impl Batch<'_> {
             }
             match objection {
                 None => return self.accept(&candidates),
-                Some(objection) => self.give_way(objection, &mut candidates)?,
+                Some(objection) => self.resolve_violation(objection, &mut candidates)?,
             }
         }
     }
@@ -86,7 +86,7 @@ impl Batch<'_> {
         self.note_dropped(form.at, why);
     }
 
-    fn give_way(&mut self, objection: Objection, candidates: &mut Candidates) -> Result<(), Error> {
+    fn resolve_violation(&mut self, objection: Objection, candidates: &mut Candidates) -> Result<(), Error> {
         match objection {
             Objection::Weakest(reason) => self.drop_weakest(&mut candidates.list, reason),
             Objection::Person(person) => {
