@@ -1,4 +1,4 @@
-//! What tests of the worker share: journal sections by hand, and a coordinator in memory.
+//! Helpers for the worker's tests: builders of journal sections, and an in-memory coordinator.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -139,7 +139,7 @@ pub(crate) fn identity_stream(shard: ShardId, first_row: i64, of: &[(u32, &str, 
     stream(first_row, columns)
 }
 
-/// The stream of dead letters: number of the row in its file.
+/// The stream of dead letters with these source row numbers.
 pub(crate) fn dead_letter_stream(first_row: i64, source_rows: &[u64]) -> Vec<u8> {
     let texts = || -> ArrayRef {
         Arc::new(StringArray::from_iter_values(
@@ -192,19 +192,19 @@ pub(crate) fn entry(
     }
 }
 
-/// What the coordinator in memory knows.
+/// The state of the in-memory coordinator.
 #[derive(Debug, Default)]
 struct Known {
     owned: BTreeMap<ShardId, OwnedShard>,
     /// Shards of which another worker is the owner.
     lent: BTreeSet<ShardId>,
-    /// Other workers that can take shards.
+    /// The number of other workers that can take over shards.
     takers: u32,
-    /// The declared table, where it is not [`orders`].
+    /// The declared table; `None` for [`orders`].
     declared: Option<TableSchema>,
     /// Further tables.
     others: Vec<TableSchema>,
-    /// Its [`StoredTable::generation`].
+    /// The [`StoredTable::generation`] of all tables.
     generation: LogIndex,
     journal: BTreeMap<ShardId, Vec<TailEntry>>,
     through: LogIndex,
@@ -212,18 +212,18 @@ struct Known {
     letters_expired: LogIndex,
     keep_objects: bool,
     purge: LogIndex,
-    /// Answers to give to the next commits instead of the truth; `true`: after taking it.
+    /// Errors to inject into the next commits, each with whether the commit is applied first.
     lies: Vec<(bool, ErrorKind)>,
-    /// The answer to tell after the next lie, instead of the newest.
+    /// The heartbeat response to publish after the next injected error, instead of the newest.
     stale: Option<Arc<BeatAnswer>>,
     /// The first entry that no coordinator can read.
     unreadable: Option<LogIndex>,
 }
 
-/// A coordinator in memory: takes manifests by compare-and-set, keeps a journal.
+/// An in-memory coordinator, which commits manifests by compare-and-set and keeps a journal.
 pub(crate) struct FakeHome {
     known: Arc<Mutex<Known>>,
-    /// What the newest heartbeat would be told; sent on whenever something changes.
+    /// The newest heartbeat response, which is republished after every change.
     pub(crate) answers: watch::Sender<Arc<BeatAnswer>>,
     beats: watch::Sender<Vec<ShardProgress>>,
 }
@@ -256,7 +256,8 @@ impl FakeHome {
         });
     }
 
-    /// Another worker owns the shard from here on, under the next epoch; or this one does again.
+    /// Starts the next epoch, in which this worker is a replica if `is_lent`, and otherwise the
+    /// owner.
     pub(crate) fn lend(&self, shard: ShardId, is_lent: bool) {
         self.change(|known| {
             if let Some(owned) = known.owned.get_mut(&shard) {
@@ -269,12 +270,12 @@ impl FakeHome {
         });
     }
 
-    /// So many other workers can take shards.
+    /// Sets the number of other workers that can take over shards.
     pub(crate) fn takers(&self, takers: u32) {
         self.change(|known| known.takers = takers);
     }
 
-    /// The one table that is declared from here on.
+    /// Replaces the definition of the first declared table.
     pub(crate) fn declare(&self, table: TableSchema) {
         self.known.lock().declared = Some(table);
     }
@@ -311,22 +312,22 @@ impl FakeHome {
         self.change(|known| known.purge = known.through);
     }
 
-    /// A backup begins or ends.
+    /// Simulates the start or the end of a backup.
     pub(crate) fn keep_objects(&self, keep: bool) {
         self.change(|known| known.keep_objects = keep);
     }
 
-    /// The next commit gets this answer; taken all the same where `taken`.
+    /// Makes the next commit fail with `kind`. If `taken`, the commit is applied nevertheless.
     pub(crate) fn lie(&self, taken: bool, kind: ErrorKind) {
         self.known.lock().lies.push((taken, kind));
     }
 
-    /// After the next lie this answer is told instead of the newest.
+    /// Publishes `answer` instead of the newest heartbeat response after the next injected error.
     pub(crate) fn tell_after_next_lie(&self, answer: Arc<BeatAnswer>) {
         self.known.lock().stale = Some(answer);
     }
 
-    /// From this entry on the journal cannot be read.
+    /// Makes the journal unreadable from this entry on.
     pub(crate) fn damage(&self, index: u64) {
         self.change(|known| known.unreadable = Some(LogIndex(index)));
     }
@@ -335,8 +336,8 @@ impl FakeHome {
         self.known.lock().owned.get(&shard)?.manifest.clone()
     }
 
-    /// Waits until a heartbeat tells that the shard is served under an epoch and has applied an
-    /// index.
+    /// Waits until a heartbeat reports that the shard is served under `epoch` and has applied
+    /// `index`.
     pub(crate) async fn served(&self, shard: ShardId, epoch: u64, index: u64) {
         let far = |beat: &Vec<ShardProgress>| {
             beat.iter().any(|progress| {
@@ -348,12 +349,12 @@ impl FakeHome {
         self.beats.subscribe().wait_for(far).await.expect("beats");
     }
 
-    /// Forgets what earlier workers told.
+    /// Clears the progress that earlier workers reported.
     pub(crate) fn forget_beats(&self) {
         self.beats.send_replace(Vec::new());
     }
 
-    /// What heartbeats tell.
+    /// Watches the shard progress that heartbeats report.
     pub(crate) fn beats(&self) -> watch::Receiver<Vec<ShardProgress>> {
         self.beats.subscribe()
     }
@@ -472,7 +473,7 @@ impl CoordinatorClient for FakeHome {
                 if taken {
                     self.take(&commit)?;
                 }
-                // The next heartbeat comes.
+                // Simulate the next heartbeat response.
                 let stale = self.known.lock().stale.take();
                 match stale {
                     Some(stale) => drop(self.answers.send_replace(stale)),
@@ -517,7 +518,7 @@ impl CoordinatorClient for FakeHome {
     }
 }
 
-/// Publishes the pack of shard 1 as a coordinator does; the manifest's key.
+/// Publishes the pack of shard 1 as a coordinator does, and returns the manifest's key.
 pub(crate) async fn publish(store: &Store, pack: &Pack, kinds: &[TagKind]) -> String {
     let tags = pack.result.tags.iter().zip(kinds);
     let tags = tags.map(|(tag, kind)| TagManifestEntry {

@@ -1,5 +1,5 @@
-//! A worker as a whole, with a coordinator in memory: what it answers, before and after flushes and
-//! restarts, and whom it refuses.
+//! Tests of a whole worker with an in-memory coordinator: its results before and after flushes and
+//! restarts, and the requests that it rejects.
 
 mod preload;
 mod reads;
@@ -87,7 +87,7 @@ impl World {
         worker
     }
 
-    /// Publishes a pack as a coordinator does; the manifest's key.
+    /// Publishes a pack as a coordinator does, and returns the manifest's key.
     async fn publish(&self, pack: &Pack, kinds: &[TagKind]) -> String {
         publish(&self.store, pack, kinds).await
     }

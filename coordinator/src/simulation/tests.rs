@@ -19,13 +19,13 @@ use super::{
     world::run,
 };
 
-/// Clusters of an ordinary run; `TAGMA_SEEDS` names another number.
+/// The default number of runs; `TAGMA_SEEDS` overrides it.
 const SEEDS: u64 = 200;
 
-/// Names the file that the figures are written to.
+/// The environment variable with the path to which the statistics are written.
 const FIGURES: &str = "TAGMA_SIMULATION_FIGURES";
 
-/// Clusters within which a known bug has to be found.
+/// The number of runs within which an injected bug must be found.
 const SEEDS_FOR_A_BUG: u64 = 100;
 
 #[test]
@@ -80,14 +80,14 @@ fn known_bugs_are_found() {
     finds(Bug::ReadsWithoutQuorum, |found| {
         matches!(found, Violation::Stale { .. })
     });
-    // Whatever is noticed first: other entries, a leader too many, or a consensus that gives up.
+    // Any violation counts: diverging entries, two leaders, or a stopped Raft node.
     finds(Bug::SkipsFsync, |_| true);
 }
 
-/// Runs one seed after the other, up to `end`.
+/// Runs the seeds that it takes from `next`, up to `end`.
 ///
 /// # Errors
-/// What went wrong, and how to repeat it.
+/// The violation, and the command that reproduces it.
 fn run_all(next: &AtomicU64, end: u64) -> Result<Figures, String> {
     let furniture = Arc::new(Furniture::new());
     let mut figures = Figures::default();
@@ -105,7 +105,7 @@ fn run_all(next: &AtomicU64, end: u64) -> Result<Figures, String> {
             Err(panic) => Some(told(panic.as_ref())),
         };
         if let Some(found) = found {
-            // The others need not go on.
+            // Stop the other threads.
             next.store(end, Ordering::Relaxed);
             return Err(format!("{found}\nrepeat with: {}", command(seed)));
         }
@@ -121,7 +121,7 @@ fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-/// The words of a panic.
+/// The message of a panic.
 fn told(panic: &(dyn Any + Send)) -> String {
     let words = panic.downcast_ref::<String>().cloned();
     let word = || panic.downcast_ref::<&str>().map(ToString::to_string);

@@ -1,4 +1,4 @@
-//! What is fetched of a section for a few people.
+//! Tests of which parts of a section are read for a few people.
 
 use std::fs;
 use std::path::Path;
@@ -31,7 +31,7 @@ fn run_of(oneids: Vec<i64>, amounts: &[i64]) -> EncodedRun {
     encode_run(&orders(), &[rows], &options).expect("a run")
 }
 
-/// One order of everybody, in a run that is damaged in the middle: nearly all of it is amounts.
+/// A run with one order per person, and a flipped bit in the middle, which is in the amounts.
 fn damaged_run(folder: &Path, amounts: &[i64]) -> Arc<RunMeta> {
     let mut run = run_of((0..PEOPLE).collect(), amounts);
     let middle = run.bytes.len() * 2 / 5;
@@ -62,7 +62,7 @@ async fn pages_without_a_row_of_a_few_people_are_not_fetched() {
     let everybody = amounts_of(file(), Wanted::Range(&(0..PEOPLE))).await;
     assert_eq!(everybody.expect_err("damaged").kind(), ErrorKind::Corrupt);
 
-    // Single rows are skipped to, every second one is masked.
+    // The reader skips to scattered rows, and uses a mask for dense ones (every second row).
     let single = vec![0, 25_000, 131_071, 131_072, PEOPLE - 1];
     let close = (0..30_000).chain(125_000..150_000).step_by(2).collect();
     for people in [single, close] {

@@ -1,4 +1,5 @@
-//! A shard through its life: entries, flushes, merges, restarts, damage; answers must not change.
+//! Tests of a shard's entries, flushes, compactions, restarts and corruption. Results must not
+//! change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,7 +31,7 @@ mod replicas;
 mod superseded;
 mod undone;
 
-/// Opens a shard under an epoch, with a look at every run.
+/// Opens a shard under an epoch, checking that every run exists.
 async fn load(
     store: &Store,
     (shard, epoch): (u16, u64),
@@ -85,7 +86,7 @@ impl World {
         }
     }
 
-    /// Follows the journal until everything appended is applied.
+    /// Tails the journal until the shard has applied `index` or stalls.
     async fn catch_up(&self, shard: &Arc<Shard>, index: u64) {
         let home = Arc::clone(&self.home) as Arc<dyn CoordinatorClient>;
         let tail = tokio::spawn(follow(Arc::clone(shard), home, CLUSTER.to_owned()));
@@ -97,7 +98,7 @@ impl World {
         tail.abort();
     }
 
-    /// Arrivals and amounts of all orders, and people alive, at an index.
+    /// The number of living people, and the `_seq` and amount of every order, at an index.
     async fn answer(&self, shard: &Shard, index: u64) -> (u64, Vec<(i64, i64)>) {
         let state = shard.state();
         let table = state.tables.get("orders").cloned().unwrap_or_default();
@@ -156,7 +157,7 @@ fn order(ordinal: u32, at: i64, amount: i64) -> Order {
     )
 }
 
-/// Twelve entries: in each two people and three orders.
+/// Appends twelve entries, each with two new people and three orders.
 fn history(home: &FakeHome) {
     for number in 0..12_u32 {
         let index = 10 + u64::from(number) * 5;

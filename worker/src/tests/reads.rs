@@ -9,14 +9,14 @@ use super::*;
 
 const PEOPLE: u32 = 70_000;
 
-/// Created by the first entry; the others follow at index 20.
+/// The number of people that the first entry creates; the others follow at index 20.
 const EARLY_PEOPLE: u32 = 40_000;
 
-/// Has more rows than a point read takes into memory.
+/// A person with more rows than a point read loads into memory.
 const BUSY: u32 = 7;
 const BUSY_ROWS: i64 = 3_000;
 
-/// Spread over 32 bits, with ties.
+/// A person's total amount. Totals are spread over 32 bits, with ties.
 fn total(ordinal: u32) -> i64 {
     i64::from((ordinal % 30_011).wrapping_mul(2_654_435_761)) + 3
 }
@@ -87,7 +87,7 @@ async fn check_members(worker: &WorkerHandle, manifest: &str) {
         let expected = (0..PEOPLE).filter(|one| one.to_string().ends_with(suffix));
         assert_eq!(found, Vec::from_iter(expected.map(|one| id(one).get())));
     }
-    // Everybody, a quarter, a few and nobody.
+    // The thresholds match all people, about a quarter, a few and none.
     for low in [0, 3_000_000_000, 4_290_000_000, i64::MAX] {
         let expected = (0..PEOPLE).filter(|one| total(*one) >= low);
         let expected: Vec<i64> = expected.map(|one| id(one).get()).collect();
@@ -103,7 +103,7 @@ async fn check_members(worker: &WorkerHandle, manifest: &str) {
     }
 }
 
-/// `expected` are the people with a total of at least `low`.
+/// Checks packed member lists. `expected` are the people with a total of at least `low`.
 async fn check_packed(worker: &WorkerHandle, manifest: &str, low: i64, expected: &[i64]) {
     for after in [None, Some(id(99)), Some(id(65_535)), Some(id(u32::MAX))] {
         let of = MembersOf {

@@ -7,7 +7,7 @@ use super::*;
 use crate::agent::Slot;
 use crate::exec::{self, JobOf, Snapshot};
 
-/// So many shards share the memory that every tag runs alone and is read back from its pack.
+/// A shard count so large that every tag runs alone and is read back from its pack.
 const CROWDED: usize = 1 << 40;
 
 /// The statistics and the checksum of each tag's section, or the error.

@@ -1,4 +1,4 @@
-//! The first bytes of the log file: every flipped bit, and crashes between two phases.
+//! Tests of the log file's header: a flip of each bit, and crashes during a two-phase commit.
 
 use std::fs;
 
@@ -13,7 +13,7 @@ use crate::raft::types::Vote;
 use tagma_core::ErrorKind;
 use tagma_core::error::chain;
 
-/// Bit 0 of the byte that says which commit slot counts.
+/// The position of the bit that selects the primary commit slot.
 const PRIMARY_BIT: usize = 9 * 8;
 
 async fn said_by(content: &[u8]) -> Result<Said> {
@@ -59,7 +59,7 @@ async fn a_wrongly_marked_commit_slot_loses_nothing() {
     }
 }
 
-/// The file before and after one more commit, without a proper end, and of the same length.
+/// Copies of the open file before and after one more commit. Both have the same length.
 async fn around_a_commit() -> (Vec<u8>, Vec<u8>) {
     let folder = TempDir::new().expect("temporary folder");
     let log = LogStore::open(folder.path(), "cluster", 1).expect("opens");
@@ -81,17 +81,18 @@ async fn a_crash_between_the_phases_leaves_a_whole_commit() {
     let (old, new) = (said_by(&before).await, said_by(&after).await);
     let (old, new) = (old.expect("whole"), new.expect("whole"));
     assert_ne!(old, new);
-    // The first phase is complete: all pages and the slot are there, the slot is not yet marked.
+    // The first phase is complete: all pages and the slot are written, but the slot is not primary
+    // yet.
     let first_phase = said_by(&flip(&after, PRIMARY_BIT)).await;
     assert_eq!(first_phase.expect("opens"), new);
-    // Of the first phase nothing but the slot has reached the disk.
+    // Only the slot has reached the disk, and none of the pages.
     let mut torn = before.clone();
     torn[..HEADER_LENGTH].copy_from_slice(&after[..HEADER_LENGTH]);
     assert_eq!(
         said_by(&flip(&torn, PRIMARY_BIT)).await.expect("opens"),
         old
     );
-    // And of the slot only a half.
+    // Only half of the slot has reached the disk.
     torn[9] = before[9];
     let changed: Vec<usize> = (64..HEADER_LENGTH)
         .filter(|at| before[*at] != after[*at])

@@ -1,4 +1,4 @@
-//! Flipped bits in the files: the error names the file, or nothing has changed.
+//! A flipped bit in a file either causes an error that names the file, or has no effect.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use crate::raft::types::{RaftEntry, SnapshotMeta, Vote, log_id};
 
 const FLIPS: usize = 150;
 
-/// Everything that a log says.
+/// The contents of a log: its vote, its purged and last index, and its entries.
 pub(super) type Said = (Option<Vote>, (Option<u64>, Option<u64>), Vec<RaftEntry>);
 
 pub(super) async fn said(folder: &Path) -> Result<Said> {
@@ -29,7 +29,8 @@ pub(super) async fn said(folder: &Path) -> Result<Said> {
     Ok((log.vote(), ends, log.read(0..u64::MAX, usize::MAX).await?))
 }
 
-/// A log that was closed, or, if not `closed`, the file of one still open.
+/// Writes a log and returns the file's bytes: after closing it, or while it is open if not
+/// `closed`.
 pub(super) async fn written(folder: &Path, closed: bool) -> Vec<u8> {
     let log = LogStore::open(folder, "cluster", 1).expect("opens");
     log.save_vote(Vote::new_committed(2, 1))
@@ -49,7 +50,7 @@ pub(super) async fn written(folder: &Path, closed: bool) -> Vec<u8> {
     fs::read(file).expect("reads")
 }
 
-/// Positions to flip: everything that may matter in a file of mostly zeros.
+/// Random bit positions to flip, mostly in the header and in non-zero bytes, as the file is sparse.
 fn bits(rng: &mut StdRng, content: &[u8]) -> Vec<usize> {
     let used: Vec<usize> = (0..content.len()).filter(|at| content[*at] != 0).collect();
     let mut bits: Vec<usize> = (0..FLIPS / 3)

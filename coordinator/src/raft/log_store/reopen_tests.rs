@@ -1,4 +1,4 @@
-//! What a restart finds.
+//! Tests of the log's contents after it is reopened.
 
 use openraft::EntryPayload;
 use tagma_core::ErrorKind;
@@ -8,7 +8,7 @@ use super::LogStore;
 use crate::raft::error::Result;
 use crate::raft::types::{EntryBytes, RaftEntry, Vote, log_id};
 
-/// Entries `range` of term 2 with contents that tell them apart.
+/// The entries `range` of term 2, each with a distinct payload.
 pub(super) fn entries(range: std::ops::Range<u64>) -> Vec<RaftEntry> {
     let entry = |index| RaftEntry {
         log_id: log_id(2, index),

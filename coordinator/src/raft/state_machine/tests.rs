@@ -1,4 +1,4 @@
-//! The feed and what a subscriber misses.
+//! Tests of the feed of applied entries, including gaps in it.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The line home over the wire, against coordinators in this process.
+//! Tests of the gRPC coordinator client against fake coordinators in this process.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use tagma_proto::{RemoteError, rpc::ResponseStream, to_status};
 
 use super::*;
 
-/// A coordinator; one that does not lead takes no entries.
+/// A fake coordinator. Unless it leads, it rejects calls that write log entries.
 #[derive(Clone)]
 struct Fake {
     leads: bool,

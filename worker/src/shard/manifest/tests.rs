@@ -1,4 +1,4 @@
-//! The manifest's bytes, pinned; damage to any of them is noticed.
+//! Tests that pin the manifest's bytes, and that every flipped bit is detected.
 
 use tagma_core::ErrorKind;
 use tagma_core::schema::{Column, ColumnType, TableKind};

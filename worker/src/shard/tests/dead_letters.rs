@@ -1,4 +1,4 @@
-//! Dead letters page by page: each once and in order of arrival, wherever they are stored.
+//! Paging returns each dead letter once and in order of arrival, wherever it is stored.
 
 use std::io::Cursor;
 
@@ -7,7 +7,7 @@ use arrow::ipc::reader::StreamReader;
 use super::*;
 use crate::exec::{Letters, Snapshot, dead_letters};
 
-/// Letters of an entry: more than a row group of a run has.
+/// The number of dead letters per entry, which is more than one row group of a run.
 const EACH: u64 = 20_000;
 const INDEXES: [u64; 4] = [10, 20, 40, 60];
 
@@ -24,7 +24,7 @@ fn letters_of(index: u64) -> TailEntry {
     }
 }
 
-/// A page: the numbers of the letters, the last one's `_seq`, whether there are more.
+/// Reads one page: its source row numbers, its last `_seq`, and whether there are more.
 async fn page(world: &World, shard: &Shard, index: u64, wanted: &Letters) -> (Vec<u64>, i64, bool) {
     let snapshot = Snapshot {
         shard: shard.id(),

@@ -1,5 +1,5 @@
-//! Tables whose rows replace each other, and tables that become wider: what SQL reads at every
-//! index, in memory, flushed, merged, reopened, and after people became one.
+//! Tests of keyed tables and of tables that become wider: what SQL reads at every index, in memory
+//! and after flushes, compactions, restarts and merges of people.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +57,7 @@ impl Sql {
         }
     }
 
-    /// What `sql` gives at an index where `table` looks so: hundredths by ordinal.
+    /// Runs `sql` at an index, with `table` as the schema. Returns (ordinal, value in hundredths).
     pub(super) async fn ask(
         &self,
         shard: &Shard,
@@ -124,7 +124,7 @@ const SUMS: &str = "SELECT oneid, sum(amount) AS value FROM orders GROUP BY onei
 /// A row: index, row, person, version, key, amount.
 type Came = (u64, i64, u32, i64, &'static str, i64);
 
-/// Entries at 10, 15, … with people and random rows.
+/// Appends an entry of random rows at each of `indexes`. The one at 10 also creates the people.
 fn random_history(world: &World, random: &mut StdRng, indexes: &[u64]) -> Vec<Came> {
     let mut came = Vec::new();
     for index in indexes {
@@ -151,7 +151,7 @@ fn random_history(world: &World, random: &mut StdRng, indexes: &[u64]) -> Vec<Ca
     came
 }
 
-/// The sums that count at an index.
+/// The expected sum for each person at an index, from the newest version of each key.
 fn expected(came: &[Came], index: u64) -> Vec<(u32, i128)> {
     let mut newest: BTreeMap<(u32, &str), (i64, u64, i64, i64)> = BTreeMap::new();
     for (at, row, ordinal, version, what, amount) in came.iter().filter(|row| row.0 <= index) {
@@ -286,7 +286,7 @@ fn raw_entry(index: u64, created: Option<CreatedPeople>, rows: Vec<u8>) -> TailE
     }
 }
 
-/// An entry of rows as the wider table has them: person, hundredths, city.
+/// An entry with rows of the wider table, given as (ordinal, amount in hundredths, city).
 fn wide_entry(index: u64, rows: &[(u32, i128, &str)]) -> TailEntry {
     let at = TimestampMicrosecondArray::from_iter_values(rows.iter().map(|_| 1));
     let amounts = Decimal128Array::from_iter_values(rows.iter().map(|row| row.1));
@@ -326,7 +326,7 @@ async fn a_wider_table_is_read_by_the_schema_of_each_index_through_flush_merge_a
     flush(&mut upkeep).await.expect("flushes");
     let second = entry(shard_id(1), 20, (3, 0), &[order(0, 2, 10)], &[]);
     world.home.append(shard_id(1), second);
-    // From 30 on the table is wider; the worker learns it when it has to store such rows.
+    // The table is wider from index 30. The worker fetches that schema when it flushes such rows.
     let large = i128::from(i64::MAX) * 10;
     world.home.append(
         shard_id(1),

@@ -30,11 +30,11 @@ use crate::shard::flush;
 use crate::tags::{Access, ReadKind, Tags};
 use crate::testing::{name, order_stream, shard_id};
 
-/// `TAGMA_SEEDS` names another number, and `TAGMA_SEED` the first one.
+/// The default number of seeds. `TAGMA_SEEDS` overrides it, and `TAGMA_SEED` sets the first seed.
 const SEEDS: u64 = 2;
 const STEPS: usize = 24;
 
-/// By ordinal.
+/// A tag's non-null values, by ordinal.
 type Values = BTreeMap<u32, Value>;
 
 struct Case {
@@ -98,7 +98,7 @@ impl Case {
         self.expected.insert(self.history.index, expected);
     }
 
-    /// No query can read the value of an erased person.
+    /// The section's non-null values, except for erased people, whom no query can read.
     fn values(&self, section: &TagSection) -> Values {
         let people = 0..self.history.people.len() as u32;
         let people = people.filter(|ordinal| !self.history.erased.contains(ordinal));
@@ -238,7 +238,7 @@ async fn only_the_people_with_new_rows_are_computed_again() {
     }
 }
 
-/// A bug that is put in on purpose is found.
+/// Asserts that the comparison detects the bug that `spoil` injects.
 async fn assert_found(spoil: fn(&mut LiveRecipe)) {
     for seed in 0..4 {
         let mut case = Case::new(seed, spoil).await;

@@ -15,7 +15,7 @@ use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
 
 /// Index of the entry that moves the rows.
 pub(super) const LANDING: u64 = 70;
-/// Who is merged away, and into whom.
+/// The people who are merged into `SURVIVOR`.
 pub(super) const LOSERS: [u32; 3] = [3, 7, 11];
 pub(super) const SURVIVOR: u32 = 0;
 
@@ -55,7 +55,7 @@ async fn collected_within(
     moving.expect("collected")
 }
 
-/// How many rows everybody has at an index, and the sum of all amounts.
+/// The number of rows of each person at an index, and the sum of all amounts.
 pub(super) async fn holders(
     world: &World,
     shard: &Shard,
@@ -217,8 +217,8 @@ async fn only_added_rows_are_collected_unless_some_were_removed() {
         world.home.append(shard_id(1), entry);
     }
     world.catch_up(&upkeep.shard, UNDO).await;
-    // Person 0 has the amounts 0 and 2 from index 10, and 4 has 6 and 8 from index 20. The losers
-    // bring 4, 10 and 16.
+    // Person 0 has the amounts 0 and 2 from index 10, and 4 has 6 and 8 from index 20. The merged
+    // people add 4, 10 and 16.
     type Case = (&'static [u32], u64, u64, &'static [i64], bool);
     let cases: [Case; 7] = [
         (&[0, 4], 15, 65, &[6, 8], true),

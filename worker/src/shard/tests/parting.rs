@@ -1,5 +1,5 @@
-//! Rows that come back: merged, parted and merged again, at every index each row belongs to one
-//! living person, wherever the rows are stored.
+//! Through a merge, an unmerge and another merge, each row belongs to exactly one living person at
+//! every index, wherever the rows are stored.
 
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -83,7 +83,7 @@ impl Life {
         moving.expect("collected")
     }
 
-    /// Every row at an index, by arrival: who has it, and what it came in under.
+    /// Every row at an index, by `_seq`: its current OneID and its origin.
     async fn rows(&self, index: u64) -> BTreeMap<i64, (i64, i64)> {
         let everybody: Vec<u32> = (0..24).collect();
         let moving = self.collect(index, &everybody, &[], 0).await;
@@ -102,7 +102,7 @@ impl Life {
         rows
     }
 
-    /// The loser's rows go to the survivor.
+    /// Merges `LOSER` into `SURVIVOR`, moving its rows.
     async fn merge(&mut self, read_at: u64, index: u64) {
         let moving = self.collect(read_at, &[LOSER], &[], 0).await;
         let left = PeopleMoves {
@@ -121,7 +121,7 @@ impl Life {
         self.entry(moved_to(index, &nothing, LOSER, people)).await;
     }
 
-    /// Rows of the loser come back, of at most so many bytes: whether all are back.
+    /// Moves at most `bytes` of rows back to `LOSER`, and returns whether all are back.
     async fn bring_back(&mut self, read_at: u64, index: u64, bytes: usize) -> bool {
         let moving = self.collect(read_at, &[SURVIVOR], &[LOSER], bytes).await;
         let below = moving.below.unwrap_or(RowSeq::end_of(LogIndex(read_at)).0);
@@ -138,7 +138,7 @@ impl Life {
         moving.people > 0
     }
 
-    /// A row that came in under the loser and goes to `to`.
+    /// Appends a row for person `to` whose origin is `LOSER`.
     async fn told(&mut self, index: u64, to: u32, amount: i64) {
         let rows = order_stream(shard_id(1), 0, &[order(to, 0, amount)]);
         let rows = StreamReader::try_new(Cursor::new(&rows), None).expect("a stream");
@@ -163,7 +163,7 @@ impl Life {
         .await;
     }
 
-    /// At every index: each row once, with a living person, and with the right one.
+    /// Checks that at every index each row exists once, and belongs to the right living person.
     async fn check(&self, through: u64) {
         let merged_at = |index| {
             (MERGED..PARTED).contains(&index) || (MERGED_AGAIN..PARTED_AGAIN).contains(&index)
@@ -192,8 +192,8 @@ impl Life {
     }
 }
 
-/// How many rows the loser has: two of its own, one that came in under it while it was merged, and
-/// one after it was parted.
+/// The expected number of `LOSER`'s rows. It has two at first, one more arrives while it is merged,
+/// and one after the unmerge.
 fn of_loser_at(index: u64) -> usize {
     match index {
         0..20 => 0,
@@ -222,7 +222,7 @@ async fn live(between: Between) -> Life {
     life.part(PARTED).await;
     life.told(TOLD_AGAIN, LOSER, 60).await;
     life.check(TOLD_AGAIN).await;
-    // One row a portion, then all others.
+    // Move one row first, then all the others.
     assert!(!life.bring_back(TOLD_AGAIN, SOME_BACK, 1).await);
     assert!(life.bring_back(SOME_BACK, ALL_BACK, 0).await);
     life.check(ALL_BACK).await;

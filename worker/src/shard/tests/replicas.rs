@@ -1,5 +1,5 @@
-//! A replica answers as the owner does at every index, whatever the owner has written, and holds no
-//! more in memory than the owner.
+//! A replica returns the same results as the owner at every index, whatever the owner has written,
+//! and holds no more in memory than the owner.
 
 use tagma_core::journal::Departure;
 
@@ -7,7 +7,7 @@ use super::moved_rows::{LOSERS, collected, holders, landing};
 use super::undone::{retraction, seq};
 use super::*;
 
-/// Takes the manifest that stands, as a replica does; whether it could.
+/// Makes the replica adopt the current manifest, and returns whether it could.
 async fn adopt(world: &World, replica: &Shard) -> bool {
     let key = world.home.manifest(shard_id(1)).expect("a manifest");
     let checkpoint = read_checkpoint(&world.store, shard_id(1), &key).await;
@@ -23,7 +23,7 @@ async fn assert_same(world: &World, owner: &Shard, replica: &Shard) {
     }
 }
 
-/// The owner flushes and merges; the replica answers alike before and after it has heard of that.
+/// Flushes and compacts on the owner, and compares the replica before and after each adoption.
 async fn write(world: &World, owner: &mut Maintenance, replica: &Arc<Shard>, index: u64) {
     world.catch_up(&owner.shard, index).await;
     world.catch_up(replica, index).await;

@@ -24,7 +24,7 @@ use crate::testing::{ids, stream};
 const STEP: u64 = 50;
 const PEOPLE: u32 = 4;
 
-/// Differs for almost any two sets of rows.
+/// A query whose result differs for almost any two sets of rows.
 const FINGERPRINT: &str = "SELECT oneid, coalesce(sum(amount), 0) * 10000 + \
     coalesce(sum(length(what)), 0) * 100 + count(*) AS value FROM orders GROUP BY oneid";
 
@@ -91,7 +91,7 @@ impl Twins {
         }
     }
 
-    /// Returns the number of splits.
+    /// Flushes, compacts and splits, and returns the number of splits.
     async fn maintain(&mut self) -> u32 {
         let (upkeep, mut splits) = (&mut self.upkeep, 0);
         flush(upkeep).await.expect("flushes");
@@ -151,7 +151,7 @@ impl Twins {
     }
 }
 
-/// Returns the entry, and its rows for the model.
+/// An entry of random rows, and the same rows for the model.
 fn random_rows(
     random: &mut StdRng,
     index: u64,

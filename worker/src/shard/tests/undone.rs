@@ -1,4 +1,4 @@
-//! Loads that are undone: their rows at every index, and whom they leave unsettled.
+//! Tests of undone loads: their rows at every index, and the people who may need repair.
 
 use arrow::array::{ArrayRef, BinaryArray, Int64Array, StringArray, TimestampMicrosecondArray};
 use tagma_core::catalog::{CreatedPeople, ProducerId};
@@ -66,10 +66,10 @@ async fn rows_are_gone_from_the_undoing_on_however_they_are_stored() {
     check(&again.shard).await;
 }
 
-/// A row of `orders`: whose, and what it names.
+/// A row of `orders`: its person's ordinal, and its identifiers as one character each.
 type Named = (u32, &'static str);
 
-/// Of each letter the beginning of a hash.
+/// A fake hash prefix for each character of `named`.
 fn marks(named: &str) -> Vec<u8> {
     named.bytes().flat_map(|id| [id, 0, 0, 1]).collect()
 }
@@ -139,10 +139,10 @@ async fn look(world: &World, shard: &Shard, after: i64) -> Unsettled {
 #[tokio::test]
 async fn people_are_unsettled_whom_only_the_load_made_or_joined() {
     let world = World::new();
-    // Person 0 is known by a, 1 by b and c, 2 by d, 3 by f and by g.
+    // Person 0 has the identifier a, 1 has b and c, 2 has d, and 3 has f and g in separate rows.
     let before = [(0, "a"), (1, "bc"), (2, "d"), (3, "f"), (3, "g")];
     let known = [(0, "a"), (1, "b"), (1, "c"), (2, "d"), (3, "f"), (3, "g")];
-    // The load adds x to 0, says nothing new of 1, joins f and g, and makes 4.
+    // The load adds x to 0, adds nothing to 1, links f and g, and creates 4.
     let load = [(0, "ax"), (1, "bc"), (3, "fg"), (4, "e")];
     let entries = [
         told(10, (0, 4), &before, &known),

@@ -1,4 +1,4 @@
-//! One node: proposals, order, restart, refusals.
+//! Tests of a single node: proposals, their order, restarts and rejections.
 
 use std::collections::BTreeMap;
 

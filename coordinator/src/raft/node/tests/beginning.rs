@@ -1,4 +1,4 @@
-//! Clusters that go on from a given state.
+//! Tests of clusters that start from a restored catalog.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use tagma_core::{LogIndex, Term};
 
 use super::harness::{Cluster, create, open_producer, producers, propose, until};
 
-/// What the entries 40 and 41 of term 7 have led to.
+/// The catalog after the entries 40 and 41 of term 7.
 fn state() -> Arc<Catalog> {
     let mut catalog = Catalog::default();
     catalog.apply(LogIndex(40), Term(7), &create());
@@ -30,7 +30,7 @@ async fn voters_that_begin_with_a_state_go_on_behind_it_in_a_later_term() {
     assert!(applied.index > LogIndex(41));
     cluster.agree_at(applied.index).await;
 
-    // What it has since is not taken from it by the next start.
+    // A restart must not reset the node to the restored catalog.
     cluster.kill(leader).await;
     cluster.leader().await;
     cluster.start(leader).await;

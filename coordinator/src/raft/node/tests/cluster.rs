@@ -63,7 +63,7 @@ async fn a_leader_that_stops_hands_over() {
     assert_eq!(producers(&cluster.nodes[&second].catalog()), names("p", 3));
 }
 
-/// Else it would come back with a newer term, and depose a leader who has done nothing wrong.
+/// Otherwise it would return with a newer term, and depose a healthy leader.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_is_cut_off_begins_no_term() {
     let cluster = Cluster::started().await;

@@ -1,4 +1,4 @@
-//! Nodes in temporary folders, and waiting for what they should come to.
+//! A test cluster of nodes in temporary directories, and helpers that wait for expected states.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,27 +14,27 @@ use crate::raft::network::direct::Switch;
 use crate::raft::node::{Applied, Leadership, ProposeError, RaftNode};
 use crate::raft::settings::RaftSettings;
 
-/// More than anything here may ever take; a test that waits for it has failed.
+/// The timeout of every wait. A test that reaches it has failed.
 pub(super) const LONG: Duration = Duration::from_secs(60);
 
-/// Three places for nodes.
+/// A test cluster with three initial members.
 pub(crate) struct Cluster {
     folder: TempDir,
     pub(super) switch: Switch,
     pub(crate) nodes: BTreeMap<u64, RaftNode>,
     snapshot_entries: u64,
     kept_entries: u64,
-    /// What new nodes begin with.
+    /// The restored catalog that newly started nodes get.
     pub(super) beginning: Option<Arc<Catalog>>,
 }
 
 impl Cluster {
-    /// No node runs yet.
+    /// A cluster in which no node is running yet.
     pub(super) fn new() -> Self {
         Self::with_snapshots(5_000, 1_000)
     }
 
-    /// Snapshots each so many entries, keeping so many.
+    /// A cluster with this snapshot interval and this number of entries kept behind a snapshot.
     pub(super) fn with_snapshots(snapshot_entries: u64, kept_entries: u64) -> Self {
         Self {
             folder: TempDir::new().expect("temporary folder"),
@@ -62,7 +62,7 @@ impl Cluster {
         self.start_at_level(id, FEATURE_LEVEL).await;
     }
 
-    /// As [`Cluster::start`], of a version that knows entries up to a feature level.
+    /// As [`Cluster::start`], for a version that supports only up to `feature_level`.
     pub(super) async fn start_at_level(&mut self, id: u64, feature_level: u32) {
         let members = (1..=3).map(|id| (id, format!("node-{id}"))).collect();
         let folder = self.folder.path().join(id.to_string());
@@ -87,7 +87,7 @@ impl Cluster {
         }
     }
 
-    /// A node is gone at once, without a word to the others.
+    /// Stops a node abruptly, without a leadership transfer.
     pub(super) async fn kill(&mut self, id: u64) {
         self.switch.unplug(id);
         let node = self.nodes.remove(&id).expect("runs");
@@ -125,14 +125,14 @@ impl Cluster {
     }
 }
 
-/// Times for a machine that is busy with other tests.
+/// Lengthens the timeouts, for a machine that is busy with other tests.
 pub(super) fn relax(settings: &mut RaftSettings) {
     settings.election_min = Duration::from_secs(1);
     settings.election_max = Duration::from_secs(2);
     settings.propose_timeout = Duration::from_secs(20);
 }
 
-/// Proposes, again where the leader asks for it: that refusal is definite.
+/// Proposes an entry, retrying after `NoQuorum`, which guarantees that it is not in the log.
 pub(super) async fn propose(node: &RaftNode, entry: &Entry, term: Option<Term>) -> Applied {
     loop {
         match node.propose(entry, term).await {
@@ -173,7 +173,7 @@ pub(super) fn create() -> Entry {
     entry(Command::CreateCluster(create))
 }
 
-/// An entry that leaves a trace: producer `name`.
+/// An entry with a visible effect: it opens the producer `name`.
 pub(super) fn open_producer(name: impl Into<String>) -> Entry {
     entry(Command::OpenProducer { name: name.into() })
 }

@@ -1,4 +1,4 @@
-//! Snapshots: a node that was away longer than the log reaches back, and a restart from one.
+//! Tests of snapshots: a node that lags behind the purged log, and a restart from a snapshot.
 
 use super::harness::{Cluster, fill, names, open_producer, producers, propose, until};
 use crate::raft::state_machine::FeedEvent;
@@ -35,7 +35,7 @@ async fn a_lagging_node_gets_a_snapshot_and_then_the_log() {
     );
     drop(returned);
 
-    // Restarted from the snapshot that was sent to it, and the log behind it.
+    // The node restarts from the snapshot that it received, and the entries after it.
     cluster.kill(away).await;
     cluster.start(away).await;
     for name in names("q", 5) {
@@ -46,7 +46,7 @@ async fn a_lagging_node_gets_a_snapshot_and_then_the_log() {
     assert_eq!(producers(&cluster.nodes[&away].catalog()), expected);
 }
 
-/// Waits until the node's log no longer reaches back to `index`.
+/// Waits until the node has purged its log beyond `index`.
 async fn purged_beyond(node: &crate::raft::node::RaftNode, index: u64) {
     let waiting = node.raft().wait(Some(super::harness::LONG));
     let purged = |metrics: &openraft::RaftMetrics<crate::raft::types::TypeConfig>| {

@@ -1,5 +1,5 @@
-//! Nodes join and leave while entries go on; kinds of entries that somebody may not know; who takes
-//! over from a leader that stops.
+//! Tests of membership changes, of entries that need a higher feature level, and of the choice of a
+//! leader's successor.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use super::harness::{
 };
 use crate::raft::node::{ProposeError, RaftNode};
 
-/// Waits until a leader sees its cluster as wanted.
+/// Waits until the leader's view of the membership satisfies `is`.
 async fn seen(leader: &RaftNode, is: impl Fn(&Membership) -> bool) {
     let wanted = async {
         while !is(&leader.membership()) {
@@ -26,7 +26,7 @@ fn is_ready(member: &Member) -> bool {
     member.alive && member.caught_up
 }
 
-/// Changes who votes, again where an earlier change is not yet known to be done.
+/// Sets the voters, retrying while an earlier membership change is still in progress.
 async fn set_voters(leader: &RaftNode, voters: &[u64]) {
     let voters: BTreeSet<u64> = voters.iter().copied().collect();
     let changed = async {
@@ -116,7 +116,7 @@ async fn leadership_goes_to_a_node_that_answers() {
     let leader = &cluster.nodes[&first];
     let silent = first % 3 + 1;
     cluster.switch.cut(silent);
-    // Just after its election a leader has heard of nobody yet.
+    // A newly elected leader has no responses yet, so wait for them.
     let is_as_wanted = |member: &Member| {
         let answers = member.node != silent;
         member.node == first || member.alive == answers

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use super::harness::{Cluster, LONG, fill, names, producers};
 use crate::raft::node::RaftNode;
 
-/// Waits until what a node has heard of leaders is as wanted.
+/// Waits until the node's time since its last contact with a leader satisfies `is`.
 async fn silence(node: &RaftNode, is: impl Fn(Duration) -> bool) {
     let wanted = async {
         while !node.leader_silence().is_some_and(&is) {

@@ -9,7 +9,7 @@ use crate::exec::update_live_at;
 use crate::tags::{LastRead, LiveKey};
 
 impl Case {
-    /// At least four people, a run, and all live tags.
+    /// A case with at least four people and one published run, and the slots of all its live tags.
     async fn published() -> (Self, Vec<TagSlot>) {
         let mut case = Self::new(0, |_| ()).await;
         for _ in 0..4 {
@@ -190,7 +190,7 @@ async fn a_bulk_update_includes_the_requested_tags_of_the_same_table() {
         if is_flushed {
             flush(&mut case.history.upkeep).await.expect("flushes");
         }
-        // What a request does before it waits for its own update.
+        // Record a read of each tag, as a concurrent request does before it waits for its update.
         for tag in ["spend", "ticket_total"].map(name) {
             let key = LiveKey {
                 version: case.catalog.key(&tag, index),

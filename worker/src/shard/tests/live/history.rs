@@ -56,7 +56,7 @@ pub(super) struct History {
     /// By ordinal, whether the person is alive.
     pub(super) people: Vec<bool>,
     pub(super) erased: BTreeSet<u32>,
-    /// Who was merged away, and into whom.
+    /// The merged people, as (alias, survivor).
     merged: Vec<(u32, u32)>,
     /// The `_seq` of the rows of `claims`.
     claims: Vec<i64>,
@@ -363,8 +363,8 @@ impl History {
         self.append(&parts).await;
     }
 
-    /// What happens to a shard between entries, and changes no value. Returns whether the worker
-    /// has restarted.
+    /// Randomly performs maintenance and restarts, which change no value. Returns whether the
+    /// worker has restarted.
     pub(super) async fn maintain(&mut self) -> bool {
         if self.random.random_bool(0.05) {
             self.upkeep.shard.raise_floor(LogIndex(self.index));
