@@ -70,7 +70,7 @@ pub struct WorkerHandle {
 
 impl Worker {
     /// Starts a worker on the current tokio runtime. It registers, and takes over shards, as soon
-    /// as a coordinator answers.
+    /// as a coordinator responds.
     ///
     /// # Errors
     /// See [`Error`]. No task is left running after an error.

@@ -221,7 +221,7 @@ struct Known {
 }
 
 /// An in-memory coordinator, which commits manifests by compare-and-set and keeps a journal.
-pub(crate) struct FakeHome {
+pub(crate) struct FakeCoordinator {
     known: Arc<Mutex<Known>>,
     /// The newest heartbeat response, which is republished after every change.
     pub(crate) answers: watch::Sender<Arc<BeatAnswer>>,
@@ -235,7 +235,7 @@ fn failed(kind: ErrorKind) -> CoordinatorError {
     }
 }
 
-impl FakeHome {
+impl FakeCoordinator {
     pub(crate) fn new() -> Arc<Self> {
         Arc::new(Self {
             known: Arc::default(),
@@ -436,7 +436,7 @@ fn message(
 }
 
 #[async_trait]
-impl CoordinatorClient for FakeHome {
+impl CoordinatorClient for FakeCoordinator {
     fn coordinators(&self) -> Vec<usize> {
         vec![0]
     }

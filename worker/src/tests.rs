@@ -29,10 +29,10 @@ use crate::server::{Worker, WorkerHandle};
 use crate::service::{Address, Error, Read, RunTags};
 use crate::settings::Settings;
 use crate::shard_service;
-use crate::testing::{CLUSTER, FakeHome, Order, entry, name, orders, publish, shard_id};
+use crate::testing::{CLUSTER, FakeCoordinator, Order, entry, name, orders, publish, shard_id};
 
 struct World {
-    home: Arc<FakeHome>,
+    home: Arc<FakeCoordinator>,
     store: Store,
     directory: tempfile::TempDir,
 }
@@ -50,7 +50,7 @@ impl World {
     fn new() -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         let store = Store::open_local(&directory.path().join("objects")).expect("a store");
-        let home = FakeHome::new();
+        let home = FakeCoordinator::new();
         home.give(shard_id(1), 1);
         let phones = [(0, "phone", "100"), (1, "phone", "101"), (0, "mail", "a@b")];
         home.append(shard_id(1), entry(shard_id(1), 10, (0, 4), &FIRST, &phones));

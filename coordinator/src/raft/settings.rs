@@ -30,7 +30,7 @@ const BACKOFF: &str = "100ms 200ms ...500ms";
 /// Settings of one node.
 #[derive(Debug, Clone)]
 pub struct RaftSettings {
-    /// The cluster's name; calls and files of another one are refused.
+    /// The cluster's name; calls and files of another cluster are rejected.
     pub cluster_id: String,
     /// This node's ID. Never reuse the ID of a node whose directory was lost for an empty
     /// directory: the node could vote twice in one term.

@@ -28,7 +28,7 @@ pub(super) struct Desk {
 
 /// The current network faults.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Weather {
+pub(super) struct NetworkFaults {
     /// Hosts whose outgoing messages are dropped.
     pub(super) mute: BTreeSet<u64>,
     /// Hosts whose incoming messages are dropped.
@@ -48,7 +48,7 @@ type Arrival = (u64, u64, u64, u64);
 struct Shared {
     seed: u64,
     now: u64,
-    weather: Weather,
+    weather: NetworkFaults,
     /// A random number generator and a message count per (sender, receiver), so that traffic on one
     /// link does not change the delays on another.
     ways: BTreeMap<(u64, u64), (StdRng, u64)>,
@@ -63,7 +63,7 @@ impl Net {
         let shared = Shared {
             seed,
             now: 0,
-            weather: Weather::default(),
+            weather: NetworkFaults::default(),
             ways: BTreeMap::new(),
             under_way: BTreeMap::new(),
             desks: BTreeMap::new(),
@@ -134,7 +134,7 @@ impl Net {
     }
 
     /// Changes the network faults.
-    pub(super) fn change(&self, change: impl FnOnce(&mut Weather)) {
+    pub(super) fn change(&self, change: impl FnOnce(&mut NetworkFaults)) {
         change(&mut self.shared.lock().weather);
     }
 
@@ -191,7 +191,7 @@ impl Shared {
     }
 }
 
-impl Weather {
+impl NetworkFaults {
     fn loses(&self, from: u64, to: u64) -> bool {
         let pair = (from.min(to), from.max(to));
         self.mute.contains(&from) || self.deaf.contains(&to) || self.apart.contains(&pair)

@@ -3,7 +3,7 @@
 use rand::Rng;
 
 use super::{
-    net::Weather,
+    net::NetworkFaults,
     numbers::{CLIENTS, COORDINATORS},
     world::World,
 };
@@ -59,7 +59,7 @@ impl World {
     /// Ends all faults.
     pub(super) fn heal(&mut self) {
         self.repairs.clear();
-        self.net.change(|weather| *weather = Weather::default());
+        self.net.change(|weather| *weather = NetworkFaults::default());
         let numbers: Vec<u64> = self.hosts.keys().copied().collect();
         for number in numbers {
             if let Some(host) = self.hosts.get_mut(&number) {

@@ -38,7 +38,7 @@ const FIRST_FAULT_MS: u64 = 1_000;
 const LAST_FAULT_MS: u64 = 10_000;
 
 /// The timeout for each phase of the recovery.
-const PATIENCE_MS: u64 = 60_000;
+const RECOVERY_TIMEOUT_MS: u64 = 60_000;
 
 /// How often catalogs are compared as a whole.
 const COMPARED_MS: u64 = 100;
@@ -170,7 +170,7 @@ impl World {
 
     /// Steps until `lacking` returns `None`, or fails after a timeout.
     fn until(&mut self, lacking: fn(&Self) -> Option<String>) -> Result<(), Violation> {
-        let latest = self.now + PATIENCE_MS;
+        let latest = self.now + RECOVERY_TIMEOUT_MS;
         while let Some(lack) = lacking(self) {
             if self.now > latest {
                 return Err(Violation::NotHealed(lack));

@@ -32,7 +32,7 @@ pub async fn register(
                 return Some(registration);
             }
             // Keep retrying instead of exiting, so that the process stays alive for inspection.
-            Err(error) if !is_refused && needs_somebody(error.kind) => {
+            Err(error) if !is_refused && needs_operator(error.kind) => {
                 is_refused = true;
                 tracing::error!(%error, "the cluster rejected this worker's registration");
             }
@@ -47,6 +47,6 @@ pub async fn register(
 }
 
 /// Whether the rejection lasts until an operator changes a flag or upgrades the coordinators.
-fn needs_somebody(kind: ErrorKind) -> bool {
+fn needs_operator(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::Invalid | ErrorKind::Incompatible)
 }

@@ -38,7 +38,7 @@ const ROWS: u64 = 1 << 20;
 const RANGE: i64 = 1 << 20;
 
 /// The column of `identities` that is null if the row unbinds its identifier.
-const TOLD_BY: &str = "source_row";
+const SOURCE_ROW: &str = "source_row";
 
 /// An undone load, and where to continue the search.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -280,7 +280,7 @@ impl Seen {
         (name, table): (&str, &TableState),
     ) -> Result<(), stored_rows::Error> {
         let [oneid, seq, from, origin, ids] = HIDDEN_COLUMNS;
-        let columns = [oneid, seq, from, origin, ids, TOLD_BY];
+        let columns = [oneid, seq, from, origin, ids, SOURCE_ROW];
         for hot in table.hot.iter().filter(|hot| hot.index <= snapshot.index) {
             for batch in &hot.batches {
                 if let Some(theirs) = self.those.rows_in(&project(batch, &columns)?)? {
@@ -316,7 +316,7 @@ impl Seen {
         let batch = there(&snapshot.state, name, batch, snapshot.index)?;
         let [oneid, seq, ..] = HIDDEN_COLUMNS;
         let (oneids, seqs) = (numbers(&batch, oneid)?, numbers(&batch, seq)?);
-        let (ids, told_by) = (Ids::of(&batch), batch.column_by_name(TOLD_BY));
+        let (ids, told_by) = (Ids::of(&batch), batch.column_by_name(SOURCE_ROW));
         for (row, place) in self.those.positions(oneids.values()).enumerate() {
             let Some(place) = place else {
                 continue;

@@ -118,7 +118,7 @@ async fn within<T>(
 ) -> Result<T, CoordinatorError> {
     match tokio::time::timeout(limit, call).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
-        Ok(Err(status)) => Err(home_error(&status)),
+        Ok(Err(status)) => Err(coordinator_error(&status)),
         Err(_) => Err(CoordinatorError {
             kind: ErrorKind::Timeout,
             message: format!(
@@ -129,7 +129,7 @@ async fn within<T>(
     }
 }
 
-fn home_error(status: &Status) -> CoordinatorError {
+fn coordinator_error(status: &Status) -> CoordinatorError {
     let error = from_status(status);
     // A coordinator's own errors have details. Without them, the connection broke and the outcome
     // is unknown.
@@ -289,7 +289,7 @@ impl CoordinatorClient for GrpcCoordinatorClient {
         let mut client = client.max_decoding_message_size(MESSAGE_BYTES_MAX);
         let stream = within(READ_TIMEOUT, client.tail(request)).await?;
         Ok(stream
-            .map(|message| message.map(tail_message).map_err(|s| home_error(&s)))
+            .map(|message| message.map(tail_message).map_err(|s| coordinator_error(&s)))
             .boxed())
     }
 

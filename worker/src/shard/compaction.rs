@@ -28,7 +28,7 @@ use super::limits::UpkeepLimits;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, run_key};
 use super::partition::has_months;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
+use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
 
 /// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
 /// merge reduces the number of candidates and compaction terminates.
@@ -74,7 +74,7 @@ pub async fn compact(upkeep: &mut Maintenance) -> Result<bool> {
             break;
         };
         let outputs = merge(upkeep, &one, &mut put).await;
-        let outputs = or_take_back(upkeep, &put, outputs).await?;
+        let outputs = delete_on_error(upkeep, &put, outputs).await?;
         replace_runs(&mut next, &one.schema, &one.runs, &outputs);
         all.push((one, outputs));
     }

@@ -16,7 +16,7 @@ use tagma_sql::run::RunMeta;
 
 use super::error::Result;
 use super::maintenance::Maintenance;
-use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
 
 /// Drops the dead letters that arrived up to `through`, and returns whether it dropped any.
 ///
@@ -49,7 +49,7 @@ pub async fn expire_letters(upkeep: &mut Maintenance, through: LogIndex) -> Resu
     for run in &old {
         if run.seq().is_some_and(|seq| seq.max >= end) {
             let written = rewrite(upkeep, &schema, run, is_young).await;
-            let written = or_take_back(upkeep, &put, written).await?;
+            let written = delete_on_error(upkeep, &put, written).await?;
             put.extend(written.iter().map(|run| run.key.clone()));
             young.extend(written);
         }

@@ -20,7 +20,7 @@ use super::limits::flush_level;
 use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage, run_key};
 use super::partition;
-use super::rewrite::or_take_back;
+use super::rewrite::delete_on_error;
 use super::state::{HotRows, ShardState};
 
 /// Rows for one run.
@@ -66,7 +66,7 @@ pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
             .store
             .create(key, run.object.clone(), run.nonce)
             .await;
-        or_take_back(upkeep, &put, created.map_err(Error::from)).await?;
+        delete_on_error(upkeep, &put, created.map_err(Error::from)).await?;
         put.push(key.clone());
     }
     let mut next = checkpoint(&upkeep.checkpoint, epoch, &before, &runs);

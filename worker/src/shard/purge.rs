@@ -29,7 +29,7 @@ use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage};
 use super::purge_status::PurgeTarget;
 use super::reread::Reread;
-use super::rewrite::{POINTS, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, delete_on_error, replace_runs, rewrite};
 use super::undone::drop_undone;
 
 /// How long a purge works before it lets a due flush go first.
@@ -128,7 +128,7 @@ async fn purge_runs(
     let outcome = rewrite_runs(upkeep, checked, &mut rewritten).await;
     let new = rewritten.iter().filter_map(|run| run.new.as_ref());
     let put: Vec<String> = new.map(|run| run.key.clone()).collect();
-    let is_complete = or_take_back(upkeep, &put, outcome).await?;
+    let is_complete = delete_on_error(upkeep, &put, outcome).await?;
     if rewritten.is_empty() && !is_complete {
         return Ok(());
     }

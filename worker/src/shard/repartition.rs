@@ -17,7 +17,7 @@ use super::limits::UpkeepLimits;
 use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
 use super::partition;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
+use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
 
 /// Runs without a month are repartitioned once they have one current row in this many.
 const SHARE_DIVISOR: u64 = 32;
@@ -57,7 +57,7 @@ pub async fn repartition(
     };
     let mut put = Vec::new();
     let new = write_months(upkeep, &schema, &old, &mut put).await;
-    let Some(new) = or_take_back(upkeep, &put, new).await? else {
+    let Some(new) = delete_on_error(upkeep, &put, new).await? else {
         progress.0.extend(keys(&old));
         return Ok(true);
     };

@@ -21,7 +21,7 @@ use super::compaction::{Output, on_blocking_thread, write_runs};
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
-use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
 
 /// The most runs that one step rewrites. Their links are merged, with a buffer for each section.
 const STEP_RUNS_MAX: usize = 32;
@@ -154,7 +154,7 @@ impl TableRemoval {
             Ok(new)
         };
         let new = new.await;
-        let new = or_take_back(upkeep, &put, new).await?;
+        let new = delete_on_error(upkeep, &put, new).await?;
         commit(upkeep, &table.schema, &old, new).await?;
         self.written.extend(put);
         if is_last {
@@ -292,7 +292,7 @@ async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result
     let stays = move |batch| unexpired_letters(&hidden, batch);
     let mut put = Vec::new();
     let new = rewrite_all(upkeep, &schema, &old, stays, &mut put).await;
-    let new = or_take_back(upkeep, &put, new).await?;
+    let new = delete_on_error(upkeep, &put, new).await?;
     commit(upkeep, &schema, &old, new).await?;
     *done = moved;
     Ok(true)

@@ -72,7 +72,7 @@ pub(super) async fn rewrite(
 ///
 /// # Errors
 /// The error in `written`.
-pub(super) async fn or_take_back<T>(
+pub(super) async fn delete_on_error<T>(
     upkeep: &Maintenance,
     put: &[String],
     written: Result<T>,

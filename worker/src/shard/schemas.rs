@@ -160,7 +160,7 @@ mod tests {
     use arrow::datatypes::{DataType, Field};
 
     use super::*;
-    use crate::testing::{FakeHome, name, orders};
+    use crate::testing::{FakeCoordinator, name, orders};
 
     fn rows(columns: &[(&str, DataType)]) -> SchemaRef {
         let hidden = HIDDEN_COLUMNS.map(|name| Field::new(name, DataType::Int64, true));
@@ -172,7 +172,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_schema_is_asked_for_again_where_the_known_one_does_not_hold_the_rows() {
-        let fake = FakeHome::new();
+        let fake = FakeCoordinator::new();
         let home = Arc::clone(&fake) as Arc<dyn CoordinatorClient>;
         let schemas = Schemas::default();
         let narrow = rows(&[("amount", DataType::Int64)]);

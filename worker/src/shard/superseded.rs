@@ -20,7 +20,7 @@ use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
 use super::partition::has_months;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
+use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
 use crate::metrics;
 
 /// A partition is checked when its current runs have grown by one part in this many.
@@ -244,7 +244,7 @@ async fn split(
             break;
         };
         let outputs = write_parts(upkeep, &input, &mut put).await;
-        let outputs = or_take_back(upkeep, &put, outputs).await?;
+        let outputs = delete_on_error(upkeep, &put, outputs).await?;
         replace_runs(&mut next, &input.table.schema, &input.table.runs, &outputs);
         done.push((input, outputs));
     }

@@ -14,7 +14,7 @@ use tagma_store::Store;
 
 use super::*;
 use crate::agent::{CoordinatorClient, TailEntry};
-use crate::testing::{CLUSTER, FakeHome, Order, dead_letter_stream, entry, name, orders, shard_id};
+use crate::testing::{CLUSTER, FakeCoordinator, Order, dead_letter_stream, entry, name, orders, shard_id};
 
 mod dead_letters;
 mod deleted;
@@ -42,7 +42,7 @@ async fn load(
 }
 
 struct World {
-    home: Arc<FakeHome>,
+    home: Arc<FakeCoordinator>,
     store: Store,
     _directory: tempfile::TempDir,
 }
@@ -51,7 +51,7 @@ impl World {
     fn new() -> Self {
         let directory = tempfile::tempdir().expect("a directory");
         let store = Store::open_local(directory.path()).expect("a store");
-        let home = FakeHome::new();
+        let home = FakeCoordinator::new();
         home.give(shard_id(1), 1);
         Self {
             home,
@@ -158,7 +158,7 @@ fn order(ordinal: u32, at: i64, amount: i64) -> Order {
 }
 
 /// Appends twelve entries, each with two new people and three orders.
-fn history(home: &FakeHome) {
+fn history(home: &FakeCoordinator) {
     for number in 0..12_u32 {
         let index = 10 + u64::from(number) * 5;
         let rows: Vec<Order> = (0..3)

@@ -11,7 +11,7 @@ use tagma_sql::run::RunMeta;
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
-use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
 
 /// Removes the rows of undone loads that are due, and returns whether it rewrote any runs.
 ///
@@ -69,7 +69,7 @@ pub async fn drop_undone(upkeep: &mut Maintenance) -> Result<bool> {
                 undone.staying(batch, through)
             };
             let written = rewrite(upkeep, &schema, run, stays).await;
-            let written = or_take_back(upkeep, &put, written).await?;
+            let written = delete_on_error(upkeep, &put, written).await?;
             put.extend(written.iter().map(|run| run.key.clone()));
             new.extend(written);
         }

@@ -19,7 +19,7 @@ use crate::tags::Tags;
 /// The longest time between two rounds for a shard that receives no entries.
 const TICK: Duration = Duration::from_secs(1);
 /// The longest time that maintenance waits for an update of live tags.
-const LIVE_PATIENCE: Duration = Duration::from_secs(5);
+const LIVE_UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 
 /// What the maintenance of a shard remembers between its rounds.
@@ -71,13 +71,13 @@ pub(super) async fn keep_up(mut upkeep: Maintenance, tags: &Tags) -> bool {
     }
 }
 
-/// Updates live tags to the shard's applied index, waiting at most `LIVE_PATIENCE`.
-pub(super) async fn keep_up_live_for_a_while(tags: &Tags, shard: &Shard) {
+/// Updates live tags to the shard's applied index, waiting at most `LIVE_UPDATE_TIMEOUT`.
+pub(super) async fn update_live_with_timeout(tags: &Tags, shard: &Shard) {
     tokio::select! {
         () = shard.closed().cancelled() => {}
         // An update in progress continues in its own task, so that it does not delay the next
         // flush.
-        () = tokio::time::sleep(LIVE_PATIENCE) => {}
+        () = tokio::time::sleep(LIVE_UPDATE_TIMEOUT) => {}
         () = keep_up_live(tags, shard) => {}
     }
 }
@@ -97,7 +97,7 @@ async fn work(upkeep: &mut Maintenance, tags: &Tags, progress: &mut Progress) ->
         metrics::flushed(start.elapsed());
         progress.bulk_load.record_flush(load, &upkeep.limits);
         // Update live tags before a compaction mixes the new rows with old ones in one run.
-        keep_up_live_for_a_while(tags, &upkeep.shard).await;
+        update_live_with_timeout(tags, &upkeep.shard).await;
     }
     if adopt_conversions(upkeep).await || flushes {
         progress.needs_compaction = true;

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::live::update_live_tags;
-use super::maintenance::{keep_up, keep_up_live_for_a_while};
+use super::maintenance::{keep_up, update_live_with_timeout};
 use super::supervisor::Supervisor;
 use crate::agent::{BeatAnswer, CoordinatorClient, Owned, OwnedShard, Role, Slot};
 use crate::shard::{
@@ -203,7 +203,7 @@ impl Ownership {
             _ = news.wait_for(is_decided) => {}
         }
         // Update live tags before the new runs mix new rows with old ones.
-        keep_up_live_for_a_while(&self.tags, shard).await;
+        update_live_with_timeout(&self.tags, shard).await;
         let is_taken = shard.adopt(&checkpoint.manifest);
         Ok(is_taken.then(|| Standing {
             manifest: held.manifest.clone(),

@@ -29,7 +29,7 @@ async fn tags_are_preloaded_in_order_until_the_cache_is_half_full() {
         ..BeatAnswer::default()
     });
     let preloaded = async |tags: Arc<Tags>| {
-        // Without a sender, the task ends after this answer.
+        // Without a sender, the task ends after this heartbeat response.
         let (_, answers) = watch::channel(Arc::clone(&answer));
         let stop = CancellationToken::new();
         preload_tags(Arc::clone(&tags), used.to_vec(), answers, stop).await;

@@ -27,7 +27,7 @@ fn id(ordinal: u32) -> OneId {
 
 fn large_world() -> World {
     let world = World {
-        home: FakeHome::new(),
+        home: FakeCoordinator::new(),
         ..World::new()
     };
     world.home.give(shard_id(1), 1);

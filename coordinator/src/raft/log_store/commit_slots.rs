@@ -25,8 +25,8 @@
 //! *older* than an intact secondary means either a crash between the two phases, with nothing
 //! acknowledged yet, or a flipped bit 0. The newer commit may be taken in both cases, provided
 //! its pages verify, and the older one otherwise: exactly what redb does with slots committed in
-//! one phase. So in this one state bit 2 is cleared and redb decides. A damaged primary is left
-//! as it is: redb then refuses the file.
+//! one phase. So in this one state bit 2 is cleared and redb decides. A corrupt primary is left
+//! as it is: redb then rejects the file.
 
 use std::fs::{File, OpenOptions};
 use std::io;

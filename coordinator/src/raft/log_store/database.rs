@@ -54,7 +54,7 @@ impl Database {
             create(path, initial)?;
         }
         commit_slots::settle(path)?;
-        // On a damaged file redb may fail its own assertions instead of returning an error.
+        // On a corrupt file redb may fail its own assertions instead of returning an error.
         let opened = catch_unwind(AssertUnwindSafe(|| open_checked(path)));
         let redb = opened.map_err(|_| Error::damaged(path, "the database cannot be opened"))??;
         let database = Self {

@@ -59,7 +59,7 @@ impl Snapshots {
     /// The newest snapshot, verified.
     ///
     /// # Errors
-    /// Corrupt, naming the file, if it is damaged; Invalid if it is another cluster's.
+    /// Corrupt, naming the file, if it fails verification; Invalid if it is another cluster's.
     pub(crate) async fn newest(&self) -> Result<Option<SnapshotImage>> {
         let shared = self.shared.clone();
         blocking(move || shared.newest()).await

@@ -6,11 +6,11 @@ use parking_lot::Mutex;
 
 /// Time of the last message of a leader that this node has accepted.
 #[derive(Debug, Default)]
-pub(crate) struct LeaderHeard {
+pub(crate) struct LeaderContact {
     last: Mutex<Option<Instant>>,
 }
 
-impl LeaderHeard {
+impl LeaderContact {
     /// Records that a leader's message arrived at `at`.
     pub(crate) fn heard(&self, at: Instant) {
         let mut last = self.last.lock();
@@ -30,7 +30,7 @@ mod tests {
 
     #[test]
     fn silence_counts_from_the_last_word() {
-        let heard = LeaderHeard::default();
+        let heard = LeaderContact::default();
         let start = Instant::now();
         let second = Duration::from_secs(1);
         assert_eq!(heard.silence(start), None);

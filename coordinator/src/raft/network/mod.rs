@@ -26,7 +26,7 @@ mod unreachable_peers;
 
 pub(crate) use self::caller::Callers;
 pub(crate) use self::grpc::GrpcTransport;
-pub(crate) use self::leader_contact::LeaderHeard;
+pub(crate) use self::leader_contact::LeaderContact;
 pub use self::peer_status::Introduction;
 pub(crate) use self::peer_status::PeerStatus;
 pub(crate) use self::peers::{Peers, PeersOver};

@@ -13,7 +13,7 @@ use tagma_store::NodeHealth;
 use tonic::Status;
 
 use super::convert;
-use super::leader_contact::LeaderHeard;
+use super::leader_contact::LeaderContact;
 use super::peer_status::{Introduction, PeerStatus};
 use crate::raft::blocking::run_blocking;
 use crate::raft::log_store::SnapshotImage;
@@ -31,7 +31,7 @@ pub(crate) struct Receiver {
     cluster_id: String,
     node_id: u64,
     raft: Raft,
-    heard: Arc<LeaderHeard>,
+    heard: Arc<LeaderContact>,
     own: Arc<Mutex<Introduction>>,
     peers: Arc<PeerStatus>,
 }
@@ -43,7 +43,7 @@ impl Receiver {
         cluster_id: &str,
         node_id: u64,
         raft: Raft,
-        heard: Arc<LeaderHeard>,
+        heard: Arc<LeaderContact>,
         own: Arc<Mutex<Introduction>>,
         peers: Arc<PeerStatus>,
     ) -> Self {

@@ -18,7 +18,7 @@ use super::runtime::RaftRuntime;
 use crate::raft::error::{Error, Result};
 use crate::raft::log_store::LogStore;
 use crate::raft::network::{
-    Introduction, LeaderHeard, PeerStatus, Peers, RaftServer, Receiver, UnreachablePeers, server,
+    Introduction, LeaderContact, PeerStatus, Peers, RaftServer, Receiver, UnreachablePeers, server,
 };
 use crate::raft::settings::RaftSettings;
 use crate::raft::state_machine::{Feed, Published};
@@ -44,7 +44,7 @@ pub(super) struct Inner {
     /// The last term in which this node may act as the leader; `None`: it needs no approval.
     pub(super) approved: watch::Sender<Option<Term>>,
     pub(super) peers: Box<dyn Peers>,
-    pub(super) heard: Arc<LeaderHeard>,
+    pub(super) heard: Arc<LeaderContact>,
     /// What this node reports about itself.
     pub(super) own: Arc<Mutex<Introduction>>,
     pub(super) told: Arc<PeerStatus>,
@@ -229,7 +229,7 @@ impl RaftNode {
         self.inner.peers.as_ref()
     }
 
-    pub(super) fn heard(&self) -> &LeaderHeard {
+    pub(super) fn heard(&self) -> &LeaderContact {
         &self.inner.heard
     }
 

@@ -213,7 +213,7 @@ impl RaftNode {
     }
 
     /// Queues an entry for the log. Entries of one task that awaits each `submit` get into the log
-    /// in that order; any number may be under way. With `bound_to`, it is refused unless this node
+    /// in that order; any number may be under way. With `bound_to`, it is rejected unless this node
     /// still leads in that very term. The same holds for the term of [`RaftNode::bound_to`].
     ///
     /// # Errors

@@ -349,8 +349,8 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
 
 #[test]
 fn a_line_that_breaks_leaves_the_outcome_unknown() {
-    let broken = home_error(&Status::unknown("transport error"));
+    let broken = coordinator_error(&Status::unknown("transport error"));
     assert_eq!(broken.kind, ErrorKind::Timeout);
-    let told = home_error(&refused(ErrorKind::Internal));
+    let told = coordinator_error(&refused(ErrorKind::Internal));
     assert_eq!(told.kind, ErrorKind::Internal);
 }
