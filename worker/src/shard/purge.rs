@@ -29,7 +29,7 @@ use super::maintenance::Maintenance;
 use super::manifest::{Checkpoint, Garbage};
 use super::purge_status::PurgeTarget;
 use super::reread::Reread;
-use super::rewrite::{POINTS, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, delete_on_error, replace_runs, rewrite};
 use super::undone::drop_undone;
 
 /// How long a purge works before it lets a due flush go first.
@@ -47,14 +47,14 @@ struct PurgeFilter {
     through: LogIndex,
     erased: Erased,
     departed: Arc<Departed>,
-    /// The people whom rows have left since the previous purge.
+    /// The people from whom rows have moved away since the previous purge.
     left: RowSet,
     reread: Arc<Reread>,
     /// Dead letters with a lower `_seq` have expired.
     first_letter: i64,
 }
 
-/// A run, and what replaces it unless no row stays.
+/// A run and its replacement, which is `None` if no row is kept.
 struct Rewritten {
     schema: TableSchema,
     old: Arc<RunMeta>,
@@ -64,7 +64,7 @@ struct Rewritten {
 /// Continues the purge that the coordinator has requested, if there is one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, a later call continues the work.
+/// See [`super::Error`]. After any error but `Lost`, a later call continues the work.
 pub async fn purge(upkeep: &mut Maintenance, checked: &mut CheckedRuns) -> Result<()> {
     let shard = Arc::clone(&upkeep.shard);
     let (request, deleted) = {
@@ -128,7 +128,7 @@ async fn purge_runs(
     let outcome = rewrite_runs(upkeep, checked, &mut rewritten).await;
     let new = rewritten.iter().filter_map(|run| run.new.as_ref());
     let put: Vec<String> = new.map(|run| run.key.clone()).collect();
-    let is_complete = or_take_back(upkeep, &put, outcome).await?;
+    let is_complete = delete_on_error(upkeep, &put, outcome).await?;
     if rewritten.is_empty() && !is_complete {
         return Ok(());
     }

@@ -21,7 +21,7 @@ use super::compaction::{Output, on_blocking_thread, write_runs};
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
-use super::rewrite::{POINTS, keys, largest_bytes, or_take_back, replace_runs, rewrite};
+use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
 
 /// The most runs that one step rewrites. Their links are merged, with a buffer for each section.
 const STEP_RUNS_MAX: usize = 32;
@@ -44,7 +44,7 @@ struct TableRemoval {
     is_finished: bool,
     /// The keys of the runs that it has written.
     written: BTreeSet<String>,
-    /// With the flushed index that it was made at.
+    /// The removal's plan, with the flushed index at which it was made.
     plan: Option<(LogIndex, ExpiredRemoval)>,
 }
 
@@ -69,10 +69,10 @@ pub fn unexpired_letters(
     filter_record_batch(&batch, &BooleanArray::from(Vec::from_iter(stays)))
 }
 
-/// Takes one step of a removal that is due; whether there was one.
+/// Takes one step of a removal that is due, and returns whether there was one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn remove_expired(
     upkeep: &mut Maintenance,
     progress: &mut RemovalProgress,
@@ -154,7 +154,7 @@ impl TableRemoval {
             Ok(new)
         };
         let new = new.await;
-        let new = or_take_back(upkeep, &put, new).await?;
+        let new = delete_on_error(upkeep, &put, new).await?;
         commit(upkeep, &table.schema, &old, new).await?;
         self.written.extend(put);
         if is_last {
@@ -206,7 +206,7 @@ fn table_named<'a>(manifest: &'a ShardManifest, name: &str) -> Option<&'a TableM
     tables.find(|table| table.schema.name.as_str() == name)
 }
 
-/// Stores what `stays` leaves of each run, and adds the keys to `put`.
+/// Rewrites each run with only the rows that `stays` keeps, and adds the new keys to `put`.
 async fn rewrite_all(
     upkeep: &Maintenance,
     schema: &TableSchema,
@@ -292,7 +292,7 @@ async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result
     let stays = move |batch| unexpired_letters(&hidden, batch);
     let mut put = Vec::new();
     let new = rewrite_all(upkeep, &schema, &old, stays, &mut put).await;
-    let new = or_take_back(upkeep, &put, new).await?;
+    let new = delete_on_error(upkeep, &put, new).await?;
     commit(upkeep, &schema, &old, new).await?;
     *done = moved;
     Ok(true)

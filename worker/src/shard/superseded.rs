@@ -20,7 +20,7 @@ use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
 use super::partition::has_months;
-use super::rewrite::{POINTS, keys, or_take_back, replace_runs};
+use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
 use crate::metrics;
 
 /// A partition is checked when its current runs have grown by one part in this many.
@@ -102,7 +102,7 @@ impl LastCheck {
     }
 }
 
-/// Takes the kind and key scope of converted tables into the manifest; whether there were any.
+/// Copies the kind and key scope of converted tables into the manifest; `true` if there were any.
 pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
     let home = (&upkeep.home, upkeep.cluster_id.as_str());
     let applied = upkeep.shard.state().applied;
@@ -129,7 +129,7 @@ pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
 /// Returns whether it split one.
 ///
 /// # Errors
-/// See [`super::Error`]. After any but `Lost`, everything is as before.
+/// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
 pub async fn split_superseded(
     upkeep: &mut Maintenance,
     progress: &mut SplitProgress,
@@ -244,7 +244,7 @@ async fn split(
             break;
         };
         let outputs = write_parts(upkeep, &input, &mut put).await;
-        let outputs = or_take_back(upkeep, &put, outputs).await?;
+        let outputs = delete_on_error(upkeep, &put, outputs).await?;
         replace_runs(&mut next, &input.table.schema, &input.table.runs, &outputs);
         done.push((input, outputs));
     }

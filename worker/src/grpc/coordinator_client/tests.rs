@@ -1,4 +1,4 @@
-//! The line home over the wire, against coordinators in this process.
+//! Tests of the gRPC coordinator client against fake coordinators in this process.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use tagma_proto::{RemoteError, rpc::ResponseStream, to_status};
 
 use super::*;
 
-/// A coordinator; one that does not lead takes no entries.
+/// A fake coordinator. Unless it leads, it rejects calls that write log entries.
 #[derive(Clone)]
 struct Fake {
     leads: bool,
@@ -349,8 +349,8 @@ async fn heartbeats_tails_and_tables_come_back_in_domain_types() {
 
 #[test]
 fn a_line_that_breaks_leaves_the_outcome_unknown() {
-    let broken = home_error(&Status::unknown("transport error"));
+    let broken = coordinator_error(&Status::unknown("transport error"));
     assert_eq!(broken.kind, ErrorKind::Timeout);
-    let told = home_error(&refused(ErrorKind::Internal));
+    let told = coordinator_error(&refused(ErrorKind::Internal));
     assert_eq!(told.kind, ErrorKind::Internal);
 }
