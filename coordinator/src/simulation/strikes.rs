@@ -59,7 +59,8 @@ impl World {
     /// Ends all faults.
     pub(super) fn heal(&mut self) {
         self.repairs.clear();
-        self.net.change(|weather| *weather = NetworkFaults::default());
+        self.net
+            .change(|weather| *weather = NetworkFaults::default());
         let numbers: Vec<u64> = self.hosts.keys().copied().collect();
         for number in numbers {
             if let Some(host) = self.hosts.get_mut(&number) {

@@ -28,7 +28,7 @@ use super::limits::UpkeepLimits;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, run_key};
 use super::partition::has_months;
-use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
+use super::rewrite::{POINTS, delete_on_error, keys, replace_runs};
 
 /// Level of a run that a merge ended at the maximum size. Such runs are not merged again, so every
 /// merge reduces the number of candidates and compaction terminates.

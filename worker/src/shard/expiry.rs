@@ -16,7 +16,7 @@ use tagma_sql::run::RunMeta;
 
 use super::error::Result;
 use super::maintenance::Maintenance;
-use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
+use super::rewrite::{POINTS, delete_on_error, keys, largest_bytes, replace_runs, rewrite};
 
 /// Drops the dead letters that arrived up to `through`, and returns whether it dropped any.
 ///

@@ -17,7 +17,7 @@ use super::limits::UpkeepLimits;
 use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
 use super::partition;
-use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
+use super::rewrite::{POINTS, delete_on_error, keys, replace_runs};
 
 /// Runs without a month are repartitioned once they have one current row in this many.
 const SHARE_DIVISOR: u64 = 32;

@@ -21,7 +21,7 @@ use super::compaction::{Output, on_blocking_thread, write_runs};
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
-use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
+use super::rewrite::{POINTS, delete_on_error, keys, largest_bytes, replace_runs, rewrite};
 
 /// The most runs that one step rewrites. Their links are merged, with a buffer for each section.
 const STEP_RUNS_MAX: usize = 32;

@@ -20,7 +20,7 @@ use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
 use super::partition::has_months;
-use super::rewrite::{POINTS, keys, delete_on_error, replace_runs};
+use super::rewrite::{POINTS, delete_on_error, keys, replace_runs};
 use crate::metrics;
 
 /// A partition is checked when its current runs have grown by one part in this many.

@@ -14,7 +14,9 @@ use tagma_store::Store;
 
 use super::*;
 use crate::agent::{CoordinatorClient, TailEntry};
-use crate::testing::{CLUSTER, FakeCoordinator, Order, dead_letter_stream, entry, name, orders, shard_id};
+use crate::testing::{
+    CLUSTER, FakeCoordinator, Order, dead_letter_stream, entry, name, orders, shard_id,
+};
 
 mod dead_letters;
 mod deleted;

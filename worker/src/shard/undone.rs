@@ -11,7 +11,7 @@ use tagma_sql::run::RunMeta;
 use super::error::Result;
 use super::maintenance::Maintenance;
 use super::manifest::TableManifest;
-use super::rewrite::{POINTS, keys, largest_bytes, delete_on_error, replace_runs, rewrite};
+use super::rewrite::{POINTS, delete_on_error, keys, largest_bytes, replace_runs, rewrite};
 
 /// Removes the rows of undone loads that are due, and returns whether it rewrote any runs.
 ///

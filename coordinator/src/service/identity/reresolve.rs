@@ -43,9 +43,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Unavailable if a shard lags for too long; errors of the workers.
 pub(crate) async fn population(context: &Context) -> Result<u64> {
     let catalog = context.catalog();
-    context
-        .served_at(catalog.applied, COUNT_TIMEOUT)
-        .await?;
+    context.served_at(catalog.applied, COUNT_TIMEOUT).await?;
     let everybody = ShardPlan {
         predicates: vec![Predicate::All],
         tags: Vec::new(),

@@ -22,7 +22,7 @@ use tagma_proto::pb::cluster::v1::{
 use tokio::runtime::Runtime;
 
 use super::check::Violation;
-use super::clients::{Shared, Outcome, ask, call};
+use super::clients::{Outcome, Shared, ask, call};
 use super::figures::{Faults, Silences};
 use super::history::{Answer, Question};
 use super::plan::{Fault, Goals};

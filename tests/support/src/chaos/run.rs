@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::cast::Cast;
 use super::check::Violation;
-use super::clients::{Crew, Lines, Shared, Outcome, call};
+use super::clients::{Crew, Lines, Outcome, Shared, call};
 use super::figures::{Broken, Failover, Faults, Figures, Silences};
 use super::history::{Answer, History};
 use super::nemesis::{Nemesis, gate_setting};

@@ -5,7 +5,8 @@ use tagma_core::OneId;
 use tagma_core::limits::SHARDS_MAX;
 
 use super::encode::{
-    IDENTIFIER_BYTES, IDENTIFIERS, MAGIC, PEOPLE, PERSON_BYTES, UNBOUND, UNBOUND_BY_OPERATOR, VERSION,
+    IDENTIFIER_BYTES, IDENTIFIERS, MAGIC, PEOPLE, PERSON_BYTES, UNBOUND, UNBOUND_BY_OPERATOR,
+    VERSION,
 };
 use super::{Error, Layer, LayerBuilder, NewIdentifier};
 use crate::codec::{Reader, Short};

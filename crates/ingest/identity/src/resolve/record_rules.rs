@@ -86,7 +86,11 @@ impl Batch<'_> {
         self.note_dropped(form.at, why);
     }
 
-    fn resolve_violation(&mut self, objection: Objection, candidates: &mut Candidates) -> Result<(), Error> {
+    fn resolve_violation(
+        &mut self,
+        objection: Objection,
+        candidates: &mut Candidates,
+    ) -> Result<(), Error> {
         match objection {
             Objection::Weakest(reason) => self.drop_weakest(&mut candidates.list, reason),
             Objection::Person(person) => {

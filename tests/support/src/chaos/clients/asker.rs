@@ -13,7 +13,7 @@ use tagma_proto::pb::segment::v1::{
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use super::{Shared, Outcome, call};
+use super::{Outcome, Shared, call};
 use crate::chaos::cast::{Cast, expression};
 use crate::chaos::check::Violation;
 use crate::generate::{Coverage, Question};

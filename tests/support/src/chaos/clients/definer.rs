@@ -24,7 +24,7 @@ use tokio::time::sleep;
 use tonic::{Response, Status};
 
 use super::reader::ask;
-use super::{Shared, Outcome, call};
+use super::{Outcome, Shared, call};
 use crate::chaos::history::{Input, Operation, Output, Question};
 use crate::chaos::visits::TAGS;
 

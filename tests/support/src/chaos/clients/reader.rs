@@ -13,7 +13,7 @@ use tagma_proto::pb::segment::v1::{
 };
 use tokio::time::sleep;
 
-use super::{Shared, Outcome, call};
+use super::{Outcome, Shared, call};
 use crate::chaos::history::{Answer, Question};
 use crate::chaos::visits;
 
@@ -145,7 +145,9 @@ async fn count(
             at_least,
         }),
         // A coordinator that is behind does not know the index yet.
-        Outcome::Refused(error) if error.kind == ErrorKind::NotFound => Outcome::Nothing(error.message),
+        Outcome::Refused(error) if error.kind == ErrorKind::NotFound => {
+            Outcome::Nothing(error.message)
+        }
         Outcome::Refused(error) => bail!("{question:?} was refused: {error:?}"),
         Outcome::Nothing(why) => Outcome::Nothing(why),
     })

@@ -9,7 +9,7 @@ use tagma_proto::channel::GrpcChannel;
 use tagma_proto::pb::tag::v1::{RunRequest, ShowRequest, tag_service_client::TagServiceClient};
 use tokio::time::sleep;
 
-use super::{Shared, Outcome, call};
+use super::{Outcome, Shared, call};
 use crate::chaos::history::Version;
 use crate::chaos::visits::TAGS;
 

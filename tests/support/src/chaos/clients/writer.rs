@@ -15,7 +15,7 @@ use tagma_proto::pb::ingest::v1::{
 use tokio::time::sleep;
 
 use super::waits::Wait;
-use super::{Shared, Outcome, call};
+use super::{Outcome, Shared, call};
 use crate::chaos::check::Violation;
 use crate::chaos::history::{Fate, Request};
 use crate::chaos::visits;

@@ -64,7 +64,11 @@ impl Evaluator<'_> {
     }
 
     /// The rows of each of `people` in time order, omitting rows without a time.
-    fn events(&self, asked: &OrderQuery<'_>, people: &[OneId]) -> Result<Vec<Vec<Event>>, OracleError> {
+    fn events(
+        &self,
+        asked: &OrderQuery<'_>,
+        people: &[OneId],
+    ) -> Result<Vec<Vec<Event>>, OracleError> {
         let rows = Rows {
             table: asked.table.clone(),
             join: None,

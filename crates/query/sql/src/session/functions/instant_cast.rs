@@ -10,7 +10,9 @@ use datafusion::common::{DataFusionError, Result, ScalarValue, exec_err};
 use datafusion::logical_expr::{
     ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
-use tagma_core::time::{TimestampText, Zone, check_timestamp, local_midnight, local_to_utc, parse_timestamp, zone};
+use tagma_core::time::{
+    TimestampText, Zone, check_timestamp, local_midnight, local_to_utc, parse_timestamp, zone,
+};
 
 use crate::arrow_types::timestamp_type;
 
