@@ -21,7 +21,8 @@ use crate::{
 /// Pause before a checkpoint that cannot be opened is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Runs until `stop`. A checkpoint that cannot be opened leaves the map as it is.
+/// Rebases the map on each new checkpoint until `stop`. If one cannot be opened, the map stays as
+/// it is and the task retries.
 pub(crate) async fn stand_on_checkpoints(
     raft: RaftNode,
     directory: Arc<Directory>,
@@ -75,7 +76,8 @@ async fn stand_on(
     // The map must have applied every entry of the checkpoint before it is rebased.
     directory.reached(published.index).await?;
     if directory.base_index() > published.index {
-        // The map has restarted from a newer one. This one's files may hold erased people.
+        // The map has been reloaded from a newer checkpoint. Do not fetch the files of `published`,
+        // which may hold erased people.
         return Ok(());
     }
     directory.rebase(checkpoints.open(published).await?)?;
@@ -108,8 +110,8 @@ mod tests {
             .expect("in time");
     }
 
-    /// A restarted node may reload its map from the newest checkpoint while this task is still
-    /// opening an older one, which then removes the newer files.
+    /// A restarted node may reload its map from the newest checkpoint while `stand_on_checkpoints`
+    /// is still opening an older one, which then removes the newer files.
     #[tokio::test]
     async fn a_checkpoint_opens_although_an_older_one_has_removed_files_that_it_reuses() {
         let node = Alone::start().await;
@@ -173,7 +175,7 @@ mod tests {
         own.make(&node.raft, leader.snapshot()).await.expect("made");
         until_it_stands_on(&leader, later).await;
         until_it_stands_on(&other, later).await;
-        // A node that starts with the first one in its catalog may find that it was deleted.
+        // A starting node may find that the checkpoint in its catalog was deleted from the store.
         let first = node.folder.path().join("store/identity");
         std::fs::remove_dir_all(first).expect("removed");
         let newest = node.raft.catalog().checkpoint.clone();

@@ -8,7 +8,7 @@ use tagma_identity::Layer;
 /// Maximum number of identifiers and forest changes in the buffer: about 50 MB.
 const BUFFERED_MAX: usize = 1 << 20;
 
-/// The layers of the latest batches that changed identity, oldest first.
+/// The identity layers of the latest log entries, oldest first.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// All layers after this index are here.

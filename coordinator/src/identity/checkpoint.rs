@@ -49,7 +49,7 @@ pub(crate) struct Checkpoints {
     fingerprint: KeyFingerprint,
     uses_links: bool,
     /// The local files that are known to be intact, by name. Locked while files are written or
-    /// removed, so that the two never overlap.
+    /// removed, so that writing and removal never overlap.
     whole: Arc<Mutex<BTreeMap<String, CheckpointFile>>>,
 }
 
@@ -169,7 +169,7 @@ impl Checkpoints {
     }
 
     /// Writes and publishes a checkpoint if one is due, and returns whether it did. Each node
-    /// rebases on it after applying its entry: see [`super::stand_on_checkpoints`].
+    /// rebases its map on it after applying the log entry: see [`super::stand_on_checkpoints`].
     ///
     /// # Errors
     /// If writing files, storing them or proposing the entry fails.
@@ -239,7 +239,8 @@ impl Checkpoints {
         let written = files.files.iter().filter(is_new);
         whole.extend(written.map(|file| (file.name.clone(), file.clone())));
         let checkpoint = self.publish(&files, stands.as_ref()).await?;
-        // The checkpoint lets the journal be trimmed, from which the erasure log is written.
+        // The erasure log is written from the journal, which this checkpoint allows to be
+        // truncated.
         crate::backup::erasure_log::append(&self.store, &raft.catalog()).await?;
         crash_point("checkpoint.before_commit");
         propose_accepted(raft, Command::CommitCheckpoint { checkpoint }, None).await?;
@@ -411,7 +412,8 @@ mod tests {
             assert_eq!(names(), expected, "{name}");
         }
 
-        // A replaced object is another file, so the old one is still a source for its repair.
+        // Replacing the object creates a new file, so the node's link stays intact and can repair
+        // it.
         let mut damaged = store.read(key).await.expect("read").to_vec();
         damaged[100] ^= 1;
         let written = store.write_file(key, damaged.into()).await;

@@ -23,8 +23,8 @@ pub(crate) struct Directory {
 
 struct State {
     map: IdentityMap,
-    /// The leader's batches that are not applied yet, oldest first: the nonce of each object, and
-    /// its layer in `map`. Bounded by the sequencer's limit on batches in flight.
+    /// The leader's entries that are not applied yet, oldest first: the nonce of each journal
+    /// object, and its layer in `map`, if any. Bounded by the limit on batches in flight.
     staged: VecDeque<(Nonce, Option<Arc<Layer>>)>,
     changes: Changes,
 }
@@ -55,7 +55,7 @@ impl Directory {
         self.state.lock().map.clone()
     }
 
-    /// The index that the map has reached.
+    /// The log index up to which entries have been applied to the map.
     pub(crate) fn index(&self) -> LogIndex {
         *self.reached.borrow()
     }
@@ -118,7 +118,8 @@ impl Directory {
         Ok(origin.map(|origin| map.forest().alias_at(origin.oneid, index)))
     }
 
-    /// Stages a batch that was resolved on `day` (UTC days since 1970).
+    /// Stages a batch and its identity layer, if any. It was resolved on `day` (UTC days since
+    /// 1970).
     ///
     /// # Errors
     /// Internal if the layer is inconsistent with the map.
@@ -161,7 +162,7 @@ impl Directory {
         Ok(true)
     }
 
-    /// Applies a layer from the journal, whose entry has a timestamp on `day`.
+    /// Drops all staged layers, and applies a layer from a journal entry with a timestamp on `day`.
     ///
     /// # Errors
     /// If the layer or its index is inconsistent with the map.
@@ -231,7 +232,7 @@ impl Directory {
     /// Rebases the map on a checkpoint, unless its base is at least as new.
     ///
     /// # Errors
-    /// Internal where it does not fit the map.
+    /// Internal if the checkpoint is inconsistent with the map.
     pub(super) fn rebase(&self, checkpoint: Arc<Checkpoint>) -> Result<()> {
         let mut state = self.state.lock();
         if state.map.base_index() >= checkpoint.files().index {

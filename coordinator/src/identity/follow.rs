@@ -18,7 +18,7 @@ use crate::{
     raft::RaftNode,
 };
 
-/// Pause before an object that cannot be read is tried again.
+/// Pause before a failed update of the map is retried, as after an unreadable object.
 const RETRY: Duration = Duration::from_millis(500);
 
 /// Follows the journal until `stop`. A corrupt object stalls the map at the index before it.
@@ -125,7 +125,7 @@ mod tests {
         testing::Alone,
     };
 
-    /// Every shard has flushed everything up to `flushed`.
+    /// Commits a manifest for every shard, which records a flush up to `flushed`.
     async fn flush_all(node: &Alone, flushed: LogIndex) {
         let shards: Vec<ShardId> = node.raft.catalog().shards.keys().copied().collect();
         node.propose(Command::RegisterWorker {

@@ -18,7 +18,8 @@ impl<'a> CheckpointPrefixes<'a> {
         self.written_with(file).unwrap_or(self.published.folder())
     }
 
-    /// The folder of the generation that a file belongs to, if the checkpoint reads it.
+    /// The prefix of the generation that a file belongs to; `None` if the checkpoint does not use
+    /// that generation.
     pub(super) fn written_with(&self, file: &CheckpointFile) -> Option<&'a str> {
         let index = file.index()?;
         let older = self.published.older.iter().map(String::as_str);
@@ -27,7 +28,7 @@ impl<'a> CheckpointPrefixes<'a> {
     }
 }
 
-/// The index in the name of a folder.
+/// The log index in a prefix of the form `identity/{index}-{nonce}`.
 fn number(folder: &str) -> Option<u64> {
     let name = folder.rsplit_once('/').map_or(folder, |(_, name)| name);
     name.split_once('-')?.0.parse().ok()

@@ -1,4 +1,4 @@
-//! Shared fixtures for tests of the map: one person, and maps that contain them.
+//! Shared fixtures for tests of the identity map: one person, and maps that contain that person.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use tagma_identity::{HashKey, IdentifierHash, Layer, LayerBuilder, NewIdentifier
 
 use super::Directory;
 
-/// The key of all maps.
+/// The hash key of all test maps.
 pub(super) fn key() -> HashKey {
     HashKey::from_bytes(&[5; 32]).expect("a key")
 }
 
-/// The hash of a value.
+/// The hash of a one-byte identifier of type 1.
 pub(super) fn hash(value: u8) -> IdentifierHash {
     key().hash(1, &[value])
 }
@@ -30,7 +30,7 @@ pub(super) fn layer() -> Layer {
     layer.finish().expect("a layer")
 }
 
-/// The map of a node that has followed everything up to `index`, which created that person.
+/// The map of a node that has applied all entries up to `index`, the last of which is [`layer`].
 pub(super) fn follower(index: LogIndex) -> Arc<Directory> {
     let directory = Directory::new(key(), None);
     let pushed = directory.push(index, Arc::new(layer()), 0);

@@ -1,4 +1,4 @@
-//! The newest journal objects in memory, so that followers read the store only to catch up.
+//! A cache of the newest journal objects, so that readers need the store only to catch up.
 
 use std::{collections::BTreeMap, ops::Bound};
 
@@ -14,24 +14,24 @@ use tagma_store::Store;
 use super::downloads::Downloads;
 use crate::error::{Error, Result};
 
-/// Reads journal objects by key: from memory while a follower still needs them, else the store.
+/// Reads sections of journal objects, from memory if they are cached and otherwise from the store.
 #[derive(Debug)]
 pub(crate) struct JournalCache {
     store: Store,
     recent: Mutex<Recent>,
-    /// The objects that another coordinator has written.
+    /// Objects that were downloaded whole, such as those that another coordinator has written.
     downloads: Downloads,
 }
 
 #[derive(Debug, Default)]
 struct Recent {
-    /// Keys sort in the order of the log.
+    /// The objects by key. Keys sort in log order.
     objects: BTreeMap<String, CachedObject>,
     bytes: usize,
     capacity: usize,
 }
 
-/// An object before compression, so that followers that keep up cost no decompression.
+/// An object before compression, so that up-to-date readers cause no decompression.
 #[derive(Debug)]
 struct CachedObject {
     plain: JournalObject,
@@ -83,7 +83,7 @@ impl JournalCache {
         recent.bytes = left.map(|one| one.plain.bytes.len()).sum();
     }
 
-    /// One section, verified and uncompressed.
+    /// Reads one section of an entry's object, verified and uncompressed.
     ///
     /// # Errors
     /// Corrupt where the bytes are not those of the entry; NotFound where the object is gone.

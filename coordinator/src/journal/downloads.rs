@@ -13,13 +13,14 @@ use tagma_core::catalog::ObjectRef;
 use tagma_store::{Result, SectionRef, Store, verify_section};
 use tokio::time::Instant;
 
-/// The minimum time in memory, for shards that are opening and do not count as readers yet.
+/// The minimum time for which a download stays in memory. It serves shards that are still opening,
+/// and so do not count as readers of the journal yet.
 const LIFETIME_MIN: Duration = Duration::from_secs(1);
 
 /// The number of downloaded objects whose keys are remembered.
 const KEYS_MAX: usize = 8_192;
 
-/// An object's bytes; `None`: the download has failed.
+/// A shared future of an object's bytes, which yields `None` if the download fails.
 type Content = Shared<BoxFuture<'static, Option<Bytes>>>;
 
 /// The objects that are in memory or being downloaded.
@@ -49,14 +50,16 @@ impl Downloads {
         self.objects.lock().values().map(|one| one.bytes).sum()
     }
 
-    /// Evicts the objects before the key `unread`, or all of them.
+    /// Evicts the objects before the key `unread`, or all if it is `None`, except those younger
+    /// than [`LIFETIME_MIN`].
     pub(super) fn evict_before(&self, unread: Option<&String>) {
         self.objects.lock().retain(|key, one| {
             one.started.elapsed() < LIFETIME_MIN || unread.is_some_and(|unread| key >= unread)
         });
     }
 
-    /// A verified section. Its object is downloaded if all downloads then fit in `capacity` bytes.
+    /// Reads and verifies a section. From a bucket, the whole object is downloaded once, if all
+    /// downloads then fit in `capacity` bytes.
     pub(super) async fn section(
         &self,
         store: &Store,
@@ -72,7 +75,8 @@ impl Downloads {
             let range = section.offset as usize..section.range().end as usize;
             // A slice would keep the whole object in memory after its eviction.
             let bytes = Bytes::copy_from_slice(content.get(range).unwrap_or_default());
-            // If it is corrupt, the stored object may have been repaired since.
+            // If the downloaded copy is corrupt, read the store, which may have been repaired
+            // since.
             if let Ok(bytes) = verify_section(bytes, section, key) {
                 return Ok(bytes);
             }
@@ -92,7 +96,8 @@ impl Downloads {
         }
         let store = store.clone();
         let key = object.key.clone();
-        // In a task, because the stream of a slow worker is not polled, and would block others.
+        // Download in a task: a slow worker does not poll its stream, and would block other
+        // readers.
         let task = tokio::spawn(async move { store.read(&key).await.ok() });
         let content = task.map(|joined| joined.ok().flatten()).boxed().shared();
         let download = Download {

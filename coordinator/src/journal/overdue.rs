@@ -1,8 +1,8 @@
 //! Decides when old journal entries justify a flush or an identity checkpoint.
 //!
 //! The journal is truncated up to the oldest shard manifest or identity checkpoint. New data
-//! triggers both, so a shard without new rows, or a map without new identifiers, would keep the
-//! entries of all others.
+//! triggers both, so a shard without new rows, or a map without new identifiers, would otherwise
+//! prevent truncation indefinitely.
 
 use std::{ops::Bound, time::Duration};
 
@@ -11,10 +11,10 @@ use tagma_core::{
     catalog::{Catalog, JournalRef},
 };
 
-/// The journal entries that have been kept for long enough.
+/// The journal entries that have exceeded an age limit, and so should be truncated.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct OverdueEntries {
-    /// Commit time of the newest such entry, UTC microseconds.
+    /// Entries with a timestamp up to this one are overdue. In UTC microseconds.
     cutoff: i64,
 }
 
@@ -35,8 +35,9 @@ impl OverdueEntries {
         overdue.map_or(LogIndex::ZERO, |(index, _)| *index)
     }
 
-    /// Whether to checkpoint a map of `identifiers`. Each checkpoint rewrites the state of all
-    /// merges, so while writes continue, it waits until it frees a byte per identifier.
+    /// Whether overdue entries justify a checkpoint of a map with this many `identifiers`. Each
+    /// checkpoint rewrites the state of all merges, so while writes continue, it is postponed until
+    /// it frees one journal byte per identifier.
     pub(crate) fn need_checkpoint(self, catalog: &Catalog, identifiers: u64) -> bool {
         let covered = catalog.checkpoint.as_ref();
         let covered = covered.map_or(LogIndex::ZERO, |checkpoint| checkpoint.index);

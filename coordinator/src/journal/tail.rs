@@ -20,7 +20,8 @@ use crate::{
 /// Maximum number of entries in one message.
 const ENTRIES_PER_PART: usize = 64;
 
-/// Bytes after which a message is sent. A compressed last section can exceed them.
+/// The size limit of a message, in bytes. Its first section, or a compressed last one, can exceed
+/// it.
 const BYTES_PER_PART: u64 = 8 * 1024 * 1024;
 
 /// Time without new entries after which the stream checks for contact with a leader.
@@ -32,7 +33,7 @@ const LEADER_SILENCE: Duration = Duration::from_secs(5);
 /// The next entries of a shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TailPart {
-    /// (index, section, its checksum), ascending.
+    /// The entries as (log index, the shard's section, its CRC-32C), in ascending order.
     pub(crate) entries: Vec<(LogIndex, Bytes, u32)>,
     /// The shard has no other entries up to this index.
     pub(crate) through: LogIndex,
@@ -47,7 +48,8 @@ struct Tail {
 }
 
 /// Streams the entries for `shard` after an index, including future ones. Ends when the node stops,
-/// or with the error of an unreadable object after all earlier entries have been sent.
+/// or with an error: the entries are truncated, the leader is unreachable, or an object is
+/// unreadable, in which case all earlier entries are sent first.
 pub(crate) fn tail(
     raft: RaftNode,
     journal: Arc<JournalCache>,
@@ -136,8 +138,8 @@ impl Tail {
         Ok(Some(part))
     }
 
-    /// A section and its checksum. Before the shard was added, that is the first shard's section
-    /// without that shard's people.
+    /// Reads a section and its checksum. For an entry from before the shard was added, returns the
+    /// first shard's section without that shard's people.
     async fn read(
         &self,
         catalog: &Catalog,

@@ -1,6 +1,6 @@
 //! Rebuilds a shard's section whose rows are lost, with only the people whom the batch created.
 //!
-//! They are known from the identity layer, which has a section and a checksum of its own.
+//! Those people are known from the identity layer, which has a section and a checksum of its own.
 
 use tagma_core::{
     ErrorKind, ShardId,
@@ -40,7 +40,7 @@ pub(crate) async fn without_rows(
     Ok(shards.iter().map(of).collect())
 }
 
-/// What a batch does to the people of a shard.
+/// A section without rows, which lists the people of `shard` whom a batch creates or merges away.
 fn people_of(layer: &Layer, shard: ShardId) -> SectionParts {
     let mut people = layer.people().iter().filter(|one| one.shard() == shard);
     let created = people.next().map(|first| CreatedPeople {

@@ -14,7 +14,7 @@ use crate::error::{Error, Result};
 /// The channel on which the sequencer returns a barrier.
 pub(super) type BarrierReply = oneshot::Sender<Result<WriteBarrier>>;
 
-/// The sequencer is paused until this is used or dropped, or times out.
+/// A pause of the sequencer, which lasts until this value is settled or dropped, or times out.
 #[derive(Debug)]
 pub(crate) struct WriteBarrier {
     /// The whole chain is applied up to this index, and no entry is in flight.
@@ -30,9 +30,10 @@ pub(crate) enum IdentityRepair {
     Undone(AffectedPeople, oneshot::Sender<Vec<OneId>>),
     /// The people are re-resolved.
     Anew(PeopleHistory),
-    /// They get digests, during the re-resolution that began at this index.
+    /// The people get the missing digests of their identifiers, as part of the re-resolution that
+    /// began at this log index.
     Digests(MissingDigests, LogIndex),
-    /// A change that is only valid if they have received no rows since.
+    /// A change that is only valid if the people have received no rows since theirs were read.
     Change(PeopleChange),
 }
 

@@ -35,7 +35,7 @@ pub(super) fn empty_write(
     }
 }
 
-/// A write under epoch 1 that counts as `bytes`.
+/// A prepared write without rows, under epoch 1, whose size is set to `bytes`.
 pub(super) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite {
     let mut catalog = Catalog::default();
     for table in documents(TABLE).tables {
@@ -43,7 +43,7 @@ pub(super) fn write(producer: u64, sequence: u64, bytes: usize) -> PreparedWrite
         history.set(LogIndex::ZERO, Some(table));
     }
     let raw = RawWrite {
-        // A replay names its source itself, so the catalog needs no producer.
+        // A dead-letter replay names its source itself, so the catalog needs no producer.
         letters: Some(ReplayedLetters {
             of: None,
             source: String::new(),

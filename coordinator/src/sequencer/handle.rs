@@ -1,4 +1,4 @@
-//! `SequencerHandle`: how use cases send requests to the sequencer.
+//! `SequencerHandle`: how services send requests to the sequencer.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,7 +23,7 @@ use crate::{
     keys::KeyFiles,
 };
 
-/// Capacity of the queue. Further requests are rejected with a retry delay.
+/// Capacity of the request queue. Further requests wait or are rejected with a retry delay.
 pub(super) const QUEUE_REQUESTS: usize = 256;
 
 /// How long a write of a stream waits for space in the queue.
@@ -33,7 +33,8 @@ const ENQUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 /// cannot advance, must not block callers for ever.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The response timeout for an undo or a replacement, which may first rank all keys of a table.
+/// The response timeout for requests that may first scan all keys of a table: an undo, a
+/// replacement, or work on a parent table's key map.
 const RANKING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// The retry delay for a request that found the queue full, in milliseconds.
@@ -42,21 +43,21 @@ const FULL_RETRY_MS: u64 = 100;
 /// A request with the channel for its response.
 #[derive(Debug)]
 pub(super) enum Request {
-    /// Rows.
+    /// Rows to write.
     Write(Box<PreparedWrite>, oneshot::Sender<Result<Recorded>>),
-    /// Definitions; `chain` is filled in by the sequencer.
+    /// Definitions to apply. The sequencer fills in their `chain` number.
     Define(
         Box<ApplyDocuments>,
         RequestId,
         oneshot::Sender<Result<Defined>>,
     ),
-    /// Merges whose rows have been collected.
+    /// Merges or an unmerge to apply, with the collected rows that must move.
     Land(Box<MergedRows>, oneshot::Sender<Result<LogIndex>>),
     /// An operator's change to people.
     Change(Box<PeopleChange>, RequestId, ChangeReply),
     /// A request for a write barrier.
     Still(BarrierReply),
-    /// Shards whose manifests are stored.
+    /// New shards to add. Their manifests are already stored.
     AddShards(Vec<NewShard>, oneshot::Sender<Result<LogIndex>>),
     /// Work on the key map of a parent table.
     Parent(ParentRequest),
@@ -199,7 +200,8 @@ impl SequencerHandle {
     /// loaded. Waits for room in the queue.
     ///
     /// # Errors
-    /// Those of `work` and of reading the keys; NotLeader; Unavailable if the round must restart.
+    /// The errors of `work` and of reading the keys; NotLeader; Unavailable if the round of placing
+    /// child rows must restart.
     pub(crate) async fn with_parent_map<T: Send + 'static>(
         &self,
         parent: &Name,

@@ -2,8 +2,8 @@
 //!
 //! Writes are prepared (parsed, normalised, hashed) by other tasks. The sequencer resolves them in
 //! order on staged identity layers, stores them in parallel, proposes them in order in the leader's
-//! term, and acknowledges them once `apply` has accepted them. A put or proposal that fails drops
-//! its layer and all later ones.
+//! term, and acknowledges them once `apply` has accepted them. If a put or proposal fails, its
+//! layer and all later ones are dropped.
 //!
 //! ```text
 //! prepared write ─▶ queue ─▶ batch ─▶ resolve ─▶ put (≤ 4) ─▶ propose in order ─▶ ack

@@ -67,8 +67,8 @@ impl OutOfOrderWrites {
         None
     }
 
-    /// Removes a write whose predecessor has been accepted. `last` gives a producer's last
-    /// sequence.
+    /// Removes a write whose predecessor has been accepted. `last` returns a producer's last
+    /// accepted sequence number.
     pub(super) fn take_ready(&mut self, last: impl Fn(ProducerId) -> u64) -> Option<BufferedWrite> {
         let mut keys = self.held.keys();
         let ready = *keys.find(|(producer, _, sequence)| *sequence <= last(*producer) + 1)?;
@@ -81,7 +81,7 @@ impl OutOfOrderWrites {
         self.take(*expired?.0)
     }
 
-    /// Takes out any write.
+    /// Removes and returns any buffered write.
     pub(super) fn take_any(&mut self) -> Option<BufferedWrite> {
         let first = *self.held.keys().next()?;
         self.take(first)

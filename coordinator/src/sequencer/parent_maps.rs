@@ -7,22 +7,24 @@ use tagma_journal::KeyMaps;
 
 use crate::error::Result;
 
-/// Work on the maps. It receives them, or the error that prevents it, and sends its own result.
+/// Work on the key maps. It receives the maps or an error, and sends its own result.
 pub(super) type MapWork = Box<dyn FnOnce(Result<ParentMaps<'_>>) + Send>;
 
-/// Whether a request is the first of a round.
+/// Whether a request is the first in a round of the job that places child rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RoundStep {
-    /// It takes the hints, after every accepted write is committed.
+    /// The first request, which collects the placement hints once all accepted writes are
+    /// committed.
     First,
-    /// It fails if the parent's map has been replaced since the first step.
+    /// A later request, which fails if the parent's key map has been replaced since the first.
     Later,
 }
 
 /// The key maps, which include that of the requested parent.
 pub(crate) struct ParentMaps<'a> {
     pub(crate) maps: &'a mut KeyMaps,
-    /// In a first step, the maps have exactly the rows up to its index.
+    /// The current catalog. For [`RoundStep::First`], the maps reflect exactly the rows up to its
+    /// applied index.
     pub(crate) catalog: Arc<Catalog>,
 }
 

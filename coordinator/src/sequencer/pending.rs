@@ -24,7 +24,7 @@ pub(super) type Reply = oneshot::Sender<Result<Recorded>>;
 /// Writes of the batch that is being collected.
 #[derive(Debug, Default)]
 pub(super) struct Pending {
-    /// In order.
+    /// The writes, in the order in which they were accepted.
     pub(super) writes: Vec<PreparedWrite>,
     /// The response channels of each write. A retry of a staged write adds to its list.
     pub(super) replies: Vec<Vec<Reply>>,
@@ -143,7 +143,8 @@ fn out_of_sequence(write: &PreparedWrite, producer: &Producer, last: u64) -> Err
     Error::new(ErrorKind::Conflict, message).because(ErrorReason::OutOfSequence { expected })
 }
 
-/// The outcome of a committed sequence. If that is no longer recorded, only an index is returned.
+/// The outcome of a committed write. If the catalog no longer has it, the result holds only the
+/// producer's last log index.
 fn recorded(producer: &Producer, sequence: u64) -> Recorded {
     let known = producer
         .recorded
@@ -163,7 +164,7 @@ mod tests {
     use super::*;
     use crate::sequencer::fixture::write;
 
-    /// A catalog in which producer 1 has epoch 1 and has sent 1 and 2.
+    /// A catalog in which producer 1 has epoch 1 and has committed sequence numbers 1 and 2.
     fn catalog() -> Catalog {
         let outcome = |index| Recorded {
             index: tagma_core::LogIndex(index),

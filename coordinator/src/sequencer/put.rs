@@ -58,7 +58,7 @@ mod tests {
             let layout = layout.expect("stored");
             let key = layout.object.key.clone();
             let stored = store.read(&key).await.expect("readable");
-            // What a backup checks.
+            // A backup verifies the object in the same way.
             let whole = tagma_store::verify_object(&stored, &key).expect("intact");
             assert_eq!(
                 (whole.bytes, whole.nonce),

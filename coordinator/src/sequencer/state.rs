@@ -1,4 +1,4 @@
-//! What the sequencer owns across leadership terms: its request queue and the parts it writes to.
+//! The sequencer's state that outlasts leadership terms: its request queue and its dependencies.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use crate::{
 /// How long a new leader waits for an identity map that makes no progress.
 const MAP_STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Owns the queue; at most one runs in a process.
+/// The sequencer, which owns the request queue. At most one runs in a process.
 pub(crate) struct Sequencer {
     pub(super) raft: RaftNode,
     pub(super) store: Store,
@@ -22,7 +22,7 @@ pub(crate) struct Sequencer {
     pub(super) queue: mpsc::Receiver<QueuedRequest>,
     /// [`MAP_STALL_TIMEOUT`], except in tests.
     pub(super) map_stall_timeout: Duration,
-    /// When it last transferred the leadership because its identity map had stalled.
+    /// When this node last transferred the leadership because its identity map had stalled.
     pub(super) last_transfer: Option<Instant>,
     /// Reads keys from shards; `None` in tests without workers.
     pub(super) router: Option<Router>,
@@ -52,7 +52,7 @@ impl Sequencer {
         (sequencer, SequencerHandle::new(sender))
     }
 
-    /// Lets it read table-wide keys through `router`, and keep them in `files`.
+    /// Lets the sequencer read table-wide keys through `router`, and store them in `files`.
     pub(crate) fn enable_keys(
         &mut self,
         handle: &mut SequencerHandle,

@@ -324,7 +324,7 @@ impl<'a> TermLoop<'a> {
             Ok(built) => built,
             Err(error) => return Ok(Err(error)),
         };
-        // The `_seq` of an outranked row contains its batch's index.
+        // An outranked row's `_seq` has its batch's log index, so that batch must commit first.
         let needed = draft.waits_for().unwrap_or(0);
         while self
             .in_flight
@@ -415,7 +415,7 @@ impl<'a> TermLoop<'a> {
         self.put_when_encoded(object.boxed(), Command::Batch(Box::new(entry)), waiting);
     }
 
-    /// UTC days since 1970, never before an applied entry's.
+    /// The current UTC day since 1970, or the day of the last applied entry if that is later.
     pub(super) fn today(&self) -> i32 {
         utc_day(now_micros().max(self.sequencer.raft.catalog().stamp))
     }
@@ -451,8 +451,8 @@ impl<'a> TermLoop<'a> {
                 Outcome::Batch(recorded) => self.ack(applied.index, &recorded),
                 Outcome::Done => self.ack_landing(applied.index),
                 Outcome::People(changed) => self.ack_change(changed),
-                // One request of the batch is no longer valid, as with a fenced producer. All are
-                // retried, and then validated individually.
+                // One request of the batch is no longer valid, as with a fenced producer. Clients
+                // retry all of them, and each is then validated individually.
                 Outcome::Refused(refusal) => {
                     return Err(self.fail(not_committed(&refusal.into())));
                 }

@@ -70,7 +70,7 @@ impl Waiting {
     }
 }
 
-/// Sends the outcome of a write to all its attempts.
+/// Sends the outcome of a write to its first attempt and to all retries.
 pub(super) fn answer(replies: Vec<Reply>, outcome: &Result<Recorded>) {
     for reply in replies {
         let _ = reply.send(outcome.clone());

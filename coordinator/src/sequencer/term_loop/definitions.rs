@@ -97,7 +97,8 @@ impl TermLoop<'_> {
     }
 }
 
-/// Whether the chain's next number is unknown after this error.
+/// Whether `error` leaves it unknown if the entry was committed, and so what the next chain number
+/// is.
 fn breaks_the_chain(error: &Error) -> bool {
     matches!(
         error.kind(),

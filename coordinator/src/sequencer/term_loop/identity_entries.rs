@@ -31,8 +31,8 @@ const BARRIER_TIMEOUT: Duration = Duration::from_secs(10);
 type MaybeBuilt = Result<Option<BuiltPeople>>;
 
 impl TermLoop<'_> {
-    /// Applies a change while no entry is in flight. `outranked` has its table's outranked rows if
-    /// they change. A rejection is sent to `reply`; an error ends the loop.
+    /// Applies an operator's change while no entry is in flight. `outranked` has the new outranked
+    /// rows of its table, if they change. A rejection is sent to `reply`; an error ends the loop.
     pub(super) async fn change(
         &mut self,
         change: PeopleChange,

@@ -1,5 +1,5 @@
-//! Moves the recent keys of the sequencer's maps to files, one table at a time, and drops the maps
-//! that a purge or an expiry has replaced (ADR 127).
+//! Moves the recent keys of the sequencer's key maps to files, one table at a time, and drops the
+//! maps that a purge or an expiry has made obsolete (ADR 127).
 
 use std::{
     collections::BTreeMap,
@@ -24,18 +24,18 @@ use crate::{
     sequencer::handle::full,
 };
 
-/// How often a map with files gets a checkpoint, if it has changed. The rows after a recent one are
-/// in small runs, so a new leader reads little.
+/// How often a key map that already has files gets a checkpoint, if it has changed. The rows after
+/// a recent checkpoint are in small runs, so a new leader has little to read.
 const INTERVAL: Duration = Duration::from_secs(15);
 
 /// The pause after a checkpoint could not be written.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// The state of checkpoints during one term.
+/// The state of key map checkpoints during one term.
 pub(super) struct KeyCheckpoints {
     running: Option<RunningFlush>,
     next_round: Instant,
-    /// Follows [`KeyFiles::oldest`].
+    /// Watches [`KeyFiles::oldest`], which changes when key maps are discarded.
     oldest: watch::Receiver<BTreeMap<Name, LogIndex>>,
 }
 
@@ -43,12 +43,13 @@ struct RunningFlush {
     table: Name,
     flush: KeyFlush,
     task: AbortOnDropHandle<Option<Arc<KeyCheckpoint>>>,
-    /// Why the task had to retry.
+    /// The first error after which `task` had to retry, if any.
     failure: Arc<OnceLock<Error>>,
 }
 
 pub(super) enum KeyEvent {
-    /// `None`: a file of the map is corrupt.
+    /// A checkpoint task has ended. `None` if it failed for good, as with a corrupt file of the
+    /// map.
     Written(Option<Arc<KeyCheckpoint>>),
     RoundDue,
     MapsDiscarded,
@@ -81,7 +82,8 @@ impl KeyCheckpoints {
         }
     }
 
-    /// A map that has just been read may have been discarded during its scan.
+    /// Triggers a check for discarded maps, because a new map may have been discarded during its
+    /// scan.
     pub(super) fn check_new_maps(&mut self) {
         self.oldest.mark_changed();
     }

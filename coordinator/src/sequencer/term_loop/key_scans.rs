@@ -5,7 +5,8 @@
 //! requests for that table are parked, so its result is still valid at the end. Other tables are
 //! unaffected.
 //!
-//! A write to a child table also needs the map of its parent, with places (ADR 135).
+//! A write to a child table also needs its parent's key map, which must then record the person of
+//! each row (ADR 135).
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -38,7 +39,7 @@ use crate::{
     },
 };
 
-/// A request that may have to wait for a scan.
+/// A request that may have to wait for a scan of a table's keys.
 pub(super) enum TableRequest {
     Write(Box<PreparedWrite>, Vec<Reply>),
     Define(
@@ -54,25 +55,26 @@ pub(super) enum TableRequest {
 #[derive(Default)]
 pub(super) struct TableKeys {
     pub(super) maps: KeyMaps,
-    /// The batches that were committed since the last one was built.
+    /// The log indexes of recently committed batches, which `maps` has not been given yet.
     pub(super) committed: CommittedBatches,
     pub(super) scans: Vec<Scan>,
-    /// Requests whose scan has ended, in order. They precede the queue.
+    /// Requests whose scan has ended, in order. They are served before the request queue.
     pub(super) resumed: VecDeque<TableRequest>,
-    /// The parents whose map has not been replaced since its placement hints were taken.
+    /// The parent tables whose key map has not been replaced since its placement hints were
+    /// collected.
     pub(super) hinted: BTreeSet<Name>,
 }
 
-/// A running scan.
+/// A running scan of the keys of one or more tables.
 pub(super) struct Scan {
     tables: Vec<Name>,
     task: AbortOnDropHandle<Result<Rebuilt>>,
-    /// The request that needs its result.
+    /// The request that started the scan and needs its result.
     request: TableRequest,
     parked: Vec<TableRequest>,
 }
 
-/// The result of a scan.
+/// The result of a scan of keys.
 #[derive(Default)]
 pub(super) struct Rebuilt {
     maps: Vec<KeyMap>,
@@ -83,7 +85,7 @@ pub(super) struct Rebuilt {
 /// What a scan computes for one table.
 struct RebuildPlan {
     table: TableSchema,
-    /// Rows with a lower `_seq` are replaced.
+    /// Rows with a lower `_seq` are ignored, because a replacing load has superseded them.
     from: i64,
     /// The ranges of `_seq` that are being undone; `None` if only the map is needed.
     undone: Option<Vec<(i64, i64)>>,
@@ -109,7 +111,8 @@ impl TableRequest {
         }
     }
 
-    /// The tables whose outranked rows it changes. `catalog` must include every earlier entry.
+    /// Plans a scan of each table whose outranked rows this request changes. `catalog` must include
+    /// every earlier entry.
     fn rebuilds(&self, catalog: &Catalog) -> Vec<RebuildPlan> {
         let current = |table: &Name| catalog.table_at(table.as_str(), catalog.applied);
         let plan = |table: &TableSchema, from, undone| RebuildPlan {
@@ -163,7 +166,7 @@ fn keyed_parent(table: &TableSchema) -> Option<&Name> {
 }
 
 impl TableKeys {
-    /// Fails every request that waits.
+    /// Fails every request that waits for a scan or is about to be resumed.
     pub(super) fn fail_all(&mut self, error: &Error) {
         let scans = self.scans.drain(..);
         let waiting = scans.flat_map(|scan| [scan.request].into_iter().chain(scan.parked));
@@ -172,7 +175,8 @@ impl TableKeys {
         }
     }
 
-    /// Parks a request if one of its tables is being scanned, and otherwise returns it.
+    /// Parks a request if one of its tables is being scanned, and otherwise returns it. Rejects it
+    /// if too many are parked.
     pub(super) fn park(
         &mut self,
         request: TableRequest,
@@ -236,7 +240,7 @@ impl TermLoop<'_> {
         if !table.has_table_keys() || last.is_none_or(|last| write.sequence <= last) {
             return Some((*write, replies));
         }
-        // The write was prepared by these definitions.
+        // The write was prepared under the definitions that are in `catalog`.
         let names = keyed_parent(table).into_iter().chain([&table.name]);
         let tables = names.filter_map(|name| catalog.table_at(name.as_str(), catalog.applied));
         let tables = Vec::from_iter(tables);
@@ -251,8 +255,8 @@ impl TermLoop<'_> {
         Some((*write, replies))
     }
 
-    /// Returns a request if `tables` have their maps, and otherwise starts the scan that it needs.
-    /// None of them may be being scanned.
+    /// Returns the request if all `tables` have key maps, and otherwise starts the scan that it
+    /// needs. No scan of these tables may be running.
     pub(super) fn with_maps(
         &mut self,
         request: TableRequest,
@@ -340,7 +344,7 @@ impl TermLoop<'_> {
     }
 
     /// Carries out definitions or a change if `rebuilt` has the tables that they need, or else
-    /// starts a scan. Definitions can come to need another table while theirs are being scanned.
+    /// starts a scan. During a scan, definitions can come to need one of another table too.
     async fn scan_or_carry_out(&mut self, request: TableRequest, rebuilt: Rebuilt) -> Result<()> {
         let Some(request) = self.keys.park(request, &self.sequencer.raft.catalog()) else {
             return Ok(());
@@ -374,7 +378,7 @@ impl TermLoop<'_> {
                 self.change(*change, changes, id, reply).await?;
             }
         }
-        // Only an accepted entry takes a chain number.
+        // Keep the new maps only if the entry was accepted, in which case it used a chain number.
         self.install(if self.chain > chain { maps } else { Vec::new() });
         Ok(())
     }
@@ -386,7 +390,8 @@ impl TermLoop<'_> {
         }
         let catalog = self.sequencer.raft.catalog();
         self.keys.maps.retain_valid(&catalog);
-        // Only a table that has just got its first child lacks places, so no write is in flight.
+        // Drop a parent's key map if it does not record the person of each row. That happens only
+        // when the table has just got its first child, so no write is in flight.
         let tables = catalog.tables.values().filter_map(|table| table.current());
         for parent in tables.filter_map(keyed_parent) {
             if self.keys.maps.places_through(parent).is_none() {

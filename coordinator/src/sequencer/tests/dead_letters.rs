@@ -1,4 +1,4 @@
-//! Dead letters as the rows of a write.
+//! Tests of writes that replay dead letters.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ identifiers: {phone: phone}
 columns: {paid: timestamp, amount: 'decimal(9,2)', note: text}
 ";
 
-/// Opens a replay: its producer and epoch.
+/// Opens a dead-letter replay, and returns its producer and epoch.
 async fn open(desk: &Desk) -> (ProducerId, u64) {
     let opened = propose(&desk.node.raft, Command::OpenLetterReplay, None, None).await;
     match opened.expect("opened").outcome {

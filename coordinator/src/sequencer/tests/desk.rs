@@ -112,7 +112,7 @@ impl Desk {
         prepared.expect("prepared")
     }
 
-    /// Stops everything.
+    /// Stops the sequencer and the journal follower, and waits for them.
     pub(super) async fn close(mut self) {
         self.stop.cancel();
         while let Some(ended) = self.tasks.join_next().await {

@@ -1,4 +1,4 @@
-//! Erasures between other entries of the chain.
+//! Tests of erasures that are ordered among writes and merges.
 
 use tagma_core::{
     ErrorKind, LogIndex, OneId, ShardId,

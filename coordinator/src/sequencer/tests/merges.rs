@@ -1,4 +1,4 @@
-//! Merges that a batch decides.
+//! Tests of merges that the rows of a batch cause.
 
 use tagma_core::{OneId, ShardId, Term, catalog::PeopleList, journal::decode_section};
 use tagma_identity::Rules;

@@ -143,7 +143,7 @@ async fn a_merge_is_undone_once_it_has_landed_and_its_rows_come_back() {
     desk.close().await;
 }
 
-/// Three rows of the holder: two whose origin is the unmerged person, and one of its own.
+/// Three rows of the merge's survivor: two whose origin is the unmerged person, and one of its own.
 fn rows() -> bytes::Bytes {
     let numbers = |values: [i64; 3]| -> ArrayRef { Arc::new(Int64Array::from(values.to_vec())) };
     let (own, back) = (person(1).get(), person(2).get());
@@ -188,7 +188,7 @@ async fn section(desk: &Desk, index: LogIndex, shard: u16) -> Found {
     }
 }
 
-/// Checks that rows move to their origin, and that the holder loses only the collected rows.
+/// Checks that rows move back to their origin, and that the survivor loses only the collected rows.
 async fn check_landing(desk: &Desk, index: LogIndex, read_at: LogIndex) {
     let back = person(2).get();
     let found = section(desk, index, 2).await;

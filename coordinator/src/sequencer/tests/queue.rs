@@ -1,4 +1,4 @@
-//! Requests that wait while the sequencer cannot take them.
+//! Tests of requests that are queued while the sequencer cannot serve them.
 
 use std::{path::Path, sync::Arc, time::Duration};
 
@@ -50,7 +50,7 @@ async fn a_full_queue_refuses_with_a_hint() {
     assert_eq!(error.kind(), ErrorKind::Exhausted, "{error}");
     assert!(error.retry_after().is_some_and(|ms| ms > 0));
     assert_eq!(error.reason(), Some(ErrorReason::QueueFull));
-    // A barrier, as for a leadership transfer, waits for queue space instead of failing.
+    // A write barrier, as for a leadership transfer, waits for queue space instead of failing.
     assert!(handle.still().now_or_never().is_none(), "it waits for room");
 }
 

@@ -112,7 +112,7 @@ async fn rows_of_nobody_come_to_every_shard_and_are_counted_once() {
     desk.define(STORES).await.expect("defined");
     let catalog = desk.node.raft.catalog();
     let write = prepare(&desk, &catalog, stores(&desk, 1)).expect("prepared");
-    // Batch it with rows of people, to check that their identifiers are not mixed up.
+    // Batch the reference rows with rows of people, to check that identifiers are not mixed up.
     let visits = desk.prepare(2, &["100", "200", "100"]);
     let bytes = write.bytes as u64;
     let (stored, visited) = tokio::join!(desk.handle.write(write), desk.handle.write(visits));

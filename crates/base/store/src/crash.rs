@@ -16,78 +16,78 @@ pub const CRASH_POINTS: &[&str] = &[
     "put.after_stage",     // staging file written, not fsynced
     "put.after_fsync",     // staging file fsynced, not at its destination
     "put.after_link",      // at its destination, the directory not fsynced
-    "put.after_dir_fsync", // durable, not returned
+    "put.after_dir_fsync", // object durable, the put has not returned
     // A data batch at the leader.
     "commit.before_put",     // batch resolved, its object not put
-    "commit.after_put",      // object durable, not referenced
-    "commit.before_propose", // next in order, not proposed
+    "commit.after_put",      // object durable, no log entry refers to it
+    "commit.before_propose", // the entry is next in order, not proposed
     "commit.after_propose",  // the entry is committed
     "commit.before_ack",     // applied, not acknowledged
     // A coordinator applying one log entry.
     "apply.before",         // committed, not applied
-    "apply.after_catalog",  // the catalog has it
-    "apply.after_identity", // the identity map has it
+    "apply.after_catalog",  // applied to the catalog
+    "apply.after_identity", // applied to the identity map
     "apply.before_report",  // the new applied index is not reported
-    "apply.after_report",   // reported
-    // A shard writing its memory to runs.
+    "apply.after_report",   // the new applied index is reported
+    // A shard flushing its in-memory rows to runs.
     "flush.before_encode", // rows frozen, nothing encoded
-    "flush.after_encode",  // encoded in memory
+    "flush.after_encode",  // runs encoded in memory
     "flush.after_put",     // runs durable, no manifest names them
     "flush.before_commit", // manifest durable, not proposed
     "flush.after_commit",  // committed, memory not released
-    // A shard merging its runs.
-    "compaction.before_read",   // inputs chosen
+    // A shard compacting its runs.
+    "compaction.before_read",   // input runs chosen
     "compaction.after_merge",   // merged in memory
     "compaction.after_put",     // output durable, no manifest names it
     "compaction.before_commit", // manifest durable, not proposed
     "compaction.after_commit",  // committed, inputs not released
-    // A tag run becoming a version.
+    // A tag run being published as a version.
     "publish.before_pack",    // values computed
     "publish.after_pack",     // packs durable
     "publish.after_manifest", // the manifest of all shards durable
-    "publish.before_propose", // not proposed
-    "publish.after_propose",  // proposed, the job not closed
+    "publish.before_propose", // the version is not proposed yet
+    "publish.after_propose",  // version proposed, the job not closed
     // A shard's scan for the model of a predicted tag.
     "training.after_scan", // the result is computed and not returned
     // The identity map writing its layers to files.
     "checkpoint.before_write",  // layers chosen
     "checkpoint.after_file",    // map files durable
     "checkpoint.after_put",     // checkpoint object durable
-    "checkpoint.before_commit", // not proposed
-    "checkpoint.after_commit",  // committed, layers not folded
+    "checkpoint.before_commit", // the checkpoint is not proposed yet
+    "checkpoint.after_commit",  // committed, the map not rebased on it
     // The leader repairing identities after a load was undone.
     "undo.after_retract", // the load's rows are removed, no person is read yet
     "undo.before_settle", // rows are read, the write barrier is held
     "undo.after_settle",  // some people are repaired
-    "undo.before_finish", // all are done, not recorded in the catalog
-    "undo.after_finish",  // recorded, the client not notified
+    "undo.before_finish", // all repaired, not recorded in the catalog
+    "undo.after_finish",  // recorded in the catalog, the client not notified
     // The leader re-resolving people under changed rules.
     "reresolve.after_begin",   // begun, no person is read yet
     "reresolve.before_change", // rows are read, the write barrier is held
     "reresolve.after_change",  // some people are re-resolved
-    "reresolve.before_finish", // all are done, not recorded in the catalog
-    "reresolve.after_finish",  // recorded, the client not notified
+    "reresolve.before_finish", // all re-resolved, not recorded in the catalog
+    "reresolve.after_finish",  // recorded in the catalog, the client not notified
     // The leader moving child rows to their parents.
-    "children.after_hints",   // the hints are taken, and exist only in memory
+    "children.after_hints",   // placement hints collected, only in memory
     "children.after_refresh", // the parent's key map has the rewritten origins
     "children.after_scan",    // the rows to move are known, and none is copied
     "children.after_copy",    // one request of copies is committed
     // The leader deleting unreferenced objects.
-    "clean.before_delete", // chosen, still there
-    "clean.after_delete",  // gone
+    "clean.before_delete", // objects chosen, not deleted
+    "clean.after_delete",  // objects deleted
     // A backup being copied to its destination.
-    "backup.after_copy",  // an object is copied, others are not
-    "backup.before_keep", // all are, no backup names them
+    "backup.after_copy",  // one object is copied, others are not
+    "backup.before_keep", // all objects are copied, no backup lists them
     // The snapshots of a scheduled export.
     "export.after_part",      // a Parquet file is stored, others are not
-    "export.before_manifest", // all are, and the catalog has the manifest
+    "export.before_manifest", // all files are stored, and the catalog has the manifest
     "export.during_deletion", // the manifest is deleted, the Parquet files are not
     // The erasure log.
     "erasure_log.before_append", // an erasure is committed and not logged
     "erasure_log.after_replay",  // a restored cluster has replayed one more entry
     // Tag versions that are rewritten without erased people.
     "rewrite.before_propose", // the new packs and manifest are durable
-    "rewrite.after_propose",  // the versions name them
+    "rewrite.after_propose",  // the tag versions refer to the new objects
 ];
 
 /// Kills the process if the point `name`, one of [`CRASH_POINTS`], is set to `return`. If it is set
@@ -141,7 +141,7 @@ fn stand(name: &str, folder: &std::path::Path) {
     let own = place.join(crate::object::Nonce::random().to_string());
     // This fails only while the test is removing the gate, and no longer counts the files.
     let _told = std::fs::write(own, "");
-    // A blocked runtime thread can stall unrelated tasks and all I/O, unless it hands them over.
+    // Blocking a runtime thread can stall other tasks and all I/O, so use `block_in_place`.
     let flavor = tokio::runtime::Handle::try_current().map(|runtime| runtime.runtime_flavor());
     let _opened = match flavor {
         Ok(tokio::runtime::RuntimeFlavor::MultiThread) => {
@@ -151,7 +151,7 @@ fn stand(name: &str, folder: &std::path::Path) {
     };
 }
 
-/// Ends the process as `kill -9` does, without running anything more of it.
+/// Ends the process with `SIGKILL`, so that no more of its code runs.
 #[cfg(feature = "failpoints")]
 fn kill() -> ! {
     let pid = std::process::id().to_string();

@@ -1,7 +1,7 @@
 //! What can go wrong with a stored object, and what the caller should do about it.
 //!
-//! Owns the error type of the store and of the frame. Must not hide which object it was: every
-//! variant names its key.
+//! Owns the error type of the store and of the object frame ([`crate::object`]). Every variant
+//! names the object's key, or the store if it concerns no single object.
 
 use std::error::Error as StdError;
 use std::io;
@@ -44,7 +44,7 @@ pub enum Error {
     Corrupt {
         /// Key of the object.
         object: String,
-        /// Which part (section, offset) and how.
+        /// Which part is corrupt (section, offset), and how.
         what: String,
     },
     /// The object is intact but written in a format version that this build does not read.

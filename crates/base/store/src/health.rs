@@ -1,4 +1,5 @@
-//! Decides from one check per second whether a node is sick.
+//! Decides from one check per second whether a node is healthy, in doubt, or sick (so that another
+//! node should take over).
 //!
 //! It counts checks, not time, so a process that is paused or starved is not found sick. A node
 //! stops being healthy well before it is sick, and stops being sick well before it is healthy. When
@@ -13,7 +14,8 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use crate::Store;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Requests overlap, so a store with any lower latency passes every check.
+/// The timeout of a check's request. Requests overlap, so a store with any lower latency passes
+/// every check.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Number of checks after a response during which an idle node sends no request.
@@ -21,7 +23,8 @@ pub(crate) const IDLE_CHECKS: u32 = 6;
 
 const STORE_FAULT: &str = "requests to the object store fail or time out";
 
-/// An idle node notices an outage late, and must be in doubt before a busy one is sick.
+/// Failed store checks until a node is in doubt. An idle node notices an outage late, and must be
+/// in doubt before a busy one is sick.
 const STORE_FAILURES_UNTIL_DOUBT: u32 = 1;
 
 const FAILURES_UNTIL_DOUBT: u32 = 2;
@@ -32,14 +35,14 @@ const SUCCESSES_UNTIL_HEALTHY: u32 = 7;
 /// What a node reports about itself. The default, neither healthy nor sick, means "in doubt".
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeHealth {
-    /// Whether it can take over from a sick node.
+    /// Whether the node is healthy, and so can take over from a sick node.
     pub is_healthy: bool,
-    /// Why it is sick.
+    /// Why the node is sick; `None` if it is not.
     pub fault: Option<String>,
 }
 
 impl NodeHealth {
-    /// From the fields of a message, in which an empty `fault` means none.
+    /// Builds the health from the fields of a message, in which an empty `fault` means not sick.
     pub fn reported(is_healthy: bool, fault: String) -> Self {
         let fault = Some(fault).filter(|fault| !fault.is_empty());
         Self { is_healthy, fault }
@@ -52,7 +55,7 @@ pub struct HealthTracker {
     health: NodeHealth,
     /// Consecutive failures.
     failures: u32,
-    /// Successes since the last doubt.
+    /// Successful checks since the last failure that put the node in doubt.
     successes: u32,
     store_failures_until_sick: u32,
 }
@@ -72,8 +75,8 @@ impl Default for HealthTracker {
 }
 
 impl HealthTracker {
-    /// For a node whose peers do not learn of its doubt, and so notice an outage of all only with
-    /// their next idle request. It waits for that before the store makes it sick.
+    /// A tracker for a node whose peers are not notified when it is in doubt. Idle peers notice a
+    /// store outage only with their next request, so this node waits longer before it becomes sick.
     pub fn with_idle_peers() -> Self {
         Self {
             store_failures_until_sick: IDLE_CHECKS + 4,
@@ -114,7 +117,7 @@ impl HealthTracker {
     }
 }
 
-/// Checks a store. It only reads, unless the node's own writes fail or hang.
+/// Checks the health of a store. It only reads, unless the node's own writes fail or hang.
 pub struct StoreMonitor {
     store: Store,
     requests: FuturesUnordered<BoxFuture<'static, bool>>,
@@ -141,11 +144,13 @@ impl StoreMonitor {
     /// one second.
     ///
     /// # Errors
-    /// The fault, if neither this request nor an earlier one has succeeded in that time.
+    /// A description of the fault, if neither this request nor an earlier one succeeds in that
+    /// second.
     #[tagma_macros::boxed]
     pub async fn check(&mut self) -> Result<(), String> {
         let end = Instant::now() + CHECK_INTERVAL;
-        // A recovery is confirmed by requests, and a slow store passes only while they overlap.
+        // Skip no request during a recovery, or for a slow store, which passes only if they
+        // overlap.
         let is_steady = self.successes >= SUCCESSES_UNTIL_HEALTHY && self.requests.is_empty();
         if is_steady && self.store.skips_check() {
             sleep_until(end).await;
@@ -172,8 +177,8 @@ impl StoreMonitor {
 mod tests {
     use super::*;
 
-    /// The health after each check: healthy, in doubt or sick. `s` is a failure of the store, and
-    /// `x` any other.
+    /// The health after each of `checks`: `h` healthy, `?` in doubt, `S` sick. In `checks`, `.` is
+    /// a success, `s` a failure of the store, and `x` any other failure.
     fn history(checks: &str) -> String {
         history_of(HealthTracker::default(), checks)
     }

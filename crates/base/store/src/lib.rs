@@ -12,8 +12,8 @@
 //! - [`crash`], the named points at which tests kill the process.
 //!
 //! Must not know what an object means: keys, section ids and section contents belong to the
-//! callers. Knows nothing of Raft or SQL, and never overwrites an object: framed objects are
-//! created once and deleted once.
+//! callers. Knows nothing of Raft or SQL. Framed objects are created once, and are overwritten only
+//! to repair corruption.
 
 mod bucket;
 pub mod crash;

@@ -1,8 +1,8 @@
 //! `Store`: the handle by which coordinators and workers reach stored objects.
 //!
 //! Owns the outcome of creates (which writer's object is stored), key validation and the error
-//! kinds. Must not overwrite a framed object; only `write_file` replaces an existing one. Does not
-//! retry reads: the cloud clients already do, and a local read would fail again.
+//! kinds. Only `write_file` may replace an existing object. Does not retry reads: the cloud clients
+//! already do, and a local read would fail again.
 
 use std::fmt;
 use std::ops::Range;
@@ -199,7 +199,7 @@ impl Store {
             .map_err(|source| Error::access("write", key, source))
     }
 
-    /// The whole object.
+    /// Reads the whole object under `key`.
     ///
     /// # Errors
     /// `NotFound` if there is none.
@@ -232,7 +232,7 @@ impl Store {
         Ok(found.into_stream().map_err(failed).boxed())
     }
 
-    /// Bytes `range` of the object.
+    /// Reads the bytes `range` of the object under `key`.
     ///
     /// # Errors
     /// `NotFound` if there is none; `Corrupt` if it ends before the range does, since ranges come
@@ -254,7 +254,7 @@ impl Store {
         Ok(bytes)
     }
 
-    /// One section of an object, by a reference kept elsewhere, verified.
+    /// Reads and verifies one section of an object, through the disk cache if there is one.
     ///
     /// # Errors
     /// `NotFound` if there is no such object, `Corrupt` if the section is damaged.
@@ -350,7 +350,7 @@ impl Store {
         Ok(names)
     }
 
-    /// Deletes the object; on success it is gone for good.
+    /// Deletes the object durably, and removes it from this handle's disk cache.
     ///
     /// # Errors
     /// `NotFound` if there is none, except on S3, which reports success.
@@ -399,7 +399,7 @@ impl Store {
         self.probes.skips_check()
     }
 
-    /// One request of the health check.
+    /// Sends one health check request, and returns whether the store has responded.
     pub(crate) async fn responds(&self) -> bool {
         self.probes.responds(self.inner.as_ref()).await
     }
@@ -434,7 +434,7 @@ fn cut(key: &str, range: &Range<u64>) -> Error {
     Error::corrupt(key, what)
 }
 
-/// The path of a key, which must be in its one normal form.
+/// Converts a key to an object path. Fails if the key is empty or not normalised.
 fn object_path(key: &str) -> Result<ObjectPath> {
     match ObjectPath::parse(key) {
         Ok(path) if path.as_ref() == key && !key.is_empty() => Ok(path),

@@ -70,7 +70,8 @@ pub(crate) fn open(url: &BucketUrl, options: &BucketOptions) -> Result<Arc<dyn O
     Ok(Arc::new(bucket))
 }
 
-/// Without keys, the client would request a role from AWS, which no other provider accepts.
+/// Requires explicit credentials for providers other than S3. Without them, the client would
+/// request a role from AWS, which no other provider accepts.
 fn check_credentials(provider: Provider, base: &AmazonS3Builder) -> Result<(), String> {
     let sources = [
         AmazonS3ConfigKey::AccessKeyId,
@@ -94,7 +95,7 @@ fn check_credentials(provider: Provider, base: &AmazonS3Builder) -> Result<(), S
 /// The region and endpoint for requests.
 struct Address {
     region: String,
-    /// Includes the bucket in its host name, unless path-style addressing is used.
+    /// The URL for requests. Its host name includes the bucket, except with path-style addressing.
     endpoint: String,
 }
 

@@ -1,7 +1,8 @@
 //! Keeps a bucket's connections on the runtime that opened it.
 //!
-//! A connection runs where it was first used, and all callers share it, so a busy runtime of SQL
-//! queries could stall lookups. `object_store`'s own remedy buffers bodies without a limit.
+//! A connection runs on the runtime that first used it, and all callers share it, so a runtime that
+//! is busy with SQL could stall lookups. `object_store`'s own solution buffers response bodies
+//! without a limit.
 
 use async_trait::async_trait;
 use object_store::ClientOptions;

@@ -1,11 +1,11 @@
 //! `Bucket`: an `ObjectStore` over a bucket, whose create-only puts work with every provider.
 //!
-//! Chooses the client for each put. Every provider has its own header that forbids overwriting. So
-//! create-only puts go through a second client, which signs and sends that header with every
-//! request, and are passed to it in overwrite mode. `object_store`'s own create mode supports only
-//! the header of S3, and gives up after a timeout because it cannot know that a retry is safe. Here
-//! the nonce in the object makes it safe (`store/create.rs`). The startup probe checks that the
-//! header is honoured.
+//! Chooses the client for each put. Providers differ in the header that forbids overwriting. So
+//! create-only puts to S3-compatible services go through a second client, which signs and sends
+//! that header with every request, and are passed to it in overwrite mode. `object_store`'s own
+//! create mode supports only the header of S3, and gives up after a timeout because it cannot know
+//! that a retry is safe. Here the nonce in the object makes it safe (`store/create.rs`). The
+//! startup probe checks that the header is honoured.
 
 use std::fmt;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub(super) struct Bucket {
     plain: Arc<dyn ObjectStore>,
     /// The client for create-only puts; `None` if `plain` supports them.
     forbidding: Option<PrefixStore<AmazonS3>>,
-    /// For other puts, if they request server-side encryption.
+    /// The client for overwriting puts, if server-side encryption is requested.
     encrypting: Option<PrefixStore<AmazonS3>>,
 }
 
@@ -91,7 +91,7 @@ impl ObjectStore for Bucket {
         location: &Path,
         opts: PutMultipartOptions,
     ) -> Result<Box<dyn MultipartUpload>> {
-        // Nothing uses it, and it would store the object without the requested encryption.
+        // Nothing uses multipart uploads, and they would omit the requested encryption.
         if self.encrypting.is_some() {
             return Err(Error::NotImplemented {
                 operation: "multipart upload with server-side encryption".to_owned(),

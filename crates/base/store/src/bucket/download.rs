@@ -40,7 +40,7 @@ struct Download {
     store: Arc<dyn ObjectStore>,
     location: Path,
     meta: ObjectMeta,
-    /// The offset at which `body` started.
+    /// The offset in the object at which `body` started.
     requested_from: u64,
     remaining: Range<u64>,
     body: BoxStream<'static, Result<Bytes>>,

@@ -5,10 +5,10 @@ use http::{HeaderMap, HeaderValue};
 use super::options::Encryption;
 use super::url::Provider;
 
-/// The headers of a put. Other requests must not carry them: S3 rejects such reads.
+/// The encryption headers of a put. Other requests must not carry them: S3 rejects such reads.
 ///
 /// # Errors
-/// What is wrong with the key's ID, or that the provider has no such headers.
+/// A message if the key's ID is invalid, or if the provider has no such headers.
 pub(super) fn headers(provider: Provider, encryption: &Encryption) -> Result<HeaderMap, String> {
     let (method_header, kms, key_header) = match provider {
         Provider::Gcs | Provider::Azure if *encryption == Encryption::BucketDefault => {

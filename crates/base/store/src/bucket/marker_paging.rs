@@ -1,8 +1,8 @@
 //! Listings of services that page by `marker`, such as Huawei Cloud OBS.
 //!
-//! `object_store` follows only continuation tokens, and would take the first page for the whole
-//! listing. So a truncated page without a token gets one that holds the marker, and a request with
-//! such a token becomes one for that marker. A listing that cannot continue fails.
+//! `object_store` follows only continuation tokens, and would treat the first page as the whole
+//! listing. So this module adds a synthetic token, which holds the marker, to a truncated page, and
+//! rewrites a request with such a token to use the marker. A listing that cannot continue fails.
 
 use async_trait::async_trait;
 use http::header::AUTHORIZATION;
@@ -14,8 +14,8 @@ use object_store::client::{
 
 use super::connector::PinningConnector;
 
-/// A token is this, the marker's checksum in eight digits, and the marker. The checksum identifies
-/// the marker both in a URL and in XML, which escape it differently.
+/// A synthetic token is this prefix, the marker's checksum in eight hex digits, and the marker. The
+/// checksum identifies the marker both in a URL and in XML, which escape it differently.
 const TOKEN_PREFIX: &str = "tagma-marker-";
 const CHECKSUM_DIGITS: usize = 8;
 
@@ -93,7 +93,7 @@ fn permanent(error: impl std::error::Error + Send + Sync + 'static) -> HttpError
     HttpError::new(HttpErrorKind::Decode, error)
 }
 
-/// The checksum and the marker, if the query has one of our tokens.
+/// The checksum and the marker, if the query has a synthetic token (see [`TOKEN_PREFIX`]).
 fn requested_marker(query: &str) -> Option<(&str, &str)> {
     let mut pairs = query.split('&');
     let token = pairs.find_map(|pair| pair.strip_prefix("continuation-token="))?;
@@ -102,7 +102,7 @@ fn requested_marker(query: &str) -> Option<(&str, &str)> {
         .split_at_checked(CHECKSUM_DIGITS)
 }
 
-/// The query in the first version of the protocol, if it has one of our tokens.
+/// Rewrites a query with a synthetic token as a ListObjects (V1) query with a marker.
 fn marker_query(query: &str) -> Option<String> {
     let (_, marker) = requested_marker(query)?;
     let marker = format!("marker={marker}");
@@ -112,7 +112,7 @@ fn marker_query(query: &str) -> Option<String> {
     Some(pairs.join("&"))
 }
 
-/// The response to `query` with a token added; `None` if it needs none.
+/// The response `page` with a synthetic continuation token added; `None` if it needs none.
 fn with_token(page: &str, query: &str) -> Result<Option<String>, IncompleteListing> {
     let is_truncated = last_text(page, "IsTruncated").is_some_and(|text| text.trim() == "true");
     if !is_truncated || last_text(page, "NextContinuationToken").is_some() {

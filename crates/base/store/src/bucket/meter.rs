@@ -4,7 +4,8 @@ use object_store::path::Path;
 
 use super::options::{BucketOptions, Credentials};
 
-/// Counts for the server's own buckets. Those of channels and connectors have arbitrary keys.
+/// Records metrics only for the server's own buckets. Buckets of channels and connectors have
+/// arbitrary keys, which would make unbounded labels.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Meter {
     is_enabled: bool,

@@ -24,7 +24,7 @@ pub(super) fn open(
     url: &BucketUrl,
     options: &BucketOptions,
 ) -> Result<Arc<dyn ObjectStore>, String> {
-    // Connectors and channels bring keys, and must never get the server's own credentials.
+    // Connectors and channels have their own access keys, and must never get the server's.
     if options.credentials != Credentials::Environment {
         return Err("an access key works only with s3://, oss://, cos:// and obs://".to_owned());
     }
@@ -36,7 +36,8 @@ pub(super) fn open(
     Ok(Arc::new(PrefixStore::new(client, url.prefix.as_str())))
 }
 
-/// Whether deleted objects stay recoverable. `has_version`: a new object got a version ID.
+/// Whether the bucket keeps deleted objects recoverable, which is assumed if its settings cannot be
+/// read. `has_version` is whether a new object got a version ID.
 #[tagma_macros::boxed]
 pub(crate) async fn keeps_deleted_objects(
     url: &BucketUrl,
@@ -44,7 +45,7 @@ pub(crate) async fn keeps_deleted_objects(
     has_version: bool,
 ) -> bool {
     let keeps = match url.provider {
-        // Every object has a generation there, with or without versioning.
+        // On GCS, every object has a version ID (its generation), with or without versioning.
         Provider::Gcs => google_keeps_deleted(url, options).await,
         Provider::Azure if !has_version => azure_has_soft_delete(url, options).await,
         _ => Ok(has_version),

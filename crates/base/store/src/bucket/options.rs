@@ -41,8 +41,9 @@ pub enum Encryption {
 /// The credentials that sign requests. Never printed.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub enum Credentials {
-    /// The standard sources of S3 clients: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`
-    /// (`AWS_SESSION_TOKEN`), a web identity, or the role of a container or an instance.
+    /// The provider's standard sources. For S3 clients: `AWS_ACCESS_KEY_ID` and
+    /// `AWS_SECRET_ACCESS_KEY` (`AWS_SESSION_TOKEN`), a web identity, or the role of a container or
+    /// an instance.
     #[default]
     Environment,
     /// An explicit access key. The environment is ignored.
@@ -71,7 +72,7 @@ impl fmt::Debug for Credentials {
 pub struct Patience {
     /// Timeout for opening a connection.
     pub connect: Duration,
-    /// Timeout for a whole request. A download that is making progress continues with another one.
+    /// Timeout for a whole request. A download that is making progress resumes with a new request.
     pub request: Duration,
     /// Maximum number of retries of a request.
     pub retries: usize,

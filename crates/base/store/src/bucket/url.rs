@@ -34,7 +34,7 @@ impl Provider {
         Self::Azure,
     ];
 
-    /// The scheme of its URLs.
+    /// The provider's URL scheme, such as `s3`.
     pub const fn scheme(self) -> &'static str {
         match self {
             Self::S3 => "s3",
@@ -81,7 +81,7 @@ pub(super) fn aws_endpoint(service: &str, region: &str) -> String {
 pub struct BucketUrl {
     /// The storage provider.
     pub provider: Provider,
-    /// Its name.
+    /// The name of the bucket.
     pub bucket: String,
     /// The prefix of all keys, without leading or trailing slashes; empty for the whole bucket.
     pub prefix: String,

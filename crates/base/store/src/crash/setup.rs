@@ -28,7 +28,7 @@ pub enum Error {
         /// The item.
         item: String,
     },
-    /// A name that no crash point and no known bug has.
+    /// The name is not that of a crash point, a known bug or an injected fault.
     #[error("{VARIABLE}: {name:?} is not a crash point or a known bug")]
     UnknownPoint {
         /// The name.
@@ -57,7 +57,7 @@ impl Error {
 /// Call it at start, before threads run.
 ///
 /// # Errors
-/// See [`Error`]; points named before the wrong one stay set.
+/// See [`Error`]. If an item has invalid actions, the points before it stay set.
 pub fn init_crash_points() -> Result<(), Error> {
     match env::var(VARIABLE) {
         Err(env::VarError::NotPresent) => Ok(()),

@@ -20,7 +20,8 @@ use crate::{Result, Store, free_space};
 /// Free disk space that the cache leaves to the Raft log and to queries that spill.
 const KEEP_FREE_BYTES: u64 = 1 << 30;
 
-/// Positions are never reused, so a new file follows before a file system's limit is reached.
+/// The maximum length of the sparse cache file. Positions are never reused, so a new file is
+/// started before a file system's size limit is reached.
 const FILE_BYTES_MAX: u64 = 1 << 40;
 
 /// A size-limited cache of ranges of immutable objects. Clones share it.
@@ -31,7 +32,7 @@ struct Shared {
     directory: PathBuf,
     limit: u64,
     usage: Arc<Usage>,
-    /// Locked while an extent is allocated, and before `index`.
+    /// Locked while an extent is allocated. Lock it before `index`.
     tail: Mutex<Tail>,
     index: Mutex<Index>,
 }
@@ -66,13 +67,13 @@ impl DiskCache {
         })))
     }
 
-    /// The disk space that it occupies.
+    /// The disk space that the cache occupies, in bytes.
     pub fn bytes(&self) -> u64 {
         self.0.usage.bytes.load(SeqCst)
     }
 
-    /// The extent with a range of an object, and the range's position in its file. The caller must
-    /// verify the bytes. The extent is not evicted while the caller has it.
+    /// The extent that contains a range of an object, and the range's position in the extent's
+    /// file. The caller must verify the bytes. The extent is not evicted while the caller holds it.
     pub fn locate(&self, key: &str, range: &Range<u64>) -> Option<(Arc<Extent>, u64)> {
         self.0.index.lock().find(key, range)
     }
@@ -108,7 +109,8 @@ impl DiskCache {
         Ok(bytes)
     }
 
-    /// The current generation. Read it before the request whose bytes are passed to `insert`.
+    /// The cache's generation. Read it before a request, and pass it to `insert`, which discards
+    /// the bytes if a search for deleted objects has begun since.
     pub(crate) fn generation(&self) -> u64 {
         self.0.index.lock().generation
     }
@@ -168,7 +170,7 @@ impl DiskCache {
                 drop(extents);
             }
         });
-        // It fails only if the process is ending.
+        // Joining the task fails only if the process is ending.
         let _removed = removal.await;
     }
 }

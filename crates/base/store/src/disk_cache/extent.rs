@@ -1,4 +1,4 @@
-//! `Extent`: a part of the cache's sparse file, which is written once and becomes a hole again.
+//! `Extent`: a part of the cache's sparse file, which is written once and freed by hole punching.
 
 use std::fs::File;
 use std::io;
@@ -13,15 +13,16 @@ use crate::durable_local::page_cache::{BYTES_MAX, read_without_waiting};
 /// Extents are whole blocks of the file system, so that a hole frees all of their space.
 pub(super) const BLOCK_BYTES: u64 = 4_096;
 
-/// What the extents of a cache occupy, including those that are being written or were removed.
+/// The disk space of a cache's extents, including those that are being written or are still held by
+/// a reader after their removal.
 #[derive(Debug, Default)]
 pub(super) struct Usage {
     pub(super) bytes: AtomicU64,
-    /// Whether the bytes of a dropped extent are still in the file.
+    /// Whether freeing a dropped extent has failed, so that its bytes are still in the file.
     pub(super) has_leaked: AtomicBool,
 }
 
-/// Cached bytes, which do not change until it is dropped.
+/// A part of the cache file, whose bytes do not change until this value is dropped.
 #[derive(Debug)]
 pub struct Extent {
     file: Arc<File>,
@@ -46,7 +47,7 @@ impl Extent {
         &self.file
     }
 
-    /// Reads at a position of the file.
+    /// Reads `length` bytes at `position` of the cache file; `None` if the read fails.
     pub(super) async fn read(self: Arc<Self>, position: u64, length: u64) -> Option<Bytes> {
         let mut bytes = vec![0; length as usize];
         if length <= BYTES_MAX

@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 
 use super::extent::Extent;
 
-/// Limits the index to about 40 MB of memory.
+/// The maximum number of cached ranges, which limits the index to about 40 MB of memory.
 const ENTRIES_MAX: usize = 100_000;
 
 /// An object's key, and the offset of a range in it.
@@ -17,13 +17,14 @@ type RangeKey = (Arc<str>, u64);
 struct Entry {
     end: u64,
     extent: Arc<Extent>,
-    /// Its key in the queue.
+    /// The entry's key in the eviction queue.
     turn: u64,
     /// Whether it was read since it was queued.
     is_used: bool,
 }
 
-/// No range contains another, so the last one that starts before an offset reaches furthest.
+/// The cached ranges and their eviction queue. No range contains another, so among an object's
+/// ranges that start at or before an offset, the last one reaches furthest.
 #[derive(Default)]
 pub(super) struct Index {
     entries: BTreeMap<RangeKey, Entry>,
@@ -93,7 +94,8 @@ impl Index {
         extents
     }
 
-    /// Removes `bytes` of extents that no reader has, or as many as there are.
+    /// Evicts extents that no reader holds, until `bytes` are freed and the index is below
+    /// [`ENTRIES_MAX`], or none is left.
     pub(super) fn evict(&mut self, mut bytes: u64) -> Vec<Arc<Extent>> {
         let mut extents = Vec::new();
         for _ in 0..2 * self.queue.len() {

@@ -1,7 +1,8 @@
 //! Local copies of ranges of a bucket's objects (ADR 128).
 //!
-//! They are in a file without a name, so they end with the process. The checksums in manifests
-//! verify them on the way in and on the way out. A failure of the disk is a cache miss.
+//! The copies are in an unnamed temporary file, which disappears with the process. The checksums in
+//! manifests verify them when they are cached and when they are read. A disk failure counts as a
+//! cache miss.
 
 mod cache;
 mod extent;

@@ -13,10 +13,10 @@ use super::DiskCache;
 use crate::{Nonce, ObjectBuilder, ObjectKind, SectionRef, Store};
 
 const SECTION_BYTES: usize = 60_000;
-/// Enough for four objects.
+/// The cache's size limit in bytes, which is enough for four objects.
 const LIMIT: u64 = 256 << 10;
 
-/// The cache, a handle with it, and a handle without it.
+/// Returns a cache, an in-memory store that uses it, and the same store without the cache.
 fn open() -> (DiskCache, Store, Store) {
     let cache = DiskCache::open(&std::env::temp_dir(), LIMIT).expect("a cache");
     let bucket = Store::new(Arc::new(InMemory::new()));

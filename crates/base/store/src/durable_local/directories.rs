@@ -37,7 +37,7 @@ impl Directory<'_> {
 }
 
 impl Directories {
-    /// Creates `root` and its missing ancestors durably; its canonical path becomes the root.
+    /// Creates `root` and its missing ancestors durably, and opens the tree at its canonical path.
     pub(super) fn open(root: &Path, fsync: Arc<dyn Fsync>) -> io::Result<Self> {
         create_root(root, fsync.as_ref())?;
         let root = root.canonicalize()?;

@@ -28,7 +28,7 @@ use super::publish::{self, Mode};
 use super::upload::Upload;
 use super::volume::{Volume, check_addressable, is_staging};
 
-/// Deletes of one stream that run at the same time.
+/// The maximum number of concurrent deletes in one `delete_stream`.
 const DELETES: usize = 8;
 
 /// An object store in a directory whose writes are durable when they return. Clones share it.
@@ -51,7 +51,7 @@ impl DurableLocal {
         Self::open_with(root, Arc::new(OsFsync))
     }
 
-    /// As `open`, with another fsync.
+    /// As [`DurableLocal::open`], with an [`Fsync`] that tests can replace.
     pub(super) fn open_with(root: &Path, fsync: Arc<dyn Fsync>) -> io::Result<Self> {
         Ok(Self {
             volume: Arc::new(Volume::open(root, fsync)?),
@@ -64,8 +64,8 @@ impl DurableLocal {
         self.volume.directories.root()
     }
 
-    /// Creates an object as a hard link to `file`, if that has exactly the bytes `expected`, and
-    /// returns whether it has.
+    /// Creates an object as a hard link to `file`. Returns false, and creates nothing, unless the
+    /// file has exactly the bytes `expected`.
     pub(crate) async fn link(
         &self,
         location: &ObjectPath,
@@ -147,7 +147,7 @@ impl ObjectStore for DurableLocal {
         if let Some(bytes) = self.page_cache.read(&file, range) {
             return Ok(vec![bytes]);
         }
-        // As in a bucket, a range that goes beyond the object is cut short.
+        // Unlike `get_ranges`, `get_range` truncates a range beyond the object, as a bucket does.
         Ok(vec![self.get_range(location, range.clone()).await?])
     }
 

@@ -10,13 +10,14 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use bytes::Bytes;
 use rustix::io::Errno;
 
-/// A larger copy would hold up the other tasks of the thread.
+/// The largest read on the calling thread, in bytes. A larger copy would delay its other tasks.
 pub(crate) const BYTES_MAX: u64 = 256 * 1024;
 
-/// Reads that never wait for a file's data.
+/// Reads from the kernel's page cache, without ever waiting for the disk.
 #[derive(Debug, Default)]
 pub(super) struct PageCache {
-    /// Set if the file system has no such reads. On NFS, even opening a file can wait.
+    /// Set once the file system has rejected a non-blocking read, so that no more are tried. On
+    /// NFS, even opening a file can block.
     is_unsupported: AtomicBool,
 }
 

@@ -115,7 +115,7 @@ struct Fixture {
     store: DurableLocal,
 }
 
-/// A store in `root/of/it` of a directory that is empty on the model's disk.
+/// Opens a store at `root/of/it` in a new directory, which is empty on the simulated disk.
 fn open() -> Fixture {
     let directory = TempDir::new().expect("temporary directory");
     let top = directory.path().canonicalize().expect("path");

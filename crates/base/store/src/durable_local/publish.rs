@@ -66,7 +66,7 @@ pub(super) fn link(
     if found != expected {
         return Ok(false);
     }
-    // An object's age counts from its creation.
+    // An object's age must count from now, not from when the linked file was written.
     file.set_modified(SystemTime::now())
         .map_err(step("set the time of", from))?;
     publish(volume, Stage { file, path }, destination, Mode::Create)?;
@@ -120,8 +120,8 @@ fn place(
 
 /// Copies the object in file `from` to `destination`.
 ///
-/// Both then share their bytes, which are never written again and were fsynced before they got
-/// their first name.
+/// The copy is a hard link. That is safe because an object's bytes are never written again, and
+/// were fsynced before they got their first name.
 pub(super) fn copy(
     volume: &Volume,
     from: &Path,

@@ -52,7 +52,7 @@ impl Staging {
         })
     }
 
-    /// A new empty file.
+    /// Creates an empty staging file.
     pub(super) fn stage(&self) -> object_store::Result<Stage> {
         let path = self.free_path();
         let file = OpenOptions::new()
@@ -97,7 +97,7 @@ impl Drop for Staging {
 pub(super) struct Stage {
     /// Open for writing.
     pub(super) file: File,
-    /// Its only name until it is published.
+    /// The file's path under `.staging/`.
     pub(super) path: StagePath,
 }
 

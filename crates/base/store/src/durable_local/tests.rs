@@ -56,7 +56,7 @@ async fn keys(store: &DurableLocal, prefix: Option<&str>) -> Vec<String> {
     keys
 }
 
-/// Names of files and folders under `.staging/` beyond the store's own folder and its two locks.
+/// The sorted names of all files in `.staging/` and its subdirectories, lock files included.
 fn staged(root: &FilePath) -> Vec<String> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root.join(".staging")).expect("staging folder") {

@@ -17,14 +17,14 @@ use super::staging::Stage;
 use super::volume::Volume;
 use crate::crash::crash_point;
 
-/// A multipart put in progress; dropped, it leaves nothing behind.
+/// A multipart put in progress. Dropping it removes its staging file.
 #[derive(Debug)]
 pub(super) struct Upload {
     volume: Arc<Volume>,
     destination: PathBuf,
-    /// Bytes in all parts handed over so far.
+    /// Bytes in all parts that were passed to `put_part`, whether written yet or not.
     length: u64,
-    /// None once completed or aborted.
+    /// The staging file and its progress; `None` once the upload is completed or aborted.
     parts: Arc<Mutex<Option<Parts>>>,
 }
 
@@ -36,7 +36,7 @@ struct Parts {
 }
 
 impl Upload {
-    /// An upload into `stage` that will end at `destination`.
+    /// An upload that writes to `stage`, and is published at `destination` when it completes.
     pub(super) fn new(volume: Arc<Volume>, stage: Stage, destination: PathBuf) -> Self {
         let parts = Arc::new(Mutex::new(Some(Parts { stage, written: 0 })));
         Self {

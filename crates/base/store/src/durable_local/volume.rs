@@ -13,7 +13,7 @@ use super::directories::Directories;
 use super::fsync::Fsync;
 use super::staging::{STAGING, Staging};
 
-/// One directory, opened.
+/// An open store directory, with the state that all writes to it share.
 #[derive(Debug)]
 pub(super) struct Volume {
     pub(super) directories: Directories,
@@ -38,14 +38,14 @@ impl Volume {
         })
     }
 
-    /// The file of an object.
+    /// The path of the file that holds an object.
     pub(super) fn file_of(&self, location: &ObjectPath) -> object_store::Result<PathBuf> {
         check_addressable(location)?;
         self.reads.path_to_filesystem(location)
     }
 }
 
-/// Whether the object path lies under `.staging/`.
+/// Whether the object path is under `.staging/`.
 pub(super) fn is_staging(location: &ObjectPath) -> bool {
     location
         .parts()

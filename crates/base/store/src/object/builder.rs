@@ -71,7 +71,7 @@ impl ObjectBuilder {
         self.section_of(id, &[bytes])
     }
 
-    /// [`ObjectBuilder::section`] of bytes that come in pieces.
+    /// As [`ObjectBuilder::section`], for the concatenation of `pieces`.
     ///
     /// # Panics
     /// As [`ObjectBuilder::section`].
@@ -113,7 +113,7 @@ impl ObjectBuilder {
         self.header.nonce
     }
 
-    /// The whole object.
+    /// Appends the directory and the footer, and returns the whole object.
     pub fn finish(mut self) -> Bytes {
         self.pad(WORD);
         let directory_offset = self.body.len();

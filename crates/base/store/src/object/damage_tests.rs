@@ -130,7 +130,7 @@ fn mutate(bytes: &mut Vec<u8>, rng: &mut StdRng) {
     }
 }
 
-/// Directories with right checksums and any numbers: what a hostile or buggy writer makes.
+/// Tests directories with valid checksums and arbitrary numbers, as from a hostile or buggy writer.
 #[test]
 fn forged_directories_never_panic() {
     let seed = test_seed();
@@ -138,7 +138,7 @@ fn forged_directories_never_panic() {
     for _ in 0..2000 {
         let object = random_object(ObjectKind::Pack, &mut rng);
         let forged = forge(&object, &mut rng);
-        // Only that it returns is asserted: a forger may happen to write a valid directory.
+        // Only a panic fails the test, because a forged directory may happen to be valid.
         let _ = sections(forged, ObjectKind::Pack);
     }
 }

@@ -1,6 +1,6 @@
 //! The last 48 bytes of an object, which locate its directory and reveal truncation.
 //!
-//! Owns their encoding, and that directory, footer and object length agree.
+//! Owns their encoding, and the check that directory, footer and object length agree.
 
 use super::header::HEADER_LENGTH;
 use super::layout::{ENTRY_LENGTH, MAGIC, array};
@@ -27,7 +27,7 @@ pub(super) struct Footer {
 }
 
 impl Footer {
-    /// As bytes, checksum included.
+    /// Encodes the footer, including its checksum.
     pub(super) fn encode(&self) -> [u8; FOOTER_LENGTH] {
         let mut out = [0; FOOTER_LENGTH];
         out[0..8].copy_from_slice(&self.directory_offset.to_le_bytes());
@@ -74,7 +74,7 @@ impl Footer {
         Ok(footer)
     }
 
-    /// Whether the directory lies between header and footer of an object of this length.
+    /// Whether the footer fits an object of this length, with the directory just before the footer.
     fn fits(&self, length: usize) -> bool {
         self.object_length == length as u64
             && self.directory_offset >= HEADER_LENGTH as u64

@@ -16,7 +16,7 @@ const CHECKED: usize = HEADER_LENGTH - 4;
 /// Decoded header of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Header {
-    /// Kind as numbered in the object; may be one that this build does not know.
+    /// The number of the [`ObjectKind`], which may be one that this build does not know.
     pub(crate) kind: u16,
     /// Alignment of sections in bytes.
     pub(crate) alignment: u32,
@@ -34,7 +34,7 @@ impl Header {
         }
     }
 
-    /// As bytes, checksum included.
+    /// Encodes the header, including its checksum.
     pub(super) fn encode(&self) -> [u8; HEADER_LENGTH] {
         let mut out = [0; HEADER_LENGTH];
         out[0..8].copy_from_slice(&MAGIC);

@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u16)]
 pub enum ObjectKind {
-    /// One batch of the journal: a section per shard.
+    /// One entry of the journal: a section per affected shard, and its identity layer, if any.
     Journal = 1,
     /// Tag sections of one shard, or several small runs.
     Pack = 2,
@@ -36,7 +36,7 @@ pub enum ObjectKind {
     Delivery = 13,
     /// One entry of the erasure log, or a list of its keys.
     ErasureLog = 14,
-    /// An archived catalog or stretch of the log, a fence, or the mirrored refusals.
+    /// An archived catalog or range of the Raft log, or other state of the archive.
     Archive = 15,
 }
 

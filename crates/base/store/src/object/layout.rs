@@ -1,4 +1,4 @@
-//! Numbers of the frame that header, builder and reader share, and bounded little-endian reads.
+//! Constants of the object frame that header, builder and reader share, and bounded reads.
 //!
 //! Owns alignment arithmetic. Must not panic: every read is checked by its array length.
 

@@ -15,7 +15,7 @@ use super::nonce::Nonce;
 use super::section::{SectionRef, verify_section};
 use crate::error::{Error, Result};
 
-/// A parsed object whose sections can be taken out.
+/// A parsed object, whose sections can be read by id.
 #[derive(Debug, Clone)]
 pub struct ObjectReader {
     name: String,
@@ -31,7 +31,7 @@ impl ObjectReader {
     /// `name` is the object's key, for messages.
     ///
     /// # Errors
-    /// `Corrupt` if it is damaged, cut or of another kind than `expected`; `Version` if it is
+    /// `Corrupt` if it is corrupt, truncated or of another kind than `expected`; `Version` if it is
     /// intact but of another format.
     pub fn parse(bytes: Bytes, expected: ObjectKind, name: &str) -> Result<Self> {
         let header = Header::decode(&bytes, name)?;
@@ -46,7 +46,7 @@ impl ObjectReader {
         Self::read(bytes, &header, name)
     }
 
-    /// As [`ObjectReader::parse`], whatever the object is for.
+    /// As [`ObjectReader::parse`], for an object of any kind whose `header` is already decoded.
     pub(super) fn read(bytes: Bytes, header: &Header, name: &str) -> Result<Self> {
         let footer = Footer::decode(&bytes, name)?;
         if crc32c::crc32c(&bytes[..HEADER_LENGTH]) != footer.header_crc {

@@ -24,7 +24,7 @@ pub(super) enum Fault {
     IsLost,
     /// The store reports "exists" and stores nothing.
     ExistsWithoutCause,
-    /// It replaces what is there.
+    /// The put replaces an existing object, even in create-only mode.
     Overwrites,
 }
 
@@ -45,7 +45,7 @@ impl Faulty {
         }
     }
 
-    /// All reads fail as well.
+    /// Makes all gets fail as well.
     pub(super) fn with_failing_reads(self) -> Self {
         Self {
             reads_fail: true,

@@ -27,19 +27,19 @@ const DENIED_RETRIES: usize = 2;
 /// The key that the health check looks for.
 const HEALTH_KEY: &str = "probe/health";
 
-/// Health checks without a completed write, after which they write too.
+/// The number of health checks that a write may stay incomplete before the checks test writes too.
 const CHECKS_UNTIL_WRITE: u64 = 2;
 
 /// The state of the probes, which the clones of a store share.
 #[derive(Default)]
 pub(super) struct Probes {
-    /// How the probe at start reaches a bucket.
+    /// The URL and options with which the startup probe reaches a bucket; `None` for other stores.
     bucket: Option<(BucketUrl, BucketOptions)>,
     keeps_versions: AtomicBool,
     denies_deletes: AtomicBool,
     /// 0 if the last write has succeeded; otherwise 1 plus the health checks since one started.
     write_age: AtomicU64,
-    /// The further health checks that need no request.
+    /// The number of upcoming health checks that may skip their request.
     idle_checks: AtomicU32,
 }
 
@@ -80,7 +80,7 @@ impl Probes {
         Ok(())
     }
 
-    /// Returns whether the store gave the object a version ID.
+    /// Runs the probe and deletes its object. Returns whether that object got a version ID.
     async fn examine_and_delete(&self, store: &dyn ObjectStore) -> Result<bool> {
         let key = format!("probe/{}", Nonce::random());
         let location = ObjectPath::from(key.as_str());
@@ -113,7 +113,8 @@ impl Probes {
         self.idle_checks.store(0, Relaxed);
     }
 
-    /// Whether the store has responded to a HEAD request. That also serves as a health check.
+    /// Records the end of a HEAD request, and returns whether the store responded. A response also
+    /// counts as a health check, so the next checks may skip their request.
     pub(super) fn head_ended(&self, error: Option<&object_store::Error>) -> bool {
         let has_responded = matches!(error, None | Some(object_store::Error::NotFound { .. }));
         if has_responded {
@@ -133,7 +134,8 @@ impl Probes {
         self.write_age.fetch_max(1, Relaxed);
     }
 
-    /// Returns whether the store has handled the write. A full store is no fault of this node.
+    /// Records the end of a write, and returns whether the store gave a definite response. A full
+    /// store counts as responding, because it is no fault of this node.
     pub(super) fn write_ended(&self, error: Option<&Error>) -> bool {
         let kind = error.map(Error::kind);
         let is_handled = !matches!(kind, Some(ErrorKind::Unavailable | ErrorKind::Timeout));
@@ -164,7 +166,7 @@ impl Probes {
     }
 }
 
-/// What a provider's documentation leaves in doubt.
+/// A warning about a provider whose documented guarantees are weaker than Tagma needs.
 fn caveat(provider: Provider) -> Option<&'static str> {
     match provider {
         Provider::Obs => Some(
@@ -194,7 +196,7 @@ async fn delete(
     }
 }
 
-/// A bulk delete reports a denial in the body of a successful response.
+/// Whether a delete was denied. A bulk delete reports that in the body of a successful response.
 fn is_denied(error: &object_store::Error) -> bool {
     advice(error).is_some() || error.to_string().contains("AccessDenied")
 }
