@@ -30,7 +30,8 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 struct ArchiveState {
     archiver: OnceLock<Arc<Archiver>>,
     mirror: OnceLock<Arc<Mirror>>,
-    /// The start of the first pass that has not succeeded.
+    /// When the first pass of the archive job since the last successful one started; `None` after a
+    /// success.
     behind_since: Mutex<Option<Instant>>,
 }
 
@@ -52,7 +53,7 @@ impl tagma_archive::Host for ArchiveHost<'_> {
     }
 }
 
-/// Enables the archive and sets the mirror's store. Call it before requests are served.
+/// Enables the archive if `archives`, and sets the mirror's store. Call it before serving requests.
 pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>) {
     let state = context.state::<ArchiveState>();
     if archives {
@@ -63,8 +64,9 @@ pub(crate) fn configure(context: &Context, archives: bool, mirror: Option<Store>
     }
 }
 
-/// The second location of the erasure log and the consent refusals. A cluster that is a copy has
-/// none, because a restore of the original would mistake the copy's refusals for the latest.
+/// The second location of the erasure log and the consent refusals. `None` in a cluster that is a
+/// copy of another, because a restore of the original would mistake the copy's refusals for the
+/// latest.
 pub(crate) fn mirror(context: &Context) -> Option<Arc<Mirror>> {
     configured_mirror(context).filter(|_| !context.catalog().provenance().is_copy)
 }
@@ -74,7 +76,7 @@ pub(in crate::service) fn configured_mirror(context: &Context) -> Option<Arc<Mir
     context.state::<ArchiveState>().mirror.get().cloned()
 }
 
-/// `None` while the cluster keeps no archive.
+/// The writer of the archive; `None` while the cluster keeps no archive.
 fn archiver(context: &Context) -> Option<Arc<Archiver>> {
     let archiver = context.state::<ArchiveState>().archiver.get().cloned();
     archiver.filter(|_| context.catalog().level >= RECOVERY_LEVEL)
@@ -92,14 +94,14 @@ pub(crate) async fn sync(context: &Context) -> Result<()> {
     in_time(archiver.sync(&ArchiveHost(context))).await
 }
 
-/// As [`sync`], and then until the mirror has the refusals.
+/// As [`sync`], and then waits until the mirror has the refusals that must outlive a restore.
 #[boxed]
 pub(crate) async fn sync_refusals(context: &Context) -> Result<()> {
     sync(context).await?;
     in_time(sync_mirror(context)).await
 }
 
-/// Copies the refusals to the mirror, if they have changed.
+/// Copies the refusals that must outlive a restore to the mirror, if they have changed.
 #[boxed]
 pub(crate) async fn sync_mirror(context: &Context) -> Result<()> {
     match mirror(context).filter(|_| context.catalog().level >= RECOVERY_LEVEL) {
@@ -162,7 +164,7 @@ pub(crate) fn lag(context: &Context) -> Duration {
 }
 
 /// Deletes the archive objects that the latest archived catalog supersedes, unless that was already
-/// done up to `pruned`. Returns the index of that catalog.
+/// done up to `pruned`. Returns the index of that catalog, or the maximum if archiving is off.
 #[boxed]
 pub(crate) async fn prune(context: &Context, pruned: LogIndex) -> Result<LogIndex> {
     let state = context.state::<ArchiveState>();
@@ -177,7 +179,7 @@ pub(crate) async fn prune(context: &Context, pruned: LogIndex) -> Result<LogInde
     Ok(base)
 }
 
-/// Reads the whole archive.
+/// Checks the archive by reading all of it.
 ///
 /// # Errors
 /// Corrupt if a recovery would not reach what this node has archived; those of the store.

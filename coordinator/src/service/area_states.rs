@@ -1,4 +1,4 @@
-//! The in-memory state of the areas, stored by type so that `Context` need not import them.
+//! The in-memory state of the service areas, stored by type so that `Context` need not import them.
 
 use std::{
     any::{Any, TypeId},

@@ -75,7 +75,7 @@ pub(crate) struct Components {
     pub(crate) room: Arc<DiskSpace>,
     /// The concurrency limits of each class of request.
     pub(crate) gates: Arc<Gates>,
-    /// Files that clients have staged here.
+    /// The files that clients have uploaded to this node.
     pub(crate) uploads: Arc<Uploads>,
     /// Plans SQL, and runs the coordinator's part of global SQL.
     pub(crate) sql: Arc<SqlThreads>,
@@ -86,7 +86,8 @@ pub(crate) struct Components {
     pub(crate) leaving: CancellationToken,
     /// Authentication and the audit log; `None`: the server is open.
     pub(crate) access: Option<Arc<Access>>,
-    /// Whether requests come from a job of this node, such as a connector. Its SQL is not ad hoc.
+    /// Whether requests come from a job of this node, such as a connector. Such a job's SQL does
+    /// not count as ad hoc SQL.
     pub(crate) serves_job: bool,
     /// See [`Context::state`].
     pub(crate) states: Arc<AreaStates>,
@@ -123,7 +124,7 @@ impl Context {
         }
     }
 
-    /// The same coordinator, which commits nothing unless it leads `term`.
+    /// The same coordinator, but it commits only while it is the leader of `term`.
     pub(crate) fn bound_to(&self, term: Term) -> Self {
         let mut bound = self.clone();
         let components = bound.components_mut();

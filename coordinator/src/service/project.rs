@@ -89,7 +89,7 @@ pub(crate) fn files(context: &Context, template: &str) -> Result<ProjectFiles> {
 }
 
 /// The existing definitions that `files` would replace and, if there is a `request`, the template's
-/// documents for what the caller can see.
+/// documents mapped to the data that the caller can see.
 ///
 /// # Errors
 /// Invalid for a wrong choice; those of reading rows.
@@ -127,7 +127,8 @@ pub(crate) async fn compare(
     Ok((conflicts, project))
 }
 
-/// The events in the `chosen` tables, followed by all concepts that the catalog lacks.
+/// Proposes the business events in the `chosen` tables, followed by all business concepts that the
+/// catalog lacks. Empty for a caller without `count`.
 async fn proposals(
     context: &Context,
     chosen: Vec<(EventKind, Name)>,

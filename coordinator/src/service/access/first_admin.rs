@@ -60,7 +60,8 @@ pub(crate) async fn create_first_admin(context: Context, stop: CancellationToken
     }
 }
 
-/// Returns false if this node is not the leader, or the log does not accept accounts yet.
+/// Proposes the user `admin`, and keeps its password hash in `proposed`. Returns false if this node
+/// is not the leader, the feature level is too low for accounts, or an admin exists.
 async fn propose(
     context: &Context,
     access: &Access,

@@ -54,7 +54,8 @@ impl AccountService {
     }
 }
 
-/// A warning if a user is named like a value in their row scope, as the login of a store is.
+/// A warning if a user who may work on tasks is named like a quoted value in their row scope, as
+/// the login of a retail store often is.
 fn store_name_warning(name: &str, grant: &Grant) -> Option<Message> {
     let scope = grant.scope.as_deref()?;
     (scope.contains(&format!("'{name}'")) && grant.allows(Permission::Tasks)).then(|| {

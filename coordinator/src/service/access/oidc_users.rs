@@ -29,7 +29,7 @@ use crate::{
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// An OIDC user, as it is listed.
+/// An OIDC user in the list of users.
 pub(crate) struct OidcUserEntry {
     pub(crate) actor: String,
     pub(crate) user: OidcUser,
@@ -38,7 +38,7 @@ pub(crate) struct OidcUserEntry {
 }
 
 impl AccountService {
-    /// Stores what a verified token says about its user.
+    /// Stores what a verified OIDC token says about its user: their access, and when it expires.
     pub(crate) async fn store_sign_in(&self, sign_in: &SignIn) -> Result<()> {
         self.store_oidc_user(&sign_in.name, sign_in.user.clone(), None)
             .await
@@ -58,8 +58,8 @@ impl AccountService {
         entries.collect()
     }
 
-    /// Whether `actor` is an OIDC user who has an entry, or who is the author of a record from
-    /// before there were entries.
+    /// Whether `actor` is an OIDC user who is stored in the catalog, or whom a catalog record, such
+    /// as a campaign of an older version, names as its author.
     pub(crate) fn knows_oidc_user(&self, actor: &str) -> bool {
         let Some(name) = actor.strip_prefix(OIDC_PREFIX) else {
             return false;
@@ -70,7 +70,8 @@ impl AccountService {
             || records.any(|record| record.body.contains(&author))
     }
 
-    /// Revokes the tokens that a user has so far, and stops the user's deliveries.
+    /// Marks an OIDC user as deleted, which revokes the tokens issued so far and stops the user's
+    /// deliveries.
     pub(super) async fn delete_oidc_user(
         &self,
         caller: &Caller,
@@ -112,8 +113,8 @@ impl AccountService {
     }
 }
 
-/// Starts the period in which OIDC authors from an older version must sign in. Runs on every
-/// coordinator with OIDC until that is done; only the leader acts.
+/// Starts the grace period in which the OIDC authors of an older version's deliveries must sign in
+/// again. Runs on every coordinator with OIDC until the period has started; only the leader acts.
 pub(crate) async fn start_oidc_grace(context: Context, stop: CancellationToken) {
     let Some(lifetime) = context.oidc().map(|oidc| oidc.grant_lifetime) else {
         return;

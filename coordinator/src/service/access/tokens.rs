@@ -1,4 +1,5 @@
-//! Creates, lists and revokes tokens. Without `manage_access`, a caller reaches only their own.
+//! Creates, lists and revokes tokens. Without `manage_access`, a caller has access only to their
+//! own.
 
 use std::{sync::Arc, time::Duration};
 
@@ -122,7 +123,8 @@ impl AccountService {
         self.issue(draft).await
     }
 
-    /// The ancestors of a token that `principal` creates. A logout must not revoke any token.
+    /// The IDs of the tokens from which a new token of `principal` descends. A session is not an
+    /// ancestor, because a logout must not revoke other tokens.
     fn ancestors(&self, principal: &Principal) -> Vec<String> {
         match self.own_token(principal) {
             Some(own)
@@ -134,7 +136,8 @@ impl AccountService {
         }
     }
 
-    /// The tokens that the caller may see, oldest first. Sessions and ended tokens need `all`.
+    /// The tokens that the caller may see, oldest first, optionally only those of `user`. Sessions,
+    /// and expired or revoked tokens, are included only with `all`.
     pub(crate) async fn tokens(
         &self,
         caller: &Caller,
@@ -161,7 +164,7 @@ impl AccountService {
         Ok(entries)
     }
 
-    /// Revokes a token. One that the caller may not see looks absent.
+    /// Revokes a token. One that the caller may not see is reported as not found.
     pub(crate) async fn revoke_token(&self, caller: &Caller, id: &str) -> Result<TokenEntry> {
         self.access()?;
         if !ApiToken::is_id(id) {
@@ -185,8 +188,8 @@ impl AccountService {
         find()
     }
 
-    /// Proposes without a request ID. A deduplicated retry would return a new secret while the
-    /// catalog keeps the first one's hash.
+    /// Generates and stores a token. The proposal has no request ID, because a deduplicated retry
+    /// would return a new secret while the catalog keeps the first one's hash.
     pub(super) async fn issue(&self, draft: TokenDraft) -> Result<IssuedToken> {
         let secret = ApiToken::generate();
         let id = secret.id().to_owned();
@@ -223,7 +226,8 @@ impl AccountService {
     }
 }
 
-/// A trusted key merges people, so its creator must be allowed to do that too.
+/// Checks that a token may be trusted: it must be a write key, and because its events can merge
+/// people, its creator needs `edit_identity`.
 fn check_trustable(caller: &Caller, kind: &TokenKind) -> Result<()> {
     if !matches!(kind, TokenKind::Standalone(grant) if grant.allows(Permission::Collect)) {
         let message = message!(
@@ -242,8 +246,8 @@ fn is_reachable(caller: &Caller, token: &Token) -> bool {
     caller.allows(Permission::ManageAccess) || (user.is_some() && token.user() == user)
 }
 
-/// The time at which a token expires. `limit` shortens the default lifetime, and rejects a longer
-/// explicit one.
+/// The time at which a token expires, in microseconds. The latest allowed time, `limit`, shortens
+/// the default lifetime, and makes a longer explicit one an error.
 pub(super) fn expiry(now: i64, lifetime: Option<Duration>, limit: Option<i64>) -> Result<i64> {
     let duration = lifetime.unwrap_or(LIFETIME_DEFAULT);
     if duration.as_secs() > LIFETIME_DAYS_MAX * DAY_SECONDS {

@@ -19,7 +19,8 @@ use crate::{
 };
 
 impl AccountService {
-    /// The trusted app can sign in as any staff user, so only a full admin may choose it.
+    /// Checks that the caller may choose the WeCom app that is trusted for sign-in. That app can
+    /// sign in as any staff user, so the caller needs the whole admin role.
     pub(crate) fn check_may_trust_app(&self) -> Result<()> {
         check_within(
             &principal(&self.context.caller)?.grant,
@@ -27,10 +28,11 @@ impl AccountService {
         )
     }
 
-    /// Redeems an OAuth code. The caller is anonymous, so errors do not describe the channel.
+    /// Exchanges a WeCom OAuth code for a session. The caller is anonymous, so errors do not
+    /// describe the channel.
     pub(crate) async fn login_with_wecom(&self, code: &str) -> Result<IssuedToken> {
         let access = self.access()?;
-        // Each attempt uses the corporation's quota of calls.
+        // Attempts are throttled, because each one uses the corporation's WeCom API quota.
         let address = self.context.caller.address();
         access.passwords.check_address(address)?;
         let engine = LeaderEngine::get(&self.context).await.map_err(for_public)?;
@@ -50,7 +52,7 @@ impl AccountService {
         let name = self.user_of_employee(&id, linked_only).unwrap_or_default();
         let noted = if name.is_empty() { &id } else { &name };
         self.context.caller.note("user", noted);
-        // An employee who happens to be called `admin` must not become one.
+        // Only staff users sign in here: an employee whose ID is `admin` must not become the admin.
         let is_staff = self.user(&name).is_ok_and(|user| {
             !user.disabled
                 && user.grant.role == Role::Staff
@@ -75,7 +77,8 @@ impl AccountService {
         self.issue(draft).await
     }
 
-    /// The name of the user who is linked to a WeCom user ID, or else is named like it.
+    /// The name of the user who is linked to a WeCom user ID. Failing that, and unless
+    /// `linked_only`, an unlinked user whose name equals the ID.
     fn user_of_employee(&self, id: &str, linked_only: bool) -> Option<String> {
         let catalog = self.context.catalog();
         let users = &catalog.accounts.users;

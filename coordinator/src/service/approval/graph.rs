@@ -34,7 +34,7 @@ pub(in crate::service) struct DefinitionGraph {
 pub(in crate::service) struct Transition {
     pub(in crate::service) before: DefinitionGraph,
     pub(in crate::service) after: DefinitionGraph,
-    /// The tables, tags, segments, templates and views that differ.
+    /// The definitions that the documents add, change or remove.
     pub(in crate::service) changes: BTreeMap<DefinitionRef, PlannedChange>,
 }
 
@@ -49,7 +49,7 @@ pub(in crate::service) fn tag_ref(tag: &TagDefinition) -> DefinitionRef {
     DefinitionRef::new(DefinitionKind::Tag, &tag.name)
 }
 
-/// The object that has a definition's label.
+/// The object of the lineage that carries a definition's label; `None` for a saved view.
 pub(in crate::service) fn data_object(definition: &DefinitionRef) -> Option<DataObject> {
     let name = definition.name.clone();
     match definition.kind {
@@ -169,7 +169,7 @@ impl Transition {
         })
     }
 
-    /// What a caller needs to see both forms of every changed definition.
+    /// The label that a caller needs to see every changed definition, before and after the change.
     pub(in crate::service) fn label(&self) -> Label {
         let mut label = Label::LOWEST;
         for changed in self.changes.keys() {

@@ -36,10 +36,10 @@ const DESCRIPTIVE_KEYS: [&str; 12] = [
     "format",
 ];
 
-/// Definitions that a message names.
+/// The maximum number of definitions that a message names.
 const NAMED_MAX: usize = 5;
 
-/// The policy of a catalog.
+/// The tag policy that a catalog stores, if any.
 pub(in crate::service) fn stored_policy(catalog: &Catalog) -> Result<Option<TagPolicy>> {
     let record = catalog.records_under(POLICY_PREFIX).next();
     let policy = record.map(|(_, record)| TagPolicy::from_json(&record.body));
@@ -56,7 +56,8 @@ pub(in crate::service) fn stored_policy(catalog: &Catalog) -> Result<Option<TagP
 pub(in crate::service) struct Approvals(BTreeMap<DefinitionRef, Name>);
 
 impl Approvals {
-    /// Both states count, so that a change cannot avoid a rule by moving a tag out of it.
+    /// Adds the changes of `transition` that need approval. The definitions both before and after
+    /// it are checked, so that a change cannot avoid a rule by moving a tag out of it.
     pub(in crate::service) fn add_changes(&mut self, policy: &TagPolicy, transition: &Transition) {
         for graph in [&transition.before, &transition.after] {
             for (definition, rule, is_selected) in governed(policy, graph) {
@@ -110,8 +111,8 @@ impl Approvals {
     }
 }
 
-/// The tags that approval rules select (`true`) and the tags and segments that they read (`false`),
-/// each with the rule.
+/// The tags that approval rules select (`true`) and the definitions other than tables that they
+/// read, also indirectly (`false`), each with the rule.
 fn governed(policy: &TagPolicy, graph: &DefinitionGraph) -> Vec<(DefinitionRef, Name, bool)> {
     let mut found = Vec::new();
     for tag in current_tags(&graph.catalog) {
@@ -126,7 +127,8 @@ fn governed(policy: &TagPolicy, graph: &DefinitionGraph) -> Vec<(DefinitionRef, 
     found
 }
 
-/// Rejects a direct deletion or rollback of a tag if it needs approval. `catalog` is whole.
+/// Rejects a direct deletion or rollback of a tag if it needs approval. `catalog` must be the whole
+/// catalog, not a caller's view.
 ///
 /// # Errors
 /// PermissionDenied.

@@ -38,7 +38,7 @@ pub(crate) struct Principal {
 }
 
 impl Principal {
-    /// A caller who is neither a local user nor a stored token.
+    /// A caller who is not in the catalog's users or tokens: an OIDC user, or the admin token.
     fn external(actor: String, grant: Grant) -> Self {
         Self {
             actor,
@@ -51,9 +51,9 @@ impl Principal {
 
 /// The result of examining valid credentials.
 pub(crate) struct Authentication {
-    /// An error if the credentials give no access.
+    /// The caller, or an error if the credentials give no access.
     pub(crate) principal: Result<Principal>,
-    /// What the catalog does not know yet about an OIDC user.
+    /// The entry to store for an OIDC user, if the catalog's entry is missing or outdated.
     pub(crate) sign_in: Option<SignIn>,
 }
 
@@ -114,7 +114,7 @@ impl Authenticator {
         self.examine(catalog, authorization).await?.principal
     }
 
-    /// As [`Self::authenticate`], for a caller that also stores OIDC sign-ins.
+    /// As [`Self::authenticate`], but also returns the OIDC sign-in to store, if any.
     pub(crate) async fn examine(
         &self,
         catalog: &Catalog,

@@ -42,7 +42,7 @@ pub(crate) struct AuditTrail {
     /// The RPC, such as `CatalogService/Apply`.
     pub(crate) action: &'static str,
     pub(crate) request_id: String,
-    /// `None`: only a denial is recorded.
+    /// The category of the request's records. With `None`, only a denial is recorded.
     pub(crate) category: Option<Category>,
 }
 
@@ -53,7 +53,8 @@ pub(crate) struct Caller {
     address: Option<IpAddr>,
     /// Whether the request has given up the `reveal` permission.
     hides_identifiers: bool,
-    /// `None` on an open server, and for a request that the forwarding coordinator records.
+    /// Where the request is audited. `None` on an open server, and for a request that the
+    /// forwarding coordinator records.
     trail: Option<AuditTrail>,
     details: Mutex<BTreeMap<String, String>>,
     /// The query text with its literals, which are redacted when it is read.
@@ -102,7 +103,7 @@ impl Caller {
         self.address
     }
 
-    /// The ID in the request's audit records; empty if another coordinator writes them.
+    /// The request ID in the audit records; empty if this coordinator does not audit the request.
     pub(crate) fn request_id(&self) -> &str {
         self.trail.as_ref().map_or("", |trail| &trail.request_id)
     }
@@ -199,8 +200,9 @@ impl Caller {
         self.skips_outcome.store(true, Ordering::Relaxed);
     }
 
-    /// Adds a successful lookup to the caller's audit record of this second. The request keeps a
-    /// record of its own only if it reveals identifiers, because that one must be durable.
+    /// Adds a successful lookup to the audit record that groups the caller's lookups of this
+    /// second. The request also gets its own record only if it reveals identifiers, because that
+    /// record must be durable.
     pub(crate) fn record_lookup(&self, lookup: Lookup<'_>) {
         let Some(trail) = &self.trail else {
             return;

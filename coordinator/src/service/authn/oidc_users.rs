@@ -17,8 +17,8 @@ use crate::error::{Error, Result};
 /// The prefix of an OIDC user's actor name.
 pub(crate) const OIDC_PREFIX: &str = "oidc:";
 
-/// An unchanged grant is stored again at most this often in its lifetime, which bounds the log
-/// entries of a client that gets a new token for each request.
+/// An unchanged grant is renewed at most this many times per `--oidc-grant-lifetime`, which bounds
+/// the log entries of a client that gets a new token for each request.
 const RENEWALS_PER_LIFETIME: u32 = 100;
 
 /// A new entry for an OIDC user.
@@ -26,7 +26,7 @@ const RENEWALS_PER_LIFETIME: u32 = 100;
 pub(crate) struct SignIn {
     pub(crate) name: String,
     pub(crate) user: OidcUser,
-    /// Whether it only extends the stored entry.
+    /// Whether the user's access is unchanged, so that only the stored entry's times change.
     pub(crate) is_renewal: bool,
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn expiry_of(start: i64, lifetime: Duration) -> i64 {
     start.saturating_add(lifetime.as_micros().try_into().unwrap_or(i64::MAX))
 }
 
-/// The entry that a verified token calls for; `None` if the catalog is current.
+/// The OIDC user entry to store for a verified token; `None` if the catalog needs no change.
 ///
 /// # Errors
 /// Unauthenticated if an admin has revoked the token. Unavailable for a row scope that an older
@@ -167,7 +167,7 @@ mod tests {
         }
     }
 
-    /// Stores what the token calls for, and returns whether that was anything.
+    /// Stores the entry that results from `token`, if there is one, and returns whether there was.
     fn present(users: &mut OidcUsers, token: &OidcIdentity) -> bool {
         let entry = new_entry(users, &settings(), token).expect("not revoked");
         entry

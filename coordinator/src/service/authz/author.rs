@@ -47,8 +47,8 @@ impl Context {
         self.acting_with_any(author, &[Permission::Deliver])
     }
 
-    /// The same for a caller who only needs to know which people are in the row scope, as staff do
-    /// for their tasks.
+    /// As [`Self::acting_for_author`], but `tasks` suffices instead of `deliver`: staff only need
+    /// to know which people are in their row scope.
     pub(in crate::service) fn acting_for_viewer(&self, viewer: &str) -> Result<Self> {
         self.acting_with_any(viewer, &[Permission::Deliver, Permission::Tasks])
     }
@@ -103,7 +103,7 @@ impl Context {
     }
 }
 
-/// The error completes the sentence "the author …".
+/// The grant that `author` has now. The error completes the sentence "the author …".
 fn current_grant(
     accounts: &Accounts,
     oidc: Option<&OidcSettings>,

@@ -44,20 +44,20 @@ const PARTNER_RESULTS: Budget = Budget {
 };
 
 impl Context {
-    /// Whether the people whom the caller sees are counted.
+    /// Whether the people whom the caller sees count against a daily budget.
     pub(crate) fn has_people_budget(&self) -> bool {
         !self.caller.allows(PEOPLE.exemption)
     }
 
-    /// Whether the caller's lookups by identifier are free: a program looks up each customer whom
-    /// it serves, at any rate.
+    /// Whether the caller's lookups by identifier are exempt from the daily budget. They are for
+    /// services and standalone tokens, because a program looks up every customer whom it serves.
     pub(in crate::service) fn has_free_lookups(&self) -> bool {
         self.caller.principal().is_some_and(|known| {
             known.grant.role == Role::Service || known.actor.starts_with("token:")
         })
     }
 
-    /// Charges the people whom a response is about to show.
+    /// Charges the people whom a response is about to show to the caller's daily budget.
     ///
     /// # Errors
     /// PermissionDenied beyond the budget; Unavailable if it cannot be recorded.
@@ -87,11 +87,12 @@ impl Context {
         }
     }
 
-    /// Charges all of a list of members before the first one is returned. The list is buffered,
-    /// which is cheap because a caller with a budget can list only 1,000 at a time.
+    /// Charges all members in `parts` to the daily budget before the first one is returned. The
+    /// list is buffered, which is cheap because a caller with a budget can list only 1,000 at a
+    /// time.
     ///
     /// # Errors
-    /// As [`Context::spend_people`], and those of the parts.
+    /// As [`Context::spend_people`], and those of the `parts` stream.
     pub(in crate::service) async fn spend_members(
         &self,
         parts: MemberParts,
@@ -107,7 +108,7 @@ impl Context {
         Ok(stream::iter(parts).map(Ok).boxed())
     }
 
-    /// Charges results about a partner audience before they are computed.
+    /// Charges results about a partner audience to the daily budget, before they are computed.
     ///
     /// # Errors
     /// As [`Context::spend_people`].

@@ -189,7 +189,7 @@ impl Context {
         self.protect_shared_from(view, documents).await
     }
 
-    /// Rejects a change of what a row scope depends on, unless the caller is an admin.
+    /// Rejects a change of what a row scope depends on, unless the caller has `manage_access`.
     async fn protect_scopes(&self, view: &View, changed: &[DataObject]) -> Result<()> {
         let scopes: BTreeSet<&str> = view.whole().accounts.scopes().collect();
         if scopes.is_empty() || self.caller.allows(Permission::ManageAccess) {
@@ -239,7 +239,8 @@ fn changed(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<DataObject> {
         .collect()
 }
 
-/// Whether a tag newly raises a column's sensitivity above the level that its table declares.
+/// Whether a tag newly raises the sensitivity of the column that it copies above the level that the
+/// column's table declares.
 fn raises_column(catalog: &Catalog, tag: &TagDefinition) -> bool {
     let Some(source) = &tag.source else {
         return false;

@@ -39,7 +39,7 @@ pub(crate) struct DeliveryAccess<'c> {
 }
 
 impl Context {
-    /// Checks that the caller may state these purposes, and notes them in the audit log.
+    /// Checks that the caller may use these delivery purposes, and notes them in the audit log.
     ///
     /// # Errors
     /// PermissionDenied; Incompatible during an upgrade.
@@ -66,7 +66,7 @@ impl Context {
         Err(Error::new(ErrorKind::Incompatible, message))
     }
 
-    /// The caller's access under the current definitions.
+    /// The caller's access to deliveries and campaigns under the current definitions.
     pub(crate) async fn delivery_access(&self) -> DeliveryAccess<'_> {
         let catalog = self.catalog();
         let Labels { lineage, outcomes } = self.labels_of(&catalog).await;
@@ -164,7 +164,8 @@ impl DeliveryAccess<'_> {
     /// Checks that the caller may apply, start or delete campaigns from a repository.
     ///
     /// # Errors
-    /// PermissionDenied with a row scope: the campaign would run for only that scope, for good.
+    /// PermissionDenied without `deliver`, or with a row scope: the campaign would permanently run
+    /// for only that scope.
     pub(in crate::service) fn authorize_repository_campaigns(&self) -> Result<()> {
         self.context.caller.require(Permission::Deliver)?;
         if self.context.caller.row_scope().is_none() {
@@ -178,10 +179,12 @@ impl DeliveryAccess<'_> {
         Err(Error::new(ErrorKind::PermissionDenied, message))
     }
 
-    /// Checks what a delivery would read from the outcomes table and copy into it.
+    /// Checks that the caller may create a delivery: its purpose, whether it is a service message,
+    /// and what it would read from the outcomes table and copy into it.
     ///
     /// # Errors
-    /// Invalid for its layer; PermissionDenied if it names a hidden campaign or delivery.
+    /// Invalid for an identifying `layer` or a service sync; PermissionDenied for a missing
+    /// permission, or a hidden campaign or delivery that it names; Incompatible during an upgrade.
     pub(crate) fn check_delivery(&self, spec: &DeliverySpec) -> Result<()> {
         if spec.service {
             if spec.set.is_some() {
@@ -197,7 +200,8 @@ impl DeliveryAccess<'_> {
         self.check_outcomes(&DeliveryInputs::of_delivery(spec), spec.layer.as_deref())
     }
 
-    /// The same for a campaign, which shares its label with earlier campaigns of its name.
+    /// As [`Self::check_delivery`], for a campaign, which shares its label with earlier campaigns
+    /// of its name.
     ///
     /// # Errors
     /// As [`Self::check_delivery`]; PermissionDenied if a hidden campaign had its name.
@@ -249,7 +253,9 @@ impl DeliveryAccess<'_> {
         })
     }
 
-    /// A layer that the caller may not see is left to be reported as unknown.
+    /// Rejects inputs that name a hidden campaign or delivery, and a `layer` tag that is derived
+    /// from identifiers. A tag that the caller may not see passes, and is later reported as
+    /// unknown.
     fn check_outcomes(&self, inputs: &DeliveryInputs, layer: Option<&str>) -> Result<()> {
         if !self.sees_named_sources(inputs) {
             return Err(hidden_source());
@@ -394,7 +400,8 @@ impl DeliveryAccess<'_> {
     }
 }
 
-/// `message` must be the one that the engine returns for a name that does not exist.
+/// A NotFound error for something hidden. `message` must be the one that the delivery engine
+/// returns for a name that does not exist.
 fn not_found(message: Message) -> Error {
     Error::new(ErrorKind::NotFound, message)
 }

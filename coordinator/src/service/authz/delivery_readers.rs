@@ -37,8 +37,8 @@ pub(crate) struct DeliveryReader {
 }
 
 impl Context {
-    /// Rejects deleting what an active delivery or campaign, or an export, reads directly. Whatever
-    /// it reads indirectly is protected by the definition in between.
+    /// Rejects deleting what an active delivery or campaign, a slot or an export reads directly.
+    /// What they read indirectly is protected by the definition in between.
     ///
     /// # Errors
     /// Conflict, naming the readers that the caller may see.
@@ -52,7 +52,7 @@ impl Context {
         refuse_read(&self.delivery_readers(&catalog).await?, kind, name)
     }
 
-    /// The same for deliveries and campaigns, and the definitions that pruning removes.
+    /// Rejects pruning a definition that an active delivery or campaign reads directly.
     pub(in crate::service) async fn refuse_pruning_delivered(
         &self,
         removed: &[DefinitionRef],
@@ -93,7 +93,7 @@ impl Context {
         Ok(readers)
     }
 
-    /// All readers, by kind and name.
+    /// All active deliveries and campaigns, and all slots, ordered by kind and name.
     pub(in crate::service) async fn delivery_readers(
         &self,
         catalog: &Catalog,

@@ -36,7 +36,7 @@ pub(super) struct Labels {
     pub(super) outcomes: Arc<OutcomeLabels>,
 }
 
-/// Shared by all requests of a coordinator.
+/// The cached labels, SQL inputs and views, which all requests of a coordinator share.
 #[derive(Default)]
 pub(super) struct LineageCache(Mutex<State>);
 
@@ -54,13 +54,14 @@ struct Stamp {
 #[derive(Default)]
 struct State {
     labels: Option<(Stamp, Labels)>,
-    /// The revision of campaigns and deliveries at the index that was last asked for.
+    /// The log index of the last catalog that was passed in, and its revision of campaigns and
+    /// deliveries.
     deliveries: (LogIndex, Revision),
-    /// [`Catalog::last_model_inputs`] at that index.
+    /// [`Catalog::last_model_inputs`] at the index in `deliveries`.
     models: LogIndex,
     /// The inputs of tag SQL that could be planned, by its text.
     planned: BTreeMap<String, SqlReads>,
-    /// The last change of a table and of a tag when they were planned.
+    /// The last change of any table and of any tag when `planned` was last brought up to date.
     planned_for: (LogIndex, LogIndex),
     /// For each label limit, the objects that the cached labels hide.
     hidden: BTreeMap<Label, Arc<Hidden>>,
@@ -69,7 +70,7 @@ struct State {
 }
 
 impl LineageCache {
-    /// The labels under a catalog, which must be a whole one.
+    /// The labels under `catalog`, which must be the whole catalog and not a caller's view.
     pub(super) async fn labels(&self, context: &Context, catalog: &Catalog) -> Labels {
         self.0.lock().await.labels(context, catalog).await
     }
@@ -130,7 +131,7 @@ impl State {
         labels
     }
 
-    /// The analyzer, with the summaries of the last lineage.
+    /// The SQL analyzer, with the summaries that the last lineage has cached.
     fn summaries(&self) -> SqlSummaries {
         match &self.labels {
             Some((_, labels)) => labels.lineage.summaries().clone(),

@@ -18,14 +18,15 @@ use tagma_sql::{from_ipc, to_ipc};
 
 use crate::{error::Error, query::MemberParts, service::Context};
 
-/// Every identifier value passes through one of these on its way to a caller.
+/// Masks identifier values. Every such value passes through a masker on its way to a caller.
 pub(in crate::service) struct Masker {
     /// The catalog with the identifier types to mask by; `None` if the caller sees raw values.
     catalog: Option<Arc<Catalog>>,
 }
 
 impl Context {
-    /// The masker for a response with identifiers. Raw values make it a reveal in the audit log.
+    /// The masker for a response with identifiers. If the caller sees raw values, the request is
+    /// audited as revealing them.
     pub(in crate::service) fn masker(&self) -> Masker {
         if self.caller.allows(Permission::Reveal) {
             self.caller.note_reveal();

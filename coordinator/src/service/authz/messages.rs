@@ -39,7 +39,7 @@ impl Context {
         self.require_creator("message", name, known.creator.as_ref())
     }
 
-    /// The same for a change that does not come from a file.
+    /// As [`Self::authorize_message_change`], for a change that does not come from a file.
     ///
     /// # Errors
     /// PermissionDenied; Conflict for a message from a repository.

@@ -1,7 +1,7 @@
 //! Outcome rows are as confidential as their campaign or delivery.
 //!
-//! `tagma_delivery::visibility` finds the labels. A caller's view applies them to queries, and the
-//! leader stores them here.
+//! `tagma_delivery::visibility` finds their labels. A caller's view applies the labels to queries,
+//! and this module stores them in the catalog on the leader.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ const ENTRY_LABELS_MAX: usize = 500;
 struct LabelWriter(Mutex<()>);
 
 impl Context {
-    /// The labels of the outcome rows under a whole catalog.
+    /// The labels of the outcome rows. `catalog` must be the whole catalog, not a caller's view.
     pub(in crate::service) async fn outcome_labels(&self, catalog: &Catalog) -> Arc<OutcomeLabels> {
         if catalog.outcomes_table.is_none() {
             return Arc::default();
@@ -39,7 +39,7 @@ impl Context {
         self.labels_of(catalog).await.outcomes
     }
 
-    /// On the leader, stores the labels that are new or have changed.
+    /// On the leader, stores the labels of outcome rows that are new or have changed.
     ///
     /// # Errors
     /// Those of proposing.
@@ -59,7 +59,8 @@ impl Context {
         Ok(())
     }
 
-    /// The label of an expression's result for this caller, which anything that stores it needs.
+    /// The label of an expression's result for this caller. Anything that stores the result must
+    /// carry this label.
     #[tagma_macros::boxed]
     pub(in crate::service) async fn result_label(&self, expr: &Expr) -> Label {
         let catalog = self.catalog();
@@ -94,8 +95,8 @@ impl Context {
         warnings.collect()
     }
 
-    /// Rejects definitions that name a hidden source. They would inherit its label, and so be
-    /// hidden from their own author, together with everything that reads them.
+    /// Rejects definitions that name the outcomes of a hidden campaign or delivery. They would
+    /// inherit its label, and so be hidden from their own author, with everything that reads them.
     pub(super) async fn reject_hidden_sources(
         &self,
         catalog: &Catalog,

@@ -32,7 +32,7 @@ struct AuthoredReader {
     name: String,
     author: String,
     inputs: DeliveryInputs,
-    /// `false`: a completed sync, which reads again only on request.
+    /// `false` for a completed sync, which reads its inputs again only on request.
     is_active: bool,
 }
 
@@ -56,14 +56,15 @@ impl Context {
         self.author() == author && !self.is_replaced(author, started)
     }
 
-    /// Whether the user of this name was created after `started`.
+    /// Whether a user named `author` exists who was created after `started`.
     fn is_replaced(&self, author: &str, started: i64) -> bool {
         let catalog = self.catalog();
         let user = catalog.accounts.users.get(author);
         user.is_some_and(|user| user.created_at > started)
     }
 
-    /// Scopes are compared as text, because it is undecidable whether one contains another.
+    /// Whether `author` has the same row scope as the caller. Scopes are compared as text, because
+    /// it is undecidable whether one contains another.
     fn has_scope_of(&self, author: &str) -> bool {
         let author = self.with_grant_of(author);
         author.is_ok_and(|author| author.caller.row_scope() == self.caller.row_scope())
@@ -204,8 +205,8 @@ impl Context {
         }
     }
 
-    /// The same for the segments and views of documents. A definition that they repeat without a
-    /// change needs no right, and a new description affects no reader.
+    /// As [`Self::protect_shared`], for the segments and views of documents. A definition that they
+    /// repeat unchanged needs no ownership, and a new description affects no reader.
     pub(super) async fn protect_shared_from(
         &self,
         view: &View,
@@ -238,7 +239,8 @@ impl Context {
         Ok(())
     }
 
-    /// Describes something that reads one of the objects with another scope than the caller's.
+    /// Describes a definition, delivery or campaign that reads one of the `affected` objects under
+    /// another row scope than the caller's, if there is one.
     async fn wider_reader(
         &self,
         view: &View,

@@ -24,7 +24,8 @@ impl Context {
         Label::of(slot.sensitivity).is_within(self.caller.label_limit())
     }
 
-    /// Whether the caller may also read its document, which names what it reads.
+    /// Whether the caller has the clearance for a slot's decisions and for everything that it
+    /// reads, which its document names.
     pub(in crate::service) async fn sees_slot(&self, slot: &SlotDocument) -> bool {
         let labels = self.labels_of(&self.catalog()).await;
         let DeliveryInputs(texts) = slot.inputs();

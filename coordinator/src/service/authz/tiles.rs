@@ -58,7 +58,7 @@ impl Context {
 }
 
 impl TileAccess<'_> {
-    /// A view without the tiles that the caller may not see.
+    /// A copy of a saved view without the dashboard tiles that the caller may not see.
     pub(in crate::service) fn redacted(&self, saved: &ViewDefinition) -> ViewDefinition {
         let mut saved = saved.clone();
         if let ViewQuery::Dashboard(tiles) = &mut saved.query {
@@ -109,10 +109,11 @@ impl TileAccess<'_> {
     }
 
     /// Checks the tiles of `documents`, labels them, and adds the hidden tiles of the dashboards
-    /// that they replace. `campaigns` are applied with them. Returns warnings.
+    /// that they replace. `campaigns` are those of the same `apply`. Returns warnings.
     ///
     /// # Errors
-    /// Invalid for a new tile without a target; as [`Self::authorize_removal`].
+    /// Invalid for a new tile without a valid target, or too many tiles; as
+    /// [`Self::authorize_removal`].
     pub(in crate::service) fn stage(
         &self,
         documents: &mut ApplyDocuments,
@@ -194,7 +195,8 @@ impl TileAccess<'_> {
             .then_some(target.label)
     }
 
-    /// Rejects the targets that no tile can show.
+    /// Rejects the targets that no tile can show: a SQL view, a dashboard, or the trend of a text
+    /// tag.
     fn check_target(&self, tile: &Tile, documents: &ApplyDocuments) -> Result<()> {
         let (catalog, name) = (self.view.whole(), tile.name.as_str());
         let message = match tile.kind {
@@ -229,7 +231,7 @@ impl TileAccess<'_> {
         Err(Error::new(ErrorKind::Invalid, message))
     }
 
-    /// Names the tiles of other dashboards whose targets pruning removes.
+    /// Warns of the tiles of other dashboards whose targets pruning removes.
     fn removal_warnings(&self, documents: &ApplyDocuments) -> Vec<Message> {
         let mut warnings = Vec::new();
         let is_removed = |one: DefinitionRef| documents.removed.contains(&one);
@@ -308,8 +310,8 @@ impl TileAccess<'_> {
         })
     }
 
-    /// A report describes the people in its author's row scope, so with a scope a caller sees only
-    /// their own. A draft has no author.
+    /// The target of a tile that shows a campaign or delivery report. A report describes the people
+    /// in its author's row scope, so a scoped caller sees only their own. A draft has no author.
     fn report(&self, inputs: &DeliveryInputs, rows: Label, author: Option<&str>) -> Target {
         let caller = &self.context.caller;
         let exprs = inputs.0.iter().filter_map(|text| parse(text).ok());

@@ -8,12 +8,13 @@ use crate::{
 };
 
 impl Context {
-    /// Checks that a table exists and that the caller sees all of it. A new row can replace an
-    /// earlier one, and would otherwise change values that are hidden from the caller.
+    /// Checks that a table exists and that the caller's clearance covers all its columns. A new row
+    /// can replace an earlier one, and would otherwise change values that are hidden from the
+    /// caller.
     ///
     /// # Errors
     /// Invalid for a bad name; NotFound for a missing or hidden table; PermissionDenied for one
-    /// with hidden columns.
+    /// with columns above the caller's clearance.
     pub(crate) async fn authorize_upload(&self, table: &str) -> Result<()> {
         let name = Name::new(table).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
         let view = self.view().await;
@@ -24,7 +25,8 @@ impl Context {
                 Message::unknown("table", &table),
             ));
         }
-        // Identifier columns are hidden without `reveal`, but every file has them.
+        // Only the clearance counts: identifier columns are hidden without `reveal`, but every
+        // uploaded file has them.
         let clearance = self.caller.label_limit().sensitivity;
         let whole = view.whole().table_at(name.as_str(), visible.applied);
         let whole = whole.map(|schema| view.whole().with_raised_levels(schema));

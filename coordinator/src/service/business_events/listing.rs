@@ -22,13 +22,13 @@ use crate::{
 /// How long a request waits for the index `at_least`.
 const AT_LEAST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A saved event or a draft, with what follows from its tables.
+/// A saved or draft business event, with the schema and inputs that follow from its tables.
 pub(crate) struct DescribedEvent {
     pub(crate) event: BusinessEvent,
     pub(crate) view: TableSchema,
     /// The time column of each source.
     pub(crate) times: Vec<Name>,
-    /// A column of the view, and a table and column that it reads.
+    /// Triples of a column of `view`, and a table and column that it reads.
     pub(crate) inputs: BTreeSet<[String; 3]>,
     /// The last change of the saved event with this name.
     pub(crate) last_change: Option<LastChange>,
@@ -39,7 +39,7 @@ pub(crate) struct DescribedMetric {
     pub(crate) description: Option<String>,
 }
 
-/// A tag or segment, rewritten over an event.
+/// A tag, segment or saved view, rewritten to read a business event instead of its tables.
 pub(crate) struct Conversion {
     pub(crate) definition: DefinitionRef,
     pub(crate) display: Vec<(String, String)>,
@@ -107,7 +107,7 @@ pub(super) async fn visible_catalog(
     Ok(Arc::clone(context.view().await.visible()))
 }
 
-/// The current definition of an event.
+/// The current definition of a business event.
 pub(super) fn named_event<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c BusinessEvent> {
     let name = name.as_str();
     catalog
@@ -122,7 +122,7 @@ pub(super) fn named_event<'c>(catalog: &'c Catalog, name: &Name) -> Result<&'c B
         })
 }
 
-/// The current events, and their built-in metrics followed by the saved ones.
+/// The current business events, and their built-in metrics followed by the saved ones.
 ///
 /// # Errors
 /// Unavailable without a leader, or if `at_least` times out.
@@ -153,7 +153,7 @@ pub(crate) async fn list(
     Ok((events, metrics))
 }
 
-/// The definitions that could read an event instead of its tables.
+/// The definitions that could read a business event instead of its tables.
 ///
 /// # Errors
 /// NotFound; as [`list`].

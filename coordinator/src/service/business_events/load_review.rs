@@ -43,15 +43,15 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 
 pub(crate) struct LoadReview {
     pub(crate) warnings: Vec<Message>,
-    /// The events that read the table.
+    /// The business events that read the table.
     pub(crate) events: BTreeSet<Name>,
     pub(crate) role: Option<TableRole>,
-    /// The concepts that the table would add.
+    /// The business concepts that could be newly derived from the table.
     pub(crate) concepts: Vec<&'static str>,
 }
 
-/// Reads rows only for the checks that apply to the table. A check that fails becomes a warning,
-/// because the load has succeeded.
+/// Reviews the finished `loads` of a table. It reads rows only for the checks that apply to the
+/// table. A check that fails is no error, because the load has succeeded.
 ///
 /// # Errors
 /// NotFound for an unknown table; Unavailable without a leader.
@@ -142,8 +142,8 @@ async fn new_concepts(
     Ok(found.iter().map(|one| one.definition.concept()).collect())
 }
 
-/// Waits for the checks of `events`, unless their tables are far larger than the load. Results then
-/// show what the check finds.
+/// Checks the business `events` after a load, and returns warnings, such as of unclassified
+/// statuses. An event whose tables are far larger than the load is only marked as unchecked.
 async fn status_warnings(
     context: &Context,
     events: &BTreeSet<Name>,

@@ -1,4 +1,4 @@
-//! Proposals and previews, over the tables and rows that the caller may see.
+//! Proposals and previews of business events, over the tables and rows that the caller may see.
 
 use tagma_core::{
     ErrorKind, LogIndex, Value,
@@ -57,7 +57,8 @@ impl Select for PreviewEngine<'_> {
     }
 }
 
-/// The current tables and events. An edit must start from these, whichever index the rows have.
+/// The current tables and business events. An edit must start from these, even if rows are read at
+/// an older index.
 pub(super) struct SavedDefinitions {
     tables: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
@@ -82,14 +83,14 @@ impl SavedDefinitions {
     }
 }
 
-/// The event to preview.
+/// The business event to preview.
 pub(crate) enum EventChoice {
     Saved(Name),
     /// A document as JSON.
     Draft(String),
 }
 
-/// What the user changes in an event before it is previewed.
+/// What the user changes in a business event before it is previewed.
 pub(crate) struct EventEdits {
     pub(crate) statuses: Vec<StatusChoice>,
     pub(crate) confirm: bool,
@@ -97,7 +98,7 @@ pub(crate) struct EventEdits {
 
 pub(crate) struct EventPreview {
     pub(crate) described: DescribedEvent,
-    /// Whether it differs from the saved event.
+    /// Whether the previewed event differs from the saved one, or none is saved.
     pub(crate) is_changed: bool,
     pub(crate) figures: Preview,
 }
@@ -108,8 +109,8 @@ async fn derive(snapshot: &NodeSnapshot, request: &ProposalRequest) -> Result<Op
     Box::pin(events::propose(&host, &saved.scope(), request)).await
 }
 
-/// The event of `kind` in a table that the user has chosen for it. The caller must have checked the
-/// `count` permission.
+/// Proposes a business event of `kind` from a table that the user has chosen for it. The caller
+/// must have checked the `count` permission.
 ///
 /// # Errors
 /// Those of [`events::propose_concepts`].
@@ -133,8 +134,8 @@ pub(crate) async fn propose_event(
     Ok(concepts.find(|one| one.definition.concept() == kind.name()))
 }
 
-/// Every concept that the tables support and the catalog lacks. The caller must have checked the
-/// `count` permission.
+/// Every business concept that the tables support and the catalog lacks. The caller must have
+/// checked the `count` permission.
 ///
 /// # Errors
 /// Those of [`events::missing_concepts`].
@@ -149,7 +150,7 @@ pub(crate) struct PreviewedConcept {
     pub(crate) proposal: ConceptProposal,
     /// The revision of the saved definition that the proposal changes.
     pub(crate) revision: Option<LogIndex>,
-    /// The preview, if the proposal is an event.
+    /// The preview, if the proposal is a business event.
     pub(crate) preview: Option<EventPreview>,
 }
 
@@ -183,7 +184,8 @@ fn last_change(catalog: &Catalog, definition: &ConceptDefinition) -> Option<Last
     catalog.last_change(&DefinitionRef::new(kind, definition.name()))
 }
 
-/// The purchase with its figures, unless no table looks like orders, and the other concepts.
+/// Proposes the purchase event with its figures and open questions, unless no table looks like
+/// orders, and the other business concepts.
 ///
 /// # Errors
 /// Those of [`events::propose_concepts`] and [`preview`].
@@ -222,7 +224,7 @@ pub(crate) async fn propose(
     Ok((purchase, concepts))
 }
 
-/// An event after `edits`, with its figures.
+/// A business event after `edits`, with its figures.
 ///
 /// # Errors
 /// NotFound; Invalid for a wrong document or edit; those of reading rows.

@@ -47,7 +47,7 @@ impl ConnectorMonitors {
     }
 }
 
-/// What a connector reports, together with what its records say.
+/// A connector's status: what its monitor reports, together with what its catalog records say.
 pub(crate) fn status(context: &Context, connector: &StoredConnector) -> ConnectorStatus {
     let mut status = ConnectorMonitors::shared(context).of(connector).status();
     if let Some(run) = &connector.last_run {
@@ -87,7 +87,7 @@ pub(crate) async fn save(
 ) -> Result<LogIndex> {
     let new = ConnectorDocument::from_json(&secrets::with_stored_settings(json, entered));
     let new = new.map_err(|error| Error::new(error.kind(), error.to_message()))?;
-    // A new cluster is still raising its level.
+    // Wait, because a new cluster may still be raising its feature level.
     context.reaches(new.kind.level).await;
     let (catalog, name) = (context.catalog(), &new.name);
     let known = StoredConnector::all(&catalog)?;
@@ -113,10 +113,12 @@ pub(crate) async fn save(
     commit(context, changes).await
 }
 
-/// Pauses, resumes or runs a connector, possibly with a comparison.
+/// Pauses, resumes or runs a connector. The action `compare` is a run that also compares the source
+/// with the table.
 ///
 /// # Errors
-/// NotFound; Invalid for another action; Conflict for running a paused connector.
+/// NotFound; Invalid for another action or an unsuitable run; Conflict for a run while paused or in
+/// a copy of a cluster; PermissionDenied if the run could remove rows above the clearance.
 pub(crate) async fn control(
     context: &Context,
     name: &str,

@@ -26,7 +26,7 @@ use crate::{
 /// The revision of a connector, and the generation of its table.
 type Version = [LogIndex; 2];
 
-/// The clients that runs and callbacks share.
+/// The open client of each contacts connector, which its runs and callbacks share.
 #[derive(Default)]
 pub(crate) struct OpenContacts(Mutex<BTreeMap<Name, (Version, Arc<ContactSync>)>>);
 
@@ -62,7 +62,8 @@ impl JobFactory {
     }
 }
 
-/// Checks a new version of a connector. Returns the warning for an account that gains callbacks.
+/// Checks a new version of a contacts connector. Returns a warning if an Official Account gains
+/// callbacks without a `forward_url`.
 pub(super) fn check(
     catalog: &Catalog,
     new_tables: &[TableSchema],
@@ -109,7 +110,7 @@ pub(super) fn check(
     }))
 }
 
-/// Reads from the source of a document that need not be saved.
+/// Tests a connector by reading from its source. Its document `json` need not be saved.
 ///
 /// # Errors
 /// Invalid with the problem, also for an unreachable service, so that clients do not retry.
@@ -156,7 +157,8 @@ pub(super) async fn run(
         })
 }
 
-/// An error of this kind is logged, and its text is hidden from the anonymous caller.
+/// Wraps an error as Unavailable, a kind that is logged and whose text is hidden from the anonymous
+/// caller.
 fn unavailable(error: impl ToString) -> Error {
     Error::new(ErrorKind::Unavailable, error.to_string())
 }

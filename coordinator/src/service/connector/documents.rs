@@ -1,4 +1,4 @@
-//! Connector documents in `plan` and `apply`. Only one that changes needs `manage_connectors`.
+//! Connector documents in `plan` and `apply`. Only a change needs `manage_connectors`.
 
 use serde_json::Value as Json;
 use tagma_channels::SecretValues;
@@ -19,7 +19,7 @@ use crate::{
     service::{Context, staging::takeover::takeover_warning},
 };
 
-/// The level from which every node can read the setting `tombstones_delete`.
+/// The feature level from which every node can read the setting `tombstones_delete`.
 const TOMBSTONES_LEVEL: u32 = 8;
 
 /// Adds the changes of connectors to `documents`, and returns warnings.
@@ -78,11 +78,12 @@ pub(in crate::service) fn stage(
     Ok(warnings)
 }
 
-/// Checks a connector against its table, its earlier version and the other connectors. Returns a
-/// warning if a changed query keeps its position, or if its table may be declared later.
+/// Checks a connector against its table, its earlier version and the other connectors. May return a
+/// warning, such as that a changed query keeps its position or that its table is not declared yet.
 ///
 /// # Errors
-/// NotFound for an unknown table; Conflict if it would load rows twice.
+/// NotFound for an unknown table; Invalid if it does not suit its table; Conflict if it is a
+/// duplicate or would load rows twice; Invalid or Conflict if it needs a higher feature level.
 pub(super) fn check_change(
     catalog: &Catalog,
     new_tables: &[TableSchema],
@@ -181,7 +182,7 @@ pub(super) fn check_change(
     }))
 }
 
-/// The keys of a connector that differ between two catalogs.
+/// The keys of a connector's document whose values differ between two catalogs.
 ///
 /// # Errors
 /// NotFound if either has no such connector.

@@ -28,7 +28,7 @@ use crate::{
     service::{Context, host::NodeHost, identity::lookup::type_rule},
 };
 
-/// A job restarts when any of this changes.
+/// What a connector's job is built from. The job restarts when any of this changes.
 #[derive(PartialEq)]
 pub(crate) struct JobInputs {
     revision: LogIndex,
@@ -49,7 +49,7 @@ impl JobInputs {
     }
 }
 
-/// What all jobs of this coordinator share.
+/// Creates connector jobs, and holds what all such jobs of this coordinator share.
 pub(crate) struct JobFactory {
     /// An unrestricted context, which needs no credentials.
     pub(crate) context: Context,
@@ -59,12 +59,13 @@ pub(crate) struct JobFactory {
     pub(crate) contacts: contacts::OpenContacts,
 }
 
-/// The task that runs connectors owns the factory, which refers back to the context.
+/// A weak reference to the factory, which refers back to the context. The task that runs connectors
+/// owns it.
 #[derive(Default)]
 struct InstalledFactory(Mutex<Weak<JobFactory>>);
 
 impl JobFactory {
-    /// Makes it available to calls for as long as the result exists.
+    /// Makes the factory available to API calls for as long as the returned `Arc` exists.
     pub(crate) fn install(self) -> Arc<Self> {
         let factory = Arc::new(self);
         *factory.context.state::<InstalledFactory>().0.lock() = Arc::downgrade(&factory);
@@ -85,7 +86,7 @@ impl JobFactory {
         })
     }
 
-    /// A job that has not started.
+    /// Creates a connector's job, without starting it.
     pub(crate) fn job(&self, connector: &StoredConnector, catalog: &Catalog) -> ConnectorJob {
         let (table, last_run) = (&connector.document.table, connector.last_run.as_ref());
         let cluster = catalog.cluster.as_ref();

@@ -1,4 +1,4 @@
-//! Requests to connectors: the inbox of each, and what users may see of them.
+//! Inbound requests to connectors, such as webhooks: the inbox of each, and what users may see.
 
 use std::{collections::BTreeMap, sync::Arc};
 

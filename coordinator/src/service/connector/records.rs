@@ -34,7 +34,7 @@ struct Body {
 pub(crate) struct CompleteRun {
     /// The revision of the document that ran.
     pub(crate) revision: LogIndex,
-    /// Microseconds since the Unix epoch.
+    /// When the run started, in microseconds since the Unix epoch.
     pub(crate) started: i64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) warnings: Vec<String>,
@@ -62,7 +62,7 @@ impl StoredConnector {
             .collect()
     }
 
-    /// As [`Self::named`], without reading the other connectors.
+    /// The connector with this name, if it exists. Unlike [`Self::named`], it reads no others.
     pub(super) fn find(catalog: &Catalog, name: &str) -> Result<Option<Self>> {
         let records = &catalog.records;
         let name = name.to_lowercase();
@@ -94,7 +94,7 @@ impl StoredConnector {
         Ok(all.swap_remove(found))
     }
 
-    /// Stores a document in place of the one with `revision`, which is 0 for none.
+    /// The record change that stores a document in place of the one with `revision`, 0 for none.
     pub(super) fn put(
         document: &ConnectorDocument,
         from_repository: bool,

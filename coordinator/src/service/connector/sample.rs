@@ -12,7 +12,7 @@ use crate::{error::Result, service::Context};
 
 /// The settings and the limits with which to read a database that has no connector yet.
 pub(crate) struct DatabaseAccess {
-    /// They refer to the entered secrets as `stored`.
+    /// The database settings as JSON, in which each secret that was entered has the value `stored`.
     pub(crate) settings_json: String,
     pub(crate) limits: OperatorLimits,
 }

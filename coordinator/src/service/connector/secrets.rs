@@ -40,7 +40,7 @@ pub(super) fn decrypt(
     owner.decrypt(catalog.records.get(&owner.key()), &cipher(context))
 }
 
-/// The document `json`, in which the settings of the secrets `entered` are `stored`.
+/// The document `json`, with the value `stored` for the setting of each secret in `entered`.
 pub(super) fn with_stored_settings(json: &str, entered: &SecretValues) -> String {
     let parsed = serde_json::from_str(json).ok();
     let Some(Json::Object(mut keys)) = parsed.filter(|_| !entered.is_empty()) else {

@@ -6,7 +6,7 @@ use tagma_identity::{Normalized, TypeRule};
 
 use crate::service::Context;
 
-/// The phone and e-mail types at the time when a channel was opened.
+/// The rules of the phone and e-mail identifier types, as they were when this value was created.
 pub(in crate::service) struct IdentifierRules {
     context: Context,
     phones: Vec<TypeRule>,
@@ -58,7 +58,8 @@ fn owner(context: &Context, rule: &TypeRule, text: &str) -> Option<OneId> {
     Some(directory.snapshot().lookup(hash).ok()??.oneid)
 }
 
-/// Finds the person who has a text as an identifier of any type, unless several people have.
+/// Returns a function that finds the person who has a string as an identifier of any type. It finds
+/// no one if several people have it.
 pub(crate) fn person_finder(context: &Context) -> impl Fn(&str) -> Option<OneId> + Send + Sync {
     let catalog = context.catalog();
     let types = catalog.identifiers.values();

@@ -25,13 +25,13 @@ pub(super) struct AddressSource {
 
 enum Origin {
     Tag(MemberQuery),
-    /// For an identifier column that its table does not store. The values are normalized.
+    /// A query for an identifier column that its table does not store. The values are normalized.
     Identifiers(MemberQuery),
     Column(Box<TableSchema>, Name),
 }
 
 impl AddressSource {
-    /// The value of a tag, or the newest non-null value of `table.column`.
+    /// A source that reads the value of a tag, or the newest non-null value of `table.column`.
     pub(super) fn newest(reader: &PeopleReader, name: &str) -> Result<Self> {
         reject_digests(reader, name)?;
         let origin = match name.split_once('.') {
@@ -44,8 +44,8 @@ impl AddressSource {
         })
     }
 
-    /// The set of a column's values in all rows, including replaced ones. For a tag, that of the
-    /// column which it copies, or else its own value.
+    /// A source that reads the set of a column's values in all of a person's rows, including
+    /// replaced ones. For a tag, it reads the column that the tag copies, or else the tag's value.
     pub(super) fn all(reader: &PeopleReader, name: &str) -> Result<Self> {
         let point = &reader.point;
         let tag = point.catalog.tag_called(&name.to_lowercase(), point.index);

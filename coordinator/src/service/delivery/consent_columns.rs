@@ -33,7 +33,8 @@ use crate::{
 pub(crate) struct ListedColumn {
     pub(crate) column: ConsentColumn,
     pub(crate) is_proposal: bool,
-    /// The column's values, each with its number of rows. A blank is the empty string.
+    /// The column's most frequent values, each with its number of rows, if the caller may see them.
+    /// A blank is the empty string.
     pub(crate) values: Vec<(String, u64)>,
 }
 
@@ -49,7 +50,8 @@ fn unknown_column(table: &str, column: &str) -> Error {
     )
 }
 
-/// The decided and proposed columns that the caller may see. `extra` is proposed in any case.
+/// The decided and proposed consent columns that the caller may see. The column `extra` of `table`
+/// is proposed even if it does not look like consent.
 ///
 /// # Errors
 /// NotFound for `extra`; those of reading.
@@ -103,8 +105,8 @@ pub(crate) async fn list_consent_columns(
     Ok(listed)
 }
 
-/// Stores a decision, or removes it if `unbinds`. A first or stricter binding only stops messages,
-/// and everything else needs `manage_policy`. Returns warnings.
+/// Stores a decision about a consent column, or removes it if `unbinds`. A first or stricter
+/// binding only stops messages; everything else needs `manage_policy`. Returns warnings.
 ///
 /// # Errors
 /// NotFound for the column; PermissionDenied; Invalid for its values.
@@ -174,7 +176,7 @@ pub(crate) async fn set_consent_column(
     Ok(warnings)
 }
 
-/// The warning that the refusals of a binding that has just ended still hold.
+/// Warns that the refusals from a consent column whose binding has just `ended` still apply.
 async fn kept_warnings(engine: &Engine, ended: Option<&ConsentColumn>) -> Result<Vec<Message>> {
     let Some(ended) = ended else {
         return Ok(Vec::new());
@@ -232,8 +234,8 @@ async fn check_values(context: &Context, column: &ConsentColumn) -> Result<Vec<M
     Ok(warnings.collect())
 }
 
-/// The warnings about columns that block marketing, and about agreements that lift no refusal, for
-/// the columns that `is_concerned` selects by table and medium.
+/// The warnings about undecided consent columns that block marketing, and about agreements that
+/// lift no refusal, for the columns that `is_concerned` selects by table and medium.
 pub(in crate::service) async fn column_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),
@@ -248,7 +250,7 @@ pub(in crate::service) async fn column_warnings(
             hidden_hold()
         }
     }));
-    // Only the leader has the record.
+    // Errors are ignored, because only the leader has the consent record.
     let unordered = unordered_warnings(context, is_concerned).await;
     warnings.extend(unordered.unwrap_or_default());
     warnings

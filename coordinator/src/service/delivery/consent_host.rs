@@ -1,4 +1,4 @@
-//! `ClusterConsent`: reads the rows of bound columns, and writes the table of consent.
+//! `ClusterConsent`: reads the rows of bound consent columns, and writes the consent table.
 //!
 //! Rows are collected as for a merge, because SQL shows neither their identifiers nor the rows
 //! that are replaced or expired.
@@ -52,14 +52,15 @@ use crate::{
     },
 };
 
-/// The producer of the table's rows.
+/// The name of the producer that writes the consent table.
 const PRODUCER: &str = "consent/history";
 
-/// The engine's access to consent rows during one term.
+/// The delivery engine's access to consent rows during one term.
 pub(super) struct ClusterConsent {
     context: Context,
     node: NodeHost,
-    /// `None` before the table is opened, and while the outcome of a write is unknown.
+    /// The position of the next write to the consent table. `None` before the table is opened, and
+    /// while the outcome of a write is unknown.
     producer: Mutex<Option<WritePosition>>,
 }
 
@@ -241,7 +242,7 @@ fn loads_of<'a>(catalog: &'a Catalog, table: &'a Name) -> impl Iterator<Item = &
     loads.filter(move |load| load.table == *table)
 }
 
-/// When a row arrived; 0 if that is unknown.
+/// When the row with this `_seq` arrived, in Unix microseconds; 0 if that is unknown.
 fn arrival(catalog: &Catalog, seq: i64) -> i64 {
     let time = catalog.arrival_time(RowSeq(seq).index());
     time.map_or(0, |time| time.0)
@@ -266,7 +267,7 @@ pub(super) fn first_bits(hash: &[u8]) -> u64 {
     u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default())
 }
 
-/// Turns collected rows into those of one column.
+/// Decodes the rows collected from shards into the [`ConsentRow`]s of one consent column.
 struct RowDecoder {
     table: TableSchema,
     column: Name,
@@ -277,7 +278,7 @@ struct RowDecoder {
 }
 
 impl RowDecoder {
-    /// The rows that have a value.
+    /// Decodes the rows of `streams` that have a value in the consent column.
     fn rows(&mut self, streams: Vec<Bytes>) -> Result<Vec<ConsentRow>> {
         let [_, seq_name, _, origin_name, ids_name] = HIDDEN_COLUMNS;
         let mut rows = Vec::new();
@@ -324,8 +325,9 @@ impl RowDecoder {
         Ok(rows)
     }
 
-    /// The accounts that a row names. It stores only a prefix of each identifier hash, which is
-    /// enough to find the identifier among those of its person.
+    /// The consent accounts of a row: the hashes of its identifiers, or else of its `origin`. The
+    /// row's `marks` are only prefixes of identifier hashes, which suffice to find the identifiers
+    /// among those of its person.
     fn accounts(&mut self, holder: OneId, origin: OneId, marks: &[u8]) -> Result<Vec<u64>> {
         if let Entry::Vacant(slot) = self.identifiers.entry(holder) {
             let mut all = identifiers_of(&self.map, holder)?;

@@ -1,4 +1,4 @@
-//! Keeps the refusals of bound columns when rows are removed, and lifts those loaded by mistake.
+//! Keeps the refusals of consent columns when rows are removed, and lifts those loaded by mistake.
 
 use std::time::Duration;
 
@@ -26,16 +26,16 @@ use crate::{
     },
 };
 
-/// How long a load or a binding waits for its refusals to be recorded.
+/// How long a load, or the binding of a consent column, waits for its refusals to be recorded.
 const RECORDING_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether a column of the table, or of any table, is or was bound.
+/// Whether a consent column of `table`, or with `None` of any table, is or was bound.
 fn has_binding(catalog: &Catalog, table: Option<&Name>) -> Result<bool> {
     let is_in_table = |one: &ConsentColumn| table.is_none_or(|table| one.table == *table);
     Ok(ConsentColumn::enforced(catalog)?.iter().any(is_in_table))
 }
 
-/// Makes the refusals in a table's bound columns durable before its rows are removed.
+/// Makes the refusals in a table's bound consent columns durable before its rows are removed.
 ///
 /// # Errors
 /// Those of reading and storing. The rows must then stay.
@@ -59,12 +59,13 @@ pub(super) async fn record_new_refusals(context: &Context, table: &Name) {
 }
 
 impl IngestService {
-    /// Records the refusals that a load has brought to a table.
+    /// Records the consent refusals that a load has added to a table.
     pub(crate) async fn record_loaded_refusals(&self, table: &Name) {
         record_new_refusals(self.context(), table).await;
     }
 
-    /// As [`Self::undo_load`], and also returns how many accounts keep a refusal of the load.
+    /// As [`Self::undo_load`], and also returns how many accounts keep a consent refusal from the
+    /// load.
     ///
     /// # Errors
     /// As [`Self::undo_load`] and [`record_refusals`].
@@ -90,17 +91,17 @@ impl IngestService {
 
 /// What [`lift_refusals`] applies to.
 pub(crate) enum Lifted<'a> {
-    /// Addresses and people on a channel.
+    /// The opt-outs of these addresses and people on a channel.
     Channel(&'a str, &'a [String], &'a [OneId]),
-    /// People in all bound columns.
+    /// The refusals of these people in all bound consent columns.
     People(&'a [OneId]),
-    /// What a load has brought to the bound columns of its table.
+    /// The refusals that a load has added to the bound consent columns of its table.
     Load(ProducerId),
-    /// Everything in a column that is no longer bound, as `TABLE.COLUMN`.
+    /// All refusals from a consent column that is no longer bound, named as `TABLE.COLUMN`.
     Column(&'a str),
 }
 
-/// Lifts refusals that were recorded by mistake.
+/// Lifts consent refusals that were recorded by mistake.
 ///
 /// # Errors
 /// PermissionDenied without `manage_policy`; Invalid without a reason; NotFound.
@@ -141,8 +142,8 @@ pub(crate) async fn lift_refusals(
     Ok(counts)
 }
 
-/// The warnings about agreements that lift no refusal, for the columns that `is_concerned` selects
-/// by table and medium.
+/// The warnings about agreements that lift no refusal because their row has no later time, for the
+/// consent columns that `is_concerned` selects by table and medium.
 pub(super) async fn unordered_warnings(
     context: &Context,
     is_concerned: &(dyn Fn(&Name, Medium) -> bool + Sync),

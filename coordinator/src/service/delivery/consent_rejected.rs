@@ -1,4 +1,5 @@
-//! Records the refusals in rows that are not stored: rejected rows, and those of a blocked file.
+//! Records the consent refusals in rows that are not stored: rejected rows, and those of a blocked
+//! file.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -33,7 +34,7 @@ use crate::{
 /// The characters at which to split a line that could not be parsed into its columns.
 const FIELD_SEPARATORS: [char; 5] = [',', ';', '\t', '|', '"'];
 
-/// Makes the refusals in the rejected rows of a write durable.
+/// Makes the consent refusals in the rejected rows of a write durable.
 ///
 /// # Errors
 /// As [`record_unstored_refusals`]. The write must then be retried.
@@ -55,8 +56,9 @@ pub(crate) fn record_rejected_refusals<'a>(
     ))
 }
 
-/// Makes the refusals in `originals` durable, which have the form of dead letters. Without
-/// `has_stored_rows`, no other row shows the values of a new column, so a clear name binds it.
+/// Makes the consent refusals in `originals` durable, which have the form of dead letters. Without
+/// `has_stored_rows`, no other row shows the values of a new column, so it is bound if its name
+/// clearly means consent.
 ///
 /// # Errors
 /// NotFound for the table; NotLeader; those of reading and storing.
@@ -92,7 +94,7 @@ pub(crate) async fn record_unstored_refusals(
     Ok(())
 }
 
-/// Reads one column's refusals from the originals of rows.
+/// Reads one consent column's refusals from the original text of rows that are not stored.
 struct RowReader {
     catalog: Arc<Catalog>,
     table: TableSchema,
@@ -133,7 +135,7 @@ impl RowReader {
         })
     }
 
-    /// The rows that refuse and name an account, except those of erased people.
+    /// The rows that refuse consent and have an identifier, except those of erased people.
     fn refusals(&self, originals: &[String]) -> Result<Vec<ConsentRow>> {
         let scanner = IdentifierScanner::new(&self.catalog.identifiers, &self.key);
         let erased = SuppressionFilter::new(&self.map, self.now);
@@ -202,7 +204,8 @@ impl RowReader {
         let fields = line.split(FIELD_SEPARATORS).map(str::trim);
         let fields = Vec::from_iter(fields.filter(|field| !field.is_empty()));
         let mut answers = Vec::from_iter(fields.iter().map(|field| field.to_lowercase()));
-        // Unless the column is spelled that way, `1` or `f` is a quantity or a gender.
+        // Unless the column's agreeing values are single characters, a field such as `1` or `f` is
+        // probably a quantity or a gender.
         let has_letters = self.column.agrees.iter().any(|one| one.len() == 1);
         answers.retain(|one| !self.column.is_unknown(one) && (one.len() > 1 || has_letters));
         if answers.iter().any(|one| self.column.is_agreement(one)) {
@@ -230,7 +233,7 @@ impl RowReader {
         }
     }
 
-    /// A column of one row; `None` if `text` is not of its type.
+    /// Parses `text` as a one-row array of the column `name`; `None` if it is not of that type.
     fn parse(&self, name: &Name, text: &str) -> Option<ArrayRef> {
         let mut builder = ColumnBuilder::new(CellRules {
             column_type: self.table.column(name.as_str())?.column_type,
@@ -264,7 +267,7 @@ impl RowReader {
     }
 }
 
-/// The values of an original that is a JSON object, by column.
+/// The values by column of a row whose original text is a JSON object; otherwise `None`.
 fn named_values(original: &str) -> Option<Vec<(Name, String)>> {
     let mut found = Vec::new();
     cells(original, &mut found).ok()?;

@@ -20,13 +20,15 @@ use crate::{
     service::{Context, ingest::consent_values::stored_values, read::internal_sql::select},
 };
 
-/// Rows that are sampled for words of consent, in columns whose names do not suggest consent.
+/// The number of rows that are sampled for words of consent, in columns whose names do not suggest
+/// consent.
 const SAMPLE_ROWS: usize = 2_000;
 
 /// Maximum columns in one sampling query.
 const SAMPLE_COLUMNS: usize = 50;
 
-/// A larger table is searched again only once it has grown by a tenth.
+/// A table with more rows than this is searched for consent columns again only once it has grown by
+/// a tenth.
 const SMALL_TABLE_ROWS: u64 = 100_000;
 
 /// A fingerprint of a table that changes whenever its rows do.
@@ -47,7 +49,7 @@ impl TableState {
         }
     }
 
-    /// Whether a search at this state still describes the table at `now`.
+    /// Whether the result of a search at this state is still valid for the table at `now`.
     fn resembles(self, now: Self) -> bool {
         let is_little = self.rows > SMALL_TABLE_ROWS && now.rows < self.rows + self.rows / 10;
         let rows = if is_little { self.rows } else { now.rows };
@@ -58,10 +60,10 @@ impl TableState {
 /// A result for each key, with the state of the table at which it was read.
 type Results<K, V> = Mutex<HashMap<K, (TableState, V)>>;
 
-/// Caches the results of reviews, so that the batches of a send need no query.
+/// Caches the reviews of consent columns, so that the batches of a send need no query.
 #[derive(Default)]
 struct ReviewCache {
-    /// The values of each table and column.
+    /// The values of each reviewed column, by table and column name.
     values: Results<(Name, Name), Arc<Vec<String>>>,
     /// For each table, the columns that had a word of consent in its sample.
     worded: Results<Name, Vec<Name>>,
@@ -69,7 +71,7 @@ struct ReviewCache {
     doubtful: Mutex<Option<(ReviewInputs, Vec<ConsentColumn>)>>,
 }
 
-/// Everything on which a review depends.
+/// Everything on which a review of the consent columns depends.
 #[derive(PartialEq)]
 struct ReviewInputs {
     level: u32,
@@ -156,8 +158,8 @@ async fn is_side_list(context: &Context, table: &Name) -> Result<bool> {
     Ok(counts.is_some_and(|(listed, all)| 2 * count_in(listed, 0) < count_in(all, 0)))
 }
 
-/// Stores a proposed binding, unless the column has been decided in the meantime. In a side list, a
-/// blank is not a refusal.
+/// Stores a proposed binding of a consent column, unless the column has been decided in the
+/// meantime. In a table that covers under half of all people, a blank is not a refusal.
 ///
 /// # Errors
 /// NotLeader; those of reading and storing.
@@ -188,7 +190,8 @@ pub(crate) async fn bind_clear_columns(context: &Context, table: Option<&Name>) 
     Ok(())
 }
 
-/// The proposals for the columns of a table, or of all tables, that need a user's decision.
+/// The proposed bindings for the columns of a table, or of all tables, that may record consent and
+/// need a user's decision.
 ///
 /// # Errors
 /// Those of reading.
@@ -225,7 +228,8 @@ pub(super) fn hidden_hold() -> Message {
     )
 }
 
-/// Binds the clear columns, and returns why marketing by `medium` is blocked, if it is.
+/// Binds the columns that clearly record consent, and returns why an undecided one blocks marketing
+/// by `medium`, if it does.
 ///
 /// # Errors
 /// Those of reading and storing.
@@ -254,7 +258,7 @@ pub(super) async fn marketing_hold(context: &Context, medium: Medium) -> Result<
     *cache.doubtful.lock() = Some((inputs, doubtful.clone()));
     let first = doubtful.iter().find(|one| one.medium.covers(medium));
     Ok(first.map(|one| {
-        // Every reader of the delivery sees the reason.
+        // Every reader of the delivery sees the reason, so it must not name a sensitive column.
         let table = catalog.table_at(one.table.as_str(), catalog.applied);
         let level = table.and_then(|table| table.declared_sensitivity(&one.column));
         if context.access.is_some() && level > Some(Sensitivity::Internal) {

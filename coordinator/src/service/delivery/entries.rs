@@ -32,7 +32,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(200);
 /// Age at which a position is replaced even without a write, because `now()` advances.
 const POSITION_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// The last poll by row scope, segment and position.
+/// The last poll of each standing segment, by row scope, segment and position.
 #[derive(Default)]
 pub(super) struct EntryPolls {
     polls: Mutex<BTreeMap<(String, Name, String), Poll>>,
@@ -42,9 +42,9 @@ pub(super) struct EntryPolls {
 struct Poll {
     /// The members at the position, ascending.
     members: Arc<Vec<OneId>>,
-    /// The position's index.
+    /// The log index of the position.
     index: LogIndex,
-    /// The members were still the same at this index.
+    /// The last log index at which the members were found to be still the same.
     unchanged_through: LogIndex,
     created: Instant,
     next_evaluation: Instant,
@@ -113,7 +113,8 @@ impl EntryPolls {
     }
 }
 
-/// Waits briefly for a reason to evaluate the segment again.
+/// Waits briefly for a reason to evaluate the segment again: a new log entry, or an old position.
+/// Returns whether there is one.
 async fn is_due(context: &Context, last: &Poll) -> bool {
     let deadline = Instant::now() + WAIT;
     let mut served = context.served.watch();

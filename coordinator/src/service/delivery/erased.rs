@@ -16,7 +16,7 @@ struct ErasedInMap {
     catalog: Arc<Catalog>,
 }
 
-/// The people of all erasures that this coordinator has applied.
+/// The people removed by all erasures that this coordinator has applied.
 pub(super) async fn erased_people(context: &Context) -> Result<Arc<dyn ErasedPeople>> {
     let (catalog, directory) = (context.catalog(), &context.directory);
     directory.reached_soon(catalog.erasures.last).await?;

@@ -32,8 +32,8 @@ pub(in crate::service) async fn unreachable(
     Ok(LeaderEngine::get(context).await?.unreachable_sets(index)?)
 }
 
-/// The channels that were given messages to `people`, each with a number of people. An erasure
-/// hides this, so call it first.
+/// The channels that were given messages to `people`, each with the number of those people. An
+/// erasure hides this, so call it before the erasure.
 pub(in crate::service) async fn recipients(
     context: &Context,
     people: &[OneId],
@@ -44,8 +44,8 @@ pub(in crate::service) async fn recipients(
     Ok(LeaderEngine::get(context).await?.recipients(people).await?)
 }
 
-/// Notes the state of the synced sets, for a search after an erasure. `people` maps each OneID of
-/// some people to its person.
+/// Captures the current state of the synced sets, so that they can still be searched for `people`
+/// after their erasure. `people` maps each of their OneIDs to its person.
 pub(in crate::service) async fn set_search(
     context: &Context,
     people: HashMap<OneId, OneId>,
@@ -91,7 +91,8 @@ pub(crate) async fn list_contacts(
     Ok(page)
 }
 
-/// A person's `consent`, `messages`, `tasks` and `channels`, whatever the caller may see.
+/// The export of a person's `consent`, `messages`, `tasks` and `channels`, regardless of the
+/// caller's clearance.
 pub(in crate::service) async fn person_data(
     context: &Context,
     person: OneId,

@@ -47,10 +47,11 @@ use crate::{
     },
 };
 
-/// A dated line has the time of its midnight, and a day can have more than 24 hours.
+/// How far before its period a goal's query starts. A line with only a date has the time of its
+/// midnight, and a day can have more than 24 hours.
 const DATE_MARGIN: i64 = 2 * MICROS_PER_DAY;
 
-/// A goal as parts of an SQL query over the event's columns.
+/// A goal as parts of an SQL query over the business event's columns.
 struct GoalSql {
     filter: String,
     filter_columns: BTreeSet<Name>,
@@ -60,16 +61,16 @@ struct GoalSql {
     until: String,
 }
 
-/// The query of one source.
+/// The goal's query over one source of its business event.
 struct SourceQuery {
     sql: String,
-    /// The tables of its branches, which can be derived.
+    /// The tables that the query reads, which can be derived tables.
     tables: Vec<TableSchema>,
-    /// The zone of its dates. `None`: it has timestamps.
+    /// The time zone of the source's dates; `None` if it has timestamps.
     date_zone: Option<Zone>,
 }
 
-/// The notices of a goal's business event; none for a table.
+/// The data-quality notices of a goal's business event; none if the goal is a plain table.
 pub(crate) async fn goal_notices(
     context: &Context,
     table: Option<&str>,
@@ -83,7 +84,7 @@ pub(crate) async fn goal_notices(
     Ok(notices)
 }
 
-/// Whether a goal has amounts that the caller may see.
+/// Whether a goal has its own `value` column, or amounts that the caller may see.
 pub(crate) async fn goal_has_revenue(context: &Context, goal: &Goal) -> Result<bool> {
     let reader = PeopleReader::latest(context.clone()).await?;
     Ok(reader.goal_has_amounts(goal).await? || goal.value.is_some())
@@ -115,7 +116,8 @@ impl PeopleReader {
         Ok(mixed.is_some())
     }
 
-    /// The read that sums a column over the lines of a goal, if that is an amount.
+    /// Describes the sum of the column `summed` over a goal's lines, for the check of currencies;
+    /// `None` if the column is not an amount.
     fn goal_amounts(
         &self,
         event: &BusinessEvent,
@@ -129,7 +131,7 @@ impl PeopleReader {
             .and_then(|name| AmountRead::of_value(&event.name, &column(&name), filter.as_ref())))
     }
 
-    /// As [`Self::goal_rows`]. Lines in several currencies have no amounts.
+    /// As [`Self::goal_rows`], for a business event. Lines in several currencies have no amounts.
     pub(super) async fn event_goal_rows(
         &self,
         event: &BusinessEvent,
@@ -235,7 +237,8 @@ impl PeopleReader {
 }
 
 impl GoalSql {
-    /// `selects` are the source's counted lines and, if it has any, its refund lines.
+    /// The SQL for the goal's lines in one source. `selects` are the queries for the source's
+    /// counted lines and, if it has any, its refund lines.
     fn query(&self, source: &EventSource, selects: &[String]) -> String {
         let Self {
             filter,
@@ -269,12 +272,13 @@ impl GoalSql {
         )
     }
 
-    /// Whether refund lines have all that the condition reads, such as the returned category.
+    /// Whether refund lines have every column that the goal's condition reads, such as the category
+    /// of a returned product.
     fn filters_refunds(&self, source: &EventSource) -> bool {
         let properties = match &source.refunds {
             Some(Refunds::Table(refunds)) => Vec::from_iter(&refunds.properties),
             Some(_) => Vec::from_iter(&source.properties),
-            // Only its lines have refunds.
+            // Without `refunds`, only the source's own lines can be refunds.
             None => Vec::from_iter(source.all_properties()),
         };
         let mut columns = self.filter_columns.iter();

@@ -1,7 +1,7 @@
 //! Reads the rows on which campaigns start, and for which they wait.
 //!
-//! A row keeps its arrival number when it moves to another person, or returns after an undo. The
-//! new rows are therefore those above a number, at any later snapshot and under any leader.
+//! A row keeps its arrival number (`_seq`) when it moves to another person, or returns after an
+//! undo. New rows are therefore those above a number, at any later snapshot and under any leader.
 //! Keyed tables and business events are read by [`super::changes`].
 
 use std::{
@@ -43,18 +43,19 @@ use crate::{
 struct Position {
     /// All rows up to this index have been returned.
     index: LogIndex,
-    /// When that index was read.
+    /// When `index` was read, in Unix microseconds.
     time: i64,
-    /// The first arrival number that has not been returned.
+    /// The first arrival number (`_seq`) that has not been returned.
     next: i64,
 }
 
 /// A valid query of an `events` table as SQL.
 struct Selection {
-    /// With the arrival number as a column.
+    /// The table's schema, with the arrival number (`_seq`) added as a column.
     table: TableSchema,
     filter: Option<String>,
-    /// The time, the key, the conditions, the properties, and the rest of a row's identity.
+    /// The SQL of the selected columns: the time, the key, the conditions, the properties, and the
+    /// rest of a row's identity.
     columns: Vec<String>,
     conditions: usize,
     properties: usize,
@@ -190,8 +191,8 @@ fn is_unchanged(context: &Context, query: &EventQuery, after: Position) -> bool 
     table.is_some_and(|table| is_quiet(&table.name))
 }
 
-/// Sorts rows by arrival and keeps [`NEW_EVENTS_MAX`]. Returns the arrival of the first one
-/// dropped.
+/// Sorts rows by arrival number (`_seq`) and keeps [`NEW_EVENTS_MAX`]. Returns the number of the
+/// first row that is dropped, if any.
 fn keep_first(rows: &mut Vec<Identified>) -> Option<i64> {
     rows.sort_unstable_by_key(|row| row.0.arrival);
     let next = rows.get(NEW_EVENTS_MAX)?.0.arrival;
@@ -210,7 +211,7 @@ impl PeopleReader {
         view.map_err(|error| invalid(error.to_message()))
     }
 
-    /// Whether this is a business event or a `keyed` table.
+    /// Whether `name` is a business event or a `keyed` table, which [`super::changes`] reads.
     pub(super) fn has_changes(&self, name: &str) -> bool {
         self.business_event(name).is_some()
             || self
@@ -254,7 +255,7 @@ impl PeopleReader {
 }
 
 impl Selection {
-    /// Checks every name against what the reader's caller may see.
+    /// Translates `query` to SQL, and checks every name against what the reader's caller may see.
     fn new(reader: &PeopleReader, query: &EventQuery) -> Result<Self> {
         let mut table = reader.trigger_table(&query.table)?;
         if table.kind == TableKind::Attributes {
@@ -313,8 +314,8 @@ impl Selection {
         self
     }
 
-    /// Reads rows among `arrivals` up to the limit of one call. Also returns the first arrival that
-    /// they do not cover.
+    /// Reads at most [`NEW_EVENTS_MAX`] rows whose arrival number (`_seq`) is in `arrivals`. Also
+    /// returns the first arrival number that they do not cover.
     async fn read_new(
         self: &Arc<Self>,
         reader: &PeopleReader,
@@ -329,7 +330,7 @@ impl Selection {
         let (mut rows, mut end) = (Vec::new(), arrivals.end);
         while let Some(page) = pages.try_next().await? {
             rows.extend(page.into_iter().filter(|row| row.0.arrival < end));
-            // The surplus is small, because a decoded row takes several hundred bytes.
+            // Truncate at a small surplus, because a decoded row takes several hundred bytes.
             if rows.len() > NEW_EVENTS_MAX + NEW_EVENTS_MAX / 5 {
                 end = keep_first(&mut rows).unwrap_or(end);
             }
@@ -431,7 +432,7 @@ impl Selection {
         Ok(rows)
     }
 
-    /// Removes the rows that their people already had at a position.
+    /// Removes the rows that repeat a row which their person already had at the position `before`.
     async fn omit_repeats(
         self: &Arc<Self>,
         reader: &PeopleReader,

@@ -100,7 +100,7 @@ impl PeopleReader {
         Ok(pages.boxed())
     }
 
-    /// The goal's rows. Binding reports unknown names and wrong types as it does for a segment.
+    /// The selection of a goal's rows. Unknown names and wrong types are reported as for a segment.
     pub(super) fn goal_selection(&self, table: &Name, goal: &Goal) -> Result<RowSelection> {
         let selection = RowSelection {
             table: table.clone(),
@@ -117,7 +117,8 @@ impl PeopleReader {
     }
 }
 
-/// Shards read the columns of the schema in a query by name, including hidden ones.
+/// Adds `_seq` to a schema so that SQL can read it. Shards read the columns of a query's schema by
+/// name, including hidden ones.
 pub(super) fn add_arrival_column(table: &mut TableSchema) {
     table.columns.push(Column {
         name: Name::new(SEQ).expect("a valid name"),
@@ -176,7 +177,8 @@ pub(super) fn dated_times(
     Ok((start, arrival.min(end - 1).max(start)))
 }
 
-/// `times` returns the earliest and the latest time of a row that is not among `changed`.
+/// Decodes the result of a goal's query. `times` returns the earliest and the latest time of a row
+/// for which `changed` has no corrected time.
 pub(super) fn decode(
     batch: &RecordBatch,
     changed: &GoalTimes,

@@ -9,11 +9,11 @@ use tokio::time::timeout;
 use super::{LeaderEngine, input_changes::reads_table, people::parsed};
 use crate::{error::Result, service::Context};
 
-/// The time that a load waits for campaigns to read its rows.
+/// The maximum time that a load waits for campaigns to read its rows.
 const ENTRIES_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A warning for each campaign that holds entries, and starts on `table`, on one of its business
-/// `events` or on an expression that reads it. `rows` is the number of rows just loaded.
+/// A warning for each campaign that has held entries, and starts on `table`, on one of its business
+/// `events` or on an expression that reads it. `rows` is the number just loaded.
 pub(in crate::service) async fn held_entry_warnings(
     context: &Context,
     table: &Name,
@@ -32,7 +32,7 @@ pub(in crate::service) async fn held_entry_warnings(
     };
     let mut campaigns = engine.open_campaigns();
     campaigns.retain(reads);
-    // A hold that comes later shows only in the campaign.
+    // Entries that are held after the timeout show only in the campaign.
     let _timed_out = timeout(ENTRIES_TIMEOUT, engine.await_entries(&campaigns, rows)).await;
     let mut warnings = Vec::new();
     for spec in &campaigns {

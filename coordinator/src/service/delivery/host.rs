@@ -52,10 +52,10 @@ use crate::{
 /// Separates the key of stored address hashes and sealed addresses from other keys. Never change.
 const KEY_CONTEXT: &str = "tagma delivery keyed hash v1";
 
-/// The key suffix of the engine's objects. Other features store objects under the same prefix.
+/// The key suffix of the delivery engine's objects. Other features use the same key prefix.
 const ENGINE_SUFFIX: &str = "-people";
 
-/// Reads and writes for the engine. Its log entries are rejected once its term is over.
+/// Reads and writes for the delivery engine. Its log entries are rejected once its term is over.
 pub(crate) struct ClusterHost {
     context: Context,
     settings: DeliverySettings,
@@ -84,8 +84,8 @@ impl ClusterHost {
         }
     }
 
-    /// The host of the engine itself, whose objects a purge deletes unless a record references
-    /// them.
+    /// Makes this the host of the delivery engine itself, whose objects a purge deletes unless a
+    /// record references them.
     pub(crate) fn for_engine(mut self) -> Self {
         self.node.object_suffix = ENGINE_SUFFIX;
         self

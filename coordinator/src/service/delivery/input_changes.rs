@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{error::Result, service::Context};
 
-/// The time that live tags may need to follow a load.
+/// The time that live tags may need to reflect a load, in microseconds.
 const LIVE_DELAY: i64 = 30 * MICROS_PER_SECOND;
 
 /// A change of what `expr` reads that took effect after a position, and the current position.
@@ -125,7 +125,7 @@ impl RecentLoads {
         shares.max_by_key(|share| share.entries)
     }
 
-    /// The undone loads whose table one of these loads has written since the undo.
+    /// The undone loads whose table one of the recent loads has written since the undo.
     pub(super) fn undone(&self) -> Vec<Producer> {
         let undone = self.catalog.producers.values().filter(|old| {
             let mut loads = self.loads.iter();
@@ -134,7 +134,8 @@ impl RecentLoads {
         undone.cloned().collect()
     }
 
-    /// Whether a load is its table's first after an undo that is too old to compare with.
+    /// Whether one of the recent loads is its table's first after an undo at or below the floor, so
+    /// that the members before the undo can no longer be read.
     fn follows_unreadable_undo(&self) -> bool {
         self.undone().iter().any(|old| {
             let undo = old.load.as_ref().and_then(|load| load.undone);
@@ -173,7 +174,8 @@ pub(super) fn load_of_rows(catalog: &Catalog, arrivals: &[i64]) -> Option<LoadSh
     shares.max_by_key(|share| share.entries)
 }
 
-/// How many of the ascending `arrivals` are a load's. `None`: its rows are not known.
+/// How many of the ascending arrival numbers (`_seq`) in `arrivals` belong to rows of the load
+/// `producer`. `None` if it is not a load, or the numbers of its rows are not known.
 fn count_rows(producer: &Producer, arrivals: &[i64]) -> Option<u64> {
     let before = |bound: i64| arrivals.partition_point(|&arrival| arrival < bound) as u64;
     let ranges = producer.load.as_ref()?.rows_at.as_ref()?.iter();
@@ -286,7 +288,8 @@ fn tags<'a>(
     })
 }
 
-/// A tag with `source` reads only a column, and not the table's rows.
+/// Whether `inputs` include a table's rows or one of its columns. A tag with `source` reads only a
+/// column.
 pub(super) fn reads_table(inputs: &BTreeSet<DataObject>, table: &Name) -> bool {
     inputs.iter().any(|input| match input {
         DataObject::Rows(name) | DataObject::Column(name, _) => name == table,

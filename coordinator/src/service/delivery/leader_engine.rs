@@ -18,7 +18,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a leader that steps down waits for the messages in flight.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The engine that runs on this coordinator while it leads.
+/// The delivery engine that runs on this coordinator while it leads.
 #[derive(Default)]
 pub(crate) struct LeaderEngine {
     running: watch::Sender<Option<Arc<Engine>>>,
@@ -30,7 +30,7 @@ impl LeaderEngine {
         context.state()
     }
 
-    /// The engine of this term.
+    /// The delivery engine of this term.
     ///
     /// # Errors
     /// NotLeader; Unavailable if the engine does not start in time.
@@ -61,8 +61,8 @@ impl LeaderEngine {
         })
     }
 
-    /// As [`Engine::drain`], with a timeout. Also after that, no batch starts until the result is
-    /// dropped.
+    /// As [`Engine::drain`], with a timeout. Even after the timeout, no batch of messages starts
+    /// until the result is dropped.
     pub(crate) async fn drain(context: &Context) -> Option<impl Send + use<>> {
         let engine = Self::shared(context).running.borrow().clone()?;
         let mut draining = Box::pin(maybe_done(async move { engine.drain().await }));

@@ -38,10 +38,11 @@ pub(super) const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of OneIDs that one query lists.
 const PEOPLE_PER_QUERY: usize = 5_000;
 
-/// The writer of one term.
+/// The writer of the outcomes table during one term.
 #[derive(Default)]
 pub(super) struct OutcomeWriter {
-    /// `None` before the producer is opened, and while the outcome of a write is unknown.
+    /// The position of the next write. `None` before the producer is opened, and while the outcome
+    /// of a write is unknown.
     session: Mutex<Option<WritePosition>>,
 }
 
@@ -69,8 +70,8 @@ impl OutcomeWriter {
         Ok(position)
     }
 
-    /// Commits the rows of people who exist together with a position. After an error, the writer
-    /// must be opened again.
+    /// Commits `rows` together with the delivery engine's `position`, and drops those of people who
+    /// no longer exist. After an error, the writer must be opened again.
     pub(super) async fn write(
         &self,
         context: &Context,
@@ -95,7 +96,7 @@ impl OutcomeWriter {
     }
 }
 
-/// The rows of the ascending `people`, without `step`, `layer` and `value`.
+/// The outcome rows of the ascending `people`, without `step`, `layer` and `value`.
 pub(super) async fn read_outcomes(context: Context, people: &[OneId]) -> Result<Vec<OutcomeRow>> {
     let mut rows = Vec::new();
     let Some(name) = context.catalog().outcomes_table.clone() else {
@@ -144,8 +145,9 @@ fn outcome_row(batch: &RecordBatch, row: usize, oneid: OneId) -> Result<OutcomeR
     })
 }
 
-/// Only the identity repair after an undo or a table deletion removes people. Rows wait for it, so
-/// that none is attached to a person who is removed between this check and the commit.
+/// The rows whose people still exist. Fails during the identity repair after an undo or a table
+/// deletion, which removes people, so that no row is attached to a person who is removed between
+/// this check and the commit.
 async fn of_existing_people<'r>(
     context: &Context,
     rows: &'r [OutcomeRow],
@@ -188,7 +190,8 @@ fn record_batch(rows: &[&OutcomeRow]) -> Result<RecordBatch> {
     RecordBatch::try_from_iter(columns).map_err(malformed)
 }
 
-/// The event if it is the outcome of a message, so that `last(outcome)` skips other events.
+/// The row's `event` if it is the outcome of a message, and otherwise empty, so that
+/// `last(outcome)` skips other events.
 fn message_outcome(row: &OutcomeRow) -> &str {
     let mut outcomes = Outcome::ALL.into_iter();
     if !row.delivery.is_empty() && outcomes.any(|outcome| outcome.name() == row.event) {

@@ -34,7 +34,7 @@ use crate::{
     },
 };
 
-/// Shards that one read queries concurrently.
+/// The maximum number of shards that one read queries concurrently.
 const SHARD_CONCURRENCY: usize = 4;
 
 /// A snapshot, as one caller sees it.
@@ -44,14 +44,14 @@ pub(super) struct PeopleReader {
     pub(super) point: ReadPoint,
 }
 
-/// A set whose lists and rankings are resolved, and the values to return with each member.
+/// A bound segment expression, and the tags and identifiers to return with each member.
 pub(super) struct MemberQuery {
     bound: Bound,
     slots: Vec<u32>,
     identifier_types: Vec<String>,
 }
 
-/// Fields that are known to be valid at a snapshot.
+/// Reads fields of people at a snapshot, at which the fields have been validated.
 struct FieldReader {
     reader: PeopleReader,
     unrestricted: PeopleReader,
@@ -92,7 +92,8 @@ impl PeopleReader {
         Self::at(self.context.unrestricted(), &read).await
     }
 
-    /// Binds a set, the tags to return, and the identifier types to return after them.
+    /// Binds a segment expression, the tags to return, and the identifier types to return after
+    /// them.
     pub(super) fn query(
         &self,
         expr: &Expr,

@@ -46,8 +46,8 @@ pub(crate) async fn person_consent(
     Ok(found)
 }
 
-/// What the record of consent has about a person whom [`person_consent`] has accepted. The names of
-/// columns that the caller may not see are removed.
+/// The consent history of a person for whom [`person_consent`] has succeeded. The names of columns
+/// that the caller may not see are removed.
 ///
 /// # Errors
 /// Those of the leader.

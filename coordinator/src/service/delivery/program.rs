@@ -22,7 +22,7 @@ use crate::{
 const DEFAULT_DAYS: u32 = 30;
 const DAYS_MAX: u32 = 3_660;
 
-/// Reads a goal from JSON, which may be empty. Its table defaults to the purchase.
+/// Reads a goal from JSON, which may be empty. Its table defaults to the purchase event.
 ///
 /// # Errors
 /// Invalid, also if it needs a purchase and the caller sees none.
@@ -43,7 +43,7 @@ pub(crate) async fn requested_goal(context: &Context, json: &str) -> Result<Goal
     serde_json::from_value(Json::Object(keys)).map_err(unreadable)
 }
 
-/// What a send or a campaign without a goal is measured by, if the caller sees a purchase.
+/// The default goal of a send or a campaign: the purchase event, if the caller sees one.
 pub(crate) async fn purchase_goal(context: &Context) -> Option<Goal> {
     requested_goal(context, "").await.ok()
 }

@@ -17,7 +17,7 @@ use crate::{clock::now_micros, error::Result, service::Context};
 
 const HOUR: i64 = MICROS_PER_DAY / 24;
 
-/// A table that has had no rows for this long is no longer awaited.
+/// A table that has had no rows for this many microseconds is considered retired, not stalled.
 const RETIRED_AFTER: i64 = 2 * MICROS_PER_DAY;
 
 /// By table: the hour in which its gap without rows was last checked, and whether it was unusual.
@@ -74,7 +74,7 @@ fn last_writes(catalog: &Catalog, name: &str) -> Vec<(i64, Name)> {
     writes
 }
 
-/// Whether a table's last rows, of the time `written`, came from a load.
+/// Whether a table's last rows, written at the time `written`, came from a load and not a stream.
 fn is_loaded(catalog: &Catalog, table: &Name, written: i64) -> bool {
     let mut loads = catalog.load_quality.get(table).into_iter().flatten();
     loads.any(|load| load.at >= written)
@@ -112,9 +112,9 @@ pub(in crate::service) async fn silent_hours(
     Ok(unusual_silence(hours, now_micros() / HOUR))
 }
 
-/// The whole hours since the last of `hours`, if that gap is unusual: on each of the source's last
-/// 1 to 7 days, at least two of the same hours had rows. So a quiet night is normal, and a quiet
-/// morning is not.
+/// The whole hours from the last of `hours`, those in which rows arrived, to `now`, if that gap is
+/// unusual: on each of the source's last 1 to 7 days, at least two of the same hours had rows. So a
+/// quiet night is normal, and a quiet morning is not.
 fn unusual_silence(mut hours: Vec<i64>, now: i64) -> Option<i64> {
     hours.sort_unstable();
     hours.dedup();

@@ -22,7 +22,8 @@ use crate::{
     service::{Context, read::refusals::refusing},
 };
 
-/// Reads as the caller of its context. Only the leader can write.
+/// Reads and writes the outcome rows of slots, as the caller of its context. Only the leader
+/// writes.
 pub(in crate::service) struct SlotHost(pub(in crate::service) Context);
 
 impl SlotHost {

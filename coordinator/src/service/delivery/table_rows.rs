@@ -112,7 +112,7 @@ impl PeopleReader {
         Ok(())
     }
 
-    /// A table whose rows belong to people.
+    /// The schema of a table whose rows belong to people. A reference table is an error.
     pub(super) fn people_table(&self, name: &str) -> Result<TableSchema> {
         let table = self.point.named_table(name)?;
         if table.kind == TableKind::Reference {

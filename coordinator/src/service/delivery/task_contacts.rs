@@ -22,7 +22,7 @@ use crate::{
 pub(crate) struct TaskContact {
     pub(crate) name: Option<String>,
     pub(crate) state: PhoneState,
-    /// Leaves this module unmasked only through [`reveal_task_phone`].
+    /// The raw phone number, which leaves this module unmasked only through [`reveal_task_phone`].
     phone: Option<String>,
 }
 

@@ -16,7 +16,7 @@ use crate::{
     service::{Context, read::point::ReadRequest},
 };
 
-/// Number of recent undos that are searched.
+/// The maximum number of recent undos that are searched.
 const UNDOS_MAX: usize = 16;
 
 /// As [`tagma_delivery::Host::removed_oneids`].
@@ -69,7 +69,8 @@ fn former_oneids(map: &IdentityMap, person: OneId, undos: &[LogIndex]) -> Result
                 continue;
             };
             for oneid in [origin.oneid, map.forest().root_at(origin.oneid, before)] {
-                // One that still has identifiers is another person, whom the load gave a wrong one.
+                // A OneID that still has identifiers is another person, to whom the undone load had
+                // wrongly given this identifier.
                 if identifiers(map.forest().root(oneid))?.is_empty() {
                     former.extend(map.forest().subtree(oneid));
                 }
@@ -137,12 +138,14 @@ fn recent_undos<'a>(
     recent.collect()
 }
 
-/// Whether an entry is from the time `since` on, and the index before it is still readable.
+/// Whether the log entry at `index` is from the time `since` or later, and the index before it is
+/// still readable.
 fn is_recent(catalog: &Catalog, index: LogIndex, since: i64) -> bool {
     index > catalog.floor && catalog.arrival_time(index).is_some_and(|at| at.0 >= since)
 }
 
-/// The `owners` of the OneIDs that matched `expr` just before `index`.
+/// The people whose OneIDs matched `expr` just before `index`. `owners` maps each OneID to check to
+/// its current person.
 async fn members_before(
     context: &Context,
     index: LogIndex,

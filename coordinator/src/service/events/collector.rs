@@ -1,4 +1,4 @@
-//! Admits batches of events, and commits those that wait for the same table together.
+//! Admits batches of SDK events, and commits those that wait for the same table together.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -50,7 +50,7 @@ pub(crate) struct Collected {
     pub(crate) index: LogIndex,
 }
 
-/// The pending batches and the writers of all event tables.
+/// The pending batches and the writers of all tables of SDK events.
 pub(crate) struct Collector {
     budget: Arc<Semaphore>,
     queues: Mutex<HashMap<Name, Arc<TableQueue>>>,
@@ -64,7 +64,8 @@ struct TableQueue {
 struct Job {
     records: Records,
     reply: oneshot::Sender<Result<Collected>>,
-    /// Held until the commit, even if the client disconnects.
+    /// The batch's share of [`PENDING_BYTES_MAX`]. It is held until the commit, even if the client
+    /// disconnects.
     permit: Arc<OwnedSemaphorePermit>,
 }
 
@@ -140,8 +141,8 @@ impl Collector {
         Ok(total)
     }
 
-    /// Carries out the links of a committed batch. Repeated messages are included, because their
-    /// first request may have failed at this point.
+    /// Applies the identity links that a committed batch declares. Those of repeated messages are
+    /// included, because their first request may have failed at this point.
     async fn link(
         &self,
         linker: &Linker,
@@ -253,7 +254,8 @@ impl TableQueue {
     }
 }
 
-/// SDKs discard a batch after a client error, and a failed write is never the batch's fault.
+/// Makes the error of a write retryable. SDKs discard a batch after a client error, and a failed
+/// write is never the batch's fault.
 fn retryable(error: Error) -> Error {
     let error = match error.kind() {
         ErrorKind::NotLeader => return error,

@@ -1,4 +1,4 @@
-//! Carries out the links that messages declare, after their rows are committed.
+//! Applies the identity links that SDK messages declare, after their rows are committed.
 //!
 //! An identity is attached to an account by a row, under the ordinary identity rules. Everything
 //! else is a merge like an operator's, which needs a trusted sender. Each step follows from the
@@ -31,17 +31,17 @@ const KEPT_APART: &str = "they belong to different accounts, or an identity rule
 const SEPARATED: &str = "an operator has separated these people: see `tagma identity lift`";
 const TOO_MANY: &str = "too many people would be merged into one, so the ID is probably shared";
 
-/// What a link needs next.
+/// The next step in applying an identity link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Step {
     Done,
-    /// A row in the users table.
+    /// Write a row to the users table.
     Write,
     Merge(OneId, OneId),
     Reject(&'static str),
 }
 
-/// Links the people of one source.
+/// Applies the identity links of one source of SDK events.
 #[derive(Clone)]
 pub(super) struct Linker {
     pub(super) context: Context,
@@ -52,7 +52,7 @@ pub(super) struct Linker {
 pub(super) struct MergedLinks {
     /// The index of the last merge; zero if there was none.
     pub(super) index: LogIndex,
-    /// The dead letters of each table.
+    /// The rejected links, as dead letters of each table.
     pub(super) rejected: Vec<Records>,
 }
 
@@ -84,8 +84,8 @@ impl Linker {
         found.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
     }
 
-    /// Decides the merges of links whose rows are committed at `index`. Their earlier rows move in
-    /// the background.
+    /// Commits the merges for links whose rows are committed at `index`, or rejects the links. The
+    /// merged people's earlier rows move in the background.
     pub(super) async fn merge(&self, links: &[Link], index: LogIndex) -> Result<MergedLinks> {
         let mut index_of_merge = LogIndex::ZERO;
         let tables = [EventTable::Events, EventTable::Users];
@@ -178,7 +178,7 @@ impl Linker {
         }
     }
 
-    /// `None` for an identifier that is unknown, invalid, blocked or quarantined.
+    /// The person who has an identifier; `None` if it is unknown, invalid, blocked or quarantined.
     fn person(&self, map: &IdentityMap, identifier: &LinkedIdentifier) -> Result<Option<OneId>> {
         let (identifier_type, value) = identifier;
         let named = self.service().identifier(identifier_type.as_str(), value);

@@ -1,4 +1,4 @@
-//! The position of an event table's producer, which is committed with each write.
+//! The position of the producer of a table of SDK events, which is committed with each write.
 //!
 //! It is `PREVIOUS CURRENT [UNPARSED]`: the start times of the two generations of message IDs, in
 //! Unix microseconds, and the total number of unparsed values unless that is zero.
@@ -34,7 +34,8 @@ impl fmt::Display for Position {
     }
 }
 
-/// The total number of unparsed values that a producer has stored; 0 unless it writes events.
+/// The total number of values that did not fit their column, from a producer's position; 0 unless
+/// the producer writes SDK events.
 pub(crate) fn unparsed_values(producer: &str, position: &str) -> u64 {
     let position = Position::parse(position).filter(|_| producer.starts_with(PRODUCER_PREFIX));
     position.map_or(0, |position| position.unparsed)

@@ -1,4 +1,4 @@
-//! The IDs of a table's recent messages, in two generations.
+//! The IDs of a table's recent SDK messages, in two generations, for deduplication.
 //!
 //! Only the start times of the generations are stored, as the producer's position. The IDs
 //! themselves are a column of the rows, from which a new leader reads them.

@@ -1,4 +1,4 @@
-//! Which tables a write key reaches, and their creation and new columns.
+//! The tables to which a write key writes SDK events: their names, creation and new columns.
 
 use std::{collections::BTreeSet, slice};
 
@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// The sender of a request.
+/// The sender of SDK events.
 #[derive(Debug, Clone)]
 pub(crate) struct EventSource {
     /// The start of its tables' names.
@@ -30,7 +30,7 @@ pub(crate) struct EventSource {
     pub(super) is_trusted: bool,
 }
 
-/// The source of a write key's name: `my-shop.ios` writes to `my_shop`.
+/// The name of the event source that a write key writes to: `my-shop.ios` writes to `my_shop`.
 pub(crate) fn source_name(key_name: &str) -> Result<Name> {
     let source = key_name.split('.').next().unwrap_or_default();
     let name = Name::new(&source.replace('-', "_")).ok();
@@ -72,7 +72,7 @@ pub(crate) fn source_of(
     }
 }
 
-/// One table of a source.
+/// One table of a source of SDK events.
 pub(super) struct SourceTable {
     pub(super) name: Name,
     kind: EventTable,
@@ -91,7 +91,7 @@ impl SourceTable {
         }
     }
 
-    /// The definition, after creating the table if it does not exist.
+    /// The table's schema, after creating the table if it does not exist.
     pub(super) async fn ensure(&self, context: &Context) -> Result<TableSchema> {
         loop {
             let catalog = context.catalog();
@@ -120,7 +120,7 @@ impl SourceTable {
         }
     }
 
-    /// Adds those of `scales` that break no definition.
+    /// Widens decimal columns to `scales`, except where that would break a definition.
     pub(super) async fn widen(
         &self,
         context: &Context,

@@ -1,4 +1,4 @@
-//! Writes the events of one table as one producer, without repeated messages.
+//! Writes the SDK events of one table as one producer, without repeated messages.
 //!
 //! Opening the producer fences all earlier writes. If its sequence is then still the one that this
 //! node last committed, the IDs in memory are complete. Otherwise they are read from the table.
@@ -40,10 +40,10 @@ pub(super) struct Writer {
 
 struct Session {
     producer: OpenedProducer,
-    /// Changes if the table is deleted and created again.
+    /// The table's generation, which changes if the table is deleted and created again.
     generation: LogIndex,
     recent: RecentIds,
-    /// The total number of unparsed values.
+    /// The total number of values that did not fit their column.
     unparsed: u64,
     /// Whether the outcome of the last write is unknown.
     is_in_doubt: bool,

@@ -1,4 +1,5 @@
-//! Implements the traits of `tagma-host`. Each later area adds its feature's traits to these types.
+//! Implements the traits of `tagma-host`. Other service areas add their feature's traits to these
+//! types.
 
 mod node;
 mod snapshot;

@@ -19,7 +19,7 @@ use crate::{
     service::{Context, read::point::ReadRequest},
 };
 
-/// How long a commit waits for an index to be served before it makes earlier ones unreadable.
+/// How long a commit that advances the floor waits for the new floor to be served.
 const SERVED_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// This coordinator, acting for the caller of its context.
@@ -60,7 +60,8 @@ impl NodeHost {
         NodeSnapshot::open(&self.context, &self.read).await
     }
 
-    /// Where garbage collection expects the objects of this term's records, of any feature.
+    /// The key prefix under which garbage collection expects the objects of this term's records, of
+    /// any feature.
     pub(in crate::service) fn object_prefix(&self) -> String {
         format!("delivery/{:016}", self.term.0)
     }

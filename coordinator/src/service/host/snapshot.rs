@@ -23,7 +23,8 @@ use crate::{
 pub(crate) struct NodeSnapshot {
     pub(in crate::service) context: Context,
     pub(in crate::service) point: ReadPoint,
-    /// A tag run waits for no permit, because it has no caller who could retry.
+    /// Whether a tag run reads this snapshot. It then needs no admission permit, because it has no
+    /// caller who could retry.
     pub(in crate::service) is_run: bool,
     /// Caches that last as long as the snapshot.
     pub(in crate::service) caches: Arc<AreaStates>,

@@ -9,7 +9,7 @@ use tagma_journal::identifiers_of;
 
 use crate::{error::Result, query::Leavers, service::Context};
 
-/// People of one shard whose dropped identifiers are read by one call.
+/// The maximum number of people of one shard whose dropped identifiers one worker call reads.
 const PEOPLE_PER_CALL: u32 = 1 << 16;
 
 /// A pass over the dropped identifiers of all people.

@@ -28,24 +28,25 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Delay between attempts. Each one drains the sequencer, so they must not follow every entry.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
-/// The number of OneIDs that one entry skips.
+/// The maximum number of OneIDs that one log entry skips.
 const SKIPPED_PER_ENTRY: u64 = 250_000;
 
 /// What an erasure covered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Erased {
-    /// The entry's index.
+    /// The index of the erasure's log entry.
     pub(crate) index: LogIndex,
     /// The people and their aliases, ascending.
     pub(crate) people: Vec<OneId>,
-    /// Their identifiers and the blocked ones, without those in quarantine, ascending.
+    /// The hashes of their identifiers and of the blocked ones, except those in quarantine,
+    /// ascending.
     pub(crate) identifiers: Vec<IdentifierHash>,
 }
 
 /// Connects [`purge`] to the task that writes checkpoints.
 #[derive(Default)]
 pub(crate) struct MapPurge {
-    /// The index through which the map is to be purged.
+    /// The index through which the identity map is to be purged.
     pub(crate) requested: watch::Sender<LogIndex>,
     /// The bytes that the task has written, or its error, until [`purge`] reports them. The task
     /// holds the lock while it writes.
@@ -71,7 +72,7 @@ impl UndoDamage {
         }
     }
 
-    /// Fails with Corrupt if an attempt has done so after `since`.
+    /// Fails with Corrupt if a damaged object has failed an attempt at the repair since `since`.
     pub(crate) fn check(context: &Context, since: Instant) -> Result<()> {
         let last = context.state::<Self>().0.lock().clone();
         let Some((_, problem)) = last.filter(|(at, _)| *at >= since) else {
@@ -87,8 +88,8 @@ impl UndoDamage {
     }
 }
 
-/// Hides people at every index, and returns when that is committed. A repeated request returns the
-/// first entry; its lists are empty if that entry has left the journal.
+/// Erases people, which hides them at every index, and returns when that is committed. A repeated
+/// request returns the first entry; its lists are empty if that entry has left the journal.
 ///
 /// # Errors
 /// Conflict if a preview is outdated, Invalid for too many people, Unavailable if they could still
@@ -150,8 +151,9 @@ pub(crate) async fn skip_oneids(context: &Context, total: u64) -> Result<()> {
     Ok(())
 }
 
-/// Requests a checkpoint without the people who were erased up to `through`. It is done when this
-/// coordinator has switched to it. Garbage collection deletes the earlier checkpoints.
+/// Requests a checkpoint of the identity map without the people who were erased up to `through`. It
+/// is done when this coordinator has switched to it. Garbage collection deletes the earlier
+/// checkpoints.
 ///
 /// # Errors
 /// Those of the last attempt to write the checkpoint; the next call tries again.
@@ -179,7 +181,8 @@ fn change(context: &Context, erasure: Erasure) -> PeopleChange {
     }
 }
 
-/// Submits a change until the sequencer accepts it, and returns the entry's index.
+/// Submits a change, retries temporary failures for up to [`WAIT_TIMEOUT`], and returns the index
+/// of its log entry.
 async fn commit(
     context: &Context,
     change: &(dyn Fn() -> PeopleChange + Sync),

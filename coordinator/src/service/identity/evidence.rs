@@ -27,13 +27,13 @@ use crate::{
 /// The source of an identifier or a merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Evidence {
-    /// File or producer.
+    /// The name of the file or producer that the row came from.
     pub(crate) source: String,
-    /// The row number in the source.
+    /// The row number in the source; 0 for an operator's change.
     pub(crate) source_row: u64,
     /// The log entry that committed the row.
     pub(crate) index: LogIndex,
-    /// Its commit time, where that is still known.
+    /// The commit time of that entry, if it is still known.
     pub(crate) at: Option<AsOf>,
     /// The index at which the row's load was undone, if it was. Other rows then support the fact.
     pub(crate) undone: Option<LogIndex>,
@@ -54,23 +54,23 @@ pub(crate) struct KnownIdentifier {
 pub(crate) struct KnownMerge {
     pub(crate) loser: i64,
     pub(crate) survivor: i64,
-    /// Type and value of the identifier that matched the loser.
+    /// The type of the identifier that matched the loser; `value` is its value.
     pub(crate) kind: String,
     pub(crate) value: String,
     pub(crate) evidence: Evidence,
-    /// When the loser's rows moved.
+    /// The index at which the loser's rows moved to the survivor, if they have.
     pub(crate) landed: Option<LogIndex>,
-    /// When the merge was undone.
+    /// The index at which the merge was undone, if it was.
     pub(crate) undone: Option<LogIndex>,
 }
 
-/// A person with all evidence.
+/// A person's identifiers and merges, with their evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Explained {
     pub(crate) oneid: OneId,
-    /// In order of arrival.
+    /// The identifiers, in the order in which they arrived.
     pub(crate) identifiers: Vec<KnownIdentifier>,
-    /// In order of decision.
+    /// The merges, in the order in which they were decided.
     pub(crate) merges: Vec<KnownMerge>,
     pub(crate) index: LogIndex,
 }
@@ -85,7 +85,8 @@ impl IdentityService {
         self.evidence(oneid, index).await
     }
 
-    /// The same without checking that the person exists and is in the caller's row scope.
+    /// As [`Self::explain`], without checking that the person exists and is in the caller's row
+    /// scope.
     pub(in crate::service) async fn evidence(
         &self,
         oneid: OneId,
@@ -135,7 +136,7 @@ impl IdentityService {
     }
 }
 
-/// A row about an identifier.
+/// A row of the built-in table of identifiers.
 struct IdentifierRow {
     arrival: i64,
     known: KnownIdentifier,
@@ -162,7 +163,7 @@ fn still_known(mut told: Vec<IdentifierRow>) -> Vec<KnownIdentifier> {
     identifiers
 }
 
-/// The columns that both tables have.
+/// The columns of a batch that the built-in tables of identifiers and of merges both have.
 struct Rows<'a> {
     batch: &'a RecordBatch,
     catalog: &'a Catalog,

@@ -1,4 +1,5 @@
-//! Commits what a [`HistoryScan`] has found, behind a write barrier.
+//! Commits the re-resolution of the people whom a [`HistoryScan`] has found, behind a write
+//! barrier.
 
 use std::{
     collections::BTreeSet,
@@ -19,8 +20,8 @@ use crate::{
 /// The longest wait for rows that are being moved.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Maximum time for reading the rows of several groups together: half of the write barrier's
-/// timeout.
+/// Maximum time for reading the rows of several groups of people together: half of the write
+/// barrier's timeout.
 const READING_MAX: Duration = Duration::from_secs(5);
 
 /// Re-resolves the people of `part`, and returns how many stay unchanged because they have too many

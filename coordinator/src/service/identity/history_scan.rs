@@ -1,4 +1,4 @@
-//! Reads people's stored rows, to find whom changed rules affect and how.
+//! Reads people's stored rows, to find whom changed identity rules affect and how.
 //!
 //! Owns how the rows are found and read, in batches of people. The preview and the actual
 //! re-resolution both use [`HistoryScan::look`].
@@ -30,22 +30,23 @@ use crate::{
     service::Context,
 };
 
-/// People of one shard whose dropped identifiers are read by one call.
+/// The maximum number of people of one shard whose dropped identifiers one worker call reads.
 const PEOPLE_PER_CALL: u32 = 1 << 16;
 
-/// People of one shard who get their digests by one entry.
+/// The maximum number of people of one shard who get their digests in one log entry. It is also the
+/// page size when whole rows are read.
 const PEOPLE_PER_ENTRY: u32 = 1 << 14;
 
 /// Maximum number of people whose rows are read together, unless a single group is larger.
 const PEOPLE_AT_ONCE: usize = 4_096;
 
-/// Rows of tables as a worker sends them.
+/// Rows from a worker: each table's name with an Arrow IPC stream.
 pub(crate) type Tables = Vec<(Name, Bytes)>;
 
-/// Groups of people, each of which must be re-resolved together.
+/// Groups of people. The people of one group must be re-resolved together.
 pub(crate) type Groups = Vec<Concerned>;
 
-/// A scan of people's stored rows at an index, under the rules of a catalog.
+/// A scan of people's stored rows at an index, under the identity rules of a catalog.
 pub(crate) struct HistoryScan<'a> {
     pub(crate) context: &'a Context,
     /// The current catalog, for shard placement and pending merges.
@@ -231,7 +232,8 @@ impl<'a> HistoryScan<'a> {
         people.iter().copied().chain(theirs).collect()
     }
 
-    /// All rows of people, of every shard.
+    /// The rows of `people` in all tables, from every shard. With `hidden_only`, rows of declared
+    /// tables have only their hidden columns.
     ///
     /// # Errors
     /// Exhausted if there are too many rows; errors of the workers.
@@ -288,7 +290,8 @@ impl<'a> HistoryScan<'a> {
     }
 }
 
-/// Packs consecutive groups into parts of up to [`PEOPLE_AT_ONCE`] people.
+/// Packs consecutive groups into parts of up to [`PEOPLE_AT_ONCE`] people. A larger group is a part
+/// of its own.
 fn parts(groups: Groups) -> Vec<Groups> {
     let mut parts: Vec<Groups> = Vec::new();
     let mut people = usize::MAX;

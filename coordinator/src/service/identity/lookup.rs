@@ -26,8 +26,8 @@ pub(crate) struct IdentityService {
     context: Context,
 }
 
-/// The prepared rule of each identifier type by name, with the index of the definitions that it was
-/// made from. Preparing one normalizes its blocked values and compiles its patterns.
+/// The compiled [`TypeRule`] of each identifier type by name, with the index of the definitions
+/// that it was made from. Compiling one normalizes its blocked values and builds its patterns.
 #[derive(Default)]
 struct TypeRules(Mutex<BTreeMap<String, (LogIndex, Arc<TypeRule>)>>);
 
@@ -147,7 +147,8 @@ impl IdentityService {
         Ok(answer.alive && answer.holds.first() == Some(&true))
     }
 
-    /// As [`IdentityService::person`], but whether or not the person is in the caller's row scope.
+    /// As [`IdentityService::person`], but without the check of the row scope, the audit note and
+    /// the charge to the daily budget.
     pub(in crate::service) async fn any_person(
         &self,
         name: &PersonName,

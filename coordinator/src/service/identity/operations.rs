@@ -40,7 +40,7 @@ pub(crate) enum Operation {
 /// A change of people whose rows have moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AppliedChange {
-    /// The people concerned, and the index of the decision.
+    /// The people concerned, and the index of the log entry that decided the change.
     pub(crate) changed: PeopleChanged,
     /// The index from which all rows have moved.
     pub(crate) landed: LogIndex,
@@ -131,7 +131,8 @@ impl IdentityService {
         Ok(NamedPerson::Identifier(forms.swap_remove(known)))
     }
 
-    /// An identifier and its other forms. A digest has some only if its person has the plain value.
+    /// An identifier and its hashed forms. For a digest, the plain value and its other digests are
+    /// added only if the digest's person has the plain value.
     async fn all_forms(&self, name: &PersonName) -> Result<Vec<NamedIdentifier>> {
         let (context, mut forms) = (self.context(), self.written(name)?);
         let catalog = context.catalog();

@@ -20,9 +20,9 @@ const LIMIT_MAX: u32 = 1_000;
 /// An identifier in quarantine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct QuarantinedIdentifier {
-    /// `None` if neither the map nor a stored row has it.
+    /// The identifier's type; `None` if neither the identity map nor a stored row has it.
     pub(crate) identifier_type: Option<String>,
-    /// Masked as the caller requires; `None` if no stored row has it.
+    /// The value, masked as the caller requires; `None` if no stored row has it.
     pub(crate) value: Option<String>,
     /// The type whose sharing limit it exceeded; `None`: it reached the merge threshold.
     pub(crate) stronger_type: Option<String>,
@@ -30,7 +30,7 @@ pub(crate) struct QuarantinedIdentifier {
     pub(crate) owner: Option<OneId>,
 }
 
-/// Some of the identifiers in quarantine.
+/// A page of the identifiers in quarantine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct QuarantinePage {
     pub(crate) identifiers: Vec<QuarantinedIdentifier>,
@@ -43,7 +43,7 @@ struct ValueRecovery<'a> {
     catalog: &'a Catalog,
     index: LogIndex,
     missing: BTreeSet<IdentifierHash>,
-    /// Types and values.
+    /// The type and value of each hash that has been found.
     found: BTreeMap<IdentifierHash, (String, String)>,
 }
 
@@ -115,7 +115,8 @@ pub(super) fn page_size(limit: Option<u32>) -> Result<usize> {
     Ok(limit as usize)
 }
 
-/// Those beyond a sharing limit, newest first, and then those at a merge threshold.
+/// The quarantined identifiers: those beyond a sharing limit, newest first, and then those that
+/// reached a merge threshold.
 fn quarantined_hashes(context: &Context) -> Vec<(IdentifierHash, Option<SharedValue>)> {
     let map = context.directory.snapshot();
     let sharing = map.forest().sharing();

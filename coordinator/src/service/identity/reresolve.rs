@@ -31,7 +31,7 @@ use crate::{
     service::{Context, read::child_placement::children_placed_within},
 };
 
-/// Longest time for which one call waits.
+/// The longest time for which one call waits for a re-resolution to finish.
 const RERESOLVE_STEP: Duration = Duration::from_secs(2);
 
 /// How long a count of people waits for the shards to reach the newest index.
@@ -98,7 +98,7 @@ pub(in crate::service) async fn foretell(
     Ok(foreseen)
 }
 
-/// Adds one part to the preview, halving it while it has too many rows.
+/// Adds one part, a list of groups of people, to the preview. Halves it while it has too many rows.
 async fn preview_part(
     reading: &HistoryScan<'_>,
     part: Groups,

@@ -14,7 +14,7 @@ const ONEID: &str = "oneid";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LookupOutcome {
     Found(OneId),
-    /// Also for a person outside the caller's row scope.
+    /// No person has the value, or that person is outside the caller's row scope.
     NotFound,
     /// The value is invalid or blocked for the type.
     Unusable,
@@ -25,7 +25,7 @@ pub(crate) enum LookupOutcome {
 pub(crate) struct FoundPerson {
     pub(crate) oneid: OneId,
     pub(crate) matched_types: Vec<String>,
-    /// Types and values, masked as the caller requires.
+    /// The type and value of each of the person's identifiers, masked as the caller requires.
     pub(crate) identifiers: Vec<(String, String)>,
 }
 
@@ -103,7 +103,7 @@ impl IdentityService {
         Ok(people)
     }
 
-    /// The names of the types, and the value without a type prefix.
+    /// The names of the identifier types to try, and the value without a type prefix.
     fn types_to_try<'a>(&self, value: &'a str) -> (Vec<String>, &'a str) {
         let catalog = self.context().catalog();
         let mut declared: Vec<&IdentifierType> = catalog.identifiers.values().collect();

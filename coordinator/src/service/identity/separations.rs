@@ -1,4 +1,5 @@
-//! Regroups separated people: after an unmerge, and for all separations on request.
+//! Regroups separated people, which moves misplaced identifiers and rows to the right person. It
+//! runs after an unmerge, and for all separations on request.
 
 use std::{
     collections::BTreeSet,
@@ -23,10 +24,10 @@ use super::{
 };
 use crate::{clock::now_micros, error::Result, proposal::propose_accepted, service::Context};
 
-/// The time after which a call starts on no further separation.
+/// The time after which a call of `repair_separations` examines no further separation.
 const CALL_TIME: Duration = Duration::from_secs(2);
 
-/// The leader completes the interrupted unmerges of this period.
+/// How far back the leader looks for interrupted unmerges to complete, in microseconds.
 const RECENT_MICROS: i64 = 7 * MICROS_PER_DAY;
 
 /// The record `unmerge/INDEX` marks a recent unmerge as complete, and says whether it needed
@@ -45,10 +46,10 @@ pub(crate) struct SeparatedPair {
     pub(crate) is_too_large: bool,
 }
 
-/// The result of one call.
+/// The result of one call of [`IdentityService::repair_separations`].
 pub(crate) struct SeparationRepairs {
     pub(crate) pairs: Vec<SeparatedPair>,
-    /// `None` after the last separation.
+    /// The `offset` for the next call; `None` after the last separation.
     pub(crate) next_offset: Option<usize>,
     pub(crate) index: LogIndex,
 }

@@ -15,7 +15,7 @@ const OTHERS_MAX: usize = 20;
 pub(crate) struct OwnedIdentifier {
     pub(crate) owner: OneId,
     pub(crate) identifier_type: String,
-    /// In a page, it is masked as the caller requires.
+    /// The identifier's value. In a [`SharedPage`], it is masked as the caller requires.
     pub(crate) value: String,
 }
 

@@ -27,11 +27,11 @@ const EXAMPLES_MAX: usize = 10;
 /// The identifiers that some loads quarantined.
 #[derive(Debug, Default)]
 pub(crate) struct QuarantineReport {
-    /// How many there are.
+    /// The number of quarantined identifiers.
     pub(crate) count: u64,
     /// How many of them still link people, who have too many rows to be split.
     pub(crate) unsplit: u64,
-    /// The first ones.
+    /// The first of them, at most [`EXAMPLES_MAX`].
     pub(crate) examples: Vec<QuarantinedValue>,
 }
 
@@ -39,13 +39,14 @@ pub(crate) struct QuarantineReport {
 #[derive(Debug)]
 pub(crate) struct QuarantinedValue {
     pub(crate) identifier_type: String,
-    /// Masked if authentication is on; `None` if it was not found or the caller has a row scope.
+    /// The value, masked if authentication is on; `None` if it was not found or the caller has a
+    /// row scope.
     pub(crate) value: Option<String>,
     pub(crate) stronger_type: String,
 }
 
-/// The people of all shared values that were quarantined up to this index have been split.
-/// It advances on the leader.
+/// A log index such that, for every identifier that exceeded its sharing limit up to it, the people
+/// whom it linked have been split. It advances on the leader.
 #[derive(Default)]
 pub(crate) struct SplitProgress(pub(crate) watch::Sender<LogIndex>);
 
@@ -56,7 +57,8 @@ impl SplitProgress {
     }
 }
 
-/// Shared values that were quarantined up to `through` and have not been handled yet.
+/// The number of identifiers that exceeded their sharing limit up to `through`, and whose people
+/// have not been split yet.
 pub(in crate::service) fn pending_splits(context: &Context, through: LogIndex) -> u64 {
     let (map, after) = (
         context.directory.snapshot(),
@@ -78,7 +80,7 @@ pub(in crate::service) async fn splits_applied(context: &Context, through: LogIn
 }
 
 impl IdentityService {
-    /// The identifiers that records of `producers` took beyond their sharing limit.
+    /// The identifiers that exceeded their sharing limit because of rows from `producers`.
     ///
     /// # Errors
     /// If reading from a worker or the identity map fails.
@@ -144,7 +146,8 @@ impl IdentityService {
         })
     }
 
-    /// Finds the value in the built-in tables, among the rows of the person who had it first.
+    /// Finds the value of a shared identifier in the built-in tables, among the rows of the person
+    /// who had it first.
     async fn stored_value(
         &self,
         catalog: &Catalog,

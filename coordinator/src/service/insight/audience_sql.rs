@@ -19,7 +19,7 @@ use crate::service::{
     },
 };
 
-/// SQL over the people of one set who are in the caller's row scope.
+/// SQL over the people of one audience who are in the caller's row scope.
 pub(super) struct RestrictedSql {
     context: Context,
     snapshot: SqlSnapshot,

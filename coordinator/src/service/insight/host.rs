@@ -1,4 +1,4 @@
-//! Implements `Host`: opens snapshots and caches counts.
+//! Implements `tagma_insight::Host`: opens snapshots and caches counts.
 
 use std::sync::Arc;
 

@@ -23,7 +23,8 @@ use crate::{
     },
 };
 
-/// The approximate number of people that a campaign's step reads. A larger audience is sampled.
+/// The approximate maximum number of people that the dry run of a campaign's step reads. A larger
+/// audience is sampled.
 const SAMPLE_PEOPLE: u64 = 100_000;
 /// The most buckets into which a sample divides an audience.
 const SAMPLE_BUCKETS_MAX: u64 = 1_000;
@@ -34,7 +35,7 @@ const CONTENT_CHARS_MAX: usize = 300;
 pub(crate) struct Action {
     pub(crate) title: Message,
     pub(crate) plan: DeliveryPlan,
-    /// Its content, and the owners of a task.
+    /// Lines of the summary that describe its content, and the owners of a task.
     pub(crate) facts: Vec<Message>,
 }
 
@@ -44,7 +45,7 @@ pub(crate) struct Actions {
     pub(crate) actions: Vec<Action>,
     /// Facts about the launch as a whole.
     pub(crate) facts: Vec<Message>,
-    /// What stops the launch. There are no actions then.
+    /// The error that stops the launch, if any. There are no actions then.
     pub(crate) error: Option<Message>,
 }
 
@@ -73,7 +74,8 @@ async fn dry_run(context: &Context, launch: Launch<'_>) -> Result<Actions> {
             let plan = engine.plan_delivery(&context.author(), spec).await?;
             planned.actions.push(delivery(spec, plan));
         }
-        // The number can come from data above the caller's clearance.
+        // This needs a permission, because the number of omitted people can come from data above
+        // the caller's clearance.
         Launch::Export(audience, usage) if context.caller.allows(Permission::ListMembers) => {
             let omission = usage.omission(context, audience).await?;
             planned.facts.extend(omission);
@@ -143,7 +145,7 @@ struct StepPlanner<'a> {
 }
 
 impl StepPlanner<'_> {
-    /// The step's task, or its message and that one's fallback.
+    /// The planned actions of a step: its task, or its message and that message's fallback.
     async fn actions(&self, step: &Step, audience: &str) -> Result<Vec<Action>> {
         let Self {
             engine,
@@ -226,7 +228,8 @@ fn purpose(purpose: DeliveryPurpose) -> Message {
     }
 }
 
-/// The topic, and the templates of a message and of its variants or the tags of a sync.
+/// The summary lines for a delivery's topic, the templates of its message and variants, and the
+/// tags of a sync.
 fn contents(spec: &DeliverySpec) -> Vec<Message> {
     let line = |field: &str, value: &Json| match value {
         Json::String(text) => content(field, text),
@@ -258,7 +261,8 @@ fn content(field: &str, source: &str) -> Message {
     message!("launch_content", "{field}: {text}", field, text)
 }
 
-/// The owners with the most tasks, then the rest, and the tasks without one.
+/// Summary lines with the number of tasks: of the owners who have the most, of all other owners,
+/// and without an owner.
 fn owner_lines(mut owners: BTreeMap<String, u64>, scale: u64) -> Vec<Message> {
     let unowned = owners.remove("");
     let mut owners = Vec::from_iter(owners);

@@ -68,7 +68,8 @@ pub(crate) fn check_quiet_hours(catalog: &Catalog, channel: &ChannelDocument) ->
     Err(Error::new(ErrorKind::Invalid, message))
 }
 
-/// A row of a `keyed` table can change while its entry waits. `catalog` is the caller's.
+/// Rejects a campaign that starts on a `keyed` table and waits, if nothing says which rows are
+/// cancelled: a row can change while its entry waits. `catalog` is the caller's view.
 fn check_cancel(catalog: &Catalog, spec: &CampaignSpec) -> Result<()> {
     let start = spec.event_start().filter(|start| start.cancel.is_none());
     let table = start.and_then(|one| catalog.table_at(&one.table.to_lowercase(), catalog.applied));

@@ -22,7 +22,8 @@ use crate::{
     },
 };
 
-/// A date is a placeholder if at least this many people have it, and at least one in this many.
+/// A date is suspected to be a placeholder if at least this many people have it, and at least one
+/// in this many of those who have a date.
 const PLACEHOLDER_PEOPLE: u64 = 20;
 
 /// A table counts as regularly loaded if it has rows on this many of the last 35 days.
@@ -42,7 +43,8 @@ pub(super) async fn counted(
     Ok((answer.counts.last().copied().unwrap_or(0), warnings))
 }
 
-/// The tables behind `exprs` whose connector has stopped, or whose rows are overdue.
+/// Warns of the tables that `exprs` read whose connector is paused or failing, or whose rows are
+/// overdue.
 pub(super) async fn late_sources(
     context: &Context,
     point: &ReadPoint,
@@ -76,8 +78,9 @@ pub(super) async fn late_sources(
     Ok(warnings)
 }
 
-/// A warning if a table has been without rows for longer than at any time in the last 35 days.
-/// A day's rows are due at 08:00 on the next day, which allows for a nightly file.
+/// A warning if a regularly loaded table has been without rows for more days than at any time in
+/// the last 35, or for unusually many hours. A day's rows are due at 08:00 on the next day, which
+/// allows for a nightly file.
 async fn overdue_rows(
     context: &Context,
     point: &ReadPoint,

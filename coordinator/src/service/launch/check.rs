@@ -45,12 +45,13 @@ pub(crate) enum Launch<'a> {
     Campaign(&'a CampaignSpec),
 }
 
-/// The result of the check.
+/// The result of the launch check.
 #[derive(Default)]
 pub(crate) struct Checklist {
     /// Each topic that applies, with its warnings.
     pub(crate) topics: Vec<(&'static str, Vec<Message>)>,
-    /// The topics that have nothing to check, because nothing is set.
+    /// The topics for which nothing is configured, such as a goal, so that there is nothing to
+    /// check.
     pub(crate) unset: BTreeSet<&'static str>,
     /// Whether the policy makes warnings errors.
     pub(crate) is_strict: bool,
@@ -124,7 +125,7 @@ pub(crate) async fn enforce_launch_check(
 ) -> Result<Vec<Message>> {
     reject_unworkable(context, launch).await?;
     let is_strict = is_strict(context)?;
-    // The warnings say how many people have a value.
+    // The warnings need `count`, because they can say how many people have a value.
     let may_count = context.caller.allows(Permission::Count);
     let checklist = match check_launch(context, launch).await {
         Ok(checklist) => checklist,
@@ -191,7 +192,7 @@ fn is_strict(context: &Context) -> Result<bool> {
 }
 
 impl Checker<'_> {
-    /// Notes that a topic applies, with these findings.
+    /// Adds a topic to the checklist, with the warnings in `found` that it does not have yet.
     fn add(&mut self, topic: &'static str, found: impl IntoIterator<Item = Message>) {
         let position = self.topics.iter().position(|(own, _)| *own == topic);
         let position = position.unwrap_or_else(|| {
@@ -246,7 +247,7 @@ impl Checker<'_> {
             .inputs(DeliveryInputs::of_campaign(spec), yearly)
             .await?;
         if matches!(spec.start, Start::Enters(_) | Start::Event(_)) {
-            // How many will enter is unknown.
+            // The number of people who will enter is unknown, so assume one.
             people = 1;
         }
         self.goal(spec.goal.as_ref(), spec.holdout).await?;
@@ -266,8 +267,8 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Checks the inputs, and returns the size of the first one, which is the audience. `dates` are
-    /// the tags that are read as yearly dates.
+    /// Checks the expressions that a launch reads, and returns the size of the first one, which is
+    /// the audience. `dates` are the tags that are read as yearly dates.
     async fn inputs(&mut self, inputs: DeliveryInputs, mut dates: BTreeSet<Name>) -> Result<u64> {
         let mut exprs: Vec<Expr> = Vec::new();
         let mut audience = None;

@@ -87,7 +87,7 @@ pub(super) async fn contact_media(
         let kind = kind.filter(|kind| details.is_contact_type(kind));
         found.extend(kind.map(media_of_type));
     }
-    // The values count whatever the caller's row scope is.
+    // Sample all people's values, regardless of the caller's row scope.
     let system = context.acting_for(Arc::default());
     for name in tags {
         let tag = catalog.tag_called(&name.to_lowercase(), catalog.applied);
@@ -107,7 +107,8 @@ fn media_of_type(kind: &IdentifierType) -> Media {
     }
 }
 
-/// Whether a name such as `store_hotline` is not personal even with an e-mail address as its value.
+/// Whether a name, such as `store_hotline`, describes a contact of the business and not of a
+/// person, even if its value is an e-mail address.
 fn is_of_business(name: &Name) -> bool {
     !looks_sensitive(name.as_str(), "someone@example.com")
 }
@@ -161,7 +162,8 @@ fn are_contacts(rules: &IdentifierRules, name: &Name, values: &BTreeSet<String>)
 }
 
 impl ContactDetails<'_> {
-    /// A tag that has no values yet is judged by the columns that it reads.
+    /// The media by which a tag's values can reach a customer; `None` if they are not contact
+    /// details. A tag that has no values yet is judged by the columns that it reads.
     async fn media_of_tag(&self, system: &Context, tag: &TagDefinition) -> Result<Option<Media>> {
         let mut is_contact = self.is_tag(&tag.name);
         if !is_contact && is_of_business(&tag.name) {
@@ -211,7 +213,8 @@ impl ContactDetails<'_> {
         kind.is_some_and(|kind| self.is_contact_type(kind))
     }
 
-    /// Digests count, because advertising platforms reach people by them.
+    /// Whether an identifier type holds contact details. Digests count, because advertising
+    /// platforms reach people by them.
     fn is_contact_type(&self, kind: &IdentifierType) -> bool {
         use Normalizer::{Email, Md5, Phone, Sha256};
         let mut tables = self.catalog.tables.values().filter_map(|one| one.current());
@@ -223,7 +226,8 @@ impl ContactDetails<'_> {
             })
     }
 
-    /// Whether a channel reads the column, or its name or header says what it holds.
+    /// Whether a channel takes its addresses from the column, or its name or header suggests
+    /// contact details.
     fn is_address(&self, table: &Name, column: &Name) -> bool {
         let schema = self.catalog.table_at(table.as_str(), self.catalog.applied);
         let header = schema.and_then(|schema| schema.display_names.get(column));
@@ -240,7 +244,8 @@ impl ContactDetails<'_> {
             || identifiers.any(|(kind, own)| own == column && self.is_identifier(kind.as_str()))
     }
 
-    /// Follows a tag down to its columns, through the tags that can pass a value on.
+    /// Whether a tag is, or derives from, a tag or column with contact details. It follows only the
+    /// tags that can pass such a value on.
     fn is_tag(&self, tag: &Name) -> bool {
         let mut open = vec![tag.to_string()];
         let mut seen = BTreeSet::new();
@@ -271,7 +276,8 @@ impl ContactDetails<'_> {
     }
 }
 
-/// False for flags, times, computed numbers and the fixed values of rules, whatever they read.
+/// Whether a tag's values can be contact details. False for flags, times, computed numbers and the
+/// fixed values of rules, whatever they read.
 fn can_hold_contact(tag: &TagDefinition) -> bool {
     match tag.kind {
         TagKind::Text | TagKind::Category | TagKind::Set => tag.rules.is_empty(),

@@ -1,5 +1,5 @@
-//! Whom an export omits for its purpose. Only the leader has the record of consent, by which sends
-//! are judged too.
+//! Which people an export omits because of its purpose. The consent record, which also governs
+//! sends, is only on the leader.
 
 use tagma_core::{
     ErrorKind, Message, OneId,
@@ -29,11 +29,11 @@ use crate::{
 /// What an export is for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExportUse {
-    /// `None`: not stated.
+    /// The purpose of the export; `None` if it is not stated.
     pub(crate) purpose: Option<DeliveryPurpose>,
-    /// Whether a partner gets it.
+    /// Whether a third party gets the export.
     pub(crate) third_party: bool,
-    /// Whether it stays inside the business.
+    /// Whether the export stays inside the business.
     pub(crate) internal: bool,
     /// The media by which its columns can reach a customer.
     pub(crate) media: Media,

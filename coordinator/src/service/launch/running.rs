@@ -39,7 +39,7 @@ pub(crate) async fn delivery_warnings(context: &Context, delivery: &DeliveryView
 /// What drawing a control group of `percent` would delete from the sets of running syncs.
 ///
 /// # Errors
-/// NotLeader; Invalid for the share.
+/// NotLeader; Invalid for a `percent` that is out of range.
 pub(crate) async fn check_control_group(context: &Context, percent: f64) -> Result<Checklist> {
     let engine = LeaderEngine::get(context).await?;
     let access = context.delivery_access().await;

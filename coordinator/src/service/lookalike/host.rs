@@ -1,4 +1,5 @@
-//! Implements `Host` and `Snapshot`: resolves a source audience, and reads and saves people.
+//! Implements the traits of `tagma-lookalike`: resolves a source audience, and reads and saves
+//! people.
 
 use futures::TryStreamExt;
 use tagma_core::{

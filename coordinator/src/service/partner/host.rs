@@ -1,4 +1,4 @@
-//! Implements `Host` and `Snapshot`: scans identifiers, and creates and deletes lists.
+//! Implements the traits of `tagma-partner`: scans identifiers, and creates and deletes lists.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! The people whose erasure an app has requested.
 //!
 //! A request is stored as the dead letter of its message, so it needs no store of its own: the
-//! erasure removes it, and it expires otherwise. A dismissal records the number of the last letter.
+//! erasure removes it, and it expires otherwise. A dismissal records the number of the person's
+//! last such dead letter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +34,7 @@ const DISMISSED_KEY: &str = "privacy/dismissed-requests";
 /// The first open request for one person.
 pub(crate) struct DeletionRequest {
     pub(crate) oneid: OneId,
-    /// The events table of the write key.
+    /// The events table of the write key that sent the request.
     pub(crate) table: String,
     pub(crate) received: Option<AsOf>,
     letter: i64,
@@ -47,7 +48,7 @@ struct PersonRequests {
     last: i64,
 }
 
-/// The oldest requests that name an existing person, and whether there are more.
+/// The oldest open deletion requests that name an existing person, and whether there are more.
 ///
 /// # Errors
 /// Unavailable if a shard cannot be read.
@@ -61,7 +62,7 @@ pub(crate) async fn deletion_requests(context: &Context) -> Result<(Vec<Deletion
     Ok((requests, has_more))
 }
 
-/// Dismisses the requests that have arrived for a person.
+/// Dismisses the deletion requests that have arrived for a person.
 ///
 /// # Errors
 /// NotFound if there are none; Conflict during another dismissal.
@@ -143,7 +144,8 @@ async fn by_person(context: &Context, catalog: &Catalog) -> Result<BTreeMap<i64,
     }
 }
 
-/// `type:value`, by the identifier columns of the letter's table.
+/// The person whom a dead letter asks to delete, as `type:value`, by the identifier columns of its
+/// table.
 fn person_name(point: &ReadPoint, letter: &DeadLetter) -> Option<String> {
     let (column, value) = profile_to_delete(&letter.original)?;
     let table = point.catalog.table_at(&letter.table, point.index)?;

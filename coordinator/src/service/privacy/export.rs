@@ -30,7 +30,7 @@ use crate::{
     },
 };
 
-/// Rows that one call to a worker returns.
+/// The maximum number of rows that one call to a worker returns.
 const PAGE_ROWS: u32 = 2_000;
 
 /// The OneID and the export of the person whom `name` refers to. Needs the leader.
@@ -102,8 +102,8 @@ pub(crate) async fn export_person(
     Ok((oneid, content?))
 }
 
-/// During a merge some of the person's rows are elsewhere, and during an unmerge the person has
-/// another's.
+/// Fails while the person's rows are being moved: during a merge some of them are elsewhere, and
+/// during an unmerge the person has another's.
 fn check_rows_are_in_place(context: &Context, point: &ReadPoint, oneid: OneId) -> Result<()> {
     let map = context.directory.snapshot();
     let tree = map.forest().subtree(map.forest().root(oneid));

@@ -1,5 +1,5 @@
-//! Commits the entry that hides people, with the hashes of their rows that are dated in the future,
-//! and of their keys in the tables that can have children.
+//! Commits the log entry that hides erased people. It includes the hashes of their rows that are
+//! dated in the future, and of their keys in the tables that can have child tables.
 
 use std::collections::BTreeSet;
 
@@ -20,13 +20,13 @@ use crate::{
     service::{Context, identity::erase::erase, ingest::erased_children::erase_trashed_children},
 };
 
-/// The rows of the erased people whose hashes are suppressed.
+/// The search for the erased people's rows whose hashes are suppressed.
 struct RowSearch {
     rows: PlannedSearch,
     suppression: Suppression,
 }
 
-/// Returns the index of the entry.
+/// Commits an erasure, and returns the index of its log entry.
 pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> Result<LogIndex> {
     let (before, search) = (context.catalog(), row_search(context, &hide));
     let people = hide.people.into_iter().map(|person| ErasureTarget {
@@ -48,14 +48,15 @@ pub(super) async fn hide(context: &Context, hide: Hide, request: RequestId) -> R
     {
         tracing::warn!(%error, "cannot search the rows that arrived during an erasure");
     }
-    // The purge repeats this.
+    // A failure is only logged, because the purge repeats this step.
     if let Err(error) = erase_trashed_children(context).await {
         tracing::warn!(%error, "cannot search the child tables in the trash for an erasure");
     }
     Ok(index)
 }
 
-/// Adds the rows that arrived after the first search, at `searched`, and before the entry.
+/// Suppresses the people's rows that arrived after the first search, at the index `searched`, and
+/// before the erasure's entry.
 async fn add_late_rows(
     context: &Context,
     mut search: RowSearch,
@@ -79,7 +80,7 @@ async fn add_late_rows(
     Ok(())
 }
 
-/// `None` if later rows of the people are accepted.
+/// The search for the rows to suppress; `None` if the erasure has no suppression or no people.
 fn row_search(context: &Context, hide: &Hide) -> Option<RowSearch> {
     let suppression = hide.suppression?;
     let people = hide.people.iter();
@@ -119,7 +120,8 @@ async fn row_hashes(
     Ok(hashes.into_iter().collect())
 }
 
-/// The tables that have children or can get them. A child is often declared long after its parent.
+/// The tables that have child tables or can get them. A child is often declared long after its
+/// parent.
 fn possible_parents(catalog: &Catalog) -> Vec<&TableSchema> {
     if catalog.level < RELATED_TABLES_LEVEL {
         return Vec::new();
@@ -137,7 +139,8 @@ pub(super) async fn parent_keys(
 ) -> Result<BTreeSet<IdentifierHash>> {
     let mut hashes = BTreeSet::new();
     for table in possible_parents(catalog) {
-        // A hash contains the table's own name, and must not cover the keys of a successor.
+        // A hash includes the table's name. For a deleted table, it must not cover the keys of a
+        // new table with that name.
         let mut named = table.clone();
         if let Some(trashed) = catalog.trashed_table(&table.name) {
             if catalog

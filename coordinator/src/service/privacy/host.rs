@@ -41,7 +41,7 @@ const KEY_CONTEXT: &str = "tagma privacy keyed hash v1";
 /// The longest time for which replaced objects stay for running queries.
 const GRACE_MAX: Duration = Duration::from_secs(30);
 
-/// The same in a purge that a user has requested.
+/// As [`GRACE_MAX`], in a purge that a user has requested.
 const REQUESTED_GRACE_MAX: Duration = Duration::from_secs(2);
 
 /// Gives a request without an idempotency key one, because it is retried if the leader changes.
@@ -106,7 +106,7 @@ impl tagma_privacy::Host for NodeHost {
         definitions.extend(positions.iter().map(|name| format!("position {name}")));
         let definitions = definitions.into_iter();
         let definitions = definitions.map(|name| RemainingCopy::new(CopyKind::Definition, name));
-        // An older coordinator could not read the receipt.
+        // Omitted below this feature level, where an older coordinator could not read the receipt.
         let is_readable = context.catalog().level >= tagma_core::catalog::BUSINESS_EVENTS_LEVEL;
         let versions = (is_readable && context.store.keeps_versions())
             .then(|| RemainingCopy::new(CopyKind::BucketVersions, String::new()));

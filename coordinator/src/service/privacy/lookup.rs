@@ -28,7 +28,8 @@ use crate::{
     },
 };
 
-/// Number of recent undos in which an identifier of no person is searched.
+/// The maximum number of recent undos that are searched for the former owner of an identifier that
+/// no person has now.
 const UNDOS_MAX: usize = 64;
 
 /// The identity map with everything that was acknowledged before the call.
@@ -39,7 +40,7 @@ pub(super) async fn current_map(context: &Context) -> Result<IdentityMap> {
     Ok(context.directory.snapshot())
 }
 
-/// What each of `names` refers to now, in each of its forms.
+/// What each of `names` refers to now, with one result for an identifier and for each digest of it.
 pub(super) async fn look_up(context: &Context, names: Vec<String>) -> Result<Vec<Vec<Lookup>>> {
     let (map, context) = (current_map(context).await?, context.clone());
     let lookups = tokio::task::spawn_blocking(move || {
@@ -128,7 +129,8 @@ fn by_identifier(
     for index in before_undos.iter().filter(|index| unbound <= Some(**index)) {
         let origin = map.lookup_at(hash, *index);
         if let Some(origin) = origin.map_err(|error| Error::wrap(error.kind(), &error))? {
-            // One that still has identifiers is another person, whom the load gave a wrong one.
+            // A person who still has identifiers is another person, to whom the undone load had
+            // wrongly given this identifier.
             let former = person(map, origin.oneid)?;
             if former.identifiers.is_empty() {
                 return Ok(Lookup::Undone(former, hash));
@@ -191,7 +193,7 @@ pub(super) async fn identifier_values(
 }
 
 /// The dead letters that contain one of the identifiers, or are children of a row that one of their
-/// owners has. A shared identifier may be another person's.
+/// owners has. Shared identifiers are ignored, because they may be another person's.
 pub(super) async fn dead_letters(
     context: &Context,
     identifiers: &[IdentifierHash],
@@ -267,7 +269,7 @@ pub(super) async fn redact_earlier_definitions(context: &Context) -> Result<()> 
     let replacement = tokio::task::spawn_blocking(move || {
         let catalog = blocking.catalog();
         let scanner = IdentifierScanner::new(&catalog.identifiers, blocking.directory.key());
-        // An unreadable map fails the later steps.
+        // An error is ignored here: an unreadable identity map fails the later steps of the purge.
         let is_erased = |hash| map.is_erased_identifier(hash).unwrap_or(false);
         redacted_definitions(&catalog, &|literal| {
             scanner.in_value(literal).into_iter().any(is_erased)

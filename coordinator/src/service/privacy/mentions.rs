@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// The identifiers of more people do not fit one query.
+/// The maximum number of people to search for: the identifiers of more do not fit one query.
 const PEOPLE_MAX: usize = 200;
 
 /// How long reading the identifiers may delay an erasure.
@@ -38,7 +38,7 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn mention_search(context: Context, people: &[&Person]) -> MentionSearch {
     let catalog = context.catalog();
     let mut tables = Vec::from_iter(catalog.tables_with_trash().cloned());
-    // An older coordinator could not read the receipt.
+    // Below this feature level there is no search: an older coordinator could not read the receipt.
     let is_needed = catalog.level >= BUSINESS_EVENTS_LEVEL && !people.is_empty();
     tables.retain(|table| is_needed && mention_sql(table, "").is_some());
     tables.sort_by_key(|table| catalog.rows_of(&table.name).rows);

@@ -35,10 +35,10 @@ const PREFIXES: [&str; 7] = [
     "journal", "identity", "keys", "tag", "list", "delivery", "backup",
 ];
 
-/// Concurrent requests that delete objects.
+/// The maximum number of concurrent requests that delete objects.
 const CONCURRENT_DELETIONS: usize = 16;
 
-/// The steps that are in progress on this leader.
+/// The state of the purge steps that are in progress on this leader.
 #[derive(Default)]
 struct StoragePurges {
     shards: Mutex<Option<ShardPurge>>,
@@ -158,7 +158,7 @@ async fn erase_older_versions(context: &Context) -> Result<LogIndex> {
     Ok(erase(context, erasure, request).await?.index)
 }
 
-/// Deletes the unreferenced objects of all other kinds, once the journal is truncated through
+/// Deletes the unreferenced objects under [`PREFIXES`], once the journal is truncated through
 /// `through`. They stay for `grace` after they were found, so that running queries can finish.
 ///
 /// # Errors
@@ -222,7 +222,8 @@ async fn delete(store: Store, key: String) -> Result<()> {
     }
 }
 
-/// A backup reads the objects that were referenced when it began.
+/// Fails while a backup is in progress, because it reads the objects that were referenced when it
+/// began.
 fn check_no_backup(catalog: &Catalog) -> Result<()> {
     if catalog.backups.is_empty() {
         return Ok(());

@@ -19,8 +19,8 @@ use crate::{
     service::{Context, ingest::erased_children::parent_of, read::internal_sql::value},
 };
 
-/// `TABLE_deleted_at_INDEX` for the stored name of a deleted table, because other tables may have
-/// its own. Any other name, or one that would be too long, stays.
+/// The name to show for a table. A deleted table is shown as `TABLE_deleted_at_INDEX`, because
+/// other tables may have its old name. Any other name, or one that would be too long, stays.
 pub(super) fn shown_name(catalog: &Catalog, stored: &Name) -> Name {
     let trashed = catalog.trashed_table(stored);
     let shown = trashed.map(|table| format!("{}_deleted_at_{}", table.name, table.index.0));
@@ -28,8 +28,9 @@ pub(super) fn shown_name(catalog: &Catalog, stored: &Name) -> Name {
     shown.unwrap_or_else(|| stored.clone())
 }
 
-/// Makes `rows`, which are stored with `person`, those of the person's parents if `table` is a
-/// deleted child. Its rows do not follow their parents while it is in the trash.
+/// If `table` is a deleted child table, changes `rows` from those stored with `person` to the
+/// children of that person's parent rows. Its rows do not follow their parents while it is in the
+/// trash.
 ///
 /// # Errors
 /// Unavailable if a shard cannot be read.

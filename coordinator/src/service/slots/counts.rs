@@ -25,7 +25,7 @@ use crate::{
 /// A number of people, and their segment expression.
 pub(crate) struct CountedSet {
     pub(crate) expr: String,
-    /// The members who do not refuse personalization.
+    /// The number of members who do not refuse personalization.
     pub(crate) people: u64,
     refusing: u64,
 }

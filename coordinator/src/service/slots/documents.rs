@@ -1,4 +1,4 @@
-//! Slot documents in `plan`, `apply` and editors. Only one that changes needs `deliver`.
+//! Slot documents in `plan`, `apply` and editors. Only a change needs `deliver`.
 
 use std::sync::Arc;
 
@@ -56,7 +56,7 @@ pub(super) async fn find(context: &Context, name: &str) -> Result<SavedSlot> {
 /// Invalid; PermissionDenied without `count`.
 #[tagma_macros::boxed]
 pub(crate) async fn draft(context: &Context, json: &str) -> Result<Arc<PreparedSlot>> {
-    // Its audiences can be any expressions.
+    // A draft needs `count`, because its audiences can be any expressions.
     context.caller.require(Permission::Count)?;
     let document = SlotDocument::from_json(json)?;
     let catalog = context.catalog();
@@ -183,7 +183,7 @@ pub(in crate::service) async fn stage(
     Ok(warnings)
 }
 
-/// The keys of a slot that differ between two catalogs.
+/// The keys of a slot's document whose values differ between two catalogs.
 ///
 /// # Errors
 /// Corrupt if a record cannot be read.

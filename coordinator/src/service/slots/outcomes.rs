@@ -1,4 +1,4 @@
-//! Tokens, the impressions and clicks that return them, and the report of those.
+//! The tokens of slot decisions, the impressions and clicks that return them, and their report.
 
 use std::sync::Arc;
 
@@ -10,10 +10,10 @@ use crate::{
     service::{Context, delivery::SlotHost},
 };
 
-/// Separates the key of tokens from other keys.
+/// Separates the key of slot tokens from other keys.
 const KEY_CONTEXT: &str = "tagma slot token v1";
 
-/// The key that all coordinators of the cluster share.
+/// The key of slot tokens, which all coordinators of the cluster share.
 pub(crate) fn token_key(context: &Context) -> TokenKey {
     let secret = context.directory.key().derive(KEY_CONTEXT);
     TokenKey::new(&secret, &context.catalog().sender_id())

@@ -27,8 +27,9 @@ use crate::{
 /// The maximum number of people that a failed test lists as examples.
 const EXAMPLES: usize = 3;
 
-/// The tags of one decile query, and the size of their sections, which workers hold in memory.
-/// The tags of a query share its bin boundaries, so small tags get few bins and more, cheap rounds.
+/// The maximum number of tags in one decile query, and the maximum size of their sections, which
+/// workers hold in memory. The tags of a query share its budget of bin boundaries, so small tags
+/// get few bins and more, cheap rounds.
 const DECILE_BATCH_TAGS: usize = 512;
 const DECILE_BATCH_BYTES: u64 = 64 * 1024 * 1024;
 
@@ -217,7 +218,7 @@ impl PublicationChecks<'_> {
         Ok(tags.map(|tag| tag.groups).collect())
     }
 
-    /// The first people of a set.
+    /// The first [`EXAMPLES`] people who match `set`, as examples for a failed test.
     async fn examples(&self, tag: &TagDefinition, set: Option<Predicate>) -> Result<Vec<OneId>> {
         let mut found = Vec::new();
         let Some(set) = set else {

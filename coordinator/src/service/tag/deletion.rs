@@ -62,6 +62,8 @@ impl TagService {
         }
     }
 
+    /// Rejects the deletion of a tag that anything reads.
+    ///
     /// # Errors
     /// Conflict, naming everything that reads the tag.
     async fn refuse_used(&self, catalog: &Catalog, name: &Name) -> Result<()> {

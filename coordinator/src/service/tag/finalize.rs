@@ -39,7 +39,8 @@ pub(super) async fn settle(raft: &RaftNode, job: JobId, error: Error) -> Result<
                 "failed to close a failed tag run, it stays open for now"
             );
             if error.kind() != ErrorKind::Timeout {
-                // Never published; the leader closes it.
+                // Only a timeout can hide a publication, so nothing was published. The leader
+                // closes the job later.
                 return Err(error);
             }
             decided(raft, job).await?;

@@ -252,7 +252,8 @@ impl Run<'_> {
         });
     }
 
-    /// The run's index with the values of its steps, as the model of `tag` may read it.
+    /// The snapshot on which the model of `tag` is trained: the run's index, with the values of its
+    /// steps and without the outcome rows that the tag may not read.
     fn snapshot_for(&self, tag: &TagDefinition) -> NodeSnapshot {
         let (context, seen) = (self.context.acting_for(Arc::default()), &self.seen);
         let mut catalog = self.catalog.clone();

@@ -49,8 +49,8 @@ struct RowObject {
 }
 
 impl<'a> RowWriter<'a> {
-    /// Each object is added to `written` before it is stored, so that it can be cleaned up on
-    /// error.
+    /// Creates a writer. Each object is added to `written` before it is stored, so that it can be
+    /// cleaned up on error.
     pub(super) fn new(
         store: &'a Store,
         job: JobId,

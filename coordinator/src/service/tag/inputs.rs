@@ -29,7 +29,7 @@ use crate::{
 /// What the SQL or the rules of a tag read.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TagReads {
-    /// The catalog's tables. A derived table is replaced by the tables that it reads.
+    /// The tables of the catalog that it reads. A derived table is replaced by its own inputs.
     pub(super) tables: BTreeSet<Name>,
     pub(super) tags: BTreeSet<Name>,
     /// Whether its SQL needs the data of all shards.

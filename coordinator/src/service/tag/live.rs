@@ -40,9 +40,9 @@ pub(super) struct LiveRun {
 }
 
 impl LiveRun {
-    /// Sets the clocks from the log's time of the run's first entry. A `requested` time replaces it
-    /// until the next tick. The log's time stays ahead after a wrong clock is corrected, so the
-    /// wall clock replaces it then.
+    /// Sets the clock of each live tag from the log's time of the run's first entry. A `requested`
+    /// time replaces that until the next tick. The log's time stays ahead after a wrong clock is
+    /// corrected, so the wall clock replaces it then.
     ///
     /// # Errors
     /// Invalid for an unknown time zone or a time that is out of range.

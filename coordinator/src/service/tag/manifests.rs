@@ -69,8 +69,8 @@ impl<'a> ManifestReader<'a> {
         self.manifests.entry(self.store, published).await
     }
 
-    /// A version with its statistics. If people were erased since it was stored, they are counted
-    /// again, or omitted while that is not possible.
+    /// A version with its statistics. If people were erased since it was stored, the statistics are
+    /// counted again; while that is not possible, those that show values are omitted.
     ///
     /// # Errors
     /// As [`Self::entry`].
@@ -96,7 +96,7 @@ impl<'a> ManifestReader<'a> {
                     ..TagStats::default()
                 }
             });
-            // A caller without statistics has 0 here.
+            // `published.rows` is 0 for a caller who may not see statistics, and must stay 0.
             published.rows = published.rows.min(stats.rows);
         }
         let removed = entry.stats.rows.saturating_sub(stats.rows);

@@ -14,7 +14,8 @@ use crate::service::{
 };
 
 impl TagService {
-    /// The warnings at the index that the run of these versions read.
+    /// The warnings about the business events and widened columns that the tags of one run's
+    /// `versions` read.
     pub(crate) async fn run_warnings(&self, versions: &[PublishedVersion]) -> Vec<Message> {
         let Some(first) = versions.first() else {
             return Vec::new();

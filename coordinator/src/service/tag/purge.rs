@@ -19,8 +19,9 @@ use crate::{
     service::{Context, host::NodeHost},
 };
 
-/// Rewrites the versions of one manifest that may have values of people erased up to `through`.
-/// When none is left, it removes those people's values from the daily figures of trends.
+/// One step of the purge: rewrites the versions of one manifest that may have values of people
+/// erased up to `through`. When none is left, it removes those people's values from the daily
+/// figures of trends.
 ///
 /// # Errors
 /// Those of the workers, of the store and of proposing.

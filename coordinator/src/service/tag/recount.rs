@@ -30,8 +30,8 @@ impl<'a> Recount<'a> {
         }
     }
 
-    /// The statistics of an entry of the manifest, without the `omitted` people. Its own minimum
-    /// and maximum bound the search.
+    /// The statistics of an entry of the manifest, without the `omitted` people. The entry's stored
+    /// minimum and maximum bound the search for the deciles.
     ///
     /// # Errors
     /// Those of counting.

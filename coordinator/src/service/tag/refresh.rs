@@ -66,7 +66,8 @@ impl TagService {
     }
 
     /// Waits for the refreshes that compute one of `tags`. They read older rows, and would replace
-    /// the values of a requested run that ended first. No other starts while the guard is held.
+    /// the values of a requested run that ended first. No refresh starts while the returned guard
+    /// is held.
     pub(super) async fn follow_refreshes(&self, tags: &[Name]) -> OwnedRwLockReadGuard<()> {
         let deadline = Instant::now() + REFRESH_END_TIMEOUT;
         // First without the lock, so that a slow refresh does not delay those of other tags.
@@ -93,8 +94,8 @@ impl TagService {
         drop(timeout_at(deadline, ended).await);
     }
 
-    /// Waits for the tags that refresh because they read those of a run that began at
-    /// `since`. Returns the index that has them all, and a warning for each that stays stale.
+    /// Waits for the refreshes of the tags that read the tags of `run`, which began at `since`.
+    /// Returns the index that includes them all, and a warning for each tag that stays stale.
     #[tagma_macros::boxed]
     pub(crate) async fn refresh_readers(
         &self,
@@ -123,7 +124,8 @@ impl TagService {
         (index, stale.iter().map(ToMessage::to_message).collect())
     }
 
-    /// The wait of a client that began at `since`, and is about to read `read`, `sql` or all tags.
+    /// The wait for tag refreshes of a client that began at `since`, and is about to read `read`,
+    /// `sql` or, with `has_all_tags`, all tags.
     pub(crate) async fn refresh_wait(
         &self,
         mut read: PlannedRead,

@@ -36,7 +36,8 @@ pub(crate) struct OpenTagRun {
     pub(crate) is_due: bool,
     pub(crate) opened: i64,
     pub(crate) shards: u32,
-    /// `None`: this node is not executing it. On the leader, it is then about to be closed.
+    /// The run's progress; `None` if this node is not executing it. On the leader, such a run is
+    /// about to be closed.
     pub(crate) progress: Option<Arc<Progress>>,
 }
 

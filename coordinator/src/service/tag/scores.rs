@@ -25,10 +25,10 @@ use crate::{
 /// A purpose's segment may depend on the time, so it is evaluated at least this often.
 const RECHECK_MICROS: i64 = 60_000_000;
 
-/// What the leader knows about the scores of people who refuse.
+/// What the leader knows about the stored scores of people who refuse personalization.
 #[derive(Default)]
 pub(crate) struct ScoreRemoval {
-    /// The served index and the period of the last complete pass.
+    /// The served index of the last complete pass, and its time in units of [`RECHECK_MICROS`].
     checked: Option<(LogIndex, i64)>,
     refusing: PeopleList,
     /// The manifests and tags in which none of `refusing` has a value.
@@ -36,7 +36,8 @@ pub(crate) struct ScoreRemoval {
 }
 
 impl ScoreRemoval {
-    /// Rewrites every retained version of a model's output in which a refusing person has a value.
+    /// Rewrites every retained version of a model's output in which a person who refuses
+    /// personalization has a value. First removes erased values that are stored under other people.
     ///
     /// # Errors
     /// Those of finding the people, and of rewriting.

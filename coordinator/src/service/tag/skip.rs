@@ -23,7 +23,7 @@ use crate::service::staging::derived_tables::is_named_in;
 /// Compares the inputs of a run's tags with those of their current versions.
 pub(super) struct ChangeDetector<'a> {
     pub(super) catalog: &'a Catalog,
-    /// The index of the run, which is also its number.
+    /// The log index of the run, which is also its job ID.
     pub(super) index: LogIndex,
     pub(super) job: &'a TagJobSpec,
     pub(super) reads: &'a RunReads,
@@ -121,8 +121,9 @@ impl ChangeDetector<'_> {
         version.is_some_and(|one| one.definition.live) || defined.is_some_and(|one| one.live)
     }
 
-    /// A digest of the release, the definition, the bound rules, the schemas of the tables and the
-    /// runs that computed the upstream tags. `None`: the values cannot be reused.
+    /// A digest of the release, the time zone, the definition, the bound rules, the tables'
+    /// schemas, the runs that computed the upstream tags and, for a model, the day. `None`: the
+    /// values cannot be reused.
     fn fingerprint(
         &self,
         tag: &TagDefinition,
@@ -154,14 +155,15 @@ impl ChangeDetector<'_> {
             filtered.or(self.catalog.table_at(name.as_str(), self.index))
         });
         let mut tables: Vec<_> = tables.collect::<Option<_>>()?;
-        // The same SQL has another result if an event derives a table differently.
+        // The same SQL has another result if a business event derives a table differently.
         let derived = self
             .job
             .tables
             .iter()
             .filter(|one| one.derivation.is_some());
         tables.extend(derived.filter(|table| is_named_in(table, tag.executed_sql())));
-        // Without `as_of` and the versions of the slots, which differ in every run.
+        // The rules are hashed without `as_of` and their input tags' versions, which differ in
+        // every run.
         let rules = self.job.rules.iter().find(|plan| plan.tag == tag.name);
         // A model reads the rows before the day of the run.
         let calendar = zone(tag.timezone.as_ref().unwrap_or(&self.job.zone)).ok()?;

@@ -86,7 +86,7 @@ struct PreparedRun {
     /// The job, without the skipped tags.
     spec: TagJobSpec,
     reads: RunReads,
-    /// Per tag of `spec`.
+    /// The lineage and fingerprint of each tag of `spec`, in the same order.
     inputs: Vec<TagInputs>,
     skipped: BTreeSet<Name>,
     /// The models of predicted tags.
@@ -96,7 +96,7 @@ struct PreparedRun {
     live: LiveRun,
 }
 
-/// The first pack and the encoded result of each shard, in ascending order of shards.
+/// For each shard, in ascending order: the key of its first pack and its encoded result.
 type ShardResults = Vec<(ShardId, String, bytes::Bytes)>;
 
 impl TagService {
@@ -245,7 +245,9 @@ impl TagService {
         Ok(())
     }
 
-    /// The computed tags that are not published: those that fail a test, and their dependents.
+    /// The computed tags that are not published, with the reasons: those that fail a test or their
+    /// training, those with an invalid sum such as one of mixed currencies, and the readers of
+    /// failing tags.
     async fn judge(
         &self,
         run: &OpenRun,

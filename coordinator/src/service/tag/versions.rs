@@ -55,11 +55,11 @@ pub(crate) struct ListedTag {
     pub(crate) creator: Option<String>,
     /// Why its newest values are not current now.
     pub(crate) stale: Option<Staleness>,
-    /// Its setting, or else the default that applies to it.
+    /// Its `refresh` setting, or else the default that applies to it.
     pub(crate) refresh: Option<TagRefresh>,
     /// What its SQL refers to.
     pub(crate) sql: Arc<SqlSummary>,
-    /// What a caller needs to see it now, including what it inherits.
+    /// The label that a caller needs to see the tag now, including what it inherits.
     pub(crate) label: Label,
 }
 

@@ -1,4 +1,5 @@
-//! Sources that read a derived table, as those with `lines`, `total` or `yields_to` do.
+//! Sources of business events that read a derived table: those with `lines`, `total` or
+//! `yields_to`.
 //!
 //! A derived table has no versions. Over an `events` table it needs none, and is read as it is; a
 //! line that precedes its order's row is new when that row arrives.
@@ -26,7 +27,8 @@ use crate::{
     },
 };
 
-/// The column with the arrival number of a version's derived row; NULL if the version has none.
+/// The column with the arrival number (`_seq`) of the derived row that a row version is joined to;
+/// NULL if there is none.
 const DERIVED_SEQ: &str = "_derived_seq";
 
 /// The name of the derived table with the row of each order of a flat `events` table.
@@ -34,15 +36,17 @@ const ORDER_ROWS: &str = "_order_rows";
 
 /// The extra columns of a source that reads a derived table. The numbers are column positions.
 pub(super) struct DerivedRows {
-    /// The column for whether the version counts, regardless of its lines and the query's filter.
+    /// The column for whether the row version counts toward the business event, regardless of its
+    /// lines and the query's filter.
     counts: usize,
-    /// The column for whether the version would count if another source did not have its order.
+    /// The column for whether the row version would count if its source did not yield the order to
+    /// another source (`yields_to`).
     is_yielded: usize,
-    /// The column with the arrival number of the derived row.
+    /// The column with the arrival number (`_seq`) of the derived row.
     seq: usize,
-    /// The columns that distinguish the derived rows of one version.
+    /// The columns that distinguish the derived rows of one row version.
     pub(super) line_identity: Vec<usize>,
-    /// `None`: lines arrive with their order's row.
+    /// Where the order lines are stored; `None` if they arrive with their order's row.
     lines: Option<StoredLines>,
 }
 
@@ -50,7 +54,7 @@ pub(super) struct DerivedRows {
 struct StoredLines {
     /// The keyed table of the lines. For a flat `events` table, [`ORDER_ROWS`].
     table: TableSchema,
-    /// The columns that are equal to the table's `key`.
+    /// The positions of the source's columns that hold the `key` of `table`.
     key: Vec<usize>,
 }
 
@@ -63,7 +67,8 @@ impl DerivedRows {
         line.holds(self.is_yielded)
     }
 
-    /// The arrival number of a version's derived row; `None` if it is not currently an order's row.
+    /// The arrival number (`_seq`) of a row version's derived row; `None` if the stored row is not
+    /// currently an order's row.
     pub(super) fn arrival(&self, line: &Line) -> Option<i64> {
         match line.cells[self.seq] {
             Value::Int(arrival) => Some(arrival as i64),
@@ -119,14 +124,14 @@ impl Source {
         Ok((relation, passed))
     }
 
-    /// Adds the columns that identify a line, and returns their names.
+    /// Adds the columns that identify an order line, and returns their names.
     fn add_lines(&mut self, table: TableSchema, derived: &mut DerivedRows) -> Vec<String> {
         let is_array = table.parent_array().is_some();
         let mut key = Vec::from_iter(table.key.iter().map(Name::as_str));
         if is_array {
             key = vec![POSITION];
         }
-        // They are NULL on the adjustment line.
+        // These columns are NULL on the adjustment line.
         let joined = |name: &&str| format!("{}{name}", LineJoin::LINE_PREFIX);
         let names = Vec::from_iter(key.iter().map(joined));
         for name in &names {
@@ -149,7 +154,7 @@ impl Source {
         self.derived.as_ref()?.lines.as_ref()
     }
 
-    /// A query for the people whose rows or lines have arrived from `first` on.
+    /// A query for the people who have rows or order lines with a `_seq` of at least `first`.
     pub(super) fn arrived_people_sql(&self, first: i64) -> String {
         let mut tables = vec![&self.table.name];
         let lines = self.stored_lines().filter(|_| self.is_keyed());
@@ -159,8 +164,9 @@ impl Source {
         Vec::from_iter(tables.into_iter().map(people)).join(" UNION ALL ")
     }
 
-    /// Adds the last column `_position` to the query `starts`: the later of the order's and the
-    /// line's arrival. `among` selects its people. `None` if lines always arrive with their order.
+    /// Adds the last column `_position` to the query `starts`: the greater of the order's and the
+    /// line's arrival numbers (`_seq`). The condition `among` selects the people of `starts`.
+    /// `None` if lines always arrive with their order.
     ///
     /// A line arrives when it is first stored under its order's person and time. Loading the same
     /// line again does not change that, but a copy that moves it to its order does.
@@ -194,7 +200,8 @@ impl Source {
         ))
     }
 
-    /// The position of a new start in the order of arrival.
+    /// The arrival number (`_seq`) by which a newly matching row version is ordered: its
+    /// `_position` if order lines can arrive separately, and otherwise its own.
     pub(super) fn position(&self, start: &Line) -> i64 {
         match (self.stored_lines(), start.cells.last()) {
             (Some(_), Some(Value::Int(position))) => *position as i64,
@@ -202,8 +209,8 @@ impl Source {
         }
     }
 
-    /// Adds the OneID ranges of the matching people to a `condition` on stored columns. Without
-    /// them, shards would derive the whole table.
+    /// For a source that reads a derived table, adds the OneID ranges of the matching people to a
+    /// `condition` on stored columns. Without them, shards would derive the whole table.
     pub(super) async fn narrowed(
         &self,
         reader: &PeopleReader,

@@ -15,11 +15,13 @@ use crate::{
     service::delivery::{events::row_times, goals::SEQ, people::PeopleReader},
 };
 
-/// The corrected times of the conversions in one period.
+/// The corrected times of the conversions in one period: a keyed row converts when it starts to
+/// match the goal, which can differ from its time column.
 pub(in crate::service::delivery) struct GoalTimes {
-    /// By the arrival of a current row or line: the earliest and the latest time of its event.
+    /// The earliest and the latest time of each conversion, by the arrival number (`_seq`) of its
+    /// current row or order line.
     times: HashMap<i64, (i64, i64)>,
-    /// The period, widened to the own times of the rows whose event is in it.
+    /// The period, widened to include the time column of each row whose corrected time is in it.
     pub(in crate::service::delivery) span: Range<i64>,
 }
 
@@ -80,20 +82,21 @@ impl GoalTimes {
         Ok(())
     }
 
-    /// The earliest and the latest corrected time of a current row; `None` if its own time applies.
+    /// The earliest and the latest corrected time of the current row with this `_seq`; `None` if
+    /// the row's own time applies.
     pub(in crate::service::delivery) fn of(&self, arrival: i64) -> Option<(i64, i64)> {
         self.times.get(&arrival).copied()
     }
 }
 
 impl Source {
-    /// Whether every update gives a row a new time.
+    /// Whether the time column is also the version column, so that every update changes the time.
     pub(super) fn is_timed_by_version(&self) -> bool {
         self.time.is_some() && self.time == self.table.version
     }
 
-    /// A query for the matching starts of the rows that have changed since `since`, each with the
-    /// arrival and time of its row's newest version.
+    /// A query for the row versions that start to match and may need a corrected time, among the
+    /// rows changed since `since`. Each has the `_seq` and the time of its row's newest version.
     async fn corrections_sql(&self, reader: &PeopleReader, since: i64) -> Result<String> {
         let first = self.catalog.arrived_before(since);
         let all = format!(

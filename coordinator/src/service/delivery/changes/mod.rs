@@ -1,4 +1,5 @@
-//! Events as changes: when a keyed row or a business event starts to match, and what follows.
+//! Campaign events from changes of rows: finds when a keyed row or a business event starts to match
+//! a query, and its later state.
 //!
 //! A `keyed` table keeps every version of a row, and a query that calls it an `events` table reads
 //! them all. Changes are derived from those versions, so they need no state of their own, and an

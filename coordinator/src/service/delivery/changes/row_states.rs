@@ -18,10 +18,10 @@ use crate::{
 
 /// A row and its position in the request.
 type Wanted = (usize, TiedRow);
-/// The lines that were found, by person and key.
+/// The stored rows that a search found, by person and key values.
 type Found = HashMap<(OneId, Vec<String>), Vec<Line>>;
 
-/// The search for the rows that one key of one source names.
+/// The search for the rows that are identified by one key of one source.
 struct Search<'a> {
     reader: &'a PeopleReader,
     source: &'a Source,
@@ -64,7 +64,7 @@ fn lines_of<'f>(found: &'f Found, row: &TiedRow) -> Vec<&'f Line> {
     row.oneids.iter().filter_map(own).flatten().collect()
 }
 
-/// Sorts the line that represents a row first: a matching one, then the one with the arrival `own`,
+/// Sorts the line that represents a row first: a matching one, then the one whose `_seq` is `own`,
 /// then the newest. Rows that share only their time do not update each other, so with `is_keyless`
 /// the oldest comes first, because it started the campaign entry.
 fn sort_lines(lines: &mut [&Line], own: Option<i64>, is_keyless: bool) {
@@ -76,7 +76,7 @@ fn sort_lines(lines: &mut [&Line], own: Option<i64>, is_keyless: bool) {
 }
 
 impl Search<'_> {
-    /// Sets the state of each row from the lines that are stored under its `oneids`.
+    /// Sets the state of each wanted row from the stored rows of its `oneids` that have its key.
     async fn decide(&self, wanted: &[Wanted], states: &mut [RowState]) -> Result<()> {
         let current = self.read(Versions::Current, wanted).await?;
         let matches = |found: &Found, row: &TiedRow| {
@@ -98,7 +98,8 @@ impl Search<'_> {
             if let Some(derived) = &self.source.derived {
                 let is_order = |line: &&Line| derived.arrival(line).is_some();
                 if lines.iter().any(is_order) {
-                    // The other rows of a flat order do not say whether it is cancelled.
+                    // An order can be several rows of one table. Only the row with its status says
+                    // whether it is cancelled.
                     lines.retain(is_order);
                     has_matched |= lines.iter().any(|line| derived.is_yielded(line));
                 } else {
@@ -118,7 +119,7 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// The state of a row that has matched, from its current lines.
+    /// The state of a row that has matched at some time, from the current rows with its key.
     fn state(&self, row: &TiedRow, mut lines: Vec<&Line>) -> RowState {
         let count = lines.len();
         lines.retain(|line| !line.holds(CANCELLED));
@@ -192,8 +193,8 @@ impl Search<'_> {
         self.source.among(&self.key.columns, &keys)
     }
 
-    /// Adds the people who have a version of each row. Where people can share a key, only its
-    /// arrival identifies a row, which it keeps in an unmerge.
+    /// Adds to each row's `oneids` the people who have a version of it. Where people can share a
+    /// key, a row is identified by its arrival number (`_seq`), which it keeps in an unmerge.
     async fn add_owners(&self, wanted: &mut [Wanted]) -> Result<()> {
         let is_wide = self.source.is_table_wide();
         let condition = if is_wide {

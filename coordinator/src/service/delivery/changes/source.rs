@@ -1,4 +1,4 @@
-//! `Source`: an event query over one table, as SQL for its rows or for all of their versions.
+//! `Source`: a campaign's event query over one table, as SQL for its rows or all their versions.
 
 use std::{ops::Range, sync::Arc};
 
@@ -39,7 +39,7 @@ pub(super) const TIME: usize = 2;
 pub(super) const VERSION: usize = 3;
 pub(super) const ENTRY_KEY: usize = 4;
 
-/// Maximum number of values that one query lists.
+/// Maximum number of keys or arrival numbers in the `IN` list of one query.
 pub(super) const LIST_MAX: usize = 2_000;
 
 const NULL: &str = "CAST(NULL AS INT)";
@@ -52,7 +52,7 @@ pub(in crate::service::delivery) struct Source {
     pub(super) references: Vec<TableSchema>,
     /// Set if the source reads a derived table instead of the rows of `table`.
     pub(super) derived: Option<DerivedRows>,
-    /// The table, or a subquery with the columns of a business event.
+    /// What its queries select from: the table, or a subquery with the columns of a business event.
     from: String,
     pub(super) is_business_event: bool,
     /// The stored time column.
@@ -60,12 +60,13 @@ pub(in crate::service::delivery) struct Source {
     pub(super) columns: Vec<String>,
     pub(super) conditions: Range<usize>,
     pub(super) properties: Range<usize>,
-    /// The columns of the table's own key.
+    /// The positions of the columns with the table's own key.
     pub(super) line: Range<usize>,
-    /// A campaign entry tracks its row by the first of these keys without a null, or else the last.
+    /// The keys that can identify a row. A campaign entry tracks its row by the first of them that
+    /// has no null, or else by the last.
     pub(super) keys: Vec<Key>,
-    /// The columns that are equal in all of a person's versions of a row. Empty: rows have no
-    /// versions.
+    /// The positions of the columns that are equal in all of a person's versions of a row. Empty if
+    /// rows have no versions.
     pub(super) identity: Vec<usize>,
     pub(super) zone: Zone,
     pub(super) catalog: Arc<Catalog>,
@@ -129,7 +130,8 @@ pub(in crate::service::delivery) fn appended_origin(table: &Name, value: &Value)
     }
 }
 
-/// What cancels a row of a `keyed` table without a condition: the statuses of its business events.
+/// The default cancel condition for a row of a `keyed` table, which comes from the statuses of the
+/// business events that read the table.
 fn cancel_by_status(
     reader: &PeopleReader,
     query: &EventQuery,
@@ -143,7 +145,8 @@ fn cancel_by_status(
 }
 
 impl Source {
-    /// The tables of a query. Checks every name against what the reader's caller may see.
+    /// One source for each table that `query` reads. Checks every name against what the reader's
+    /// caller may see.
     pub(in crate::service::delivery) fn all(
         reader: &PeopleReader,
         query: &EventQuery,
@@ -217,7 +220,8 @@ impl Source {
     ) -> Result<Vec<Arc<Self>>> {
         let point = &reader.point;
         let mut read = EventRead::new(&[CLASS, IS_COUNTED], Lines::All);
-        // The amount of a flat order needs all of its lines.
+        // Read `order_amount` only on request: for an order that is several rows, it needs all of
+        // them.
         let names_amount = columns.iter().any(|sql| sql.contains(ORDER_AMOUNT));
         let names = view.columns.iter().map(|one| one.name.clone());
         read.columns
@@ -252,7 +256,7 @@ impl Source {
         Ok(sources)
     }
 
-    /// A stored column as SQL.
+    /// The SQL name under which the source's queries read a stored column.
     pub(super) fn stored(&self, name: &Name) -> String {
         match self.table.columns.iter().position(|one| one.name == *name) {
             Some(number) if self.is_business_event => format!("_stored_{number}"),
@@ -418,12 +422,13 @@ pub(super) fn all_versions(table: &TableSchema) -> TableSchema {
     }
 }
 
-/// Whether SQL can read a column of `table`. It cannot read a child's internal arrival column.
+/// Whether SQL can read a column of `table`. Only the internal arrival column of a child table
+/// cannot be read.
 pub(super) fn is_in_sql(table: &TableSchema, column: &Column) -> bool {
     column.name.as_str() != ARRIVAL || !table.is_internal_column(ARRIVAL)
 }
 
-/// A subquery for all rows of `relation`, or else of the branch's table, with the event's
+/// A subquery for all rows of `relation`, or else of the branch's table, with the business event's
 /// `columns`, those of the stored `table`, and `passed`. The branch's filter becomes the column
 /// `_selected`, because a row can start or cease to pass it.
 fn event_lines(

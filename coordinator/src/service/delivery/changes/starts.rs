@@ -1,4 +1,4 @@
-//! Finds *starts*: the versions with which rows start to match a query, and their times.
+//! Finds *starts*: the row versions with which rows start to match a query, and their times.
 //!
 //! A row's first version has the row's time or, without one, the value of its version column if
 //! that is a date or timestamp. A later version that advances the time column has that time. Any
@@ -133,7 +133,7 @@ impl Source {
         self.type_of(self.table.version.as_ref()) == Some(ColumnType::Timestamp)
     }
 
-    /// A time as a value of the time column, if there is one.
+    /// A time as a SQL literal of the time column's type; `None` without a time column.
     fn time_literal(&self, time: i64) -> Result<Option<String>> {
         self.literal_of(self.time.as_ref(), time)
     }
@@ -145,7 +145,8 @@ impl Source {
         version.filter(|_| matches!(kind, Some(ColumnType::Date | ColumnType::Timestamp)))
     }
 
-    /// A time as a value of a column of dates or timestamps.
+    /// A time as a SQL literal of the type of `column`, a date or timestamp; `None` without a
+    /// column.
     fn literal_of(&self, column: Option<&Name>, time: i64) -> Result<Option<String>> {
         let time = time.clamp(TIME_MIN, TIME_MAX);
         let day = local_date(time, self.zone).map_err(time_error)?;
@@ -155,7 +156,8 @@ impl Source {
         }))
     }
 
-    /// A condition that selects the starts from `since` on, and few others.
+    /// A condition that selects the row versions that start to match from the time `since` on, and
+    /// few others.
     fn recent(&self, since: Option<i64>) -> Result<String> {
         let Some(since) = since.map(|time| time.clamp(TIME_MIN, TIME_MAX)) else {
             return Ok("TRUE".to_owned());
@@ -184,8 +186,8 @@ impl Source {
         Ok(format!("coalesce({})", cases.join(", ")))
     }
 
-    /// As [`Self::recent`], over [`Self::arrived_sql`]. An old row whose first version comes in the
-    /// same batch as an undated change is imported history.
+    /// As [`Self::recent`], for the result of [`Self::arrived_sql`]. It also excludes an undated
+    /// change of an old row whose first version is in the same batch: that is imported history.
     fn recent_arrival(&self, since: Option<i64>) -> Result<String> {
         let recent = self.recent(since)?;
         let time = since.map(|time| self.time_literal(time)).transpose()?;
@@ -233,7 +235,7 @@ impl Source {
         }))
     }
 
-    /// The earliest and the latest time of a start.
+    /// The earliest and the latest time at which the row version `line` can have started to match.
     pub(super) fn times(&self, line: &Line) -> Result<(i64, i64)> {
         let holds = |added: usize| line.holds(self.columns.len() + added);
         let time = match (holds(KEEPS_TIME), holds(IS_STAMPED)) {
@@ -287,7 +289,7 @@ impl Source {
         Ok(rows)
     }
 
-    /// The events of all people, or with `people` (ascending) of those and few others.
+    /// The events that match `query`, for all people, or for the ascending `people` and few others.
     pub(in crate::service::delivery) async fn events(
         self: Arc<Self>,
         reader: &PeopleReader,
@@ -323,8 +325,8 @@ impl Source {
             .boxed())
     }
 
-    /// The events among `arrivals`, up to the limit of one call, each paired with its position.
-    /// Shortens `arrivals` to the range that they cover.
+    /// The events whose arrival number (`_seq`) is in `arrivals`, at most [`NEW_EVENTS_MAX`], each
+    /// with its [`Self::position`]. Shortens `arrivals` to the range that they cover.
     pub(in crate::service::delivery) async fn new_events(
         &self,
         reader: &PeopleReader,
@@ -361,8 +363,8 @@ impl Source {
         Ok(rows)
     }
 
-    /// The positions of those `starts` whose row last matched under another OneID, before `first`:
-    /// that of its former person, or an alias whose rows a merge has yet to move.
+    /// The positions of those `starts` whose row, before the `_seq` `first`, last matched under
+    /// another OneID: that of its former person, or an alias whose rows a merge has yet to move.
     async fn moved(&self, reader: &PeopleReader, starts: &[Line], first: i64) -> Result<Vec<i64>> {
         let directory = &reader.context.directory;
         directory.reached_soon(reader.point.index).await?;
@@ -400,8 +402,9 @@ impl Source {
         }
         let moved = starts.iter().filter(|start| {
             let old = last[&key(start)].as_ref();
-            // The former person no longer has the lines. A later line can be new, so that case is
-            // left to the engine, which knows which orders have already caused an entry.
+            // The former person no longer has the order's lines. A later line can be new, so that
+            // case is left to the delivery engine, which knows which orders have already caused a
+            // campaign entry.
             let has_matched = |old: &Line| match &self.derived {
                 Some(derived) if derived.arrival(old).is_none() => {
                     derived.counts(old) && self.position(start) == start.arrival
@@ -413,7 +416,8 @@ impl Source {
         Ok(moved.map(|start| self.position(start)).collect())
     }
 
-    /// The number of events among `arrivals` that are before `since`.
+    /// The number of events whose arrival number (`_seq`) is in `arrivals`, and whose time is
+    /// before `since`.
     pub(in crate::service::delivery) async fn count_old(
         &self,
         reader: &PeopleReader,
