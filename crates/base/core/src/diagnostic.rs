@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::{Message, ToMessage};
 
-/// What an English message says, without its wording.
+/// The content of a message in a form that is independent of language: an ID and arguments.
 ///
 /// ```
 /// use tagma_core::Diagnostic;

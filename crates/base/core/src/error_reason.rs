@@ -7,7 +7,7 @@
 pub enum ErrorReason {
     /// The write's sequence number is not the producer's next one, `expected`. Kind Conflict.
     OutOfSequence {
-        /// The producer's last sequence + 1, staged ones included.
+        /// The producer's last sequence number plus 1, counting writes that are not yet committed.
         expected: u64,
     },
     /// The producer was reopened, so writes from this epoch are rejected. Kind Conflict.

@@ -10,9 +10,9 @@ use crate::{
 /// What the reader of a business event should know.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventNotice {
-    /// The event.
+    /// The business event.
     pub event: Name,
-    /// The entry that last changed its definition.
+    /// The log entry that last changed the event's definition.
     pub version: LogIndex,
     /// Whether a user has confirmed the definition.
     pub confirmed: bool,
@@ -22,7 +22,7 @@ pub struct EventNotice {
     pub without_time: Vec<ExcludedLines>,
     /// The lines and refunds that do not fit their orders.
     pub order_problems: Vec<OrderProblem>,
-    /// Why those three lists may be incomplete or outdated, if they may.
+    /// Why `unclassified`, `without_time` and `order_problems` may be incomplete or outdated.
     pub incomplete: Option<EventWarning>,
     /// The unresolved problems of its tables.
     pub table_problems: Vec<TableProblem>,
@@ -43,7 +43,7 @@ pub struct TableProblem {
     pub message: Message,
 }
 
-/// How some rows of a source do not fit their orders.
+/// How some rows of a business event's source are inconsistent with their orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OrderProblemKind {
@@ -57,7 +57,8 @@ pub enum OrderProblemKind {
     MixedRefundSigns,
     /// Orders that another source has too. They count twice.
     SharedOrders,
-    /// Refunds in a log with the order and amount of another. All are subtracted.
+    /// Refunds in the own table of a source with a `total` that repeat the order and amount of
+    /// another refund. All are subtracted.
     RepeatedRefunds,
 }
 
@@ -68,7 +69,7 @@ pub struct OrderProblem {
     pub kind: OrderProblemKind,
     /// The source.
     pub source: Name,
-    /// The other source of shared orders.
+    /// For [`OrderProblemKind::SharedOrders`], the other source that has the orders.
     pub other: Option<Name>,
     /// The number of lines, refunds or orders.
     pub rows: u64,
@@ -76,7 +77,7 @@ pub struct OrderProblem {
     pub amount: Option<String>,
 }
 
-/// Lines of one source that an event does not count.
+/// Lines of one source that a business event does not count.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ExcludedLines {
     /// The source.
@@ -89,7 +90,7 @@ pub struct ExcludedLines {
     pub amount: Option<String>,
 }
 
-/// One fact about the named event.
+/// One warning about the business event that it names, or about a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum EventWarning {
     /// Its definition is only a proposal.
@@ -98,11 +99,11 @@ pub enum EventWarning {
     Unclassified(Name, ExcludedLines),
     /// These lines have no time.
     WithoutTime(Name, ExcludedLines),
-    /// The check of its rows has failed.
+    /// The check of the event's rows could not be completed.
     Unchecked(Name),
     /// These rows do not fit their orders.
     Order(Name, OrderProblem),
-    /// The check of its newest rows has not ended.
+    /// The check of the event's newest rows has not finished yet.
     OrdersUnchecked(Name),
     /// The check has found problems, whose figures the caller may not see.
     Withheld(Name),
@@ -116,7 +117,7 @@ impl EventNotice {
         self.warnings().is_empty()
     }
 
-    /// A warning for each of its facts.
+    /// The warnings that report everything in the notice.
     pub fn warnings(&self) -> Vec<Warning> {
         let event = || self.event.clone();
         let mut found = Vec::new();

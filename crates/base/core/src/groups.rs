@@ -36,13 +36,14 @@ pub struct Groups {
     has_rows: Vec<bool>,
 }
 
-/// The marks of a row by its column `_ids`.
+/// The marks that a row's `_ids` column holds.
 pub fn marks_of(ids: &[u8]) -> impl Iterator<Item = Mark> + '_ {
     let (ids, _) = ids.as_chunks::<MARK_BYTES>();
     ids.iter().map(|id| Mark::Identifier(*id))
 }
 
-/// The account that a deletion of attributes is limited to: the start of its identifier's mark.
+/// The account that a deletion of attributes is limited to, as the first three bytes of its
+/// identifier's [`Mark`].
 ///
 /// It follows the marks in the deletion's `_ids`. It is shorter than a mark, so [`marks_of`]
 /// ignores it. A deletion without one applies to all rows of its person.

@@ -50,7 +50,8 @@ pub struct TagJobSpec {
     /// Global tags whose values are already computed.
     #[serde(default)]
     pub given: Vec<GivenTag>,
-    /// The outcomes table as a tag reads it, for each tag that may not read all of its rows.
+    /// For each tag that may not read all delivery outcomes, the filtered schema of the outcomes
+    /// table.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub filtered_tables: BTreeMap<Name, TableSchema>,
     /// Stored sections of this shard to rewrite. A job that has any computes no tags.
@@ -61,7 +62,7 @@ pub struct TagJobSpec {
     pub live_as_of: BTreeMap<Name, AsOf>,
 }
 
-/// A stored section to write again, without the values of erased people.
+/// A stored tag section to write again, without the values of erased people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SectionRewrite {
     /// The tag.
@@ -91,8 +92,8 @@ impl TagJobSpec {
 pub struct GivenTag {
     /// The tag.
     pub tag: Name,
-    /// Objects with rows of a shard's people, in the order of OneIDs; a shard may have several or
-    /// none.
+    /// The keys of the objects that hold the values, each with its shard, in the order of OneIDs. A
+    /// shard may have several objects or none.
     pub rows: Vec<(ShardId, String)>,
 }
 
@@ -113,7 +114,7 @@ pub struct SqlQuestion {
     pub published: Vec<TagSlot>,
     /// The kind of the tag, if the query computes one.
     pub tag: Option<TagKind>,
-    /// The only people whose rows it sees; `None`: all people.
+    /// The caller's row scope, which limits the rows that the query sees; `None`: all people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub within: Option<SqlRowScope>,
     /// Whether the coordinator computes a part from table scans if a worker plans it differently.
@@ -123,10 +124,12 @@ pub struct SqlQuestion {
     /// Those of `tables` whose rows are the members of a saved segment.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub segments: Vec<(Name, SqlRowScope)>,
-    /// The comments of catalogs, by `table` or `table.column`.
+    /// The descriptions that SQL clients see as table and column comments, by `table` or
+    /// `table.column`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub comments: BTreeMap<String, String>,
-    /// The class whose threads and memory it uses. Version 0.3.0 neither sends nor reads this.
+    /// The class whose threads and memory the query uses. Version 0.3.0 neither sends nor reads
+    /// this.
     #[serde(default)]
     pub workload: Workload,
 }
@@ -139,16 +142,16 @@ pub enum Workload {
     /// Tag runs, sends, and the other scans that Tagma plans itself.
     #[default]
     Batch,
-    /// Statements from clients. They use what the other two leave.
+    /// Statements from clients. They use the resources that the other two classes leave free.
     AdHoc,
 }
 
 /// A caller's row scope, which each shard evaluates before it runs SQL.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SqlRowScope {
-    /// A plan with one predicate, in which the people of lists are spelled out.
+    /// A plan with one predicate, in which static lists are replaced by their people.
     pub plan: ShardPlan,
-    /// The manifest object of each of its tags; empty: never published.
+    /// The manifest key of each of the plan's tags; empty for a tag that was never published.
     pub tag_manifests: Vec<String>,
 }
 
@@ -156,7 +159,7 @@ pub struct SqlRowScope {
 /// were published, even if the tag is live.
 pub const EARLIER_VERSION_PREFIX: &str = "earlier:";
 
-/// The conditions of a tag of rules, a lookalike tag or a predicted tag.
+/// The bound conditions of a rule tag, a lookalike tag or a predicted tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RulePlan {
     /// The tag.
@@ -221,7 +224,8 @@ pub struct TagStats {
     /// For a rule tag, how many people matched no rule or several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleStats>,
-    /// People of a live tag who got no value because theirs does not fit its kind, if any.
+    /// For a live tag, the number of people left without a value because it does not fit the tag's
+    /// kind, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfit: Option<u64>,
 }
@@ -253,9 +257,9 @@ pub struct TagManifestEntry {
     pub stats: TagStats,
     /// People alive at the source index.
     pub population: u64,
-    /// Milliseconds from opening to publishing.
+    /// Milliseconds from the start of the tag run to its publication.
     pub duration_ms: u64,
-    /// Ascending by shard.
+    /// The tag's section in each shard, in ascending order of shards.
     pub shards: Vec<PackSection>,
     /// For a live tag, the base from which its values are updated incrementally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -284,7 +288,7 @@ pub struct TagInputs {
     pub fingerprint: String,
 }
 
-/// A section in a pack object.
+/// The location of one shard's section of a tag, in a pack object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackSection {
     /// The shard.

@@ -72,13 +72,14 @@ pub struct ShardHeader {
     /// ascending and disjoint.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reread: Vec<(i64, i64)>,
-    /// A step in the deletion of a table.
+    /// A step in the deletion or restoration of a table.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion: Option<DeletionStep>,
-    /// Rows that are deleted, replaced or outranked; the same in every section of the entry.
+    /// Rows that are deleted, replaced, expired, or outranked under a table-wide key. The list is
+    /// the same in every section of the entry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub row_changes: Vec<RowChange>,
-    /// People and rows that no longer exist at any index.
+    /// People and rows that an erasure removes. They are hidden at every index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erased: Option<ErasedData>,
 }
@@ -124,7 +125,7 @@ pub struct Retraction {
     pub rows: Vec<(i64, i64)>,
 }
 
-/// An entry's changes to a shard's people, other than creating them.
+/// A journal entry's changes to a shard's people, other than creating them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeopleMoves {
     /// People created and merged away by this same entry. They are never alive, and no rows move.
@@ -166,12 +167,12 @@ impl Departure {
     }
 }
 
-/// The input from which a section is encoded.
+/// The input from which one shard's journal section is encoded.
 #[derive(Debug, Clone, Default)]
 pub struct SectionParts {
     /// People that the entry creates in the shard.
     pub created: Option<CreatedPeople>,
-    /// Other changes of people.
+    /// The people who are removed or restored, and the rows that move away.
     pub people: PeopleMoves,
     /// (table, Arrow IPC stream) of new rows.
     pub tables: Vec<(Name, Vec<u8>)>,
@@ -181,7 +182,7 @@ pub struct SectionParts {
     pub retracted: Option<Retraction>,
     /// Dead letters that were replayed: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
-    /// A step in the deletion of a table.
+    /// A step in the deletion or restoration of a table.
     pub deletion: Option<DeletionStep>,
     /// See [`ShardHeader::row_changes`].
     pub row_changes: Vec<RowChange>,
@@ -194,7 +195,7 @@ pub struct SectionParts {
 pub struct ShardSection<'a> {
     /// People that the entry creates in the shard.
     pub created: Option<CreatedPeople>,
-    /// Other changes of people.
+    /// The people who are removed or restored, and the rows that move away.
     pub people: PeopleMoves,
     /// (table, Arrow IPC stream) of new rows.
     pub tables: Vec<(Name, &'a [u8])>,
@@ -204,7 +205,7 @@ pub struct ShardSection<'a> {
     pub retracted: Option<Retraction>,
     /// Dead letters that were replayed: [`ShardHeader::reread`].
     pub reread: Vec<(i64, i64)>,
-    /// A step in the deletion of a table.
+    /// A step in the deletion or restoration of a table.
     pub deletion: Option<DeletionStep>,
     /// See [`ShardHeader::row_changes`].
     pub row_changes: Vec<RowChange>,
@@ -213,7 +214,7 @@ pub struct ShardSection<'a> {
 }
 
 impl ShardSection<'_> {
-    /// The part that concerns every shard, even one without people.
+    /// The part of the section that applies to every shard, even one without people.
     pub fn shared(self, is_reference: &dyn Fn(&Name) -> bool) -> SectionParts {
         let reference_rows = |tables: Vec<(Name, &[u8])>| {
             let kept = tables.into_iter().filter(|(name, _)| is_reference(name));
@@ -241,7 +242,7 @@ pub enum Error {
     Short {
         /// The section's total size in bytes.
         length: usize,
-        /// What was expected.
+        /// The part that could not be read.
         part: &'static str,
     },
     /// The header cannot be decoded.
@@ -299,7 +300,7 @@ pub fn section_pieces(parts: &SectionParts) -> Vec<Cow<'_, [u8]>> {
 /// Reads a section in place.
 ///
 /// # Errors
-/// Corrupt where the bytes are not what [`encode_section`] wrote.
+/// If the bytes are not what [`encode_section`] writes, or the header has a newer format.
 pub fn decode_section(bytes: &[u8]) -> Result<ShardSection<'_>, Error> {
     let short = |part| Error::Short {
         length: bytes.len(),

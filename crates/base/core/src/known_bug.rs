@@ -35,7 +35,8 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.takes_gaps",
     // A retried write is acknowledged while the first attempt may still fail.
     "bug.answers_staged_writes",
-    // An identity change gets no chain number, so batches resolved before it are still accepted.
+    // An identity change gets no number in the sequencer's chain, so batches that were resolved
+    // before it are still accepted.
     "bug.changes_people_outside_the_chain",
     // A new leader resolves people before its identity map has earlier leaders' commits.
     "bug.resolves_by_an_old_map",
@@ -43,11 +44,11 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.buries_before_rows_move",
     // A merge moves rows to its original survivor, who may have been merged away since.
     "bug.moves_rows_to_the_dead",
-    // A run's tags are published again when the request is repeated.
+    // A tag run's tags are published again when the request is repeated.
     "bug.publishes_twice",
     // The journal is truncated once applied, even if a reader still needs the entries.
     "bug.trims_unread_journal",
-    // Data below the floor is deleted although a pin or an open run still reads it.
+    // Data below the floor is deleted although a pinned index or an open tag run still needs it.
     "bug.forgets_what_is_pinned",
     // An unreferenced object is deleted although an in-flight entry may reference it.
     "bug.deletes_what_is_under_way",
@@ -59,17 +60,17 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.snapshots_without_producers",
     // A Raft vote is kept only in memory.
     "bug.forgets_votes",
-    // A put that gets no response is assumed not to have happened.
+    // A write to the object store that gets no response is assumed not to have happened.
     "bug.takes_silence_for_failure",
     // A new leader sends the messages again that were in flight when the last one stopped.
     "bug.resends_messages_in_flight",
     // A batch of messages leaves before the intent to send it is committed.
     "bug.sends_before_commit",
-    // Both entries of two merged people continue in a campaign.
+    // When two people in a campaign are merged, both of their campaign entries continue.
     "bug.keeps_merged_entries",
     // A wait for an event ignores the rows from before the person entered the campaign.
     "bug.waits_only_for_later_rows",
-    // An entry into a campaign continues after its row is cancelled or deleted.
+    // A campaign entry continues after the row that triggered it is cancelled or deleted.
     "bug.entries_ignore_their_rows",
     // The coupon code of a message with an unknown outcome is given to another person.
     "bug.reuses_unknown_coupons",
@@ -77,7 +78,7 @@ pub const COMPONENT_BUGS: &[&str] = &[
     "bug.opt_outs_stay_on_their_channel",
     // An erasure leaves the person's dead letters in the shards' runs.
     "bug.keeps_erased_dead_letters",
-    // A child row is copied to its parent although another row has outranked it.
+    // A child row is copied to its parent although another row with its key has superseded it.
     "bug.copies_outranked_children",
 ];
 

@@ -1,4 +1,4 @@
-//! Every bound of the system as a named constant, with its unit and reason.
+//! Limits and defaults that several crates share, as named constants with units and reasons.
 
 /// Ordinals in a chunk: one Roaring container, 8 KiB as a bitmap, cache-sized as codes.
 pub const CHUNK_ORDINALS: u32 = 65_536;
@@ -9,7 +9,7 @@ pub const SHARDS_MAX: u16 = 32_767;
 /// Bits of a [`crate::RowSeq`] that hold the row within its entry.
 pub const ROW_BITS: u32 = 23;
 
-/// Rows in one journal entry, exclusive.
+/// The exclusive upper bound of a row's number in one journal entry.
 pub const ROWS_PER_ENTRY_MAX: u32 = 1 << ROW_BITS;
 
 /// Maximum bytes of a segment's text.
@@ -29,13 +29,14 @@ pub const SEGMENT_SELECTIONS_MAX: usize = 16;
 /// with `growth()`.
 pub const SEGMENT_REPEATED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Bytes of strings that the referenced segments add to an expression, counted for each use.
+/// Maximum bytes of strings that nested segments add to an expression, counted for each use.
 pub const SEGMENT_NESTED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Bytes of a `LIKE` pattern in a segment. Matching takes that many steps for each character.
+/// Maximum bytes of a `LIKE` pattern in a segment. Matching takes up to one step per pattern byte
+/// for each character of the value.
 pub const LIKE_PATTERN_BYTES_MAX: usize = 1024;
 
-/// Bytes of a regular expression in a document. One byte can take kilobytes to compile.
+/// Maximum bytes of a regular expression in a document. One byte can take kilobytes to compile.
 pub const REGEX_BYTES_MAX: usize = 16 * 1024;
 
 /// Maximum bytes of all documents in one request.
@@ -73,15 +74,15 @@ pub const PRODUCER_NAME_BYTES_MAX: usize = 512;
 /// Maximum number of batches that are written to the object store concurrently.
 pub const BATCHES_IN_FLIGHT: usize = 4;
 
-/// Maximum number of one shard's people whose merges one entry applies.
+/// Maximum number of one shard's merged people whose rows one journal entry moves.
 pub const PEOPLE_PER_LANDING: usize = 16_384;
 
 /// Bytes of rows that one entry moves to apply merges. It is several times an entry's usual size,
 /// because each such entry scans all rows of a shard.
 pub const LANDING_BYTES: usize = 32 * 1024 * 1024;
 
-/// Maximum bytes of one person's rows that an entry can move. It exceeds an entry's usual size, but
-/// is limited because a shard's part is sent in one message.
+/// Maximum bytes of one person's rows that a journal entry can move. It exceeds an entry's usual
+/// size, but is limited because a shard's part is sent in one message.
 pub const PERSON_BYTES_MAX: usize = 48 * 1024 * 1024;
 
 /// Maximum bytes of a catalog entry in the Raft log.
@@ -96,7 +97,7 @@ pub const FLUSH_BYTES: usize = 64 * 1024 * 1024;
 /// Seconds after which a shard with unflushed rows flushes.
 pub const FLUSH_SECONDS: u64 = 30;
 
-/// The name of the outcomes table begins with this. It has a suffix if that name was in use.
+/// The name of the table of delivery outcomes. It gets a suffix if that name is already in use.
 pub const OUTCOMES_TABLE: &str = "delivery_outcomes";
 
 /// An event type with this many rows gets its own section in a run.
@@ -114,7 +115,7 @@ pub const RUNS_PER_LEVEL_MAX: usize = 4;
 /// Maximum bytes of the sections in a pack. One tag's sections for a shard must fit in one pack.
 pub const PACK_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// Seconds for which an index stays readable by default.
+/// Seconds for which a log index stays readable by default.
 pub const RETENTION_SECONDS_DEFAULT: u64 = 24 * 60 * 60;
 
 /// Seconds for which dead letters are kept by default.
@@ -135,7 +136,7 @@ pub const CATEGORY_BYTES_MAX: usize = 1_024;
 /// Maximum bytes of a text tag's value.
 pub const TEXT_BYTES_MAX: usize = 64 * 1024;
 
-/// Bytes of the values and errors in the response to one lookup.
+/// Maximum bytes of the values and errors in the response to one lookup.
 pub const LOOKUP_BYTES_MAX: usize = 16 << 20;
 
 /// Maximum number of strings that one person can have in a set tag.
@@ -180,7 +181,8 @@ pub const TEMPLATE_PRIORITY_DEFAULT: u32 = 100;
 /// Maximum number of sections in one template.
 pub const TEMPLATE_SECTIONS_MAX: usize = 100;
 
-/// Finished loads of a table whose quality is kept: enough to see a trend, a few KB each.
+/// Number of a table's finished loads whose quality records are kept: enough to see a trend, at a
+/// few KB each.
 pub const QUALITY_LOADS_MAX: usize = 10;
 
 /// Maximum number of columns in a file's profile.

@@ -19,7 +19,7 @@ use crate::{
 /// How a version of a live tag was computed, so that it can be computed again for some people.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveRecipe {
-    /// The index of the run.
+    /// The log index at which the tag run read its data.
     pub index: LogIndex,
     /// The tag's `now()`.
     pub as_of: AsOf,
@@ -29,11 +29,11 @@ pub struct LiveRecipe {
     pub tag: TagDefinition,
     /// The bound conditions of a tag of rules.
     pub rules: Option<RulePlan>,
-    /// The tables that it reads.
+    /// The tables that the tag reads.
     pub tables: Vec<TableSchema>,
-    /// The columns of `people` that its SQL may name.
+    /// The columns of `people` that the tag's SQL may name.
     pub columns: Vec<(Name, TagKind)>,
-    /// The tags that it reads directly.
+    /// The other tags that the tag reads directly.
     pub inputs: BTreeSet<Name>,
 }
 
@@ -97,7 +97,7 @@ impl fmt::Display for VersionKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Joining {
-    /// `count` and `sum`: they add up.
+    /// `count` and `sum`: the two values are added.
     Sum,
     /// `min`: the smaller value is kept.
     Least,
@@ -110,22 +110,23 @@ pub enum Joining {
 }
 
 impl Joining {
-    /// Whether the row's time decides which value is kept, so that it is stored with the value.
+    /// Whether the row's time decides which value is kept, so that the time must be stored too.
     pub fn is_by_moment(self) -> bool {
         matches!(self, Self::First | Self::Last)
     }
 }
 
-/// What a [`LiveRecipe`] is below [`crate::catalog::LIVE_TAGS_LEVEL`]: one aggregate of one table.
+/// The predecessor of [`LiveRecipe`], used below [`crate::catalog::LIVE_TAGS_LEVEL`]. It supports
+/// only one aggregate of one table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveBase {
-    /// The version holds the rows up to this index.
+    /// The log index up to which the published values include rows.
     pub index: LogIndex,
-    /// The SQL that computed it.
+    /// The SQL that computed the values.
     pub sql: String,
     /// The time zone of that SQL.
     pub zone: String,
-    /// The one table that it reads, as declared at the index; it names its zone.
+    /// The only table that the SQL reads, as declared at `index`, with its time zone filled in.
     pub table: TableSchema,
     /// How new rows update the values.
     pub joining: Joining,

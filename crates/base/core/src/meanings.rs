@@ -16,10 +16,10 @@ use crate::{
     sql_summary::SqlSummary,
 };
 
-/// Any time will do to find how an expression is bound: 2026-01-01.
+/// 2026-01-01, an arbitrary `now()` for expressions that are bound only to inspect their plans.
 const SOME_TIME: AsOf = AsOf(1_767_225_600_000_000);
 
-/// Why a result can change with the level.
+/// A change of semantics at [`SAFE_DEFAULTS_LEVEL`] that can change a definition's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MeaningChange {
     /// A date that is compared with a timestamp is its whole day, not its midnight.
@@ -32,7 +32,7 @@ pub enum MeaningChange {
     ZeroCount,
     /// In SQL, NULL is not the highest value.
     NullOrder,
-    /// A function in SQL has another result.
+    /// An SQL function, such as `substr` or `split`, returns a different result.
     SqlFunction,
     /// SQL sums `order_amount` over lines, which is rejected.
     SumsOrderAmount,
@@ -76,13 +76,14 @@ impl ToMessage for MeaningChange {
     }
 }
 
-/// Whether definitions have the meanings of this version. A new cluster has them from its start.
+/// Whether definitions have this version's semantics at feature level `level`. A new cluster has
+/// them from its start.
 pub fn has_new_meanings(level: u32) -> bool {
     level >= SAFE_DEFAULTS_LEVEL || !is_level_of_earlier_release(level)
 }
 
-/// The changes in an expression itself, not in the segments and tags that it reads. Empty if it
-/// cannot be bound. See also [`differs_by_zero`].
+/// The changes of semantics that affect an expression itself, not the segments and tags that it
+/// reads. Empty if it cannot be bound. See also [`differs_by_zero`].
 pub fn changes_of_expr(expr: &Expr, scope: &dyn Scope, zone: &str) -> BTreeSet<MeaningChange> {
     let before = AtLevel {
         scope,
@@ -91,7 +92,8 @@ pub fn changes_of_expr(expr: &Expr, scope: &dyn Scope, zone: &str) -> BTreeSet<M
     meaning_changes(expr, &before, SOME_TIME, zone).unwrap_or_default()
 }
 
-/// What the default dialect changes in SQL that reads the tables and tags of `scope`.
+/// The changes of semantics that affect SQL in the default dialect, which reads the tables and tags
+/// of `scope`.
 pub(crate) fn changes_of_sql(summary: &SqlSummary, scope: &dyn Scope) -> BTreeSet<MeaningChange> {
     let mut changes = summary.meaning_changes.clone();
     let schema = |name: &Name| {
@@ -110,7 +112,8 @@ pub(crate) fn changes_of_sql(summary: &SqlSummary, scope: &dyn Scope) -> BTreeSe
     changes
 }
 
-/// The changes in a tag itself. `summary` is that of its SQL, and `zone` is the cluster's.
+/// The changes of semantics that affect a tag itself, not its inputs. `summary` describes its SQL,
+/// and `zone` is the cluster's time zone.
 pub fn changes_of_tag(
     tag: &TagDefinition,
     summary: &SqlSummary,
@@ -146,8 +149,8 @@ pub fn changes_of_tag(
     changes
 }
 
-/// Whether an expression itself can tell the 0 of a tag with [`MeaningChange::ZeroCount`] from no
-/// value.
+/// Whether an expression itself may give different results for 0 and for no value in a tag that
+/// [`MeaningChange::ZeroCount`] affects.
 pub fn differs_by_zero(expr: &Expr, catalog: &Catalog, scope: &dyn Scope, zone: &str) -> bool {
     leaves(expr).into_iter().any(|leaf| {
         let tags = leaf.tags().into_iter();
@@ -171,7 +174,7 @@ pub fn differs_by_zero(expr: &Expr, catalog: &Catalog, scope: &dyn Scope, zone: 
     })
 }
 
-/// The names of a scope, with the meanings of another level: see [`Scope::at_level`].
+/// A [`Scope`] with the semantics of another feature level: see [`Scope::at_level`].
 pub struct AtLevel<'a> {
     pub(crate) scope: &'a dyn Scope,
     pub(crate) level: u32,

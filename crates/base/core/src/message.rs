@@ -68,7 +68,8 @@ impl Message {
         Self::new(format_args!("{kind} `{name}` does not exist"), diagnostic)
     }
 
-    /// This message as one about the definition of a `kind`, such as `tag`, with this name.
+    /// Prefixes this message with the definition that it concerns: a `kind`, such as `tag`, and a
+    /// name.
     #[must_use]
     pub fn about(self, kind: &str, name: &dyn Display) -> Self {
         message!(
@@ -93,9 +94,9 @@ impl Message {
         Self::new(texts.join(separator), list)
     }
 
-    /// The form for a stored string in which version 0.2.0 keeps only the text, such as the reason
-    /// of a dead letter: the text, U+001F, and the diagnostic as JSON. Only the text is stored if
-    /// there is no ID, or if the cluster's feature `level` admits nodes that would show the rest.
+    /// Encodes the message for a stored string, such as the reason of a dead letter: the text,
+    /// U+001F, and the diagnostic as JSON. Only the text is stored if there is no ID, or if the
+    /// cluster's feature `level` admits nodes of version 0.2.0, which would display the JSON.
     pub fn to_stored(&self, level: u32) -> String {
         if level < ANALYSIS_LEVEL || self.diagnostic.is_empty() {
             return self.text.clone();

@@ -8,23 +8,26 @@ pub const PURPOSES_LEVEL: u32 = 8;
 /// The values of a flag that mean yes, in lower case and separated by `|`.
 pub const YES_WORDS: &str = "true|yes|y|t|1|是|是的|有";
 
-/// The values that agree to marketing whatever their column's name, in the same form.
+/// The values that mean consent to marketing whatever their column's name, in lower case and
+/// separated by `|`.
 pub const AGREED_WORDS: &str = "subscribed|opted in|opt in|agreed|accepted|granted|同意|已同意|\
     接受|接收|允许|授权|已授权|订阅|已订阅|未退订";
 
-/// Why a message or a list of people leaves Tagma. It decides who is omitted.
+/// Why a message or a list of people leaves Tagma. It decides which people are omitted.
 ///
-/// A refusal of sharing or personalization ([`crate::catalog::Purpose`]) applies to all of them.
+/// An opt-out of sharing or personalization ([`crate::catalog::Purpose`]) applies to every delivery
+/// purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryPurpose {
-    /// Offers and news. Every refusal applies, and so does the control group.
+    /// Offers and news. Every opt-out applies, and so does the control group.
     Marketing,
-    /// Contact about what the customer has ordered or asked for. Only a refusal of all messages
+    /// Contact about what the customer has ordered or asked for. Only an opt-out of all messages
     /// applies, such as a STOP reply.
     Service,
-    /// Data for the business's own systems, such as a CRM or a do-not-contact list. No refusal
-    /// applies to a list, which contacts no one. A message or a call is judged as service.
+    /// Data for the business's own systems, such as a CRM or a do-not-contact list. Opt-outs of
+    /// contact do not apply to a list, which contacts no one. A message or a call is treated as
+    /// `Service`.
     Operations,
 }
 
@@ -56,13 +59,13 @@ impl DeliveryPurpose {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Medium {
-    /// All marketing. As the medium of a channel: it can lead to any.
+    /// All marketing. A channel with this medium can lead to any kind of contact.
     All,
     /// E-mail.
     Email,
     /// Text messages.
     Sms,
-    /// Phone calls of staff.
+    /// Phone calls by staff.
     Call,
     /// WeChat, WeCom and mini programs.
     Wechat,
@@ -93,7 +96,7 @@ impl Medium {
         }
     }
 
-    /// Whether a consent to this medium applies to a channel of the other.
+    /// Whether a consent for this medium applies to a channel whose medium is `channel`.
     pub fn covers(self, channel: Self) -> bool {
         self == Self::All || channel == Self::All || self == channel
     }

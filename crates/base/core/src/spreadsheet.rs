@@ -14,7 +14,7 @@ const OTHER_SEPARATORS: [char; 2] = [';', '\t'];
 /// `text` with an apostrophe wherever a spreadsheet would start a formula.
 pub fn neutralized(text: &str) -> Cow<'_, str> {
     let starts_hidden = text.starts_with(['\t', '\r']);
-    // The full-width forms start with this byte.
+    // 0xef is the first UTF-8 byte of the full-width forms.
     let may_start_formula = |byte: &u8| matches!(byte, b'=' | b'+' | b'-' | b'@' | 0xef);
     if !starts_hidden && !text.as_bytes().iter().any(may_start_formula) {
         return Cow::Borrowed(text);
@@ -44,7 +44,7 @@ fn is_formula(part: &str) -> bool {
         && !is_base64_hash(part)
 }
 
-/// `-5`, `+1.5e3`, `-1,234.50` or `-5%`.
+/// Whether the text is a signed number, such as `-5`, `+1.5e3`, `-1,234.50` or `-5%`.
 fn is_number(text: &str) -> bool {
     let Some(digits) = text.strip_prefix(['+', '-']) else {
         return false;
@@ -54,7 +54,7 @@ fn is_number(text: &str) -> bool {
         && digits.replace(',', "").parse::<f64>().is_ok()
 }
 
-/// `+86 138 0013 8000` or `+1 (415) 555-0100`.
+/// Whether the text is a phone number such as `+86 138 0013 8000` or `+1 (415) 555-0100`.
 fn is_phone_number(text: &str) -> bool {
     let Some(rest) = text.strip_prefix('+') else {
         return false;
@@ -66,7 +66,8 @@ fn is_phone_number(text: &str) -> bool {
             .all(|c| c.is_ascii_digit() || " -.()".contains(c))
 }
 
-/// An MD5, SHA-1, SHA-256 or SHA-512 hash in Base64, of which one in 64 starts with `+` or `-`.
+/// Whether the text looks like an MD5, SHA-1, SHA-256 or SHA-512 hash in Base64. One such hash in
+/// 64 starts with `+` or `-`.
 fn is_base64_hash(text: &str) -> bool {
     let digits = text.trim_end_matches('=');
     let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || b"+/-_".contains(&byte);

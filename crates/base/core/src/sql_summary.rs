@@ -37,7 +37,7 @@ impl TimeUse {
         self.reads_instant && self.has_short_interval
     }
 
-    /// The use of a definition that has both parts.
+    /// The combined dependence on `as_of` of a definition that has both parts.
     #[must_use]
     pub fn join(self, other: Self) -> Self {
         Self {
@@ -58,12 +58,14 @@ pub struct SqlSummary {
     pub tables: BTreeSet<Name>,
     /// The columns that it names, of any table or subquery. `*` names none.
     pub columns: BTreeSet<Name>,
-    /// Those of `columns` that it does not only filter, join, group or sort by.
+    /// Those of `columns` that the query uses for more than filtering, joining, grouping or
+    /// sorting.
     pub selected_columns: BTreeSet<Name>,
     /// Those of `columns` whose values it sums or averages.
     pub summed_columns: BTreeSet<Name>,
-    /// The columns by which it keeps amounts apart: those that a condition fixes to one value, and
-    /// those that every aggregate of an amount groups by. Without an aggregate, those it selects.
+    /// The columns by which the query separates amounts of money, as a currency must: those that a
+    /// condition fixes to one value, and those that every aggregate of an amount groups by. Without
+    /// an aggregate, the columns that it selects.
     pub key_columns: BTreeSet<Name>,
     /// Whether it may read columns that it does not name, as `*` and `NATURAL JOIN` do.
     pub reads_unnamed_columns: bool,
@@ -79,7 +81,8 @@ pub struct SqlSummary {
     pub time: TimeUse,
     /// Whether it may train a recommendation model.
     pub trains_model: bool,
-    /// What the default dialect changes in it, if it names no other one.
+    /// The changes of semantics that the default dialect causes in the query; empty if it declares
+    /// another dialect.
     pub meaning_changes: BTreeSet<MeaningChange>,
     /// The columns that the default dialect compares as whole days if they are dates.
     pub day_columns: BTreeSet<Name>,
@@ -117,7 +120,8 @@ impl TagDefinition {
     }
 }
 
-/// An analyzer, with its results for the SQL of a catalog. The default can analyze nothing.
+/// An SQL analyzer, with its cached summaries of the SQL in a catalog. The default reports every
+/// text as unknown.
 #[derive(Debug, Clone)]
 pub struct SqlSummaries {
     analyze: fn(&str) -> SqlSummary,

@@ -26,7 +26,7 @@ impl SqlDialect {
     /// All dialects.
     pub const ALL: [Self; 2] = [Self::Spark, Self::MySql];
 
-    /// As it is written in a document.
+    /// The dialect's name, as it is written in a document.
     pub fn name(self) -> &'static str {
         match self {
             Self::Spark => "spark",
@@ -73,8 +73,8 @@ impl SqlDialect {
     }
 }
 
-/// Precedes a user's query that names no dialect, which the guard then translates like the others.
-/// Tagma's own SQL has no declaration.
+/// Precedes a user's query that names no dialect, so that the SQL guard translates it like the
+/// other dialects. Tagma's own SQL has no declaration.
 pub const DEFAULT_DIALECT: &str = "SET dialect = default;\n";
 
 /// A user's query with [`DEFAULT_DIALECT`], unless it starts with a declaration.
@@ -104,7 +104,7 @@ pub fn people_count(table: &TableSchema) -> &'static str {
     }
 }
 
-/// The result of a `count()` in a row.
+/// The result of a `count()` in this column of a row; 0 if it is not a count.
 pub fn count_in(row: &[Value], column: usize) -> u64 {
     match row.get(column) {
         Some(Value::Int(count)) => u64::try_from(*count).unwrap_or(0),

@@ -30,15 +30,15 @@ pub const METRIC_PREFIX: &str = "metric:";
 pub struct ExpandedSql {
     /// The text to run. Without views, it is the query itself.
     pub sql: String,
-    /// The events of those views.
+    /// The business events that define those views.
     pub events: BTreeSet<Name>,
 }
 
 /// Declares the views of `events` that `sql` reads. `summary` is that of `sql`.
 ///
 /// # Errors
-/// `sql` declares a view itself or sums `order_amount` over lines, or an event does not fit the
-/// tables of `scope`.
+/// If `sql` declares a view itself or sums `order_amount` over lines, or if a business event does
+/// not fit the tables of `scope`.
 pub fn declare_views(
     sql: &str,
     summary: &SqlSummary,
@@ -49,7 +49,7 @@ pub fn declare_views(
 }
 
 /// As [`declare_views`], for ad hoc SQL. Guests' rows, with a NULL `oneid`, are in the views of
-/// events, and in a view with the name of each table that keeps them.
+/// business events, and in a view with the name of each table that keeps them.
 ///
 /// # Errors
 /// As [`declare_views`].
@@ -75,7 +75,8 @@ pub fn declaration(view: &dyn std::fmt::Display, query: &str) -> String {
     format!("{DECLARATION}{view} = {};\n", string_literal(query))
 }
 
-/// The columns that SQL sees of a table, for its people and then its guests.
+/// A query for the columns that SQL sees of a table, over the rows of its people and then of its
+/// guests.
 fn table_with_guests(table: &TableSchema) -> String {
     let mut names = Vec::from_iter(table.columns.iter().map(|column| column.name.as_str()));
     names.retain(|name| *name != ARRIVAL || !table.is_internal_column(name));
@@ -93,7 +94,7 @@ fn table_with_guests(table: &TableSchema) -> String {
     )
 }
 
-/// `query` is the SQL of an event's lines.
+/// The body of [`declare_views`], with `query` converting a business event's expansion to SQL.
 fn declare_events(
     sql: &str,
     summary: &SqlSummary,
@@ -124,7 +125,8 @@ fn declare_events(
             };
             let mut text = text.map_err(|error| error.to_message())?;
             if event.uses_related_tables() {
-                // The text must change with the definitions of the derived tables that it names.
+                // Append a hash, so that the text changes whenever the derived tables that it names
+                // do.
                 text += &format!(" /* {:016x} */", digest(event));
             }
             expanded.sql += &declaration(&view, &text);
@@ -153,7 +155,8 @@ fn digest(event: &BusinessEvent) -> u64 {
     })
 }
 
-/// The event's view without the columns, lookups and refund lines that a query cannot read.
+/// The expansion of a business event's view, without the columns, lookups and refund lines that the
+/// query in `summary` does not read.
 fn lines(
     event: &BusinessEvent,
     summary: &SqlSummary,

@@ -38,7 +38,7 @@ impl Grant {
         }
     }
 
-    /// Whether the permission is in effect.
+    /// Whether the grant gives this permission, after its denials and its row scope are applied.
     pub fn allows(&self, permission: Permission) -> bool {
         if permission == Permission::DefineTags && self.allows(Permission::Define) {
             return true;

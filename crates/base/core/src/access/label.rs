@@ -31,7 +31,8 @@ impl Label {
         }
     }
 
-    /// The label of data that is derived from both.
+    /// The label of data that is derived from data with these two labels: the stricter of each
+    /// part.
     #[must_use]
     pub fn join(self, other: Self) -> Self {
         Self {
@@ -40,7 +41,7 @@ impl Label {
         }
     }
 
-    /// Whether a caller with this limit may see the data.
+    /// Whether a caller whose highest visible label is `limit` may see data with this label.
     pub fn is_within(self, limit: Self) -> bool {
         self.join(limit) == limit
     }

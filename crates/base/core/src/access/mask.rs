@@ -7,13 +7,14 @@ const MASK: &str = "****";
 /// A phone number with at least this many digits keeps its prefix and its last four digits.
 const PHONE_DIGITS_MIN: usize = 10;
 
-/// Any other value with at least this many characters keeps its ends.
+/// A value with at least this many characters keeps its ends, unless it is a digest or is masked as
+/// a phone number or an e-mail address.
 const CHARS_MIN: usize = 8;
 
-/// Characters that are kept at each end of such a value, at most.
+/// The maximum number of characters that stay visible at each end of a long value.
 const END_CHARS_MAX: usize = 3;
 
-/// A value with enough left to recognize it, but not to use it.
+/// Masks an identifier value, leaving enough to recognize it but not to use it.
 ///
 /// ```
 /// use tagma_core::{access::mask_identifier, schema::Normalizer};

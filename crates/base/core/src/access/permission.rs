@@ -142,7 +142,8 @@ impl Permission {
         Self::ALL.into_iter().find(|known| known.name() == name)
     }
 
-    /// Whether it can be limited to some people. A row scope suspends all other permissions.
+    /// Whether the permission can be limited to some people. A grant with a row scope has only such
+    /// permissions.
     pub fn respects_scope(self) -> bool {
         matches!(
             self,
@@ -185,7 +186,7 @@ impl Permission {
         }
     }
 
-    /// The feature level from which a stored grant may name it.
+    /// The feature level from which a stored grant may name this permission.
     pub fn level(self) -> u32 {
         match self {
             Self::Deliver | Self::ManageChannels | Self::Tasks => RECORDS_LEVEL,

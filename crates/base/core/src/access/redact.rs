@@ -8,8 +8,8 @@ use crate::sql_text::SqlDialect;
 /// A name with this many consecutive digits is treated as a value that lacks its quotes.
 const VALUE_DIGITS: usize = 5;
 
-/// The text with every string and number replaced by `?`, and without comments. The names in
-/// `segment('…')` and `list('…')` stay.
+/// The text without comments, and with `?` for every string, number and name that looks like an
+/// identifier value. Other names stay, including those in `segment('…')` and `list('…')`.
 pub fn redact_literals(text: &str) -> String {
     let mut redacted = String::with_capacity(text.len());
     let mut rest = text;
@@ -35,7 +35,7 @@ pub fn redact_literals(text: &str) -> String {
             _ if starts_line_comment(rest, dialect) => {
                 (rest.find(['\n', '\r']).unwrap_or(rest.len()), Some(""))
             }
-            // MySQL runs the text of such a comment.
+            // MySQL executes the text of a `/*! … */` comment.
             '/' if dialect == Some(SqlDialect::MySql) && rest.starts_with("/*!") => (3, None),
             '/' if rest.starts_with("/*") => (comment_length(rest, dialect), Some(" ")),
             _ if is_word(first) => {
@@ -111,7 +111,7 @@ fn names_definition(before: &str) -> bool {
     })
 }
 
-/// Bytes of the quoted token at the start of `text`; all of them if it does not end.
+/// The length in bytes of the quoted token that starts `text`, or of `text` if it is unclosed.
 fn quoted_length(text: &str, quote: char, has_backslash_escapes: bool) -> usize {
     let mut chars = text.char_indices().skip(1).peekable();
     while let Some((at, char)) = chars.next() {

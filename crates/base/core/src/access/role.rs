@@ -23,7 +23,7 @@ pub enum Role {
     Service,
     /// Reads the audit log and the definitions.
     Auditor,
-    /// A write key: it sends events and reads nothing, so an app can contain it.
+    /// A write key: it sends events and reads nothing, so it can be embedded in an app.
     Collector,
     /// An app's server: it gets the offers of slots, and reads nothing else.
     Decider,

@@ -14,18 +14,18 @@ use crate::{
     sql_summary::SqlSummary,
 };
 
-/// A read of one event's amounts.
+/// A query's use of the amount columns of one business event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AmountRead {
-    /// The event.
+    /// The business event.
     pub event: Name,
     /// The columns that the query shows, groups by, computes with, or fixes to one value.
     pub keys: BTreeSet<Name>,
 }
 
 impl AmountRead {
-    /// The read of an aggregate of `value` over the lines that satisfy `filter`; `None` if the
-    /// value has no amount.
+    /// How an aggregate of `value` over the lines that satisfy `filter` uses amounts; `None` if
+    /// `value` reads no amount column.
     pub fn of_value(event: &Name, value: &Scalar, filter: Option<&Scalar>) -> Option<Self> {
         let mut keys = column_names(value);
         if !keys.iter().any(is_amount) {
@@ -36,7 +36,7 @@ impl AmountRead {
         Some(Self { event, keys })
     }
 
-    /// The read of SQL over a view of `event`; `None` if it neither selects nor sums an amount.
+    /// How SQL over a view of `event` uses amounts; `None` if it neither selects nor sums one.
     pub fn of_sql(event: &Name, summary: &SqlSummary) -> Option<Self> {
         let mut read = summary.selected_columns.union(&summary.summed_columns);
         read.any(is_amount).then(|| Self {
@@ -47,7 +47,7 @@ impl AmountRead {
 }
 
 impl EventMeasure {
-    /// Its read of amounts in a query with this `filter`; `None` if it sums none.
+    /// How the measure uses amounts in a query with this `filter`; `None` if it sums no amount.
     pub fn amount_read(&self, filter: Option<&Scalar>) -> Option<AmountRead> {
         let EventAggregate::Sum(name) = &self.aggregate else {
             return None;

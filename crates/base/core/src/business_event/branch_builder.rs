@@ -24,7 +24,7 @@ pub(super) struct BranchBuilder<'a> {
     /// The source's orders, or the table that has its refund lines.
     part: &'a TypedSource,
     is_refund: bool,
-    /// Whether it reads the result of a [`LineJoin`].
+    /// Whether the branch reads the result of a [`LineJoin`].
     is_joined: bool,
     lines: Lines,
 }
@@ -41,7 +41,7 @@ impl<'a> BranchBuilder<'a> {
         }
     }
 
-    /// `None` if the source has no refund lines, or they are not read.
+    /// The builder of the source's refund lines; `None` if it has none, or `read` excludes them.
     pub(super) fn of_refunds(source: EventPart<'a>, read: &EventRead) -> Option<Self> {
         Some(Self {
             source,
@@ -112,7 +112,8 @@ impl<'a> BranchBuilder<'a> {
         })
     }
 
-    /// The conditions on its order that exclude a line, each with its class. None is ever NULL.
+    /// The conditions on a line's order that exclude the line, each with the resulting value of the
+    /// `class` column. No condition is ever NULL.
     fn exclusions(&self) -> Vec<(Scalar, &'static str)> {
         let mut exclusions = Vec::new();
         if self.part.key.is_empty() {
@@ -283,7 +284,7 @@ impl<'a> BranchBuilder<'a> {
     }
 }
 
-/// For each lookup, the condition that it has no row.
+/// For each lookup, the condition that it finds no row in its reference table.
 fn unmatched(lookups: &[(Join, TableSchema)]) -> impl Iterator<Item = Scalar> {
     lookups.iter().filter_map(|(join, _)| {
         let (_, key) = join.on.first()?;
@@ -302,7 +303,7 @@ fn is_adjustment() -> Scalar {
     joined(LineJoin::IS_ADJUSTMENT)
 }
 
-/// A value of lines, which is NULL on adjustment lines.
+/// A value of the source's `lines`, rewritten for the joined table. It is NULL on adjustment lines.
 fn of_line(value: &TypedValue) -> Scalar {
     match joined_value(value) {
         plain @ Scalar::Column(_) => plain,
@@ -310,7 +311,7 @@ fn of_line(value: &TypedValue) -> Scalar {
     }
 }
 
-/// Whether the parent's rows give the same result without the child table.
+/// Whether the orders table alone gives `read` the same result as a join with its child table.
 fn is_parent_enough(source: EventPart<'_>, read: &EventRead) -> bool {
     let orders = source.orders();
     let Some(lines) = orders.lines.as_ref() else {
@@ -319,13 +320,15 @@ fn is_parent_enough(source: EventPart<'_>, read: &EventRead) -> bool {
     if read.grain != Grain::Orders || lines.link != LineLink::Child || source.other().is_some() {
         return false;
     }
-    // The join evaluates these in the table's time zone, and a plain read in the query's.
+    // The join evaluates `total`, the refund and `where` in the table's time zone, whereas a plain
+    // read uses the query's.
     let numbers = orders.amount.iter().chain(&orders.refund_column);
     let mut values = numbers.map(|value| &value.scalar).chain(&orders.filter);
     if values.any(|value| may_depend_on_zone(value, &orders.tables)) {
         return false;
     }
-    // An order without a total counts its lines. Both reads must also give the same type.
+    // An order whose total is NULL uses the sum of its lines, which needs the join. The amount must
+    // also have the same type with and without the join.
     let is_total = |total: &TypedValue| {
         is_never_null(&total.scalar) && sum_type(Some(total)) == orders.sum_type()
     };
@@ -341,7 +344,7 @@ fn is_parent_enough(source: EventPart<'_>, read: &EventRead) -> bool {
     })
 }
 
-/// Whether it does more with a timestamp than test it for NULL.
+/// Whether `value` does more with a timestamp column than test it for NULL.
 fn may_depend_on_zone(value: &Scalar, tables: &SourceTables) -> bool {
     let is_timestamp = |value: &Scalar| {
         let Scalar::Column(read) = value else {

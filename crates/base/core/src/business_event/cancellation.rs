@@ -78,7 +78,7 @@ pub fn cancellation(
         };
         let mut read = status.value.scalar.columns();
         read.extend(typed.filter.iter().flat_map(Scalar::columns));
-        // The columns of lookups are not in the row.
+        // A stored row does not have the columns of lookups, so such a source cannot be tested.
         if read.iter().any(|column| column.table.is_some()) {
             continue;
         }

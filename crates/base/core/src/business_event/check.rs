@@ -1,4 +1,4 @@
-//! Validation of events and metrics against the definitions that they name.
+//! Validation of business events and metrics against the definitions that they name.
 
 use super::{
     columns::NO_SHOW,
@@ -18,7 +18,7 @@ use crate::{
     sql_text::PEOPLE,
 };
 
-/// What is wrong with an event or a metric, and where in its document.
+/// What is wrong with a business event or a metric, and where in its document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct DefinitionError {
@@ -46,7 +46,7 @@ impl ToMessage for DefinitionError {
 }
 
 impl DefinitionError {
-    /// The error of a query that reads the event.
+    /// Converts it to the error of a query that reads the business event `event`.
     pub(super) fn in_event(self, event: &Name) -> BindError {
         BindError::Definition(self.message.about("business_event", event))
     }
@@ -121,7 +121,8 @@ impl BusinessEvent {
         Ok(())
     }
 
-    /// Checks that the names of both views are free.
+    /// Checks that the event's name is valid, and that no table has the name of either of its
+    /// views.
     pub(crate) fn check_name(&self, scope: &dyn Scope) -> Result<(), Message> {
         let own = self.name.as_str();
         let limit = NAME_BYTES_MAX - OCCURRENCES_SUFFIX.len();
@@ -152,7 +153,7 @@ impl BusinessEvent {
 }
 
 impl Metric {
-    /// Checks it against the events and the other metrics of `scope`.
+    /// Checks the metric against the business events and the other metrics of `scope`.
     ///
     /// # Errors
     /// The first problem.

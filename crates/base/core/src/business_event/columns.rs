@@ -2,9 +2,9 @@
 
 /// The time of the line.
 pub const TS: &str = "ts";
-/// The event's name.
+/// The business event's name.
 pub const EVENT: &str = "event";
-/// The source's name.
+/// The name of the event's source that the line comes from.
 pub const SOURCE: &str = "source";
 /// The key of the occurrence; NULL if the line is an occurrence of its own.
 pub const OCCURRENCE: &str = "occurrence";
@@ -34,7 +34,7 @@ pub const IS_UNMATCHED: &str = "is_unmatched";
 /// Only with `Lines::All`: whether a refund line's order is present in its source. NULL on other
 /// lines, and if the refunds have no `occurrence`.
 pub const HAS_ORDER: &str = "_has_order";
-/// Only with `Lines::All`: whether that order counts. NULL where [`HAS_ORDER`] is.
+/// Only with `Lines::All`: whether a refund line's order counts. NULL where [`HAS_ORDER`] is NULL.
 pub const HAS_COUNTED_ORDER: &str = "_has_counted_order";
 
 /// The property of a booking that says whether the customer did not come.

@@ -26,7 +26,7 @@ pub const ORDER_NOT_COUNTED: &str = "order_not_counted";
 /// The class of a line that would count if the source of `yields_to` did not have its order.
 pub const YIELDED: &str = "yielded";
 
-/// A named union of filtered tables.
+/// A business event: a named union of filtered tables that defines, for example, a purchase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BusinessEvent {
     /// Its name, which no table may have.
@@ -35,7 +35,7 @@ pub struct BusinessEvent {
     pub kind: EventKind,
     /// `false` for a proposal that no user has reviewed.
     pub confirmed: bool,
-    /// At least one. Their lines add up.
+    /// The tables that contribute lines; at least one. The event has the lines of all of them.
     pub sources: Vec<EventSource>,
     /// Display names by language code.
     pub display: BTreeMap<String, String>,
@@ -75,7 +75,7 @@ impl EventKind {
     /// The kinds whose occurrences can be the visits. The first that a cluster has applies.
     pub const VISITS: [Self; 3] = [Self::Visit, Self::Consumption, Self::Purchase];
 
-    /// Whether version 0.4.0 knows it.
+    /// Whether version 0.4.0 (feature level 7) knows this kind.
     pub fn is_known_at_level_7(self) -> bool {
         matches!(self, Self::Purchase | Self::Other)
     }
@@ -92,10 +92,11 @@ impl EventKind {
     }
 }
 
-/// The lines that one table contributes. In expressions, a lookup's columns are qualified.
+/// The lines that one table contributes to a business event. In its expressions, the columns of a
+/// lookup are qualified with the table's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventSource {
-    /// Unique within the event. That of a refund table is unused.
+    /// The source's name, which is unique within the event. A refund table's name is unused.
     pub name: Name,
     /// An events or keyed table.
     pub table: Name,
@@ -108,7 +109,7 @@ pub struct EventSource {
     pub occurrence: Vec<Name>,
     /// The amount of one line.
     pub amount: Option<Scalar>,
-    /// `None`: every line counts.
+    /// Which statuses count; `None`: lines count regardless of status.
     pub status: Option<Statuses>,
     /// How refunds are recorded.
     pub refunds: Option<Refunds>,
@@ -119,10 +120,10 @@ pub struct EventSource {
     /// The amount of the whole order, which counts once. It is NULL where amounts are hidden.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<Scalar>,
-    /// The lines of each order. With them or a total, the other fields describe the order.
+    /// The lines of each order. If this or `total` is set, the other fields describe the order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lines: Option<Box<SourceLines>>,
-    /// The source in which an order counts if both have it.
+    /// Another source of the event. An order that both sources have counts only in that one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub yields_to: Option<Name>,
     /// Whether a refund line is excluded if its order is present, but does not count. It has no key
@@ -168,8 +169,8 @@ pub struct Statuses {
     /// The class of each status, by its text. `None` is NULL.
     #[serde(with = "as_pairs")]
     pub classes: BTreeMap<Option<String>, StatusClass>,
-    /// Those of `classes` that got their class from their wording when rows arrived. It has no key
-    /// in documents.
+    /// The statuses in `classes` that were classified automatically, by their wording, when rows
+    /// arrived. Documents have no key for this field.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub inferred: BTreeSet<String>,
 }
@@ -206,11 +207,11 @@ impl Statuses {
 pub enum StatusClass {
     /// The line counts.
     Counted,
-    /// It does not count yet.
+    /// The line does not count yet.
     Pending,
-    /// It does not count.
+    /// The line does not count.
     Cancelled,
-    /// It counts only if the source has refund lines, which offset it.
+    /// The line counts only if the source has refund lines, which offset it.
     Refunded,
 }
 
@@ -275,7 +276,7 @@ impl BusinessEvent {
         self.sources.iter().any(EventSource::has_amount)
     }
 
-    /// Whether an occurrence can have several lines.
+    /// Whether any source has an occurrence key, so that an occurrence can have several lines.
     pub fn has_key(&self) -> bool {
         self.sources.iter().any(EventSource::has_key)
     }
@@ -307,7 +308,7 @@ impl BusinessEvent {
     /// Checks that a column can be summed or averaged over the lines.
     ///
     /// # Errors
-    /// It is the built-in `order_amount`.
+    /// If the column is the built-in `order_amount`, which each line of an order repeats.
     pub fn check_sum(&self, column: &Name) -> Result<(), Message> {
         if column.as_str() == ORDER_AMOUNT && !self.has_property(ORDER_AMOUNT) {
             return Err(message!(
@@ -319,7 +320,8 @@ impl BusinessEvent {
         Ok(())
     }
 
-    /// Whether it has a field that nodes without related tables would ignore.
+    /// Whether the definition has a field that nodes below the feature level of related tables
+    /// would ignore.
     pub fn uses_related_tables(&self) -> bool {
         self.parts().any(|part| {
             part.has_orders()
@@ -407,7 +409,7 @@ impl EventSource {
             && self.refund_table().is_none_or(Self::has_key)
     }
 
-    /// The other table that has its refunds.
+    /// The separate table that has the source's refunds, if any.
     pub fn refund_table(&self) -> Option<&Self> {
         match &self.refunds {
             Some(Refunds::Table(table)) => Some(table),
@@ -420,7 +422,7 @@ impl EventSource {
         matches!(self.refunds, Some(Refunds::Where(_) | Refunds::Table(_)))
     }
 
-    /// The classes whose lines count, in this source and in its refund table.
+    /// The status classes whose lines count, in this source and in its refund table.
     pub fn counted_classes(&self) -> &'static [StatusClass] {
         if self.has_refund_lines() {
             &[StatusClass::Counted, StatusClass::Refunded]

@@ -1,4 +1,5 @@
-//! The derived tables of an event: orders joined to their lines, and facts about a row's order.
+//! The derived tables of a business event: orders joined to their lines, and rows extended with
+//! facts about their orders.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,11 +23,11 @@ pub(super) const DEFAULT_ZONE: &str = "UTC";
 /// What a derived table can say about the order of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fact {
-    /// The sum of its amounts.
+    /// The sum of the order's amounts.
     Own,
     /// Whether the order of a refund is present and counts.
     Order,
-    /// Whether the source of `yields_to` has it.
+    /// Whether the source that `yields_to` names also has the order.
     Other,
 }
 
@@ -43,7 +44,7 @@ impl Fact {
         fixed_name(&format!("{}{suffix}", self.prefix()))
     }
 
-    /// Its column with one of the suffixes of [`OrderFacts`].
+    /// The fact's column with one of the suffixes of [`OrderFacts`].
     pub(super) fn column(self, suffix: &str) -> Scalar {
         column(&self.name(suffix))
     }
@@ -84,7 +85,7 @@ impl BusinessEvent {
     }
 }
 
-/// One source of an event, with its refunds.
+/// One source of a business event, with its refunds.
 #[derive(Clone, Copy)]
 pub(super) struct EventPart<'a> {
     pub(super) event: &'a BusinessEvent,
@@ -114,7 +115,7 @@ impl<'a> EventPart<'a> {
         Some(&self.typed.sources[number].0)
     }
 
-    /// `_orderN_EVENT`, if any read needs it.
+    /// The derived table `_orderN_EVENT`; `None` if the source needs neither a join nor facts.
     pub(super) fn order_table(&self) -> Result<Option<TableSchema>, BindError> {
         let orders = self.orders();
         let mut facts = Vec::new();
@@ -133,7 +134,7 @@ impl<'a> EventPart<'a> {
         self.with_facts(name, &rows, &orders.key, &facts).map(Some)
     }
 
-    /// `_refundN_EVENT`, if refund lines name their orders.
+    /// The derived table `_refundN_EVENT`; `None` unless refund lines name their orders.
     pub(super) fn refund_table(&self) -> Result<Option<TableSchema>, BindError> {
         let Some(refunds) = self.refunds().filter(|refunds| !refunds.key.is_empty()) else {
             return Ok(None);
@@ -151,7 +152,7 @@ impl<'a> EventPart<'a> {
         Name::new(&name).map_err(|_| BindError::Definition(name_taken(&name)))
     }
 
-    /// The orders with their lines.
+    /// The derived table that joins the orders to their lines.
     fn joined(&self, name: Name, link: LineLink) -> Result<TableSchema, BindError> {
         let orders = self.orders();
         let own = &orders.tables.own;
@@ -190,8 +191,9 @@ impl<'a> EventPart<'a> {
         Ok(table)
     }
 
-    /// The total selects the row of an order that has its status and properties. If the reader may
-    /// not see it, this value selects such a row instead: 0 on those that have them.
+    /// A substitute for a `total` that the reader may not see. Among an order's rows, the total
+    /// selects the one that supplies the status and properties. The substitute does the same: it is
+    /// 0 on rows that have them, and NULL on others.
     fn hidden_total(&self) -> Option<TypedValue> {
         let orders = self.orders();
         if self.event.sources[self.number].total != Some(NULL) || orders.sum_type().is_some() {
@@ -264,7 +266,8 @@ impl<'a> EventPart<'a> {
         };
         let summed = orders.sum_type().filter(|_| fact == Fact::Own);
         let amount_type = summed.unwrap_or(ColumnType::Int);
-        // A parent alone says whether its order counts.
+        // The parent row alone determines whether an order counts, so a child table is joined only
+        // for a sum.
         let needs_join = |link: &LineLink| summed.is_some() || *link != LineLink::Child;
         let plan = if let Some(link) = orders.link.filter(needs_join) {
             let tables = SourceTables {
@@ -288,13 +291,14 @@ impl<'a> EventPart<'a> {
         Ok((plan, amount_type))
     }
 
-    /// A fact must select the same rows as a read of `source`, whose `where` a join evaluates in
-    /// the table's zone.
+    /// The zone for the `where` of `source` in a fact, which must select the same rows as a read of
+    /// `source`. It is `None`, the table's zone, if a join evaluates that `where`.
     fn zone_of_filter(&self, source: &TypedSource) -> Option<&'a str> {
         self.query_zone.filter(|_| source.link.is_none())
     }
 
-    /// Without a `zone`, timestamps are compared in the table's.
+    /// Binds `filter` and `values` over `tables`. Without a `zone`, timestamps are compared in the
+    /// table's zone.
     fn plan(
         &self,
         tables: &SourceTables,

@@ -1,4 +1,4 @@
-//! An event as filters and expressions over its stored or derived tables.
+//! A business event as filters and expressions over its stored or derived tables.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,12 +16,12 @@ use crate::{
     segment::{BindError, Join, Rows, Scalar, Scope},
 };
 
-/// Which lines of an event are read.
+/// Which lines of a business event are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lines {
-    /// The lines of occurrences.
+    /// The counted lines, without refund lines.
     Counted,
-    /// Those and refund lines: the rows of the event's view.
+    /// The counted lines and the refund lines: the rows of the event's view.
     WithRefunds,
     /// Also the lines that their status, a missing time or their order excludes.
     All,
@@ -37,14 +37,14 @@ pub enum Grain {
     Orders,
 }
 
-/// What a query needs of an event.
+/// What a query needs of a business event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventRead {
     /// Columns of the view.
     pub columns: BTreeSet<Name>,
-    /// The lines.
+    /// Which lines are read.
     pub lines: Lines,
-    /// Whether it needs each line as a row.
+    /// Whether the query needs each line as a row.
     pub grain: Grain,
 }
 
@@ -63,16 +63,17 @@ impl EventRead {
     }
 }
 
-/// An event as a union of reads of tables.
+/// A business event as a union of reads of tables.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expansion {
     /// The columns that are read, in the view's order and with its types.
     pub columns: Vec<Column>,
-    /// One per source, followed by another if its refund lines are read.
+    /// One branch per source, followed by another if that source's refund lines are read.
     pub branches: Vec<Branch>,
 }
 
-/// Lines from one table. In its expressions, exactly the columns of lookups are qualified.
+/// The lines of a business event that come from one table. In its expressions, the columns of
+/// lookups are qualified, and no others.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Branch {
     /// The name of the source, also for its refund table.
@@ -96,7 +97,7 @@ pub struct Branch {
     /// The value of each column that is read, not yet converted to the view's type. `occurrence`
     /// is absent if its key must be converted to text.
     pub columns: BTreeMap<Name, Scalar>,
-    /// The schema of the table, which can be derived. A scope need not have it.
+    /// The schema of the table that is read. It can be a derived table that the [`Scope`] lacks.
     pub table: TableSchema,
     /// The schemas of `lookups`, in the same order.
     pub references: Vec<TableSchema>,

@@ -91,7 +91,7 @@ pub(super) fn is_not_null(value: Scalar) -> Scalar {
 
 /// TRUE if the condition is FALSE or NULL.
 pub(super) fn is_not_true(condition: &Scalar) -> Scalar {
-    // A comparison with a constant stays a test of its column, which scans evaluate fastest.
+    // For a comparison with a constant, avoid `coalesce`: scans are fastest at direct column tests.
     if let Scalar::Compare { left, right, .. } = condition
         && matches!(&**right, Scalar::Literal(literal) if *literal != Literal::Null)
     {

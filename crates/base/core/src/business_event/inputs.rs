@@ -1,4 +1,5 @@
-//! What events and metrics read, for lineage, and an event without its hidden parts.
+//! What business events and metrics read, for lineage, and a copy of an event without the parts
+//! that a caller may not see.
 //!
 //! In lineage, both views of an event are tables: they share the namespace of tables.
 
@@ -40,7 +41,7 @@ impl ExpressionTables<'_> {
         };
         let mut inputs = earlier.lookup_inputs(keys);
         inputs.extend(lookup.on.iter().map(|(own, _)| column_of(keys, own)));
-        // A table includes its key.
+        // A dependency on the table covers its key columns.
         inputs.push(DataObject::Table(table.clone()));
         inputs
     }
@@ -82,7 +83,7 @@ impl EventSource {
         }
     }
 
-    /// What decides which lines and occurrences exist.
+    /// The tables and columns that determine which lines and occurrences exist.
     fn row_inputs(&self) -> Vec<DataObject> {
         let mut values = Vec::from_iter(&self.filter);
         values.extend(self.status.iter().map(|status| &status.value));
@@ -129,7 +130,7 @@ impl EventSource {
         }
         if hides_amounts {
             self.amount = None;
-            // A total still makes one order of the rows with one key.
+            // Keep a NULL total, so that rows with the same key still form one order.
             self.total = self.total.is_some().then_some(NULL);
             self.refunds
                 .take_if(|one| matches!(one, Refunds::Column(_)));

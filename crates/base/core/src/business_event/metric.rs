@@ -16,7 +16,7 @@ use crate::{
 /// The name of a metric: `cat_food_sales`, or `purchase.sales` for a built-in one.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MetricRef {
-    /// The event of a built-in metric.
+    /// The business event of a built-in metric; `None` for a stored metric.
     pub event: Option<Name>,
     /// The metric.
     pub name: Name,
@@ -81,21 +81,22 @@ pub enum MetricDefinition {
     Formula(Scalar),
 }
 
-/// An aggregate of the lines of one event.
+/// An aggregate of the lines of one business event.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EventMeasure {
-    /// The event.
+    /// The business event.
     pub event: Name,
     /// What is counted or added.
     pub aggregate: EventAggregate,
     /// A condition on the columns of the event's view.
     pub filter: Option<Scalar>,
-    /// Only the lines of these people; `None`: all lines.
+    /// Limits the lines to those of new or of returning buyers; `None`: all lines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub buyers: Option<BuyerType>,
 }
 
-/// People by their first occurrence of an event, whatever else selects the lines. Guests have none.
+/// Classifies people by their first occurrence of a business event, regardless of any filter on the
+/// lines. Guests are neither new nor returning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BuyerType {
@@ -118,7 +119,7 @@ impl BuyerType {
     }
 }
 
-/// What a measure counts or adds. Without any line, each is 0.
+/// What a measure counts or adds. Over no lines, each aggregate is 0.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventAggregate {
@@ -163,14 +164,14 @@ impl MetricFormat {
 }
 
 impl Metric {
-    /// Whether it has a key that version 0.4.0 would ignore.
+    /// Whether the metric sets `buyers`, which version 0.4.0 would ignore.
     pub fn needs_related_tables_level(&self) -> bool {
         matches!(&self.definition, MetricDefinition::Measure(own) if own.buyers.is_some())
     }
 }
 
 impl EventMeasure {
-    /// Whether refund lines add to it.
+    /// Whether the measure reads refund lines.
     pub fn reads_refunds(&self) -> bool {
         self.read().lines == Lines::WithRefunds
     }

@@ -1,4 +1,4 @@
-//! A metric as one SQL aggregate over the view of its event.
+//! A metric as one SQL aggregate over the view of its business event.
 
 use super::{
     metric::{EventAggregate, EventMeasure},

@@ -1,4 +1,4 @@
-//! Orders with lines and totals, refunds of orders, `yields_to` and guests.
+//! Tests of orders with lines and totals, refunds of orders, `yields_to` and guests.
 
 use super::*;
 use crate::{

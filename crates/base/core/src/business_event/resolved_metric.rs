@@ -1,4 +1,4 @@
-//! A metric reduced to measures of events, and the arithmetic that combines them.
+//! A metric reduced to measures of business events, and the arithmetic that combines them.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ pub struct ResolvedMetric {
     pub measures: Vec<EventMeasure>,
     /// The formula that computes its value from the measures.
     pub formula: Formula,
-    /// The events of the measures.
+    /// The business events that the measures read, by name.
     pub events: BTreeMap<Name, BusinessEvent>,
 }
 

@@ -1,4 +1,5 @@
-//! Scopes that have only what events and metrics can name: tables, events and metrics.
+//! Name scopes with only what business events and metrics can refer to: tables, business events and
+//! metrics.
 
 use super::{definition::BusinessEvent, metric::Metric};
 use crate::{
@@ -8,7 +9,7 @@ use crate::{
     segment::{SavedSegment, Scope, TagSlot},
 };
 
-/// Definitions outside a catalog. Of several with one name, the first counts.
+/// A [`Scope`] of definitions outside a catalog. If several have one name, the first is used.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Definitions<'a> {
     /// The tables.
@@ -79,7 +80,7 @@ pub struct EventScope<'a> {
 }
 
 impl Catalog {
-    /// The scope in which events are expanded and metrics are resolved at `index`.
+    /// The scope in which business events are expanded and metrics are resolved at `index`.
     pub fn event_scope(&self, index: LogIndex) -> EventScope<'_> {
         EventScope {
             catalog: self,

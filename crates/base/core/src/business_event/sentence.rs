@@ -1,4 +1,4 @@
-//! The definition of an event or a metric as one translatable sentence.
+//! The definition of a business event or a metric as one translatable sentence.
 
 use super::{
     columns::{AMOUNT, NET_AMOUNT, REFUND},
@@ -14,7 +14,8 @@ use crate::{
 };
 
 impl BusinessEvent {
-    /// Which rows count, what an occurrence is, and where amounts and refunds come from.
+    /// A sentence that says which rows count, what an occurrence is, and where amounts and refunds
+    /// come from.
     pub fn describe(&self) -> Message {
         message!(
             "event_sentence",
@@ -31,7 +32,8 @@ impl BusinessEvent {
     }
 }
 
-/// The column and the values of `c IS NULL OR c NOT IN (…)`, by which a proposal excludes rows.
+/// The column and the values of `c IS NULL OR c NOT IN (…)`, the form in which a proposed business
+/// event excludes rows; `None` for any other condition.
 fn exclusion(condition: &Scalar) -> Option<(&Name, String)> {
     let Scalar::Or(parts) = condition else {
         return None;
@@ -152,7 +154,7 @@ fn source_phrase(source: &EventSource) -> Message {
     }
 }
 
-/// Adds `lines`, `total` and `yields_to`.
+/// Extends the phrase `rows` with the source's `lines`, `total` and `yields_to`.
 fn order_phrase(mut rows: Message, source: &EventSource) -> Message {
     if let Some(lines) = &source.lines {
         let table = lines.table.as_ref().unwrap_or(&source.table);
@@ -200,7 +202,7 @@ fn order_phrase(mut rows: Message, source: &EventSource) -> Message {
 }
 
 impl ResolvedMetric {
-    /// How it is computed, and from which rows.
+    /// A sentence that says how the metric is computed, and from which rows.
     pub fn describe(&self) -> Message {
         let events = self.events.values();
         let sources = events.map(|event| self.of_event(event.source_phrases(), &event.name));
@@ -212,7 +214,7 @@ impl ResolvedMetric {
         )
     }
 
-    /// Names the event if the metric has several.
+    /// Appends the business event's name to the phrase `value` if the metric reads several events.
     fn of_event(&self, value: Message, event: &Name) -> Message {
         if self.events.len() == 1 {
             return value;

@@ -1,4 +1,4 @@
-//! An expansion as SQL, and the queries behind an event's two views.
+//! An [`Expansion`] as SQL, and the queries behind a business event's two views.
 
 use super::{
     columns::{AMOUNTS, IS_REFUND, OCCURRENCE, SOURCE, TS},
@@ -16,7 +16,7 @@ use crate::{
     sql_text::{quoted, string_literal},
 };
 
-/// The first item of a select list over the rows of guests.
+/// The `oneid` item of a select list over the rows of guests.
 pub(crate) const NULL_ONEID: &str = "CAST(NULL AS BIGINT) AS \"oneid\"";
 
 impl BusinessEvent {
@@ -28,7 +28,7 @@ impl BusinessEvent {
         self.view_query(view, scope, Expansion::sql)
     }
 
-    /// As [`Self::view_sql`], with `query` as the SQL of its lines.
+    /// As [`Self::view_sql`], with `query` converting the expansion to SQL.
     pub(crate) fn view_query(
         &self,
         view: EventView,
@@ -83,7 +83,7 @@ impl EventMeasure {
     /// # Errors
     /// As [`expand`].
     pub fn total_sql(&self, event: &BusinessEvent, scope: &dyn Scope) -> Result<String, BindError> {
-        // Over all time, everyone is new.
+        // Over all time, every buyer is a new buyer.
         if self.buyers == Some(super::BuyerType::Returning) {
             return Ok("SELECT 0".to_owned());
         }
@@ -220,7 +220,8 @@ impl Branch {
         cast(&spelled, ColumnType::Timestamp)
     }
 
-    /// The key as text, which is NULL if any part is. Lengths keep composite keys distinct.
+    /// SQL for the occurrence key as text, which is NULL if any part is. Length prefixes keep
+    /// composite keys distinct.
     fn key_sql(&self) -> String {
         let text = |name: &Name| cast(&self.own_sql(name.as_str()), ColumnType::Text);
         if let [only] = self.occurrence.as_slice() {

@@ -1,4 +1,4 @@
-//! Documents, expansion, metrics and labels of one shop's purchase.
+//! Tests of documents, expansion, metrics and labels, on one shop's `purchase` business event.
 
 use std::collections::BTreeMap;
 
@@ -145,7 +145,8 @@ fn documents_survive_yaml_json_and_the_log() {
             assert_eq!(parse_documents(&node.to_yaml(), "").unwrap(), [document]);
         }
         let entry = documents(&text);
-        // These refund lines name their orders, which have a status.
+        // With `where`, refund lines are matched to orders with a status, which needs a higher
+        // level.
         let level = if refunds.starts_with("where") {
             RELATED_TABLES_LEVEL
         } else {

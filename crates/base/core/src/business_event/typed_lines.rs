@@ -15,7 +15,8 @@ use crate::{
     segment::{Join, Scalar, Scope},
 };
 
-/// Its expressions name the columns of the lines' own table.
+/// The typed `lines` of a source. Its expressions name the columns as the lines' own table does,
+/// not as the joined table does.
 pub(super) struct TypedLines {
     pub(super) tables: SourceTables,
     pub(super) link: LineLink,
@@ -56,7 +57,7 @@ impl TypedLines {
         Ok(typed)
     }
 
-    /// Checks that each column that is read after the join has a name there.
+    /// Checks that each column that is read after the join still has a valid name with its prefix.
     fn check_column_names(&self) -> Result<(), Message> {
         let values = self.properties.values().chain(&self.refund);
         let read = values.flat_map(|value| value.scalar.columns());
@@ -80,7 +81,7 @@ impl TypedLines {
         })
     }
 
-    /// Its lookups over the joined table.
+    /// The lines' lookups, with their columns renamed as in the joined table.
     pub(super) fn joined_lookups(&self) -> Vec<(Join, TableSchema)> {
         let mut lookups = self.tables.lookups.clone();
         for (join, _) in lookups.iter_mut().filter(|one| one.0.through.is_none()) {
@@ -92,7 +93,7 @@ impl TypedLines {
     }
 }
 
-/// A property or the refund of lines, over the joined table.
+/// Rewrites a property or the refund of the lines to use the column names of the joined table.
 pub(super) fn joined_value(value: &TypedValue) -> Scalar {
     value.scalar.map_columns(&|read| match read.table {
         Some(_) => Scalar::Column(read.clone()),

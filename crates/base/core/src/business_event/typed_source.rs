@@ -1,4 +1,4 @@
-//! One source or refund table, with its names resolved and its expressions typed.
+//! One source or refund table of a business event, with names resolved and expressions typed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,7 @@ use crate::{
 /// The precision of a computed decimal.
 pub(super) const PRECISION: u8 = 38;
 
-/// An expression over stored columns, of which exactly those of lookups are qualified.
+/// A typed expression over stored columns. Those of lookups are qualified, and no others.
 pub(super) struct TypedValue {
     pub(super) scalar: Scalar,
     pub(super) column_type: ColumnType,
@@ -38,7 +38,8 @@ pub(super) struct TypedValue {
 pub(super) struct SourceTables {
     pub(super) own: TableSchema,
     pub(super) lookups: Vec<(Join, TableSchema)>,
-    /// The feature level, which selects the meaning of a date.
+    /// The cluster's feature level, which decides whether a date that is compared with a timestamp
+    /// means the whole day.
     pub(super) level: u32,
 }
 
@@ -60,7 +61,7 @@ pub(super) struct TypedSource {
     pub(super) refund_condition: Option<Scalar>,
     pub(super) properties: BTreeMap<Name, TypedValue>,
     pub(super) lines: Option<TypedLines>,
-    /// How a join makes orders of the stored rows; `None` if those are the event's lines.
+    /// How a join groups the stored rows into orders; `None` if they are used directly as lines.
     pub(super) link: Option<LineLink>,
     pub(super) has_guests: bool,
 }
@@ -156,7 +157,8 @@ impl TypedSource {
     }
 }
 
-/// Rejects the keys that describe a line in a source whose keys describe an order.
+/// Rejects `amount` and `refunds.where`, which describe a line, in a source with `lines` or
+/// `total`.
 fn check_order_keys(source: &EventSource) -> Checked<()> {
     if source.has_orders() && source.amount.is_some() {
         let problem = message!(
@@ -226,7 +228,8 @@ impl TypedStatuses {
 }
 
 impl SourceTables {
-    /// `used` are the source's other lookups, whose tables these cannot repeat.
+    /// Resolves `lookups`. `used` are the source's other lookups, whose tables must not be
+    /// repeated.
     pub(super) fn new(
         own: TableSchema,
         lookups: &[Join],
@@ -486,7 +489,8 @@ pub(super) fn decimal(scale: u8) -> ColumnType {
 pub(super) fn table(name: &Name, scope: &dyn Scope) -> Result<TableSchema, Message> {
     match scope.table(name.as_str()) {
         Some(mut table) => {
-            // A child in a document does not have its parent's time yet.
+            // A child table that comes from a document has not yet inherited its parent's time
+            // column.
             if table.time.is_none()
                 && let Some(parent) = parent_of(&table, scope)
             {

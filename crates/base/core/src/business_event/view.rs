@@ -1,4 +1,4 @@
-//! The columns of an event's two views, and their types across all sources.
+//! The columns of a business event's two views, and their types across all sources.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(super) const OCCURRENCES_SUFFIX: &str = "_occurrences";
 /// The digits of the largest 64-bit integer.
 const INT_DIGITS: u8 = 19;
 
-/// One of the two relations that an event defines.
+/// One of the two relations that a business event defines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EventView {
     /// `EVENT`: a row per counted line or refund line.
@@ -43,7 +43,7 @@ impl EventView {
     }
 }
 
-/// An event that fits its tables.
+/// A business event whose sources have been resolved and type-checked against their tables.
 pub(super) struct TypedEvent {
     /// Each source with its refund table.
     pub(super) sources: Vec<(TypedSource, Option<TypedSource>)>,
@@ -324,7 +324,8 @@ pub(super) fn fixed_column(name: &str, column_type: ColumnType) -> Column {
     }
 }
 
-/// The type that holds the values of both.
+/// The type that holds the values of both types; `None` if they differ and are not both exact
+/// numbers.
 fn common_type(left: ColumnType, right: ColumnType) -> Option<ColumnType> {
     if left == right {
         return Some(left);

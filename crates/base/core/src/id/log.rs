@@ -51,7 +51,7 @@ pub struct TagVersion(pub u64);
 #[serde(transparent)]
 pub struct AsOf(pub i64);
 
-/// Indexes that a [`RowSeq`] can hold are below this.
+/// The exclusive upper bound of the log indexes that a [`RowSeq`] can hold.
 const INDEX_END: u64 = (1 << 40) - 1;
 
 /// A row's arrival order, stored as the hidden column `_seq`: `log index << 23 | row in entry`.
@@ -65,7 +65,7 @@ const INDEX_END: u64 = (1 << 40) - 1;
 pub struct RowSeq(pub i64);
 
 impl RowSeq {
-    /// Packs an index (< 2^40 - 1) and a row (< 2^23); `None` outside.
+    /// Packs a log index (< 2^40 - 1) and a row number (< 2^23); `None` if either is out of range.
     pub fn new(index: LogIndex, row: u32) -> Option<Self> {
         if index.0 >= INDEX_END || row >= ROWS_PER_ENTRY_MAX {
             return None;

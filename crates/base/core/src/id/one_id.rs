@@ -18,7 +18,7 @@ impl ShardId {
     /// Shard 1, which every cluster has.
     pub const FIRST: Self = Self(NonZeroU16::MIN);
 
-    /// `None` outside 1 to 32,767.
+    /// The shard with this number; `None` outside 1 to 32,767.
     pub const fn new(number: u16) -> Option<Self> {
         match NonZeroU16::new(number) {
             Some(number) if number.get() <= SHARDS_MAX => Some(Self(number)),
@@ -74,7 +74,7 @@ impl OneId {
         Self(i64::from(shard.get()) << 32 | i64::from(ordinal))
     }
 
-    /// `None` where `raw` names no shard.
+    /// The OneID with this packed value; `None` if its upper 32 bits are not a shard number.
     pub fn from_i64(raw: i64) -> Option<Self> {
         let shard = u16::try_from(raw >> 32).ok().and_then(ShardId::new)?;
         Some(Self::new(shard, (raw & 0xffff_ffff) as u32))

@@ -38,12 +38,12 @@ pub fn guest_shard(slot: i64, shards: u16) -> ShardId {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Owners {
-    /// Those of people.
+    /// The rows of people.
     #[default]
     People,
-    /// Those in [`GUEST_SLOTS`].
+    /// The rows of guests, whose `oneid` is in [`GUEST_SLOTS`].
     Guests,
-    /// Those of [`WAITING`] and [`DETACHED`].
+    /// The child rows without a parent, whose `oneid` is [`WAITING`] or [`DETACHED`].
     Waiting,
     /// Every row.
     All,

@@ -1,4 +1,5 @@
-//! `PeopleList`: many OneIDs in an entry, a plan or an object, one to three bytes each.
+//! `PeopleList`: a compact list of OneIDs for log entries, plans and objects. A OneID typically
+//! needs one to three bytes.
 //!
 //! Owns only the encoding: ascending OneIDs as LEB128 deltas, the first one relative to 0.
 

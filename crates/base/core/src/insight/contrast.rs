@@ -9,9 +9,9 @@ const Z_95: f64 = 1.959_964;
 /// The counts of one set of people for one value of a tag.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Part {
-    /// Those who have the value.
+    /// The number of people who have the value.
     pub value: u64,
-    /// Those who have any value of the tag.
+    /// The number of people who have any value of the tag.
     pub present: u64,
     /// All people in the set.
     pub all: u64,
@@ -36,7 +36,7 @@ pub struct Interval {
     pub ratio: f64,
     /// Lower end of its 95 % interval.
     pub low: f64,
-    /// Upper end.
+    /// Upper end of its 95 % interval.
     pub high: f64,
 }
 

@@ -137,7 +137,7 @@ impl Tenths {
         }
     }
 
-    /// Each slot with its deciles. Call it once [`Self::ask`] returns `None`.
+    /// Each tag's slot in the plan, with its deciles. Call it once [`Self::ask`] returns `None`.
     pub fn finish(self) -> Vec<(usize, Vec<Value>)> {
         let tags = self.0.into_iter().map(|tag| {
             let found = tag.found.unwrap_or_default();

@@ -27,7 +27,7 @@ struct Edge {
 /// `zone`.
 ///
 /// # Errors
-/// If edges are invalid values, are not ascending, or are too few or too many.
+/// If the tag's kind has no order, or if edges are invalid, not ascending, too few or too many.
 pub(super) fn bins(tag: &TagSlot, texts: &[String], zone: Zone) -> Result<Vec<Bin>, InsightError> {
     let asked = texts.len().saturating_sub(1);
     if !(1..=BINS_MAX).contains(&asked) {

@@ -43,7 +43,7 @@ pub enum InsightError {
         tag: Name,
         /// An edge.
         edge: String,
-        /// The one after it.
+        /// The next edge, which is not greater.
         next: String,
     },
     /// The number of bins is 0 or above the limit.

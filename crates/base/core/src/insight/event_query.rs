@@ -38,7 +38,8 @@ pub enum EventMeasure {
 /// A measure of some rows by day, week or month. The fields are the keys of its document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventQuery {
-    /// A single `EXISTS (…)`; `None`: all lines of the events of `metrics`.
+    /// The rows to measure, as a single `EXISTS (…)`; `None`: all lines of the business events that
+    /// `metrics` read.
     pub rows: Option<WrittenExpr>,
     /// What is computed.
     pub measure: EventMeasure,
@@ -64,7 +65,7 @@ pub struct EventQuery {
     pub groups: Option<u32>,
     /// Whether the previous range is computed too.
     pub compare: bool,
-    /// What is computed instead of `measure`.
+    /// The metrics to compute instead of `measure`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<MetricRef>,
     /// The first day of a week.
@@ -252,7 +253,7 @@ impl EventQuery {
     /// The definitions of `metrics`.
     ///
     /// # Errors
-    /// If one is unknown, or measures another event than `rows` selects.
+    /// If one cannot be resolved, or measures another business event than `rows` selects.
     pub fn resolve_metrics(&self, scope: &dyn Scope) -> Result<Vec<ResolvedMetric>, BindError> {
         let mut found = Vec::new();
         for reference in &self.metrics {

@@ -11,7 +11,8 @@ use crate::{
     value::Value,
 };
 
-/// Maximum number of values of a split times the numbers of periods and layers, in one pass.
+/// The maximum number of cells in one pass: split values times periods times layers (see
+/// [`EventTally`]).
 const CELLS_MAX: usize = 1 << 17;
 
 /// Rows to aggregate by period and group. Workers below feature level 7 ignore the fields that have
@@ -33,7 +34,7 @@ pub struct EventSpec {
     pub ranges: Vec<Vec<i64>>,
     /// Whether distinct people are counted.
     pub counts_people: bool,
-    /// Further results, each in its own layer of every series.
+    /// Further results. Each adds a layer of cells to every series: see [`EventTally`].
     #[serde(default)]
     pub figures: Vec<EventFigure>,
     /// The position of a column that is NULL exactly where the split's lookup has no match.
@@ -53,7 +54,7 @@ pub struct EventSpec {
     /// split is by a column.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adjustment: Option<usize>,
-    /// If set, only the rows of these people count. That of another branch is ignored.
+    /// If set, only the rows of new or of returning buyers count. It is ignored in `others`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub buyers: Option<BuyerFilter>,
 }
@@ -68,7 +69,8 @@ pub struct BuyerFilter {
     pub first: Vec<EventSpec>,
 }
 
-/// A result that is returned in [`EventCell::sum`] of its layer.
+/// An additional result of an event analysis, returned in [`EventCell::sum`] of its own layer of
+/// cells.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventFigure {
     /// The sum of a number.
@@ -94,7 +96,7 @@ pub enum SeriesKind {
     NoValue,
     /// The rows without a match in the reference table of the split.
     NoMatch,
-    /// The adjustment lines without a value: what orders' totals have besides their lines.
+    /// The adjustment lines without a value of the split.
     Adjustment,
     /// The rows without a person.
     Guests,
@@ -129,8 +131,9 @@ pub struct EventCell {
     pub sum: i128,
 }
 
-/// Series of cells. Each has a first layer, and then one per figure. A layer has the periods of all
-/// ranges in order, and then one total per range. An empty series has no rows.
+/// The result of an event analysis, as series of cells. A series has one layer of cells for the
+/// basic figures, and then one per [`EventFigure`]. A layer has the periods of all ranges in order,
+/// and then one total per range. An empty series has no rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventTally {
     /// The people of the audience on the shards that are included.
@@ -158,7 +161,7 @@ pub struct EventTally {
     /// The new buyers' part of `all`. Shards do not set it: it is `all` of another request.
     #[serde(skip)]
     pub new_buyers: Vec<EventCell>,
-    /// The same for returning buyers.
+    /// The returning buyers' part of `all`, which shards do not set either.
     #[serde(skip)]
     pub returning_buyers: Vec<EventCell>,
 }
@@ -187,7 +190,7 @@ impl EventSpec {
         first.unwrap_or_default().iter()
     }
 
-    /// Whether the series of two values add up to the series of both.
+    /// Whether the series of two split values can be added to get the series of their union.
     pub fn is_additive(&self) -> bool {
         let is_sum = |figure: &EventFigure| matches!(figure, EventFigure::Sum(_));
         !self.counts_people && self.figures.iter().all(is_sum)

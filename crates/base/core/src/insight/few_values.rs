@@ -5,7 +5,7 @@ use crate::order_statistics::Span;
 /// Up to this many distinct values are shown individually instead of in bins.
 const FEW: usize = 32;
 
-/// The ranges that contain the values. Each has at least one.
+/// The ranges that contain a tag's values. Each range contains at least one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FewValues(Vec<Span>);
 

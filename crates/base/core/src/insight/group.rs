@@ -5,8 +5,9 @@ use crate::value::Value;
 /// How the values of a tag are to be grouped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum GroupBy {
-    /// One group per value of a bool or category. Numbers, dates and timestamps get one per value
-    /// if the queried people have at most 32 distinct values, and otherwise ten quantile bins.
+    /// One group per value of a bool, category, set or text. Numbers, dates and timestamps get one
+    /// per value if the queried people have at most 32 distinct values, and otherwise up to ten
+    /// quantile bins.
     #[default]
     Auto,
     /// This many bins, 1 to 100, with equal numbers of people as far as ties allow.

@@ -45,7 +45,7 @@ pub struct Counted {
     pub sizes: Vec<u64>,
     /// The number of people in each of [`super::cells`], if requested.
     pub overlaps: Vec<u64>,
-    /// Per tag; `None`: it has too many different values to count them one by one.
+    /// The counts of each tag; `None` if it has too many distinct values to count individually.
     pub tags: Vec<Option<TagCounts>>,
 }
 

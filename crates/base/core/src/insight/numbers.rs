@@ -200,7 +200,8 @@ impl Numbers {
     }
 }
 
-/// Cuts that confirm `deciles` in one round if they are still exact, and narrow the search if not.
+/// Range boundaries that confirm `deciles` in one round if they are still exact, and otherwise
+/// narrow the search.
 pub(super) fn cuts_at_deciles(bounds: Span, deciles: &[i64], cuts_max: usize) -> Vec<i128> {
     if bounds.high - bounds.low < cuts_max.min(ENUMERATED_MAX) as i128 {
         return cuts_through(&[bounds], cuts_max);

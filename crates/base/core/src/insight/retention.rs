@@ -55,7 +55,7 @@ impl Periods {
         Ok(Self { bounds })
     }
 
-    /// Each as `[from, to)`.
+    /// Each period as `[from, to)` in UTC microseconds.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (i64, i64)> + '_ {
         self.bounds.windows(2).map(|ends| (ends[0], ends[1]))
     }
@@ -150,7 +150,7 @@ mod tests {
     fn pairs_are_found_in_both_forms_of_overlaps() {
         let combined = cells(3);
         let counts: Vec<u64> = (0..8).map(|cell| 10_u64.pow(cell)).collect();
-        // Only 0 and 2, and all three.
+        // The cell of only sets 0 and 2, plus the cell of all three sets.
         assert_eq!(shared(&combined, &counts, (0, 2)), 10_100_000);
         let pairs = cells(7);
         let counts: Vec<u64> = (0..pairs.len() as u64).collect();

@@ -21,7 +21,7 @@ pub const VALUES_MAX: usize = 65_536;
 /// How the values of a tag are counted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Grouping {
-    /// Each value on its own: bool and category.
+    /// Counts each value separately, for bool, category, set and text tags.
     Values,
     /// Returns the minimum and maximum over all people, which bound the cuts of later rounds.
     Bounds,
@@ -40,7 +40,7 @@ pub struct TallySpec {
     pub overlaps: bool,
     /// If set, also counts the people of the first set by key range.
     pub keys: Option<KeyCuts>,
-    /// Score the people of the sets instead of counting anything else.
+    /// If set, scores the people of the sets instead of counting anything else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scores: Option<ScoreSpec>,
 }
@@ -56,7 +56,7 @@ pub struct Tally {
     pub keys: Vec<u64>,
     /// The counts of each requested tag.
     pub tags: Vec<TagTally>,
-    /// The first people by key, if requested and if every worker returned them.
+    /// The top people by sort key, if requested and if every worker returned them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ranking: Option<Ranking>,
     /// Per tag of the query whose bounds are requested, the deciles at its publication. They only
@@ -97,7 +97,7 @@ pub enum GroupTally {
     TooMany,
     /// The minimum and maximum raw value; `None` if no person has a value.
     Bounds(Option<(i64, i64)>),
-    /// Per set: people of each group.
+    /// Per set: the number of people in each range of [`Grouping::Cuts`].
     Cuts(Vec<Vec<u64>>),
 }
 

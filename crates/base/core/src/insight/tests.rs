@@ -1,4 +1,4 @@
-//! Compares statistics with published libraries, and groups with sorting and counting the values.
+//! Compares statistics with published libraries, and bins and deciles with sorted values.
 
 mod deciles;
 mod groups;

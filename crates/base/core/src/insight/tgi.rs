@@ -16,11 +16,11 @@ pub const SUPPORT_MIN: u64 = 100;
 /// The baseline that a target is compared with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Against {
-    /// The population. Sets of the inquiry: population, target.
+    /// The population. The inquiry's sets are the population and the target.
     Everybody,
-    /// All people outside the target. Sets: population, target.
+    /// All people outside the target. The inquiry's sets are the population and the target.
     Rest,
-    /// Another set. Sets: the union, target, the other set.
+    /// Another set. The inquiry's sets are the union of both, the target and the other set.
     Others,
 }
 

@@ -15,7 +15,7 @@ use super::reader::{DecodeError, Entries, Reader, Result, Token};
 /// Decodes the value at the start of `bytes`.
 ///
 /// # Errors
-/// The bytes are not a `T`.
+/// If the bytes do not encode a `T`.
 pub fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T> {
     T::deserialize(&mut Reader::new(bytes))
 }

@@ -42,7 +42,8 @@ pub(super) enum Token<'de> {
 }
 
 impl Token<'_> {
-    /// Names the kind only: the value may be personal data.
+    /// The error for finding this token where `expected` belongs. It names only the token's kind,
+    /// because the value may be personal data.
     fn instead_of(self, expected: &str) -> DecodeError {
         let found = match self {
             Self::Nil => "nil",
@@ -113,7 +114,8 @@ impl<'de> Reader<'de> {
         after.is_some()
     }
 
-    /// Consumes the start of a variant that has content. Its name comes next in either case.
+    /// Whether the next enum variant has content, in which case its map header is consumed. The
+    /// variant's name comes next in either case.
     pub(super) fn variant_has_content(&mut self) -> Result<bool> {
         let before = self.rest;
         match self.token()? {

@@ -117,7 +117,7 @@ fn quotient(numerator: U256, divisor: U256, digits: u8) -> Result<U256, NumberEr
     Ok(result)
 }
 
-/// Scale of an average of numbers with this scale: 4 more, at least 6, at most 38.
+/// The scale of an average of numbers with `scale`: 4 more digits, at least 6, at most 38.
 pub fn avg_scale(scale: u8) -> u8 {
     scale.saturating_add(4).clamp(6, DIGITS_MAX as u8)
 }

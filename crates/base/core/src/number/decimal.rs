@@ -43,10 +43,10 @@ impl Decimal {
         scale: 0,
     };
 
-    /// Checks digits and scale.
+    /// The decimal `unscaled × 10^-scale`.
     ///
     /// # Errors
-    /// [`NumberError::Overflow`] beyond 38 digits, [`NumberError::Scale`] beyond 38.
+    /// [`NumberError::Overflow`] beyond 38 digits, [`NumberError::Scale`] for a scale above 38.
     #[inline]
     pub fn new(unscaled: i128, scale: u8) -> Result<Self, NumberError> {
         if u32::from(scale) > DIGITS_MAX {
@@ -93,7 +93,8 @@ impl Decimal {
     /// The number with `scale` digits after the point. Extra digits are truncated toward zero.
     ///
     /// # Errors
-    /// [`NumberError::Overflow`] where the number needs more than 38 digits at that scale.
+    /// [`NumberError::Overflow`] if the number needs more than 38 digits at that scale, and
+    /// [`NumberError::Scale`] for a scale above 38.
     pub fn rescale(self, scale: u8) -> Result<Self, NumberError> {
         if u32::from(scale) > DIGITS_MAX {
             return Err(NumberError::Scale(u32::from(scale)));

@@ -7,7 +7,8 @@ use super::{
     error::NumberError,
 };
 
-/// Digits that always fit into 64 bits, which are read several times faster than 128.
+/// The number of digits that always fit a `u64`, which is parsed several times faster than an
+/// `i128`.
 const SHORT_DIGITS: usize = 19;
 
 impl fmt::Display for Decimal {

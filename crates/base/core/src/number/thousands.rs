@@ -1,4 +1,4 @@
-//! Counts in messages.
+//! Formats counts with thousands separators.
 
 /// A count with thousands separators, for messages.
 pub fn thousands(count: u64) -> String {

@@ -19,7 +19,7 @@ impl U256 {
         Self { high: 0, low }
     }
 
-    /// The value, if it fits.
+    /// The value as a `u128`, if it fits.
     pub(super) fn narrow(self) -> Option<u128> {
         (self.high == 0).then_some(self.low)
     }

@@ -75,7 +75,7 @@ mod tests {
     #[test]
     fn a_search_ends_when_people_are_erased_between_its_rounds() {
         let mut ranks = Ranks::in_spans([(2, Span { low: 10, high: 11 })]);
-        // The values were 5, 11 and 20, and the first is gone.
+        // The values were 5, 11 and 20, and the person with 5 has been erased.
         ranks.narrow(&[10, 11, 12], &[0, 0, 1, 1]);
         assert_eq!(ranks.found(), Some(vec![11]));
     }

@@ -14,13 +14,13 @@ pub struct LoadCounts {
     /// Rows whose identifiers were examined. This excludes rows without a key, and rows with a
     /// value that cannot be stored.
     pub rows: u64,
-    /// Bytes of the requests that all its rows came in.
+    /// Total bytes of the requests that carried the load's rows.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub bytes: u64,
-    /// By identifier type.
+    /// The counts of usable, blocked and invalid values, by identifier type.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub identifiers: BTreeMap<Name, IdentifierCounts>,
-    /// Rows that became dead letters at this stage, by reason.
+    /// Rows that became dead letters during identity resolution, by reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused: BTreeMap<Reason, u64>,
     /// Rows, other than deletions, with a null in the table's version column.
@@ -31,7 +31,7 @@ pub struct LoadCounts {
     pub suppressed: u64,
 }
 
-/// Values of one identifier column. The other rows have none.
+/// Row counts for one identifier column. Rows without a value are in none of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentifierCounts {
     /// Rows whose value has a normal form and is not blocked.

@@ -9,7 +9,7 @@ use crate::{Message, schema::Name};
 pub enum DriftRule {
     /// Fewer than half or more than twice as many rows.
     Rows,
-    /// A greater share of rows went to the dead letters.
+    /// A greater share of rows became dead letters.
     Rejected,
     /// The previous file did not have the column.
     Appeared,

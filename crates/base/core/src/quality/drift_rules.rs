@@ -10,7 +10,7 @@ use crate::{
     time::{TimestampText, parse_date, parse_timestamp},
 };
 
-/// Rows that both loads must have before shares, values and ranges are compared.
+/// Minimum rows in a load for the drift rules to compare its counts, shares and ranges.
 const ROWS_MIN: u64 = 100;
 /// Percentage points by which the share of nulls must change.
 const NULLS_POINTS: i128 = 10;
@@ -157,7 +157,7 @@ impl Pair<'_> {
     }
 }
 
-/// Flags values outside the previous range, after widening it on both sides.
+/// Flags a column with values far outside its range in the previous load.
 fn range(old: &ColumnProfile, new: &ColumnProfile) -> Option<Drift> {
     let ((low, high), (new_low, new_high)) = (bounds(old)?, bounds(new)?);
     let slack = match (family(old.column_type)?, family(new.column_type)?) {

@@ -14,13 +14,13 @@ pub struct LoadQuality {
     pub load: ProducerId,
     /// The file's name, for display.
     pub file: String,
-    /// Index of its last batch with rows; 0: it had none.
+    /// The log index of the load's last batch with rows; 0 if it had none.
     pub index: LogIndex,
     /// When it was finished, UTC microseconds.
     pub at: i64,
-    /// Rows in the table.
+    /// The number of rows that the load added to the table.
     pub rows: u64,
-    /// Rows in the dead letters.
+    /// The number of its rows that became dead letters.
     pub rejected: u64,
     /// People created.
     pub created: u64,

@@ -109,8 +109,9 @@ impl FileProfile {
         }
     }
 
-    /// Removes every value but the latest date or time of a column, which reveals an older export
-    /// and stays unless it is before the printed instant `cutoff`. Counts stay too.
+    /// Removes the values of all but boolean columns, and keeps the counts. The latest value of a
+    /// date or timestamp column also stays, as it shows when a later file is an older export,
+    /// unless it is before the printed instant `cutoff`.
     pub fn clear_values(&mut self, cutoff: &str) {
         self.clear_personal_values();
         for column in &mut self.columns {

@@ -19,7 +19,8 @@ use crate::{id::LogIndex, schema::Name};
 pub struct RowChange {
     /// The table.
     pub table: Name,
-    /// Rows that are outranked under a table-wide key from this entry on.
+    /// Rows that are hidden from this entry on, because another row with the same table-wide key
+    /// outranks them.
     #[serde(default, skip_serializing_if = "RowSet::is_empty")]
     pub outranked: RowSet,
     /// Whether `outranked` replaces the table's set instead of adding to it.
@@ -28,7 +29,8 @@ pub struct RowChange {
     /// Rows of the entry that are deletion markers.
     #[serde(default, skip_serializing_if = "RowSet::is_empty")]
     pub deletions: RowSet,
-    /// From this entry on, exactly the rows with a lower `_seq` are replaced.
+    /// If set, a replacement of the table hides exactly the rows with a lower `_seq` from this
+    /// entry on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_before: Option<i64>,
     /// The table's expired rows, if they change.
@@ -53,7 +55,7 @@ impl RowChange {
 /// The hidden rows of a table at every readable index. A clone is O(1).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HiddenRows {
-    /// The outranked rows after the last entry.
+    /// The rows that another row with the same table-wide key outranks, after the last entry.
     outranked: RowSet,
     /// The rows that each entry above the floor added to `outranked` or removed from it.
     history: Vector<(LogIndex, PackedRows)>,
@@ -112,7 +114,8 @@ impl HiddenRows {
         &self.deletions
     }
 
-    /// The same deletion markers and expired rows, but no replaced or outranked row.
+    /// A copy with the same deletion markers and expired rows, but without replaced or outranked
+    /// rows.
     #[must_use]
     pub fn with_every_version(&self) -> Self {
         Self {

@@ -35,7 +35,7 @@ impl IndexedRows {
     /// For each of `seqs`, whether the set has it.
     pub fn contains_each(&self, seqs: &[i64]) -> Vec<bool> {
         let bitmaps = &self.rows.bitmaps;
-        // After a full dump, every row in effect is newer than the whole set.
+        // Skip values beyond the set: after a full reload of a table, all current rows are newer.
         let last = bitmaps.get_max().map_or(-1, |(key, _)| *key);
         let older = seqs.iter().filter(|seq| **seq >> BITMAP_BITS <= last);
         let lookups = older.count();
@@ -43,7 +43,8 @@ impl IndexedRows {
             return self.rows.contains_each(seqs);
         }
         let index = self.index.get_or_init(|| BitmapIndex::of(&self.rows));
-        // In a loop of their own, the cache misses on the bitmaps overlap.
+        // Find the bitmaps in one loop and test them in another, so that their cache misses
+        // overlap.
         let found = Vec::from_iter(seqs.iter().map(|seq| index.get(seq >> BITMAP_BITS)));
         let found = found.into_iter().zip(seqs);
         found
@@ -73,7 +74,8 @@ impl BitmapIndex {
         Some(&words[..])
     }
 
-    /// The slot that has `key`, or else a free one. Keys are log positions, which no client picks.
+    /// The slot that has `key`, or else a free one. The hash needs no seed: keys are log positions,
+    /// which clients cannot choose.
     fn position(&self, key: i64) -> usize {
         let slots = &self.0;
         let hash = key.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);

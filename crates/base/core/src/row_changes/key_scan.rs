@@ -9,14 +9,15 @@ use crate::schema::{Column, ColumnType, TableSchema};
 /// this name.
 pub const IS_DELETION: &str = "#deletion";
 
-/// The result has `oneid`, `_seq`, the key columns, [`TableSchema::rank_column`] and
-/// [`IS_DELETION`], in any row order. Rows of undone loads are never included. Under table-wide
-/// keys, an erased row is a deletion marker until it is purged, so that it revives no other row.
+/// A request for the keys and versions of a table's rows on one shard. By default, the result has
+/// `oneid`, `_seq`, the key columns, [`TableSchema::rank_column`] and [`IS_DELETION`], in any row
+/// order. Rows of undone loads are never included. Under table-wide keys, an erased row is a
+/// deletion marker until it is purged, so that no older row with its key becomes visible.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyScan {
     /// The schema to read by, which may not have been applied yet.
     pub table: TableSchema,
-    /// The lowest `_seq` to return. It is used instead of the table's last replacement.
+    /// The lowest `_seq` to return. It overrides the bound set by the table's last replacement.
     pub from: i64,
     /// Which rows to return.
     pub rows: ScannedRows,
@@ -32,7 +33,7 @@ pub enum ScannedRows {
     All,
     /// The deletion markers.
     Deletions,
-    /// The deletion markers, and the rows that are not outranked.
+    /// The deletion markers, and the rows that no other row with the same table-wide key outranks.
     NotOutranked,
     /// As `All`, without the rows that have expired.
     Unexpired,

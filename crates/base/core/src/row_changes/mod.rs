@@ -1,4 +1,5 @@
-//! Rows that are deleted, replaced, or outranked by a row of another person (ADR 78).
+//! Rows that are deleted, replaced, expired, or outranked by another person's row with the same
+//! table-wide key (ADR 78).
 //!
 //! Stored rows never change and keep their `_seq` when they move, so sets of `_seq` describe these
 //! changes on every shard, whichever person has the rows.

@@ -5,12 +5,13 @@ use serde::{Deserialize, Serialize};
 use super::RowSet;
 use crate::{id::LogIndex, schema::TableSchema};
 
-/// The result has `oneid`, `_seq`, `_origin`, and the columns that [`RelatedRows`] names.
+/// A request for rows of a parent table or its child table on one shard. The result has `oneid`,
+/// `_seq`, `_origin`, and the columns that [`RelatedRows`] names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RelatedScan {
     /// The parent table.
     pub parent: TableSchema,
-    /// One of its stored children; `None` if only parent rows are returned.
+    /// One of the parent's stored child tables; `None` if only parent rows are returned.
     pub child: Option<TableSchema>,
     /// Which rows to return.
     pub rows: RelatedRows,
@@ -19,34 +20,35 @@ pub struct RelatedScan {
 /// The rows that a [`RelatedScan`] returns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RelatedRows {
-    /// The unexpired children in effect, also of erased people until the purge, for which no parent
-    /// in effect has the same `oneid`, origin, key and time. With the parent key and time.
+    /// The current, unexpired child rows for which no current parent row has the same `oneid`,
+    /// origin, key and time. Rows of erased people count until the purge. The result adds the
+    /// parent key and the time.
     Strays {
         /// The stored `oneid`s to examine. `None`: all.
         owners: Option<RowSet>,
     },
-    /// These children, if they are visible as for `Strays`. With all columns.
+    /// The listed child rows, if they are current and unexpired as for `Strays`, with all columns.
     Listed {
-        /// Their `_seq`.
+        /// The `_seq` of the rows.
         rows: RowSet,
     },
-    /// The parents in effect that have moved recently. With the key and time.
+    /// The current parent rows that an identity change has moved recently, with their key and time.
     MovedParents {
-        /// Their `_from` is above this index.
+        /// Only rows whose `_from` is above this log index are returned.
         after: LogIndex,
     },
-    /// Every version of some people's parents. With the key.
+    /// Every version of some people's parent rows, with their key.
     ParentKeys {
         /// The OneIDs.
         people: RowSet,
         /// The lowest `_seq` to return.
         from: i64,
     },
-    /// Some people's parents in effect. With the key.
+    /// Some people's current parent rows, with their key.
     OwnParents {
         /// The OneIDs.
         people: RowSet,
     },
-    /// Every stored version of every child. With the parent key.
+    /// Every stored version of every child row, with its parent key.
     ChildVersions,
 }

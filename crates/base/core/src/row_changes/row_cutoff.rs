@@ -17,15 +17,15 @@ const STEPS: i64 = 30;
 /// The longest time between two rewrites of a table's runs.
 const REMOVAL_INTERVAL_MAX_US: i64 = 7 * MICROS_PER_DAY;
 
-/// The expired rows of a table. Those of [`RowCutoff::removable`] stay expired, whatever the limit
-/// becomes.
+/// The expired rows of a table. Those of [`RowCutoff::removable`] stay expired, even if the table's
+/// maximum age is raised or removed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCutoff {
     /// The entry that last moved the cutoff. It is set when that entry is applied.
     pub index: LogIndex,
     /// The table's maximum age at that entry; `None` if the limit was removed.
     pub max_age: Option<MaxAge>,
-    /// The instant before which that limit expired rows, UTC microseconds.
+    /// The instant before which rows expired under `max_age`, in UTC microseconds.
     pub before_us: i64,
     /// The table's time column.
     pub column: Option<Name>,
@@ -35,7 +35,8 @@ pub struct RowCutoff {
     pub arrived_before: i64,
     /// When shards were last instructed to remove expired rows from their runs, UTC microseconds.
     pub removal_us: i64,
-    /// Whether it moves back when the clock is corrected. False if set below feature level 8.
+    /// Whether the cutoff moves back when the clock is corrected. False if it was set below feature
+    /// level 8.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_clock: bool,
     /// The state of the grace period; `None` if no expired row can be restored.
@@ -43,8 +44,8 @@ pub struct RowCutoff {
     restorable: Option<Box<Restorable>>,
 }
 
-/// Covers the rows with a `_seq` below `end_seq` and a time before `time`. Raising or removing a
-/// table's limit closes the current one, so that older rows can be loaded again.
+/// Expires the rows with a `_seq` below `end_seq` and a time before `time`. Raising or removing a
+/// table's maximum age sets `end_seq` of the current limit, so that old rows can be loaded again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct TimeLimit {
     end_seq: i64,
@@ -59,19 +60,20 @@ pub struct CutoffMove {
     pub now_us: i64,
     /// The table's zone. A date expires when its whole day is older than the limit.
     pub zone: Zone,
-    /// The `_seq` below which rows arrived longer ago than the limit.
+    /// The `_seq` below which rows arrived longer ago than the maximum age.
     pub arrived_before: i64,
     /// The `_seq` after all rows so far.
     pub end_seq: i64,
 }
 
 impl RowCutoff {
-    /// The time between two moves under a limit, in microseconds: at most a day.
+    /// The time between two moves of the cutoff under `max_age`, in microseconds: at most a day.
     pub fn step_us(max_age: MaxAge) -> i64 {
         (max_age.micros() / STEPS).clamp(MICROS_PER_SECOND, MICROS_PER_DAY)
     }
 
-    /// Whether it must move for the table's current limit.
+    /// Whether the cutoff must move, because the table's `max_age` has changed or a step has
+    /// passed.
     pub fn is_due(&self, max_age: Option<MaxAge>, now_us: i64) -> bool {
         let is_behind = |age: MaxAge| now_us - age.micros() - self.before_us >= Self::step_us(age);
         self.max_age != max_age || max_age.is_some_and(is_behind)
@@ -83,7 +85,8 @@ impl RowCutoff {
         let mut next = self.clone();
         (next.max_age, next.column) = (max_age, table.time.clone());
         next.close(at.end_seq);
-        // Old rows of an events table are in few runs. In other tables, they are in most.
+        // An events table has its old rows in few runs. Other tables have them in most runs, so
+        // their removal is costly and is done less often.
         let interval = match max_age.filter(|_| max_age == self.max_age) {
             Some(age) if table.kind != TableKind::Events => {
                 (age.micros() / STEPS).min(REMOVAL_INTERVAL_MAX_US)

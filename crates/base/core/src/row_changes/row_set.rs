@@ -22,14 +22,15 @@ use crate::{id::LogIndex, limits::ROW_BITS};
 pub(super) const BITMAP_BITS: u32 = 12;
 const BITMAP_ROWS: u64 = 1 << BITMAP_BITS;
 
-/// Each dump outranks nearly all rows of the previous one, so full bitmaps share their memory.
+/// The allocation that all full bitmaps share. They are common, because each full reload of a table
+/// supersedes nearly all rows of the previous one.
 static FULL_BITMAP: LazyLock<Arc<[u64]>> =
     LazyLock::new(|| vec![u64::MAX; BITMAP_ROWS as usize / 64].into());
 
 /// A set of non-negative `_seq` values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RowSet {
-    /// The last word of a bitmap is never zero.
+    /// The non-empty bitmaps, by `_seq >> BITMAP_BITS`. The last word of a bitmap is never zero.
     pub(super) bitmaps: OrdMap<i64, Arc<[u64]>>,
 }
 
@@ -84,7 +85,8 @@ impl RowSet {
         };
         let (mut key, mut words) = (-1, &[][..]);
         let contains = |seq: &i64| {
-            // After a full dump, every row in effect is newer than the whole set.
+            // Skip values beyond the set: after a full reload of a table, all current rows are
+            // newer.
             if seq >> BITMAP_BITS > *last {
                 return false;
             }
@@ -113,7 +115,8 @@ impl RowSet {
             .is_some_and(|value| value <= last)
     }
 
-    /// A subset with at least the values from `first` to `last`. Requires `first <= last`.
+    /// A subset that includes the set's values from `first` to `last`, and maybe some nearby ones.
+    /// Requires `first <= last`.
     #[must_use]
     pub fn around(&self, first: i64, last: i64) -> Self {
         let keys = (first >> BITMAP_BITS)..=(last >> BITMAP_BITS);
@@ -134,7 +137,8 @@ impl RowSet {
     /// The approximate memory of its bitmaps, including those that it shares with other sets.
     pub fn memory_bytes(&self) -> usize {
         let words = self.bitmaps.values().map(|words| words.len());
-        // A key, a pointer with a length, and two reference counts.
+        // Each bitmap needs five more words: a key, a pointer with a length, and two reference
+        // counts.
         words.map(|words| (words + 5) * size_of::<u64>()).sum()
     }
 

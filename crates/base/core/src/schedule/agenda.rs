@@ -1,4 +1,4 @@
-//! Which tags are due.
+//! Finds the tags whose scheduled runs are due.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,7 +84,7 @@ fn due_instant(catalog: &Catalog, schedule: &Schedule, due: &Due, now: i64) -> O
         return None;
     }
     let is_wrong = |time| catalog.is_from_wrong_clock(time, now);
-    // The second check is the one with which the catalog accepts an earlier instant.
+    // The catalog accepts a run for an earlier instant only if the second check passes.
     let is_corrected = |newest| is_wrong(due.last) && catalog.is_from_wrong_clock(due.last, newest);
     let newest = schedule.last_until(now);
     let Some(newest) = newest.filter(|&newest| newest > due.last || is_corrected(newest)) else {

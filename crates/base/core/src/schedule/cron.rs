@@ -8,7 +8,7 @@ use croner::{
 
 use crate::time::{MICROS_PER_SECOND, Zone};
 
-/// Enough to list every value of every field.
+/// Maximum bytes of a schedule's text: enough to list every value of every field.
 const TEXT_BYTES_MAX: usize = 1024;
 
 /// A cron schedule in a time zone.

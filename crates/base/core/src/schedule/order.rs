@@ -1,4 +1,4 @@
-//! In which order due runs begin.
+//! The order in which due tag runs start.
 
 use std::collections::{BTreeMap, BTreeSet};
 

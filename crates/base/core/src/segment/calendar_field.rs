@@ -1,6 +1,6 @@
 //! Numbers derived from a local date or time: date parts, and the days until an anniversary.
 //!
-//! Every valid date and timestamp has them, so they never cause an evaluation error.
+//! They exist for every valid date and timestamp, so they never cause an evaluation error.
 
 use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, Timelike};
 use serde::{Deserialize, Serialize};

@@ -22,7 +22,7 @@ pub struct SegmentDefinition {
     pub owner: Option<String>,
     /// A short description.
     pub description: Option<String>,
-    /// Zone of its calendar; `None` is the cluster's.
+    /// The time zone of its dates and calendar functions; `None`: the cluster's.
     pub timezone: Option<String>,
     /// Whether the people who enter and leave it are tracked and reported.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -1,9 +1,9 @@
-//! An expression as a client sends it, which a use case checks when it needs it.
+//! A segment expression as a client sends it, before it is parsed or validated.
 
 use super::{Expr, parse};
 use crate::error::ServiceError;
 
-/// An unchecked expression.
+/// A segment expression that has not been validated yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExpressionInput {
     /// As text.
@@ -16,7 +16,8 @@ impl ExpressionInput {
     /// The normalized tree, within all limits.
     ///
     /// # Errors
-    /// Invalid, with the position in a text.
+    /// Kind `Invalid` if the expression is malformed or too large. For text, the error has the
+    /// position.
     pub fn read(self) -> Result<Expr, ServiceError> {
         match self {
             Self::Text(text) => parse(&text).map_err(|error| {

@@ -15,9 +15,10 @@ use crate::{
 /// Size of a tree.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Measure {
-    /// Nodes: sets, values, each literal of an IN list and each text of has_any and has_all.
+    /// The number of nodes: sets, values, each literal of an IN list, and each string of `has_any`
+    /// and `has_all`.
     pub nodes: usize,
-    /// Levels; a leaf's value begins at the leaf's own level.
+    /// The number of levels. A leaf and its top value share one level.
     pub depth: usize,
 }
 
@@ -84,7 +85,7 @@ enum Place {
     Leaf,
     /// Inside a subquery, where it is evaluated per row.
     Subquery,
-    /// It is a step or the exclusion of a funnel, where `EXISTS` selects rows of another table.
+    /// An `EXISTS` that is a step or the exclusion of a funnel, and selects rows of another table.
     FunnelStep,
 }
 
@@ -135,12 +136,12 @@ fn walk<'a>(first: Item<'a>, visit: &mut dyn FnMut(&'a Scalar, Place)) -> Measur
 }
 
 impl Expr {
-    /// Nodes and depth, nested segments not expanded.
+    /// The number of nodes and the depth, without expanding nested segments.
     pub fn measure(&self) -> Measure {
         walk(Item::Expr(self), &mut |_, _| {})
     }
 
-    /// Checks limits and literals.
+    /// Checks that the tree is well-formed and within the limits on nodes and depth.
     ///
     /// # Errors
     /// [`TreeError`].
@@ -201,7 +202,7 @@ impl Scalar {
         )
     }
 
-    /// Nodes and depth.
+    /// The value's number of nodes and its depth.
     pub fn measure(&self) -> Measure {
         walk(Item::Scalar(self, Place::Leaf), &mut |_, _| {})
     }

@@ -1,6 +1,7 @@
 //! The nearest known name, for error messages.
 
-/// Longer names get no suggestion, since a typo is unlikely to be their problem.
+/// The maximum length, in characters, of a name that gets a suggestion. A longer one is unlikely to
+/// be a typo.
 const LONGEST: usize = 64;
 
 /// The known name with the smallest edit distance from `name`, ignoring case. Up to a third of its
@@ -9,7 +10,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
     nearest_of(name, &mut known.into_iter())
 }
 
-/// Not generic, so that its many callers share one copy.
+/// The body of [`nearest`]. It is not generic, so that the many callers share one copy.
 fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
     let (wanted, length) = folded(name)?;
     let allowed = (length / 3).max(1);

@@ -114,7 +114,7 @@ pub enum NodeKind {
     In {
         /// The tested value.
         value: Box<Node>,
-        /// Sorted, without duplicates.
+        /// The values to match, sorted and without duplicates.
         list: Vec<Value>,
         /// `NOT IN`.
         negated: bool,
@@ -167,7 +167,7 @@ pub enum NodeKind {
         value: Box<Node>,
         /// The interval to add.
         by: Interval,
-        /// IANA name.
+        /// The IANA name of the time zone.
         zone: String,
     },
     /// Truncates to the start of a unit in local time.
@@ -176,7 +176,7 @@ pub enum NodeKind {
         unit: DateUnit,
         /// Date or timestamp.
         value: Box<Node>,
-        /// IANA name.
+        /// The IANA name of the time zone.
         zone: String,
     },
     /// Local calendar days from `from` to `to`.
@@ -185,14 +185,14 @@ pub enum NodeKind {
         from: Box<Node>,
         /// Date or timestamp.
         to: Box<Node>,
-        /// IANA name.
+        /// The IANA name of the time zone.
         zone: String,
     },
     /// A date as the timestamp of its local midnight.
     LocalMidnight {
         /// The date.
         value: Box<Node>,
-        /// IANA name.
+        /// The IANA name of the time zone.
         zone: String,
     },
     /// Unicode lower case.
@@ -215,16 +215,16 @@ pub enum NodeKind {
     Has {
         /// The set.
         value: Box<Node>,
-        /// Sorted, without duplicates, and not empty.
+        /// The strings to look for: at least one, sorted and without duplicates.
         texts: Vec<String>,
         /// Whether all of the strings are required, instead of any.
         all: bool,
     },
-    /// First branch whose condition is TRUE.
+    /// The value of the first branch whose condition is TRUE.
     Case {
-        /// (condition, value).
+        /// Each branch's condition and value.
         branches: Vec<(Node, Node)>,
-        /// ELSE.
+        /// The value of ELSE; NULL if absent.
         otherwise: Option<Box<Node>>,
     },
     /// The first operand that is not NULL.
@@ -235,7 +235,7 @@ pub enum NodeKind {
         field: CalendarField,
         /// Date or timestamp.
         value: Box<Node>,
-        /// IANA name.
+        /// The IANA name of the time zone.
         zone: String,
     },
 }

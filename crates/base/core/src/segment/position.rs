@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 /// A position in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    /// From 1; lines end with `\n`.
+    /// The line, counted from 1. Lines end with `\n`.
     pub line: u32,
-    /// From 1, in Unicode scalar values.
+    /// The column, counted from 1 in Unicode scalar values.
     pub column: u32,
     /// The byte offset from the start of the text.
     pub offset: usize,

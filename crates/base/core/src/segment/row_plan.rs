@@ -27,7 +27,7 @@ pub struct RowPlan {
     /// The business events that were expanded, except those that only a row scope reads.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub events: BTreeSet<Name>,
-    /// The amounts of those events that are aggregated. Only the coordinator needs them.
+    /// How the subqueries aggregate amounts of business events. Only the coordinator needs this.
     #[serde(skip)]
     pub amounts: Vec<AmountRead>,
 }
@@ -35,7 +35,7 @@ pub struct RowPlan {
 /// The rows of a table, each with its matching reference table row if there is a JOIN.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowSource {
-    /// The table as it is at the index; `timezone` is set.
+    /// The table's schema at the query's log index, with `timezone` filled in.
     pub table: TableSchema,
     /// The reference table of the inner JOIN.
     pub join: Option<JoinedTable>,
@@ -52,10 +52,10 @@ pub struct RowSource {
 /// A reference table, joined on its full key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinedTable {
-    /// The table as it is at the index.
+    /// The reference table's schema at the query's log index.
     pub table: TableSchema,
-    /// Columns that are equal: (of the table of people, of the reference table), one for each
-    /// column of the key, of the same type.
+    /// The pairs of equal columns: first that of the source's table (or of the lookup `through`),
+    /// then that of the reference table. There is one per key column, and both have the same type.
     pub on: Vec<(Name, Name)>,
     /// The position in [`RowSource::lookups`] of the earlier lookup whose table has the first
     /// column of each pair.
@@ -70,7 +70,8 @@ pub struct RowColumn {
     pub joined: bool,
     /// The stored column's name.
     pub name: Name,
-    /// Its type at the index. Floats are read as decimals with nine digits after the point.
+    /// Its type at the query's log index. Floats are read as decimals with nine digits after the
+    /// point.
     pub column_type: ColumnType,
     /// The position of its table in [`RowSource::lookups`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,7 +81,7 @@ pub struct RowColumn {
 /// One subquery, evaluated over the rows of each person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowQuery {
-    /// Position of the source.
+    /// The position of its source in [`RowPlan::sources`].
     pub source: usize,
     /// The subquery as text.
     pub text: String,
@@ -92,8 +93,9 @@ pub struct RowQuery {
     pub figure: RowFigure,
     /// The type of the result.
     pub value_type: ValueType,
-    /// The earlier query to whose result its rows are added. The queries of one result are
-    /// consecutive, and their figures have the same kind and type.
+    /// The earlier query to whose result this query's rows are added, as for the branches of a
+    /// business event. The queries of one result are consecutive, and their figures have the same
+    /// kind and type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub into: Option<usize>,
     /// The key by which a count of rows, a sequence, a funnel or a path treats rows as one.
@@ -101,10 +103,12 @@ pub struct RowQuery {
     pub occurrence: Option<OccurrenceKey>,
 }
 
-/// Identifies an occurrence among a person's rows. A row with a NULL in it is its own occurrence.
+/// The columns that identify an occurrence of a business event among a person's rows. A row with a
+/// NULL in any of them is its own occurrence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OccurrenceKey {
-    /// Distinguishes equal keys in different sources of an event.
+    /// The position of the source in its business event, which keeps equal keys of different
+    /// sources apart.
     pub source: usize,
     /// Positions in [`RowSource::columns`]; at least one.
     pub columns: Vec<usize>,
@@ -154,7 +158,8 @@ pub struct FunnelPart {
     pub rule: FunnelRule,
     /// The number of steps of the whole funnel.
     pub steps: usize,
-    /// Each with its bit: that of its step, or `FunnelSearch::EXCLUDED`.
+    /// The conditions on this table, each with its bit: that of its step, or
+    /// `FunnelSearch::EXCLUDED`.
     pub conditions: Vec<(u64, RowCondition)>,
 }
 
@@ -165,7 +170,7 @@ pub struct RowPath {
     pub start: RowCondition,
     /// The text that names a row's step. Rows for which it is NULL are ignored.
     pub label: Node,
-    /// How it is followed.
+    /// The path's maximum gap, its choice of start row, and its treatment of repeated steps.
     pub rule: PathRule,
 }
 

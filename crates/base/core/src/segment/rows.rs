@@ -32,7 +32,8 @@ pub enum Aggregate {
     Min,
     /// The maximum.
     Max,
-    /// The exact sum over the count, truncated at the sum's scale + 4, at least 6.
+    /// The exact sum divided by the count, truncated to the sum's scale + 4 digits (at least 6, at
+    /// most 38).
     Avg,
     /// The non-NULL value of the earliest row, by time and then arrival.
     First,
@@ -84,7 +85,8 @@ pub struct Rows {
 pub struct Join {
     /// A reference table.
     pub table: Name,
-    /// Columns that are equal: (of the table of people, of the reference table). At least one.
+    /// The pairs of equal columns, at least one: first that of the table being joined to, then that
+    /// of the reference table.
     pub on: Vec<(Name, Name)>,
     /// Only in a lookup of a business event: the earlier lookup whose table has the first column of
     /// each pair.

@@ -86,7 +86,7 @@ fn nodes_of_leaf(value: &Scalar, of: StandIns<'_>) -> usize {
         StandIn::FirstOf { sets, .. } => Some(sets.len() + 1),
         StandIn::Value(_) => None,
     });
-    // Each case has the value once, its own set, and the sets before it.
+    // Each case contains the value once, its own set, and the negations of the sets before it.
     cases.fold(value.measure().nodes, |nodes, cases| {
         nodes.saturating_add(cases + 1).saturating_mul(cases)
     })

@@ -28,9 +28,9 @@ pub enum Expr {
     Or(Vec<Expr>),
     /// Complement in the population.
     Not(Box<Expr>),
-    /// `segment('name')`: the saved segment, by its definition at the index.
+    /// `segment('name')`: the saved segment, as defined at the query's log index.
     Segment(Name),
-    /// `list('name')`: the people to whom a static list's entries resolve at the index.
+    /// `list('name')`: the people to whom a static list's entries resolve at the query's log index.
     List(Name),
     /// People for whom SQL's three-valued logic makes the boolean TRUE.
     Leaf(Scalar),
@@ -200,8 +200,9 @@ pub enum Scalar {
     FunnelStep(Box<FunnelStep>),
     /// A column of a row; appears only in a subquery.
     Column(ColumnRef),
-    /// `growth(current, base [, on_zero => 'infinite'])`: current / base, NULL without a base above
-    /// 0. Compared with k it is `current op k × base`, without dividing.
+    /// `growth(current, base [, on_zero => 'infinite'])`: `current / base`, by default NULL unless
+    /// the base is positive. A comparison with k is evaluated as `current op k × base`, without
+    /// dividing.
     Growth {
         /// The value in the later period.
         current: Box<Scalar>,
@@ -307,14 +308,14 @@ pub enum DateUnit {
     Year,
     Quarter,
     Month,
-    /// From Monday.
+    /// A week that starts on Monday.
     Week,
     Day,
     Hour,
     Minute,
 }
 
-/// A signed step: months and days on the local calendar, microseconds exact.
+/// A signed time interval: months and days on the local calendar, plus exact microseconds.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

@@ -43,31 +43,33 @@ pub enum Warning {
     },
     /// The query reads a business event whose figures may be wrong.
     Event(EventWarning),
-    /// The query reads a column, but not the values of events that did not fit its type.
+    /// The query reads a column, and so omits the values of incoming events that did not fit its
+    /// type.
     UnparsedValues {
         /// The table.
         table: Name,
         /// The column.
         column: Name,
     },
-    /// A condition tests `amount` of an event whose orders can have several lines.
+    /// A condition tests `amount` of a business event whose orders can have several lines.
     TestsLineAmount {
-        /// The event.
+        /// The business event.
         event: Name,
     },
     /// An audience or a row scope excludes the rows of guests.
     GuestsOmitted {
-        /// The table or event that keeps guests.
+        /// The table or business event that keeps guests.
         table: Name,
     },
-    /// The query sums a table's rows, some of which a confirmed event over it does not count.
+    /// The query sums a table's rows, some of which a confirmed business event over it does not
+    /// count.
     SumBesideEvent {
         /// The table.
         table: Name,
-        /// The event.
+        /// The business event.
         event: Name,
     },
-    /// The query reads the table of consent, which lacks many recent statements.
+    /// The query reads the consent table, which is still being updated after a large change.
     ConsentBehind(Name),
     /// The warning of a worker that is too old to send more than its text.
     Text(String),

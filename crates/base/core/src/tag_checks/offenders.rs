@@ -44,7 +44,8 @@ pub fn offenders(test: &TagTest, kind: TagKind, others: &[String]) -> Option<Pre
             list: values.clone(),
             negated: true,
         })),
-        // Missing values point to specific people, but too much coverage does not.
+        // A minimum coverage is violated by the people without a value. A maximum has no specific
+        // violators.
         TagTest::Coverage { max, .. } if *max == Millionths::ALL => Some(leaf(NodeKind::IsNull {
             value: value(),
             negated: false,

@@ -15,9 +15,9 @@ const VALUES_NAMED: usize = 3;
 /// The figures about a tag's new values, over all shards, against which a test is evaluated.
 #[derive(Debug, Clone, Copy)]
 pub struct Evidence<'a> {
-    /// Their statistics.
+    /// The statistics of the new values.
     pub stats: &'a TagStats,
-    /// People alive.
+    /// The number of people, with or without a value.
     pub population: u64,
     /// How many people violate the test, if it is about individual people.
     pub offenders: u64,

@@ -23,10 +23,10 @@ pub enum DurationError {
     /// Its milliseconds do not fit in 64 bits.
     #[error("the duration is too large")]
     TooLarge,
-    /// See [`whole_seconds`].
+    /// The setting requires whole seconds: see [`whole_seconds`].
     #[error("the duration must be a whole number of seconds")]
     FractionalSeconds,
-    /// See [`parse_age`].
+    /// The unit `m` in an age, where it could be mistaken for months: see [`parse_age`].
     #[error("`m` is ambiguous: write days or hours, such as 180d or 12h")]
     AmbiguousUnit,
 }
@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn released_spellings_keep_their_meaning() {
         for (text, expected) in [
-            // Timeouts and server settings.
+            // Spellings used for timeouts and server settings.
             ("500ms", Duration::from_millis(500)),
             ("30s", Duration::from_secs(30)),
             ("2m", Duration::from_mins(2)),
@@ -108,13 +108,13 @@ mod tests {
             ("30d", Duration::from_hours(30 * 24)),
             ("05s", Duration::from_secs(5)),
             ("18446744073709551615ms", Duration::from_millis(u64::MAX)),
-            // Delays that can be turned off.
+            // Spellings used for delays that can be turned off.
             ("0", Duration::ZERO),
             ("0ms", Duration::ZERO),
             ("0d", Duration::ZERO),
-            // Funnels and paths.
+            // A spelling used for funnels and paths.
             ("2w", Duration::from_hours(14 * 24)),
-            // Deliveries, connectors and maximum ages.
+            // Spellings used for deliveries, connectors and maximum ages.
             ("+12h", Duration::from_hours(12)),
             ("4294967295s", Duration::from_secs(4_294_967_295)),
             ("65535d", Duration::from_hours(65_535 * 24)),

@@ -11,7 +11,7 @@ pub enum TimeError {
     /// Not a date.
     #[error("`{text}` is not a date: expected YYYY-MM-DD")]
     Date {
-        /// As given, cut to 64 characters.
+        /// The input, truncated to 64 characters.
         text: String,
     },
     /// Not a timestamp.
@@ -20,13 +20,13 @@ pub enum TimeError {
          offset such as +08:00 or Z"
     )]
     Timestamp {
-        /// As given, cut to 64 characters.
+        /// The input, truncated to 64 characters.
         text: String,
     },
     /// No such zone.
     #[error("`{name}` is not an IANA time zone name{}", hint(nearest.as_deref()))]
     Zone {
-        /// As given, cut to 64 characters.
+        /// The input, truncated to 64 characters.
         name: String,
         /// The nearest known name.
         nearest: Option<String>,

@@ -128,7 +128,7 @@ fn shifts_clamp_months_keep_local_days_and_count_hours_exactly() {
         micros,
     };
     let moved = |text: &str, by| print_timestamp(shift(at(text), by, york).expect("inside"));
-    // A local day over the lost hour has 23 hours, 24 hours are 24 hours.
+    // A local day across the skipped hour has 23 hours, whereas an interval of 24 hours is exact.
     let eve = "2024-03-09T12:00:00-05:00";
     assert_eq!(moved(eve, step(0, 1, 0)), "2024-03-10T16:00:00Z");
     assert_eq!(
@@ -181,7 +181,7 @@ fn truncation_goes_to_the_start_of_the_local_unit() {
     assert_eq!(cut(DateUnit::Day, kolkata), "2024-05-16T18:30:00Z");
     assert_eq!(cut(DateUnit::Hour, kolkata), "2024-05-16T20:30:00Z");
     assert_eq!(cut(DateUnit::Minute, kolkata), "2024-05-16T20:45:00Z");
-    // The second 01:30 keeps its own hour.
+    // The second 01:30 of the day on which clocks go back is truncated to the second 01:00.
     let york = named("America/New_York");
     let start = date_trunc_timestamp(DateUnit::Hour, at("2024-11-03T06:30:00Z"), york);
     assert_eq!(

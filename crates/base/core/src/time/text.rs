@@ -98,7 +98,7 @@ impl Cursor<'_> {
         NaiveDate::from_ymd_opt(year as i32, month as u32, day as u32).map(days_of)
     }
 
-    /// (local microseconds, offset in seconds).
+    /// Parses a timestamp into its local microseconds and its optional offset in seconds.
     fn timestamp(&mut self) -> Option<(i64, Option<i64>)> {
         let midnight = i64::from(self.date()?) * MICROS_PER_DAY;
         if self.0.is_empty() {
@@ -133,7 +133,7 @@ impl Cursor<'_> {
         (1..=9).contains(&digits).then_some(micros)
     }
 
-    /// `Some(None)`: the text ends without an offset.
+    /// Parses the offset from UTC, in seconds. `Some(None)`: the text ends without one.
     fn offset(&mut self) -> Option<Option<i64>> {
         if self.0.is_empty() {
             return Some(None);

@@ -31,7 +31,7 @@ impl WeekStart {
     /// Reads a name. An empty text means the default.
     ///
     /// # Errors
-    /// If it is another text.
+    /// If the text is neither empty nor the name of one of the two days.
     pub fn parse(text: &str) -> Result<Self, Message> {
         let found = Self::ALL.into_iter().find(|one| one.name() == text);
         found

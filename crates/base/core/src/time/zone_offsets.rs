@@ -6,8 +6,9 @@ use super::{
     zone::{Zone, utc_to_local},
 };
 
-/// A period has 2 to this power microseconds, about three days. No zone changes its offset and
-/// changes it back within so short a time, so an offset at both ends applies to the whole period.
+/// A cached period lasts 2 to this power microseconds, about three days. No zone changes its offset
+/// and changes it back within so short a time, so an offset that is equal at both ends applies to
+/// the whole period.
 const PERIOD_BITS: u32 = 38;
 
 /// The number of cached periods, which cover about four years.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{insight::raw, value::Value};
 
-/// The maximum number of tags in a model. One weight of each fits an `i32` in total.
+/// The maximum number of tags in a model, chosen so that a sum of one weight per tag fits an `i32`.
 pub const FEATURES_MAX: usize = 1_000;
 
 /// A weight is a natural logarithm of odds, multiplied by this.
@@ -26,7 +26,7 @@ pub struct Feature {
     pub slot: usize,
     /// How its values are grouped.
     pub groups: FeatureGroups,
-    /// One per group.
+    /// One weight per group of values.
     pub weights: Vec<i32>,
 }
 

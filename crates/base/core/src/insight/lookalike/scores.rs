@@ -27,7 +27,7 @@ pub struct Histogram(pub BTreeMap<i64, u64>);
 /// The scores of some shards.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Scores {
-    /// Per set, except the last one.
+    /// The distribution of scores in each of the plan's sets except the last.
     pub histograms: Vec<Histogram>,
     /// The selected people by score, in any order.
     pub selected: Vec<(i64, PeopleList)>,

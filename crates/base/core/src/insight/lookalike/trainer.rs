@@ -42,7 +42,8 @@ impl Omission {
     }
 }
 
-/// The training part of the source audience, and the rest, by the groups of one tag.
+/// The numbers of people in each group of one tag's values: in the training part of the source
+/// audience, and in the rest of the population.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeatureCounts {
     /// The tag's position among the plan's tags.
@@ -161,7 +162,7 @@ impl Trainer {
         }
     }
 
-    /// The result of each slot.
+    /// The counts of each tag, or why it is omitted, by its slot in the plan.
     pub fn finish(self) -> BTreeMap<usize, Result<FeatureCounts, Omission>> {
         self.done
     }
@@ -169,7 +170,8 @@ impl Trainer {
 
 impl OpenTag {
     fn grouping(&mut self, cuts_max: usize) -> Grouping {
-        // Counting every value needs no further round, and the cuts are the same for any source.
+        // A narrow range is counted value by value: that needs no further round, and the range
+        // boundaries are the same for any source audience.
         let is_narrow = |span: Span| span.high - span.low < cuts_max.min(DISTINCT_MAX) as i128;
         self.cuts = match (self.bounds, &self.deciles) {
             _ if !self.is_ordered => return Grouping::Values,
@@ -184,7 +186,7 @@ impl OpenTag {
         Grouping::Cuts(self.cuts.iter().map(|cut| *cut as i64).collect())
     }
 
-    /// `Ok(None)`: another round is needed.
+    /// Accepts one round's counts for the tag. `Ok(None)`: another round is needed.
     fn accept(&mut self, tally: TagTally) -> Result<Option<FeatureCounts>, Omission> {
         let present = sides(&tally.present);
         let (groups, people) = match tally.groups {
@@ -231,7 +233,8 @@ impl OpenTag {
         }))
     }
 
-    /// Adds up the counts between the last cuts by range. There is a cut after each of `ends`.
+    /// Sums `counts`, which are per range of the last round, into ranges with the inclusive upper
+    /// bounds `ends`. That round has a boundary right after each of `ends`.
     fn sums(&self, ends: &[i128], counts: &[u64]) -> Vec<u64> {
         let mut sums = vec![0; ends.len() + 1];
         let starts = [i128::MIN].into_iter().chain(self.cuts.iter().copied());

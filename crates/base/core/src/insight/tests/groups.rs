@@ -55,7 +55,7 @@ fn grouped(values: &[i64], kind: TagKind, by: GroupBy) -> (TagCounts, u32) {
     grouped_with(values, kind, by, &[])
 }
 
-/// The same, with workers that report these deciles.
+/// As [`grouped`], with workers that report these deciles.
 fn grouped_with(values: &[i64], kind: TagKind, by: GroupBy, deciles: &[i64]) -> (TagCounts, u32) {
     let mut inquiry = inquiry(kind, by).expect("possible");
     let mut rounds = 0;

@@ -3,7 +3,8 @@
 
 use crate::insight::{Contrast, Part, adjusted};
 
-/// People with the value and with any, in target and rest; ratio, interval, z, p.
+/// The people with the value and with any value, in the target and then in the rest; the expected
+/// ratio and its interval; the expected z and p.
 type Case = ([u64; 4], [f64; 3], [f64; 2]);
 
 const CASES: [Case; 5] = [

@@ -1,7 +1,8 @@
 //! The expired rows that are hidden but still stored, and how they become final (ADR 139).
 //!
-//! Each move derives the hidden rows from the final ones and the current limit. A longer limit or
-//! a corrected clock therefore restores rows without any further step.
+//! Each move of the cutoff derives the hidden rows from the permanently expired ("final") ones and
+//! the current maximum age. A longer maximum age or a corrected clock therefore restores rows
+//! without any further step.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +12,8 @@ use crate::{
     schema::{MaxAge, TableKind, TableSchema},
 };
 
-/// Moves within 1/n of the grace period become final together, which bounds the number of stages.
+/// Moves of the cutoff within 1/`STAGES` of the grace period become final together, which bounds
+/// the number of stages.
 const STAGES: i64 = 24;
 
 /// The state of a cutoff that has a grace period.
@@ -19,14 +21,15 @@ const STAGES: i64 = 24;
 pub(super) struct Restorable {
     /// The rows that have expired for good. It has no grace period itself.
     removable: RowCutoff,
-    /// The moves that are not final, oldest first. Each covers the rows of those before it.
+    /// The moves of the cutoff that can still be undone, oldest first. Each covers the rows of
+    /// those before it.
     stages: Vec<Stage>,
 }
 
-/// The rows that have been hidden without interruption since one move.
+/// The rows that have been hidden without interruption since one move of the cutoff.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct Stage {
-    /// The running time of the move.
+    /// When the cutoff moved, in the cluster's running time: see [`GracePeriod`].
     since_us: i64,
     max_age: MaxAge,
     /// As [`RowCutoff::before_us`].
@@ -43,7 +46,8 @@ impl RowCutoff {
         self.restorable.as_ref().map_or(self, |one| &one.removable)
     }
 
-    /// The running time until the first hidden rows become final, if any are not.
+    /// The cluster's running time, in microseconds, until the oldest restorable rows expire for
+    /// good; `None` if no rows are restorable.
     pub fn grace_left_us(&self, grace: GracePeriod) -> Option<i64> {
         let first = self.restorable.as_ref()?.stages.first()?;
         Some(grace.left_us(first.since_us))
@@ -77,7 +81,8 @@ impl RowCutoff {
         }
         removable.close(at.end_seq);
         removable.column.clone_from(&table.time);
-        // No later move would announce the final rows that still wait for their removal.
+        // The maximum age is gone, so no later move would trigger the removal of permanently
+        // expired rows. Trigger it now.
         if max_age.is_none() && removable.max_age.take().is_some() {
             removable.removal_us = at.now_us;
         }
@@ -100,7 +105,7 @@ impl RowCutoff {
         next
     }
 
-    /// The earlier stages without the rows that `current` shows again, and then `current`.
+    /// The earlier stages, reduced to the rows that `current` still hides, followed by `current`.
     fn stages_with(&self, table: &TableSchema, current: Stage, grace: GracePeriod) -> Vec<Stage> {
         let earlier = self
             .restorable
@@ -117,7 +122,7 @@ impl RowCutoff {
         stages
     }
 
-    /// These final rows and those of `stage`.
+    /// This cutoff of permanently expired rows, extended by the rows of `stage`.
     fn with_stage(&self, table: &TableSchema, stage: Stage, at: CutoffMove) -> Self {
         let then = CutoffMove {
             now_us: stage.before_us + stage.max_age.micros(),
@@ -183,7 +188,7 @@ mod tests {
         let too_late = moved(&moved(&later, Some(4), 1_007, 25), Some(400), 1_007, 25);
         assert_eq!(has(&too_late), [true; 2]);
         assert_eq!(has(too_late.removable()), [true; 2]);
-        // These were hidden for two hours only, and those arrived later.
+        // Not expired: a row that was hidden for only two hours, and a row that arrived later.
         assert!(!too_late.covers(5, Some(1_000 * DAY)) && !too_late.covers(100, Some(980 * DAY)));
     }
 

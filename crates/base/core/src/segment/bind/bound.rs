@@ -90,7 +90,8 @@ pub fn bind(
     Ok((plan, bound.warnings))
 }
 
-/// The parts of an expression, without its nested segments, whose meaning depends on the level.
+/// The changes of semantics between feature levels that affect an expression, excluding its nested
+/// segments.
 pub(crate) fn meaning_changes(
     expr: &Expr,
     scope: &dyn Scope,

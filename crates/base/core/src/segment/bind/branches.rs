@@ -17,7 +17,7 @@ use crate::{
     },
 };
 
-/// The selected lines of one source or refund table.
+/// The selected lines of one source or refund table of a business event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BoundBranch {
     /// One source and one `EXISTS` query, with the key of occurrences if that was requested.
@@ -110,7 +110,7 @@ fn bind_read(
             is_refund: branch.expanded.is_refund,
             has_guests: branch.expanded.has_guests,
         });
-        // Another branch of the same table reads only its own columns.
+        // Reset the columns, so that another branch of the same table reads only its own.
         plan.sources[branch.source].columns.clear();
     }
     for (position, value) in values.iter().enumerate() {

@@ -20,7 +20,7 @@ use crate::{
 /// Whether two selections of one table or business event provably have no row in common.
 ///
 /// # Errors
-/// One of them cannot be bound.
+/// If either selection cannot be bound.
 pub fn rows_are_disjoint(
     selections: [Rows; 2],
     scope: &dyn Scope,
@@ -39,7 +39,7 @@ pub fn rows_are_disjoint(
     let excludes = |a: &RowQuery, b: &RowQuery| {
         table(a) != table(b) || (a.source == b.source && are_disjoint(&condition(a), &condition(b)))
     };
-    // Equal selections share their queries.
+    // `second` is empty if the selections are equal, because they then share their queries.
     Ok(!second.is_empty() && first.iter().all(|a| second.iter().all(|b| excludes(a, b))))
 }
 
@@ -56,7 +56,7 @@ fn conjunction(condition: &RowCondition) -> Node {
     }
 }
 
-/// Visits each pair of nodes at most once.
+/// Whether `a` and `b` are provably never both TRUE. Visits each pair of nodes at most once.
 fn disjoint(a: &Node, b: &Node) -> bool {
     match (&a.kind, &b.kind) {
         (NodeKind::And(parts), _) if parts.len() == 1 => disjoint(&parts[0], b),

@@ -126,7 +126,7 @@ pub enum BindError {
         /// The segment.
         name: Name,
     },
-    /// Too many selections over all shards.
+    /// The expression uses `top()` and `sample()` too many times.
     #[error(
         "the expression uses top() and sample() more than {SEGMENT_SELECTIONS_MAX} times, \
          including nested segments"

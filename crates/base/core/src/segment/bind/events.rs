@@ -111,7 +111,7 @@ impl Binder<'_> {
         Ok(Some(self.rows.event_result(parts)))
     }
 
-    /// The queries of `call`: at least one, all with the same types.
+    /// Binds `call` as one query per branch of `event`: at least one, all with the same types.
     pub(super) fn event_queries(
         &mut self,
         event: &BusinessEvent,
@@ -151,7 +151,8 @@ impl Binder<'_> {
         Ok(without_empty(parts))
     }
 
-    /// Expands an event, and adds the source of each branch to the plan. There is at least one.
+    /// Expands a business event, and adds the source of each branch to the plan. Returns at least
+    /// one branch.
     pub(super) fn branches(
         &mut self,
         event: &BusinessEvent,
@@ -197,7 +198,7 @@ impl Binder<'_> {
         Ok(branches)
     }
 
-    /// Resolves column names as those of the event, until [`Self::close_branch`].
+    /// Resolves column names as those of the branch's business event, until [`Self::close_branch`].
     pub(super) fn open_branch(&mut self, branch: &Rc<EventBranch>) {
         self.rows.open = Some(branch.source);
         self.rows.branch = Some(Rc::clone(branch));
@@ -228,7 +229,7 @@ impl Binder<'_> {
         Ok(query)
     }
 
-    /// The branch's expression for a column of its event.
+    /// Binds a column of a business event to the expression that computes it in `branch`.
     pub(super) fn event_column(
         &mut self,
         branch: &EventBranch,
@@ -312,9 +313,10 @@ fn widest(
     widest.ok_or_else(|| Binder::misfit(call, "the event's sources have incompatible types", ""))
 }
 
-/// The columns that expressions read. Refund lines are read only if they name `is_refund`.
+/// What `scalars` need of a business event: the columns that they name, and refund lines only if
+/// they name `is_refund`.
 pub(super) fn event_read(scalars: &[&Scalar]) -> EventRead {
-    // A constant, and the default label of a path.
+    // Always read `event`: it is a constant, and the default label of `path_step`.
     let mut names = BTreeSet::from([EVENT.clone()]);
     let mut open = scalars.to_vec();
     while let Some(scalar) = open.pop() {
@@ -365,7 +367,8 @@ pub(super) fn grain(call: &Scalar, by_occurrence: bool) -> Grain {
     }
 }
 
-/// Whether it compares the amount with something other than 0, which only tests the sign.
+/// Whether `value` compares a line's amount with something other than 0. A comparison with 0 only
+/// tests the sign.
 fn compares_amount(value: &Scalar) -> bool {
     let is_paid = |value: &Scalar| {
         let names = [columns::AMOUNT, columns::NET_AMOUNT];

@@ -1,4 +1,5 @@
-//! Binds a funnel whose steps are in several tables, as one query per table or event branch.
+//! Binds a funnel whose steps are in several tables, as one query per table or per branch of a
+//! business event.
 
 use super::{
     error::BindError,

@@ -60,7 +60,8 @@ impl Binder<'_> {
         self.formula(&metric.formula, &values, call)
     }
 
-    /// A measure of people counts the person's occurrences.
+    /// The queries of one measure of a metric. For a measure of people, they count the person's
+    /// occurrences.
     fn measure_queries(
         &mut self,
         event: &BusinessEvent,
@@ -87,7 +88,8 @@ impl Binder<'_> {
         read.lines = measure.read().lines;
         let mut parts = self.event_queries(event, &rows, &read, &call, by_occurrence)?;
         if by_occurrence {
-            // Explanations show this text.
+            // Explanations of a segment show this text, so it names the metric instead of
+            // `count(*)`.
             let counted = format!("metric({}.count)", event.name);
             parts[0].text = parts[0].text.replacen("count(*)", &counted, 1);
         }

@@ -170,7 +170,7 @@ impl Binder<'_> {
         })
     }
 
-    /// Without a condition, every row matches.
+    /// Binds a row condition if there is one. Without a condition, every row matches.
     pub(super) fn optional_condition(
         &mut self,
         scalar: Option<&Scalar>,
@@ -179,7 +179,7 @@ impl Binder<'_> {
         Ok(bound.transpose()?.unwrap_or_default())
     }
 
-    /// A condition on the rows of the open source.
+    /// Binds a condition on the rows of the source in [`RowBinding::open`].
     pub(super) fn row_condition(&mut self, condition: &Scalar) -> Result<RowCondition, BindError> {
         let mut parts = Vec::new();
         conjuncts(self.condition(condition)?, &mut parts);
@@ -360,7 +360,7 @@ impl Binder<'_> {
     }
 
     fn column(&mut self, column: &ColumnRef, part: &Scalar) -> Result<Node, BindError> {
-        // The branch's expressions name stored columns.
+        // Unset the business event's branch meanwhile, because its expressions name stored columns.
         if let Some(branch) = self.rows.branch.take() {
             let node = self.event_column(&branch, column, part);
             self.rows.branch = Some(branch);

@@ -1,4 +1,5 @@
-//! The binder's view of the catalog: the tags, segments, lists and tables at one log index.
+//! The binder's view of the catalog: the tags, segments, lists, tables, business events and metrics
+//! at one log index.
 
 use crate::{
     business_event::{BusinessEvent, Metric},

@@ -88,7 +88,8 @@ impl<'a> Binder<'a> {
         &self.slots
     }
 
-    /// Records that the result depends on `change`, and returns whether the level enables it.
+    /// Records that the result depends on `change`, unless a nested segment is being bound. Returns
+    /// whether the feature level enables the change.
     pub(super) fn follows(&mut self, change: MeaningChange) -> bool {
         if self.open.is_empty() {
             self.changes.insert(change);
@@ -106,7 +107,7 @@ impl<'a> Binder<'a> {
         self.set(expr, 1)
     }
 
-    /// `depth` is that of `expr` itself.
+    /// Binds the set `expr`, which is at `depth` in the tree with nested segments expanded.
     fn set(&mut self, expr: &Expr, depth: usize) -> Result<Predicate, BindError> {
         match expr {
             Expr::All => Ok(Predicate::All),

@@ -88,7 +88,8 @@ impl Binder<'_> {
     ) -> FunnelRule {
         let mut rule = funnel.rule.clone();
         let has = |mode| funnel.rule.modes.contains(&mode);
-        // A row that fills two steps also fills those between them.
+        // Checking adjacent steps is enough: a row that fills two steps also fills those between
+        // them.
         let mut pairs = conditions.windows(2);
         if !has(FunnelMode::Once)
             && !has(FunnelMode::StrictIncrease)

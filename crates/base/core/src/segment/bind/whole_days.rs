@@ -137,14 +137,14 @@ impl Binder<'_> {
         };
         let start = folded(ValueType::Timestamp, kind);
         let is_constant = |node: &Node| matches!(node.kind, NodeKind::Literal(_));
-        // Such a day starts outside years 1 to 9999, so no date is equal to it.
+        // The constant's day starts outside years 1 to 9999, so no date is equal to it.
         if is_constant(&time) && !is_constant(&start) {
             return time;
         }
         start
     }
 
-    /// The last microsecond of the day of a constant.
+    /// The last microsecond of the local day of `time`; `None` unless it is a constant timestamp.
     fn end_of_day(&self, time: &Node) -> Option<Node> {
         let NodeKind::Literal(Value::Timestamp(instant)) = time.kind else {
             return None;

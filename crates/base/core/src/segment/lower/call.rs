@@ -33,7 +33,7 @@ pub(in crate::segment) fn unit_name(unit: DateUnit) -> &'static str {
     found.map_or("day", |(name, _)| name)
 }
 
-/// The name in `segment('name')` and `list('name')`.
+/// Parses the name argument of `segment('name')` or `list('name')`.
 pub(super) fn kept_name(at: usize, form: &str, arguments: &[Ast]) -> Parsed<Name> {
     let [argument] = take(at, form, arguments)?;
     let text = text(form, argument)?;
@@ -182,7 +182,7 @@ fn named_unit<T: Copy>(form: &str, what: &str, units: &[(&str, T)], unit: &Ast) 
     let problem = Problem::new(format!("unknown {what} `{shown}`"));
     let names: Vec<&str> = units.iter().map(|(name, _)| *name).collect();
     let hint = match nearest(&wanted, names.iter().copied()) {
-        // The day of the year is not a misspelled `day` or `dow`.
+        // Suggest nothing for `doy` (day of the year): it is not a misspelled `day` or `dow`.
         Some(name) if wanted != "doy" => format!("did you mean '{name}'?"),
         _ => format!("valid units are {}", names.join(", ")),
     };

@@ -17,7 +17,7 @@ const SAMPLE: &str = "sample(n => 1000, seed => 7) or sample(percent => 10, seed
 const BUCKET: &str =
     "bucket(number, count, seed), as in bucket(0, 10, 7); buckets are numbered from 0";
 
-/// The people that the function chooses; `None` for any other function.
+/// Lowers a call of `top`, `sample` or `bucket`; `None` for any other function.
 pub(super) fn choice(at: usize, name: &str, arguments: &[Ast]) -> Option<Parsed<Expr>> {
     Some(match name {
         "top" => top(at, arguments),

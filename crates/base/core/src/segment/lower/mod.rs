@@ -1,8 +1,8 @@
 //! Syntax → tree: decides which connective is a set operation and which is three-valued logic.
 //!
-//! AND, OR, NOT, TRUE, FALSE, `segment()` and `list()` above leaves are sets; below a leaf the same
-//! words are SQL's three-valued operators, and the functions are errors. Depth is bounded by the
-//! syntax.
+//! Above the leaves (the single conditions), AND, OR, NOT, TRUE, FALSE, `segment()` and `list()`
+//! denote sets. Inside a leaf, the keywords have SQL's three-valued meaning, and the two functions
+//! are errors. The parser has already bounded the depth.
 
 mod call;
 mod choice;

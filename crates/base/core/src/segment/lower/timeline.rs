@@ -1,4 +1,4 @@
-//! `sequence`, `funnel_step` and `path_step`.
+//! Lowers calls of `sequence`, `funnel_step` and `path_step`.
 
 use std::collections::BTreeSet;
 
@@ -146,7 +146,8 @@ fn rows(at: usize, form: &str, conditions: &[Ast]) -> Parsed<Vec<Scalar>> {
     }
 }
 
-/// `604800` or `INTERVAL '7 days'`: a day has 86,400 seconds here.
+/// Parses a duration such as `604800` or `INTERVAL '7 days'` into seconds. A day has 86,400 seconds
+/// here.
 fn seconds(ast: &Ast) -> Parsed<i64> {
     let seconds = match &ast.kind {
         AstKind::Number(digits) => digits.parse::<i64>().ok(),
@@ -165,7 +166,7 @@ fn seconds(ast: &Ast) -> Parsed<i64> {
     })
 }
 
-/// `'strict_order, reentry'`.
+/// Parses a list of funnel modes, such as `'strict_order, reentry'`.
 fn modes(ast: &Ast) -> Parsed<BTreeSet<FunnelMode>> {
     let names = text(FUNNEL, ast)?.split(',').map(str::trim);
     names

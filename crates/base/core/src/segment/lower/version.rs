@@ -1,4 +1,4 @@
-//! `previous` and `at_version`.
+//! Lowers calls of `previous` and `at_version`.
 
 use super::{call::take, scalar::scalar};
 use crate::segment::{

@@ -10,7 +10,8 @@ use crate::{
     },
 };
 
-/// Slightly above the tree's limit, since literal function arguments are nodes only here.
+/// The maximum depth of a syntax tree. It is slightly above the limit for expression trees, in
+/// which literal function arguments are not nodes.
 const DEPTH_MAX: usize = SEGMENT_DEPTH_MAX + 2;
 
 /// A syntax node with its position and depth. Bounded depth makes recursion and dropping safe.

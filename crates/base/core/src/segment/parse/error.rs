@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{Message, ToMessage, diagnostic::Diagnostic, error::ErrorKind, segment::Position};
 
-/// Characters of the text that an error quotes.
+/// The maximum number of characters of the text that an error quotes.
 const NEAR: usize = 24;
 
 /// An error in a segment's text.

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{limits::SEGMENT_DEPTH_MAX, segment::tree::ArithmeticOp};
 
-/// One tree level can need two nesting levels in the text, as in `NOT (…)`.
+/// The maximum nesting in the text. One tree level can need two nesting levels, as in `NOT (…)`.
 const NESTING_MAX: usize = 2 * SEGMENT_DEPTH_MAX + 8;
 
 /// The recursive descent parser's state.

@@ -173,7 +173,7 @@ impl Grammar {
         Ast::new(at, AstKind::Call(word.to_owned(), arguments))
     }
 
-    /// `part FROM value)`, as the arguments of `date_part`.
+    /// Parses `part FROM value)` of an `extract` call into the arguments of `date_part`.
     fn extract_arguments(&mut self) -> Parsed<Vec<Ast>> {
         let at = self.offset();
         let part = match self.peek() {

@@ -51,7 +51,8 @@ impl<'a> Places<'a> {
         }
     }
 
-    /// A location before the previous one gets the previous offset. Only hint comments cause that.
+    /// The byte offset of `place`. A location before the previous one, which only `/*! … */`
+    /// comments cause, gets the previous offset.
     fn offset(&mut self, place: Location) -> usize {
         while (self.line, self.column) < (place.line, place.column) {
             let Some(letter) = self.text[self.offset..].chars().next() else {

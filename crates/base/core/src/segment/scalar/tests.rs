@@ -61,8 +61,8 @@ impl Scope for Tags {
     }
 }
 
-/// n = 7, d = 1.50, t = 'Ab%', s = a, b, c, b = true, day = 1970-01-31, at = 1970-01-31T12:00Z;
-/// m, c, none empty.
+/// The test person's tags: n = 7, d = 1.50, t = 'Ab%', s = {a, b, c}, b = true, day = 1970-01-31
+/// and at = 1970-01-31T12:00Z. The tags m, c and none have no value.
 fn value_of(plan: &Plan, input: Input) -> Value {
     let Input::Tag(slot) = input else {
         return Value::Null;

@@ -1,8 +1,8 @@
 //! Selects people by rank (`top`) or by sampling hash (`sample`, `bucket`).
 //!
-//! Whether a person is among the first thousand depends on all shards. A [`Decision`] tells the
-//! caller what to count on them, round by round, until the [`Selection`] is an ordinary set. Only
-//! then can a plan that contains it be evaluated.
+//! Whether a person is among the first thousand depends on all shards. A [`Decision`] returns what
+//! the caller must count on the shards, round by round, until the [`Selection`] is an ordinary set.
+//! Only then can a plan that contains it be evaluated.
 
 mod amount;
 mod decision;

@@ -14,7 +14,7 @@ use crate::{
     value::{Value, ValueType},
 };
 
-/// The first people of a set.
+/// The first people of a set in some order, as `top()` and `sample()` select them.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Selection {
     /// The sort order. People without a sort key are never selected.

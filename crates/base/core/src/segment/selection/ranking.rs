@@ -1,4 +1,4 @@
-//! Decides a small `top()` of a tag in one round: workers return their first people, not counts.
+//! Resolves a small `top()` of a tag in one round: workers return their top people, not counts.
 
 use std::cmp::Reverse;
 
@@ -10,8 +10,8 @@ use crate::{
     segment::plan::{NodeKind, Predicate},
 };
 
-/// The maximum `n` that is decided this way. The chosen people are listed in the plan, so a larger
-/// selection is cheaper as a threshold.
+/// The maximum `n` of a `top()` that a [`Ranking`] resolves. The chosen people are listed in the
+/// plan, so a larger selection is cheaper as a threshold.
 const RANKED_MAX: u32 = 32_768;
 
 /// The first people of some shards, by descending key and then ascending OneID.
@@ -29,7 +29,7 @@ impl Ranking {
         Self { limit, people }
     }
 
-    /// The ranking of both, which must have no person in common.
+    /// Merges two rankings, which must have no person in common.
     #[must_use]
     pub fn merged(mut self, mut other: Self) -> Self {
         self.people.append(&mut other.people);
@@ -57,7 +57,8 @@ impl Selection {
         let people = Predicate::People(PeopleList::new(people));
         match &self.within {
             Predicate::All => people,
-            // Keeps the warnings about values that `within` names.
+            // The intersection changes no member, but keeps the warnings about unknown values in
+            // `within`.
             within => Predicate::And(vec![within.clone(), people]),
         }
     }

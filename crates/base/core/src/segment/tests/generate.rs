@@ -38,7 +38,7 @@ const TEXTS: [&str; 8] = [
     "--x /* y */",
 ];
 
-/// Columns of the binder's table `events`, and names that begin clauses.
+/// Columns of the table `events` in the binder's tests, and names that are clause keywords.
 const COLUMNS: [&str; 10] = [
     "ts", "event", "sku", "amount", "qty", "price", "paid", "at", "from", "order",
 ];
@@ -134,7 +134,7 @@ impl Random {
         (0..self.below(4)).map(|_| self.scalar(depth)).collect()
     }
 
-    /// A value of at most that depth, types at random.
+    /// A random value of at most `depth` levels. Its operands' types need not fit.
     pub(in crate::segment) fn scalar(&mut self, depth: usize) -> Scalar {
         if depth == 0 || self.below(6) == 0 {
             return match self.below(6) {
@@ -307,7 +307,7 @@ impl Random {
         }))
     }
 
-    /// A value of a row: the same operations over columns.
+    /// A random expression over one row, with columns in place of tags and subqueries.
     fn of_row(&mut self, depth: usize) -> Scalar {
         let mut value = self.scalar(depth);
         self.name_columns(&mut value);

@@ -8,8 +8,8 @@
 pub struct Anchor {
     /// The condition, as its bit in [`super::Moment::conditions`].
     pub condition: u64,
-    /// Microseconds before the row; `i64::MAX` is unbounded.
+    /// How far a match can extend before the anchor row, in microseconds; `i64::MAX` is unbounded.
     pub before: i64,
-    /// Microseconds after the row; `i64::MAX` is unbounded.
+    /// How far a match can extend after the anchor row, in microseconds; `i64::MAX` is unbounded.
     pub after: i64,
 }

@@ -54,9 +54,9 @@ enum Spacing {
 /// What is known of the chains that end with a step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Step {
-    /// The latest one.
+    /// The chain whose last row comes last.
     latest: Option<Chain>,
-    /// The latest one that ended at an earlier time than `latest`.
+    /// The latest chain that ended at an earlier time than `latest`.
     earlier: Option<Chain>,
     /// The 1-based position of the last row that breaks chains between this step and the next.
     parted: usize,
@@ -99,7 +99,7 @@ impl FunnelSearch {
         self.steps.len()
     }
 
-    /// The anchors of chains of at least `level` steps.
+    /// The [`Anchor`]s that every chain of at least `level` steps must have.
     pub fn anchors(&self, level: usize) -> Vec<Anchor> {
         let reach = |has_steps: bool| if has_steps { self.window } else { 0 };
         let anchor = |step: usize| Anchor {
@@ -178,7 +178,7 @@ impl FunnelSearch {
         step + 1
     }
 
-    /// The beginning of the latest chain that a row of that time may continue.
+    /// The start time of the latest chain of the step `before` that a row at `time` may continue.
     #[inline]
     fn continued(&self, before: Step, time: i64) -> Option<i64> {
         let latest = before.latest?;
@@ -199,7 +199,7 @@ impl FunnelSearch {
             _ if conditions & Self::EXCLUDED != 0 => self.steps.len(),
             Order::Loose => 0,
             Order::Strict => self.steps.len(),
-            // It breaks the chains that end before the first step that it satisfies.
+            // The row breaks the chains that end before the first step that it satisfies.
             Order::Reentry => self.steps.len().min(conditions.trailing_zeros() as usize),
         };
         for step in &mut self.steps[..parted] {
@@ -268,7 +268,7 @@ mod tests {
         assert_eq!(level(&[], None, &others), 2);
         assert_eq!(level(&[StrictOrder], None, &others), 1);
         assert_eq!(level(&[StrictOrder, Reentry], None, &others), 1);
-        // The chain must use the earlier of two starts, which some other funnel engines forget.
+        // Strict increase must use the earlier of the two starts: the later one has step 2's time.
         assert_eq!(level(&[StrictIncrease], None, &[(0, 1), (1, 1), (1, 2)]), 2);
     }
 

@@ -16,7 +16,7 @@ pub const PATH_STEPS_MAX: u32 = 10;
 pub struct PathStep {
     /// Steps after the start row, or before it if negative. 0 is the start row.
     pub offset: i32,
-    /// A table of people with a time column.
+    /// A table of people's rows with a time column.
     pub table: Name,
     /// The condition on the row at which the path starts.
     pub start: Scalar,
@@ -24,11 +24,11 @@ pub struct PathStep {
     pub label: Option<Scalar>,
     /// Rows for which it is not TRUE are ignored.
     pub filter: Option<Scalar>,
-    /// How the path is followed.
+    /// The path's maximum gap, its choice of start row, and its treatment of repeated steps.
     pub rule: PathRule,
 }
 
-/// How a path is followed.
+/// The options of a path: where it starts, where it ends, and whether repeated steps merge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct PathRule {
     /// The path ends where two consecutive rows are more than this many seconds apart.

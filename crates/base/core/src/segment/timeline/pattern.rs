@@ -16,7 +16,7 @@ pub struct SequencePattern {
     items: Vec<PatternItem>,
 }
 
-/// One item.
+/// One item of a sequence pattern.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PatternItem {
     /// `(?N)`: a row that satisfies condition N, counting from 1.

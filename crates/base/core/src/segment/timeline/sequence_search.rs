@@ -124,7 +124,7 @@ impl SequenceSearch {
         }
     }
 
-    /// The anchors of matches, one for each `(?N)`.
+    /// The [`Anchor`]s that every match must have, one for each `(?N)`.
     pub fn anchors(&self) -> Vec<Anchor> {
         // A `.` at either end of the pattern matches a row at any distance.
         let edge = |rows: usize| if rows > 0 { i64::MAX } else { 0 };

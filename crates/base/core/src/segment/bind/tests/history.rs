@@ -1,4 +1,5 @@
-//! The text of `previous`, `at_version` and `path_step`.
+//! Parsing, printing and lineage of `previous`, `at_version`, `path_step` and funnels over several
+//! tables.
 
 use crate::segment::{parse, print};
 

@@ -1,4 +1,4 @@
-//! The meanings below level 9, and the changes that an upgrade reports.
+//! The semantics below feature level 9, and the changes that an upgrade reports.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Random trees: nothing panics, and evaluation agrees with the three-valued definition of sets.
+//! Random trees: binding and evaluation never panic, and normalizing does not change the members.
 
 use super::world::{NOW, World};
 use crate::{

@@ -113,7 +113,8 @@ fn unknown_segments_name_the_nearest() {
 
 #[test]
 fn limits_hold_over_the_expansion() {
-    // Thirty levels that each double the size: the node limit must stop it before memory runs out.
+    // Thirty segments that each double the size: the node limit must stop the expansion before
+    // memory runs out.
     let mut segments: Vec<(&'static str, String, Option<&'static str>)> = Vec::new();
     segments.push(("s0", "is_vip".to_owned(), None));
     for level in 1..30 {

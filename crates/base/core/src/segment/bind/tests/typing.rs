@@ -123,7 +123,8 @@ fn numbers_have_the_scale_of_their_operation() {
     assert_eq!(scale("days_between(birthday, now())"), ValueType::Int);
     // A constant expression is folded.
     assert_eq!(right("age > 2 * 3").kind, NodeKind::Literal(Value::Int(6)));
-    // One that overflows stays unfolded, so that it fails only if it is evaluated.
+    // A constant expression that overflows stays unfolded, so that it fails only if it is
+    // evaluated.
     let big = "9".repeat(38);
     assert!(matches!(
         right(&format!("age > {big} * 10")).kind,

@@ -1,4 +1,4 @@
-//! A date among timestamps, and the check of a form's `refunds`.
+//! Comparisons of dates with timestamps, and the validation of `refunds` in an RFM tag.
 
 use super::world::{NOW, World, plan};
 use crate::{
@@ -13,8 +13,9 @@ use crate::{
     time::{local_to_utc, parse_date, zone},
 };
 
-/// Conditions on a timestamp `T` and the date `D`, which is 17 May, today. Each has its result for
-/// the last instant of 16 May, the first, a later and the last one of 17 May, and the first of 18.
+/// Conditions on a timestamp `T` and the date `D`, which is today, 17 May. Each has its results
+/// (`x` is true) for five values of `T`: the last instant of 16 May, the first instant, noon and
+/// the last instant of 17 May, and the first instant of 18 May.
 const CASES: [(&str, &str); 16] = [
     ("T <= '2024-05-17'", "xxxx-"),
     ("T < '2024-05-17'", "x----"),
@@ -79,7 +80,7 @@ fn a_date_is_its_whole_day() {
     }
 }
 
-/// Level 8 reads a date as its midnight, as SQL does.
+/// Feature level 8 reads a date as its midnight, as SQL does, so it stands in for SQL here.
 #[test]
 fn the_condition_for_sql_has_the_same_results_with_midnights() {
     let world = World::empty();

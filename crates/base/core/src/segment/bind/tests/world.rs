@@ -9,7 +9,7 @@ use crate::{
 /// 2024-05-17T02:30:00Z.
 pub(super) const NOW: AsOf = AsOf(1_715_913_000_000_000);
 
-/// Tags with kinds, segments as (name, text, zone).
+/// A [`Scope`] with fixed tags, lists and tables, and with segments as (name, text, zone).
 pub(super) struct World {
     pub(super) segments: Vec<(&'static str, String, Option<&'static str>)>,
 }
@@ -105,7 +105,7 @@ impl World {
 
 impl Scope for World {
     fn tag(&self, name: &str) -> Option<TagSlot> {
-        // A display name.
+        // `城市` is the display name of `city`.
         let name = if name == "城市" { "city" } else { name };
         let (name, kind) = TAGS.iter().find(|(known, _)| *known == name)?;
         Some(TagSlot {
