@@ -42,7 +42,7 @@ pub fn deciles(section: &TagSection, min: &Value, max: &Value) -> Result<Vec<Val
         let raws = wanted.iter().map(|(bucket, _)| min + *bucket as i64);
         return Ok(lowest.chain(raws).map(value).collect());
     }
-    // Per bucket: the list that collects its values, if it has a decile.
+    // For each bucket that contains a decile, the number of the list that collects its values.
     let mut lists = vec![u8::MAX; counts.len()];
     for (list, (bucket, _)) in (0..).zip(&wanted) {
         lists[*bucket] = list;

@@ -7,7 +7,7 @@ use tagma_core::ErrorKind;
 
 use crate::chunk::{ChunkSet, join, split};
 
-/// Ordinals of one shard.
+/// A set of people of one shard, by ordinal, as a Roaring bitmap.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct OrdinalSet(RoaringBitmap);
 
@@ -75,8 +75,8 @@ impl OrdinalSet {
     pub fn read_from(&self, start: u32, into: &mut [u32]) -> usize {
         let (mut len, mut next) = (0, Some(start));
         while let (Some(start), [slot, rest @ ..]) = (next, &mut into[len..]) {
-            // `next_many` of roaring 0.12 skips a run of all 65,536 positions of a chunk, so it
-            // gets only what follows a chunk's first person.
+            // `next_many` of roaring 0.12 skips a run of all 65,536 positions of a chunk, so each
+            // chunk's first person is read separately.
             let Some(first) = self.0.range(start..).next() else {
                 break;
             };

@@ -12,7 +12,7 @@ use tagma_proto::pb::ingest::v1::{Row, Value as Given, WriteRequest, value::Kind
 use crate::generate::{Coverage, Generator, Question, WorldShape, random_world};
 use crate::oracle::World;
 
-/// A tag that only the people of the cast have.
+/// The name of a tag that only the people of the cast have, which tells them from the other people.
 pub(super) const MEMBER: &str = "actor_rows";
 
 /// The size of the random world from which the cast is taken.
@@ -28,7 +28,7 @@ const SHAPE: WorldShape = WorldShape {
 /// The only log index in the cast's oracle world.
 const ALWAYS: LogIndex = LogIndex(1);
 
-/// Depth of an expression, at most.
+/// The maximum depth of a generated expression.
 const DEPTH: usize = 5;
 
 /// The number of queries generated per batch.
@@ -41,7 +41,7 @@ pub(super) struct Cast {
 }
 
 impl Cast {
-    /// People and values from a seed.
+    /// Generates the people and their tag values from a seed.
     pub(super) fn draw(seed: u64) -> Self {
         let worlds = (0..).map(|number| random_world(seed.wrapping_add(number), SHAPE));
         // Rarely, a tag has no value for any person. The next seed is then tried.
@@ -50,7 +50,7 @@ impl Cast {
         Self { world }
     }
 
-    /// Their table and its tags, as documents.
+    /// The YAML definitions of the cast's table and tags.
     pub(super) fn definitions(&self) -> String {
         let columns = self.tags().map(|(column, _, kind)| {
             let column_type = match kind {
@@ -79,13 +79,13 @@ impl Cast {
         documents.join("---\n")
     }
 
-    /// Names of all their tags.
+    /// The names of all tags of the cast, including [`MEMBER`].
     pub(super) fn tag_names(&self) -> Vec<String> {
         let names = self.world.tags.keys().map(ToString::to_string);
         [MEMBER.to_owned()].into_iter().chain(names).collect()
     }
 
-    /// All their rows, for a producer to send.
+    /// A write request with all rows of the cast. The caller fills in the producer fields.
     pub(super) fn rows(&self) -> WriteRequest {
         let rows = self.world.people.keys().flat_map(|one| self.rows_of(*one));
         WriteRequest {
@@ -125,7 +125,7 @@ impl Cast {
         (questions, generator.coverage().clone())
     }
 
-    /// Tags, each with its column and its kind.
+    /// The cast's random tags, each as its source column, name and kind.
     fn tags(&self) -> impl Iterator<Item = (String, &Name, TagKind)> {
         let tags = (0..).zip(&self.world.tags);
         tags.map(|(place, (name, tag))| (format!("c{place}"), name, tag.kind))

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::check::Violation;
 use super::history::{Fate, History};
 
-/// Faults that took effect.
+/// The number of injected faults of each kind that took effect.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Faults {
     /// Processes killed by `kill -9`.
@@ -17,13 +17,13 @@ pub struct Faults {
     pub deposed_leaders: u64,
     /// Workers that were paused until their shards were reassigned, and then resumed.
     pub deposed_owners: u64,
-    /// The shards of those workers that resumed in the middle of a flush or compaction.
+    /// The number of shards of those workers that resumed in the middle of a flush or compaction.
     pub wake_ups: u64,
     /// `wake_ups` by the crash point at which the shard was paused.
     pub wake_ups_at: BTreeMap<&'static str, u64>,
     /// Network partitions.
     pub cuts: u64,
-    /// Times that the link of a host was down.
+    /// Times that a host's network link was down.
     pub links_down: u64,
     /// Times that all connections of a process were reset.
     pub resets: u64,
@@ -40,9 +40,9 @@ pub struct Faults {
 /// The number of violations of each kind.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Broken {
-    /// Requests whose acknowledged rows are not all there.
+    /// Acknowledged requests of which rows are missing.
     pub lost: u64,
-    /// Requests whose rows are there more than once.
+    /// Requests of which rows are stored more than once.
     pub doubled: u64,
     /// Requests that have rows although they were rejected or never sent, or were applied in part.
     pub phantom: u64,
@@ -52,7 +52,7 @@ pub struct Broken {
     pub differences: u64,
     /// Accepted writes of former shard owners, and epochs with two owners.
     pub accepted: u64,
-    /// Everything else.
+    /// All other violations.
     pub others: u64,
 }
 
@@ -86,11 +86,11 @@ pub(super) struct Silences {
     pub(super) writes: Vec<u64>,
     /// Read outages, by the number of workers that hold each shard.
     pub(super) reads: BTreeMap<usize, Vec<u64>>,
-    /// The number of failed reads, with the same key.
+    /// The number of failed reads, by the number of workers that hold each shard.
     pub(super) failed_reads: BTreeMap<usize, u64>,
 }
 
-/// Figures of a run.
+/// The statistics of a chaos run.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Figures {
     /// The run's random seed.
@@ -101,7 +101,7 @@ pub struct Figures {
     pub faults: Faults,
     /// Acknowledged rows.
     pub rows: u64,
-    /// Acknowledged requests.
+    /// Acknowledged write requests.
     pub requests: u64,
     /// Write requests that are known not to have been applied.
     pub refused_requests: u64,
@@ -109,13 +109,13 @@ pub struct Figures {
     pub answers: u64,
     /// Published versions of tags.
     pub versions: u64,
-    /// Operations on definitions.
+    /// Reads and changes of saved segments and static lists.
     pub operations: u64,
     /// The operations on definitions whose outcome is unknown.
     pub unanswered_operations: u64,
     /// Random expressions that got a response during the run.
     pub expressions: u64,
-    /// Epochs of shards under which a worker began to write.
+    /// The number of times that a worker acquired a shard under an epoch.
     pub epochs: u64,
     /// Longest time in which no rows were acknowledged, milliseconds.
     pub longest_silence_ms: u64,
@@ -123,7 +123,8 @@ pub struct Figures {
     pub failover: Failover,
     /// The violations found.
     pub broken: Broken,
-    /// What was found after power cuts of a build that skips every fsync; `None`: it was not run.
+    /// The outcome of the control run, which cuts the power of a build that skips every fsync.
+    /// `None` if it was not run.
     pub without_fsync: Option<String>,
 }
 
@@ -155,7 +156,7 @@ impl Figures {
 }
 
 impl Broken {
-    /// Counts violations.
+    /// Counts the violations by kind.
     pub(super) fn of(violations: &[Violation]) -> Self {
         let mut broken = Self::default();
         for violation in violations {

@@ -23,7 +23,7 @@ pub struct History {
 pub struct Reign {
     /// The shard.
     pub shard: u32,
-    /// Its epoch.
+    /// The shard's ownership epoch.
     pub epoch: u64,
     /// Name of the worker.
     pub worker: String,
@@ -34,9 +34,9 @@ pub struct Reign {
 pub struct Request {
     /// The number of the writer that sent it.
     pub writer: u32,
-    /// Which of the writer's requests, from 1.
+    /// Its number among the writer's requests, counting from 1.
     pub number: u32,
-    /// How many rows.
+    /// The number of its rows.
     pub rows: u32,
     /// Its outcome, as far as the writer knows.
     pub fate: Fate,
@@ -75,18 +75,18 @@ pub struct Answer {
     pub index: u64,
     /// What `now()` meant, UTC microseconds.
     pub as_of: i64,
-    /// How many people.
+    /// The number of people that it returned.
     pub count: u64,
     /// For a linearizable query, the highest index acknowledged before it was sent; otherwise 0.
     pub at_least: u64,
 }
 
-/// A version of the tags.
+/// A published version of the two tags that count each person's visits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Version {
-    /// Index from which it is read.
+    /// The log index at which it was published.
     pub index: u64,
-    /// Index whose rows it was computed from.
+    /// The log index of the rows from which it was computed.
     pub source: u64,
 }
 
@@ -121,6 +121,6 @@ pub enum Output {
     Done,
     /// It was rejected, and will never take effect.
     Refused,
-    /// The value, `None` where there is none.
+    /// The value that a read returned; `None` if the key has no value.
     Value(Option<u64>),
 }

@@ -43,7 +43,7 @@ pub(super) struct Nemesis<'a> {
     pub(super) patience: Duration,
     /// Pauses workers in the middle of writing; `None` if the run uses no crash points.
     pub(super) gates: Option<&'a Gates>,
-    /// What took effect.
+    /// The number of faults of each kind that took effect.
     pub(super) faults: Faults,
     /// The outages measured after processes were killed.
     pub(super) silences: Silences,
@@ -71,8 +71,8 @@ impl Nemesis<'_> {
         Ok(())
     }
 
-    /// An extra fault that moves the run towards its goals; `None` if all but the row goal are met.
-    /// While clients need more time it picks resets, which delay them least.
+    /// An extra fault that moves the run towards its goals; `None` if all goals but `rows` are met.
+    /// While the clients only need more time, it picks connection resets, which delay them least.
     pub(super) fn lacks(&self, goals: &Goals) -> Option<Fault> {
         let is_woken = self.gates.is_none() || self.faults.wake_ups >= goals.wake_ups;
         let is_asked = self.shared.expressions() >= goals.expressions;

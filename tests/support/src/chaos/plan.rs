@@ -31,9 +31,9 @@ pub enum Fault {
     CutBetween,
     /// All traffic between one process and the others is delayed.
     Slow,
-    /// The cable of a host is pulled: its packets are lost, those of clients too.
+    /// A host's network link goes down: all its packets are lost, including those of clients.
     LinkDown,
-    /// All connections of a process with the others are reset, again and again.
+    /// All connections between one process and the others are reset several times in a row.
     Reset,
     /// All processes and their disk lose power at once.
     PowerCut,
@@ -50,10 +50,10 @@ impl Fault {
     }
 }
 
-/// How many of each fault.
+/// The faults of a run, each with the number of times that it is injected.
 pub type Mix = [(Fault, usize)];
 
-/// A kind of run.
+/// The plan of a chaos run: its faults, workload and goals.
 #[derive(Debug, Clone, Copy)]
 pub struct Plan<'a> {
     /// The faults to inject.
@@ -69,13 +69,14 @@ pub struct Plan<'a> {
 pub struct Work {
     /// Shards of the cluster.
     pub shards: u16,
-    /// Rows of each request.
+    /// The number of rows in each write request.
     pub request_rows: u32,
-    /// Clients that change and read definitions.
+    /// The number of clients that change and read saved segments and static lists.
     pub definers: u32,
 }
 
-/// The run of the `chaos` suite, about seven minutes: every fault, and many definitions.
+/// The plan of the `chaos` suite, about seven minutes: every kind of fault, and many operations on
+/// definitions.
 pub const SHORT: Plan<'static> = Plan {
     mix: &[
         (Fault::Kill, 14),
@@ -109,8 +110,8 @@ pub const SHORT: Plan<'static> = Plan {
     },
 };
 
-/// One of the five parts of the long run: more rows and shards, and more of the faults that could
-/// lose rows.
+/// The plan of each of the five parts of the long run: more rows and shards than [`SHORT`], and
+/// more of the faults that could lose rows.
 pub const LONG: Plan<'static> = Plan {
     mix: &[
         (Fault::Kill, 14),
@@ -149,11 +150,11 @@ pub const LONG: Plan<'static> = Plan {
 pub struct Goals {
     /// Acknowledged rows. Any that are missing after the last fault are written without faults.
     pub rows: u64,
-    /// Operations on definitions.
+    /// Reads and changes of saved segments and static lists.
     pub operations: u64,
     /// Random expressions that get a response.
     pub expressions: u64,
-    /// Shards whose former owner resumed in the middle of writing.
+    /// Shards whose former owner was resumed in the middle of a flush or compaction.
     pub wake_ups: u64,
 }
 

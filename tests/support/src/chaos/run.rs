@@ -69,7 +69,8 @@ pub struct Settings<'a> {
     pub plan: Plan<'a>,
     /// How long the cluster may take to recover from a fault.
     pub patience: Duration,
-    /// A known bug to enable, one of `tagma_core::known_bug::CLUSTER_BUGS`.
+    /// A deliberate bug to enable, to test the checkers: one of
+    /// `tagma_core::known_bug::CLUSTER_BUGS`.
     pub bug: Option<&'a str>,
 }
 
@@ -244,7 +245,8 @@ fn broken(shared: &Shared, healed: Result<()>) -> Option<Violation> {
     Some(Violation::NotHealed(with_waits(shared, &error)))
 }
 
-/// Declares the tables and tags, loads the cast, and waits until every coordinator serves them.
+/// Declares the tables and tags, loads the rows of the [`Cast`] and runs its tags. Then waits until
+/// every coordinator serves them.
 fn begin(cluster: &Cluster, cast: &Cast, (runtime, lines): (&Runtime, &Lines)) -> Result<()> {
     let client = cluster.client();
     let definitions = cluster.folder().join("definitions.yaml");
@@ -321,7 +323,8 @@ async fn finish(
 /// Injects all faults, then waits until the goals are reached and all shards respond.
 fn strike_all(nemesis: &mut Nemesis, faults: &[Fault], goals: &Goals) -> Result<()> {
     for (done, fault) in (1..).zip(faults) {
-        // Pace the faults: rows exist before the first, and half of the goal before the last.
+        // Pace the faults: some rows are written before the first, and half the row goal before the
+        // last.
         nemesis.wait_for_rows(done * goals.rows / (2 * faults.len() as u64))?;
         nemesis.strike(*fault)?;
     }

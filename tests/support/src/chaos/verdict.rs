@@ -56,7 +56,7 @@ async fn known_versions(shared: &Shared, coordinator: u64) -> Vec<Version> {
 /// The shard ownerships that each process acquired, parsed from its log.
 ///
 /// # Errors
-/// None, as long as the cluster has the processes that it names.
+/// Never in practice: it only looks up processes by the cluster's own names.
 pub(super) fn reigns(cluster: &mut Cluster) -> Result<BTreeSet<Reign>> {
     let mut reigns = BTreeSet::new();
     for name in cluster.names() {

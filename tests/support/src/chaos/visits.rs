@@ -7,7 +7,7 @@ use tagma_proto::pb::ingest::v1::{Row, Value, WriteRequest, value::Kind};
 use super::cast;
 use super::history::{Question, Request};
 
-/// People who visit.
+/// The number of distinct people to whom the visits belong.
 pub(super) const PEOPLE: u32 = 4_000;
 
 /// The YAML definitions of the table, identifier and tags. The two tags are identical and are run
@@ -32,10 +32,11 @@ kind: int
 sql: SELECT oneid, count(*) AS value FROM visits GROUP BY oneid
 ";
 
-/// The tags.
+/// The names of the two identical tags that count each person's visits.
 pub(super) const TAGS: [&str; 2] = ["visits_one", "visits_two"];
 
-/// SQL that returns, per writer and request, the rows, the distinct rows and the last row number.
+/// SQL that returns, per writer and request, the numbers of rows and of distinct rows, and the
+/// highest row number.
 pub(super) const LEDGER: &str = "SELECT writer, request, count(*) AS found, \
     count(DISTINCT place) AS different, max(place) AS last FROM visits \
     GROUP BY writer, request ORDER BY writer, request";
@@ -50,7 +51,7 @@ pub(super) fn person(request: &Request, row: u32) -> u32 {
     ((mixed ^ (mixed >> 31)) % u64::from(PEOPLE)) as u32
 }
 
-/// The rows of a request, for a producer to send.
+/// The write request with the rows of `request`. The caller fills in the producer fields.
 pub(super) fn rows(request: &Request) -> WriteRequest {
     let row = |place: u32| {
         let who = format!("P{}", person(request, place));

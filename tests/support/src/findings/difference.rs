@@ -4,10 +4,10 @@ use std::fmt;
 
 use tagma_core::segment::{Expr, print};
 
-/// Tagma and the oracle disagree.
+/// A query on which Tagma and the oracle disagree.
 #[derive(Debug, Clone)]
 pub struct Difference {
-    /// The expression asked.
+    /// The query's expression.
     pub expr: Expr,
     /// The context of the query, and the expected and actual results.
     pub what: String,

@@ -8,7 +8,7 @@
 
 pub use tagma_store::test_seed;
 
-/// The variable that replaces every seed.
+/// The environment variable that overrides the seed of every random test.
 const VARIABLE: &str = "TAGMA_SEED";
 
 /// A seed, and the number of queries to generate from it.

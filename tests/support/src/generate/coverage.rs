@@ -14,7 +14,7 @@ use tagma_core::{
 
 use crate::oracle::{World, scalar_parts};
 
-/// Every operator and kind that a run must cover.
+/// Every feature that a run must cover: operators, types, depths and result sizes.
 pub const FEATURES: [&str; 113] = [
     "all",
     "nothing",
@@ -136,7 +136,7 @@ pub const FEATURES: [&str; 113] = [
 pub struct Coverage {
     /// The total number of queries.
     pub asked: u64,
-    /// The queries that matched no person or every person.
+    /// The number of queries that matched no person or every person.
     pub degenerate: u64,
     counts: BTreeMap<&'static str, u64>,
 }

@@ -5,15 +5,15 @@
 pub struct WorldShape {
     /// The total number of people created.
     pub people: u32,
-    /// Index of the last change; the first is 1.
+    /// The approximate index of the last change; the first is 1.
     pub last_index: u64,
-    /// Versions of each tag, at most.
+    /// The maximum number of versions of each tag.
     pub versions: u32,
-    /// Saved segments.
+    /// The number of saved segments.
     pub segments: u32,
-    /// Static lists.
+    /// The number of static lists.
     pub lists: u32,
-    /// Rows of the table of events; the others have fewer.
+    /// The number of rows in the events table. The other tables have fewer.
     pub rows: u32,
 }
 
@@ -28,7 +28,7 @@ impl WorldShape {
         rows: 700,
     };
 
-    /// More people than one chunk of ordinals holds, in one shard.
+    /// A world with more people in its one shard than fit in one chunk of ordinals.
     pub const TWO_CHUNKS: Self = Self {
         people: 70_000,
         last_index: 40,

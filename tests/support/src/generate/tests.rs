@@ -15,8 +15,7 @@ fn a_seed_always_gives_the_same_world_and_questions() {
     assert!(questions(7) != questions(8));
 }
 
-/// Like a survey, it continues until every feature is covered often enough, for at most four times
-/// the planned queries.
+/// It generates 1,000 queries, and more until every feature is covered often enough, up to 4,000.
 #[test]
 fn a_survey_of_a_thousand_shows_every_feature_and_is_seldom_degenerate() {
     let seed = test_seed();

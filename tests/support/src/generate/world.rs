@@ -12,7 +12,7 @@ use tagma_core::{
 use super::{Coverage, Generator, WorldShape, tables::add_tables, values::Source};
 use crate::oracle::{SegmentDefinition, World};
 
-/// Zones with and without daylight saving, with gaps at midnight, with odd offsets.
+/// Time zones with and without daylight saving, with gaps at midnight, and with odd offsets.
 const ZONES: [Tz; 7] = [
     Tz::UTC,
     Tz::Asia__Shanghai,
@@ -31,7 +31,7 @@ pub(super) fn random_zone(rng: &mut StdRng) -> Tz {
     *ZONES.choose(rng).unwrap_or(&Tz::UTC)
 }
 
-/// A world of one shard: person n (from 0, in order of creation) is ordinal n.
+/// Generates a world of one shard, in which ordinals follow the order in which people are created.
 ///
 /// Every kind has at least one tag with versions; one tag has none. People exist from index 1 on.
 pub fn random_world(seed: u64, shape: WorldShape) -> World {
@@ -133,7 +133,7 @@ fn add_versions(
         let index = LogIndex(rng.random_range(2..=shape.last_index));
         let people = world.population(index);
         let presence = *PRESENCE.choose(rng).unwrap_or(&1.0);
-        // Sometimes the people below ordinal `row` form a cluster: each has the same value or none.
+        // Sometimes each person below ordinal `row` gets either one shared value or none.
         let (constant, row) = (source.draw(rng), rng.random_range(0..=shape.people));
         let clustered = rng.random_bool(0.3);
         let draw = |person: OneId| -> Option<(OneId, Value)> {

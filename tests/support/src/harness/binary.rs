@@ -1,4 +1,4 @@
-//! Which `tagma` the tests run.
+//! Locates the `tagma` binary that the tests run.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 use tagma_store::CRASH_POINTS;
 
-/// The variable that names the binary.
+/// The environment variable that gives the path of the binary.
 pub(super) const VARIABLE: &str = "TAGMA_BIN";
 
 /// The binary that `TAGMA_BIN` names, or else the `tagma` in this test's target directory.

@@ -103,12 +103,12 @@ impl Authority {
 }
 
 impl Identity {
-    /// The flags with which a server uses it on the client port.
+    /// The flags that make a server use this certificate on its client port.
     pub fn client_port_flags(&self) -> Vec<String> {
         [flag("--tls-cert", &self.cert), flag("--tls-key", &self.key)].concat()
     }
 
-    /// The flags with which a node uses it for mutual TLS.
+    /// The flags that make a node use this certificate, and trust `ca`, for mutual TLS.
     pub fn internal_flags(&self, ca: &Authority) -> Vec<String> {
         let cert = flag("--internal-tls-cert", &self.cert);
         let key = flag("--internal-tls-key", &self.key);

@@ -29,7 +29,7 @@ pub struct Refused {
     pub code: i32,
     /// Kind of the error.
     pub kind: String,
-    /// Its text.
+    /// The error message.
     pub message: String,
 }
 
@@ -83,7 +83,8 @@ impl Client {
     /// As [`Client::ask`], for a load in which every row of a file may be rejected.
     ///
     /// # Errors
-    /// No report, or an exit code other than 1 for such a file and 0 otherwise.
+    /// The command prints no report, or its exit code is wrong: 1 is expected if all rows of a file
+    /// were rejected, and 0 otherwise.
     pub fn load_even_if_rejected(&self, arguments: &[&str]) -> Result<Value> {
         let output = self.spawn(arguments)?.wait_with_output()?;
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -107,7 +108,7 @@ impl Client {
         }
     }
 
-    /// The error of a command that prints a plan as JSON, and then has to fail.
+    /// Runs a command that must print a plan as JSON and then fail, and returns its error.
     ///
     /// # Errors
     /// It succeeds, or its plan or its error is not JSON.
@@ -172,7 +173,7 @@ impl Client {
         }
     }
 
-    /// The count of an expression.
+    /// The number of people who match a segment expression.
     ///
     /// # Errors
     /// As [`Client::ask`].
@@ -180,7 +181,7 @@ impl Client {
         count_of(&self.ask(&["count", expr])?)
     }
 
-    /// The count of an expression at an index.
+    /// The number of people who match a segment expression at a log index.
     ///
     /// # Errors
     /// As [`Client::ask`].

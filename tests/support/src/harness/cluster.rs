@@ -88,10 +88,10 @@ impl Cluster {
         Self::start_in(new_folder()?, ground, processes, flags, &|_| {})
     }
 
-    /// As [`Cluster::start_with`], after `adjust` has changed each program.
+    /// As [`Cluster::start_with`], after `adjust` has changed each process's [`Program`].
     ///
     /// # Errors
-    /// If the shards are not served.
+    /// As [`Cluster::start`].
     pub fn start_adjusted(
         processes: (usize, usize),
         flags: Flags,
@@ -420,7 +420,7 @@ fn new_folder() -> Result<TempDir> {
     Ok(folder)
 }
 
-/// A secret for the identifiers of one test.
+/// Writes the test cluster's identifier secret to `path`, readable only by its owner.
 fn write_key(path: &Path) -> Result<()> {
     let mut options = OpenOptions::new();
     let mut file = options

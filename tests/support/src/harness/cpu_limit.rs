@@ -1,4 +1,5 @@
-//! A limit on the CPU time that a server spends on a request. A busy machine does not change it.
+//! A limit on the CPU time that a server spends on a request. Unlike a timeout, it is not affected
+//! by other load on the machine.
 
 use std::fs;
 use std::pin::pin;
@@ -12,7 +13,7 @@ use super::wait::PATIENCE;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The unit of the times in `/proc`.
+/// The length of a clock tick, the unit of the CPU times in `/proc`.
 const TICK_MS: u64 = 10;
 
 /// The CPU time that all threads of one process may use together for one request.
@@ -31,7 +32,7 @@ impl CpuLimit {
         }
     }
 
-    /// The result of `request`.
+    /// Awaits `request` while enforcing the limit, and returns its result.
     ///
     /// # Errors
     /// The process exceeds the limit meanwhile, or there is no result within [`PATIENCE`].

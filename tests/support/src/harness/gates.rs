@@ -69,7 +69,8 @@ impl Gate {
 
 impl Drop for Gate {
     fn drop(&mut self) {
-        // Later threads find no gate, and closing the file releases the blocked ones.
+        // Threads that arrive later find no gate, and closing the file releases those that are
+        // blocked.
         let _gone = fs::remove_dir_all(&self.place);
     }
 }

@@ -36,7 +36,7 @@ impl Ground {
         program.variables.extend_from_slice(&self.variables);
         set(program, "--listen", |_| listen.to_string());
         if self.network.is_some() {
-            // As a variable, because a released worker rejects the flag.
+            // Set as an environment variable, because workers of earlier releases reject the flag.
             let insecure = ("TAGMA_INSECURE".to_owned(), "true".to_owned());
             program.variables.push(insecure);
         }

@@ -6,10 +6,10 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 
-/// The directory of the scripts that embed the peers. `clickhouse.py` describes their protocol.
+/// The directory of the Python scripts that run the peers. `clickhouse.py` describes the protocol.
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../xtask/peers");
 
-/// A running peer; ends when dropped.
+/// A running reference implementation. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Peer {
     child: Child,
@@ -18,7 +18,7 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// What a machine needs to run a peer, for the `skipped:` line.
+    /// What a machine needs to run a peer, for the message of a test that is skipped.
     pub const NEEDS: &str = "python3 with venv and pip";
 
     /// Starts ClickHouse, installing it on first use. `None` if the machine has no usable Python.
@@ -37,7 +37,8 @@ impl Peer {
         Self::start("duckdb_peer.py")
     }
 
-    /// Starts the generator of SQL with DuckDB's results. It serves [`Self::call`].
+    /// Starts a peer that generates SQL queries with DuckDB's results for them. Query it with
+    /// [`Self::call`].
     ///
     /// # Errors
     /// DuckDB cannot be installed, or does not start.
@@ -45,7 +46,8 @@ impl Peer {
         Self::start("sql_peer.py")
     }
 
-    /// Starts the references of predictions, like [`Self::clickhouse`]. They serve [`Self::call`].
+    /// Starts the Python reference implementations of the prediction models, like
+    /// [`Self::clickhouse`]. Query them with [`Self::call`].
     ///
     /// # Errors
     /// They cannot be installed, or do not start.

@@ -15,7 +15,8 @@ const FIRST_PORT: u16 = 12_000;
 const BLOCK_PORTS: u16 = 50;
 const BLOCKS: u16 = 320;
 
-/// Starting at a block that depends on the process ID delays the reuse of an ended test's ports.
+/// This process's reserved ports. The first block depends on the process ID, so that the ports of a
+/// test that has just ended are not reused at once.
 static PORTS: LazyLock<Mutex<ReservedPorts>> =
     LazyLock::new(|| Mutex::new(ReservedPorts::new(std::process::id() as u16)));
 
@@ -28,12 +29,12 @@ pub fn free_address() -> Result<SocketAddr> {
     ports.take()
 }
 
-/// The blocks of one process.
+/// The blocks of ports that one process has reserved.
 struct ReservedPorts {
     /// The block that is tried first.
     start: u16,
     reservations: Vec<UdpSocket>,
-    /// The rest of the newest block.
+    /// The ports of the newest block that have not been handed out.
     unused: Range<u16>,
 }
 
@@ -78,8 +79,8 @@ mod tests {
 
     use super::*;
 
-    /// No server listens, as between a kill and a restart. The kernel treats two sockets of one
-    /// process like those of two processes.
+    /// No server listens on the ports, as between a kill and a restart. Two reservations in one
+    /// process conflict just as those of two processes would.
     #[test]
     fn two_holders_that_start_at_the_same_block_share_no_port() {
         let mut holders = [ReservedPorts::new(7), ReservedPorts::new(7)];

@@ -114,7 +114,7 @@ impl Process {
         }
     }
 
-    /// `kill -9`.
+    /// Kills it with SIGKILL, and waits until it has exited.
     ///
     /// # Errors
     /// It cannot be killed.
@@ -187,7 +187,7 @@ impl Process {
         String::from_utf8_lossy(&log).into_owned()
     }
 
-    /// An error with the end of the log.
+    /// An error that says `what` happened to the process, followed by the end of its log.
     pub fn failure(&self, what: &str) -> anyhow::Error {
         let log = self.log();
         let lines: Vec<&str> = log.lines().collect();

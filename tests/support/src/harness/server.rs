@@ -12,7 +12,7 @@ use super::ports::free_address;
 use super::process::{Process, Program};
 use super::wait::wait_until;
 
-/// The number of arguments before a test's own flags.
+/// The number of arguments that the harness passes to `tagma`, before a test's own flags.
 const OWN_ARGUMENTS: usize = 7;
 
 /// A server and its directory. Dropping it kills the process and deletes the directory.
@@ -160,8 +160,8 @@ impl Server {
         self.wait_ready()
     }
 
-    /// Waits until a count succeeds. It is not linearizable, so that tests can catch a stale first
-    /// result.
+    /// Waits until a count query succeeds. The query is not linearizable, so that tests can catch a
+    /// stale first result.
     ///
     /// # Errors
     /// The process exits, or is not ready in time.

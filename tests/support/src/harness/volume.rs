@@ -19,8 +19,8 @@ use super::wait::wait_until;
 /// for an hour, so a run of 45 minutes stores over 3 GiB.
 const BYTES: u64 = 8 << 30;
 
-/// Where disk images are stored if there is space. A power cut loses the same data in memory, and
-/// six processes that share one disk do not spend the run waiting for each other's fsyncs.
+/// A memory-backed directory, used for disk images if it has space. Simulated power cuts work the
+/// same there, and the cluster's processes do not spend the run waiting for fsyncs.
 const MEMORY: &str = "/dev/shm";
 
 /// The file system's block size, the smallest allocation.
@@ -44,7 +44,7 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// What a machine needs for a volume, for the `skipped:` line.
+    /// What a machine needs to mount a volume, for the message of a test that is skipped.
     pub const NEEDS: &str = "Linux, root, loop devices, mkfs.ext4 and python3";
 
     /// An empty disk; `None` where this machine cannot mount one.
@@ -94,7 +94,7 @@ impl Volume {
     /// been freed since.
     ///
     /// # Errors
-    /// Any other error of the disk.
+    /// The disk fails with an error other than `ENOSPC`.
     pub fn fill(&self) -> Result<()> {
         let path = self.path().join(BALLAST);
         let ballast = File::options().create(true).append(true).open(path)?;

@@ -8,7 +8,8 @@ use anyhow::{Result, bail};
 /// The default timeout of a wait. Only a failing test takes this long, even on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(300);
 
-/// The pause between two polls grows with the wait, because most polls start a process.
+/// The bounds of the pause between two polls. It grows with the wait, because most polls start a
+/// process.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 

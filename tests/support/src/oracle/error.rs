@@ -32,9 +32,9 @@ pub enum OracleError {
     /// A string literal cannot be parsed as the type that its context requires.
     #[error("`{text}` is not a {wanted}")]
     BadLiteral {
-        /// The text.
+        /// The string literal.
         text: String,
-        /// The type.
+        /// The type that was required.
         wanted: &'static str,
     },
     /// A number of more than 38 digits.

@@ -20,7 +20,7 @@ use super::{
 pub struct WaterfallStep {
     /// The conjunct.
     pub expr: Expr,
-    /// People in this conjunct and all before it.
+    /// The number of people who match this conjunct and all before it.
     pub remaining: u64,
 }
 

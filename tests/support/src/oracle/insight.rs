@@ -13,9 +13,9 @@ use super::World;
 pub enum Groups {
     /// One group per value.
     Each,
-    /// Each value if there are at most 32, else ten bins of equally many people.
+    /// One group per value if there are at most 32 values, else ten quantile bins.
     FewOrTen,
-    /// This many bins of equally many people.
+    /// At most this many bins, each with about equally many people.
     Quantiles(usize),
     /// Bins `[a, b)` between these edges. The last bin includes its upper edge.
     Edges(Vec<Value>),
@@ -25,12 +25,12 @@ pub enum Groups {
 /// people.
 pub type Part = [u64; 3];
 
-/// The statistics of one value.
+/// The statistics that compare how common one tag value is in a target set and in other people.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Figures {
     /// Target group index.
     pub tgi: Option<f64>,
-    /// The index with shares taken of all people, not only of those who have the tag.
+    /// The target group index with shares taken of all people, not only of those who have the tag.
     pub tgi_of_all: Option<f64>,
     /// The ratio of the target's share to the rest's, and the ends of its 95% confidence interval.
     pub ratio: Option<[f64; 3]>,
@@ -77,7 +77,8 @@ impl World {
         }
     }
 
-    /// How many of `people` have a value in a group; `None`: any value.
+    /// The number of `people` whose value of `tag` is in `group`, or who have any value if it is
+    /// `None`.
     pub fn people_in(
         &self,
         tag: &Name,
@@ -113,7 +114,8 @@ fn bins(edges: &[Value]) -> Vec<Group> {
     pairs.map(bin).collect()
 }
 
-/// Edges are the quantiles 0, 1/count … 1: the smallest value v with count(≤ v) ≥ max(1, ⌈q·n⌉).
+/// Quantile bins, whose edges are the quantiles q = 0, 1/count … 1. A quantile is the smallest
+/// value v with count(≤ v) ≥ max(1, ⌈q·n⌉).
 fn quantile_bins(values: &BTreeMap<Value, u64>, count: usize) -> Vec<Group> {
     let all: u64 = values.values().sum();
     let quantile = |edge: usize| {

@@ -12,21 +12,21 @@ use tagma_core::{
 pub struct Table {
     /// How its rows combine.
     pub kind: TableKind,
-    /// Columns in the order of the rows' values; a category is a text.
+    /// The columns, in the order of the rows' values. The kind `Category` stands for a text column.
     pub columns: Vec<(Name, TagKind)>,
-    /// The declared time.
+    /// The name of its time column, if it declares one.
     pub time: Option<Name>,
-    /// The declared event.
+    /// The name of its event column, if it declares one.
     pub event: Option<Name>,
     /// Columns of the key, where the kind has one.
     pub key: Vec<Name>,
     /// The column whose greatest value makes a row the newest of its key.
     pub version: Option<Name>,
-    /// In order of arrival.
+    /// All rows, in order of arrival.
     pub rows: Vec<TableRow>,
 }
 
-/// A row.
+/// A loaded row, with the log indexes at which it is visible.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableRow {
     /// The person it was loaded for, before any merge; `None` in a reference table.
@@ -52,7 +52,7 @@ impl Table {
         self.columns.iter().position(|(own, _)| own == name)
     }
 
-    /// The same table, its people with other OneIDs.
+    /// A copy of the table in which each person has the OneID that `names` maps them to.
     pub(super) fn renamed(&self, names: &BTreeMap<OneId, OneId>) -> Self {
         let rename = |row: &TableRow| TableRow {
             person: row.person.map(|person| names[&person]),
@@ -72,7 +72,7 @@ impl Table {
             false => rows,
         };
         if let Some(time) = self.time.as_ref().and_then(|time| self.place(time)) {
-            // Stable: arrival decides between equals.
+            // The sort is stable, so rows with the same time stay in order of arrival.
             rows.sort_by_key(|row| (row[time].is_null(), row[time].clone()));
         }
         rows

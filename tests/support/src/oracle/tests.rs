@@ -38,7 +38,7 @@ fn compare(op: CompareOp, left: Box<Scalar>, right: Scalar) -> Scalar {
     Scalar::Compare { op, left, right }
 }
 
-/// Microseconds of `hours` on 1970-01-01 UTC.
+/// The timestamp, in microseconds, that is `hours` hours after 1970-01-01 00:00 UTC.
 fn hours(hours: i64) -> i64 {
     hours * 3_600_000_000
 }
@@ -165,8 +165,7 @@ fn zero_divides_to_null_and_null_spreads() {
 
 #[test]
 fn a_date_meets_a_timestamp_as_its_local_day() {
-    // Midnight of 1970-01-01 in Shanghai is 16:00 UTC of the day before: both were seen at it
-    // or later; 04:00 on the second of January there is 20:00 UTC.
+    // In Shanghai time, person 0 was seen at 1970-01-01 00:00 and person 1 at 1970-01-02 04:00.
     let not_before = |day| compare(CompareOp::GtEq, tag("seen"), Scalar::Literal(day));
     assert_eq!(ask_leaf(not_before(Literal::Date(0))), people(&[0, 1]));
     assert_eq!(ask_leaf(not_before(text("1970-01-02"))), people(&[1]));

@@ -23,7 +23,8 @@ use super::{
 pub struct Person {
     /// First index at which the person is alive.
     pub from: LogIndex,
-    /// First index at which the person is no longer alive (merged away, erased).
+    /// First index at which the person is no longer alive, if any. Merges are in
+    /// [`World::meanings`].
     pub until: Option<LogIndex>,
 }
 
@@ -58,7 +59,7 @@ pub struct SegmentDefinition {
 /// Everything that expressions can read, at every index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct World {
-    /// The cluster's zone.
+    /// The cluster's time zone.
     pub zone: Tz,
     /// Every person who was ever created.
     pub people: BTreeMap<OneId, Person>,
@@ -69,7 +70,7 @@ pub struct World {
     pub tags: BTreeMap<Name, Tag>,
     /// The tables, with every row that was ever loaded.
     pub tables: BTreeMap<Name, Table>,
-    /// Saved segments: from each index on the definition, `None` where it was deleted.
+    /// Saved segments: each one's definition from each index on; `None` once it is deleted.
     pub segments: BTreeMap<Name, BTreeMap<LogIndex, Option<SegmentDefinition>>>,
     /// Static lists: from each index on, the people their entries resolve to, whether alive or not;
     /// `None` once the list is deleted. Merges and new identifiers also add a version.
@@ -90,12 +91,12 @@ impl World {
         }
     }
 
-    /// A person is created at `from`.
+    /// Adds a person who is alive from index `from` on.
     pub fn add_person(&mut self, person: OneId, from: LogIndex) {
         self.people.insert(person, Person { from, until: None });
     }
 
-    /// A person is no longer alive from `until` on; nothing happens if there is no such person.
+    /// Removes a person from index `until` on. Does nothing if there is no such person.
     pub fn kill(&mut self, person: OneId, until: LogIndex) {
         if let Some(person) = self.people.get_mut(&person) {
             person.until = Some(until);
@@ -197,7 +198,7 @@ impl World {
         there.cloned().collect()
     }
 
-    /// People alive at `index`.
+    /// The people who are alive at `index` and not merged into another.
     pub fn population(&self, index: LogIndex) -> BTreeSet<OneId> {
         let people = self.people.keys().copied();
         people.filter(|id| self.lives(*id, index)).collect()
@@ -217,8 +218,8 @@ impl World {
         Some((*at, values))
     }
 
-    /// A person's value of a tag at `index`: of its newest version then; `Null` for people who are
-    /// not alive then, newer than the version, or without a value in it.
+    /// A person's value in the tag's newest version at `index`. `Null` for people who are not in
+    /// the population then, are newer than the version, or have no value in it.
     pub fn value(&self, tag: &Name, person: OneId, index: LogIndex) -> Value {
         let life = self.people.get(&person);
         let alive = life.filter(|_| self.lives(person, index));
@@ -256,7 +257,7 @@ impl World {
     /// expression that passes has a result in any order of evaluation.
     ///
     /// # Errors
-    /// As above.
+    /// As [`Self::evaluate`], and also if a branch that is not taken fails.
     pub fn audit(
         &self,
         expr: &Expr,

@@ -1,4 +1,4 @@
-//! Counts people of one chunk by the groups of one tag's values.
+//! Counts the people of one chunk by one tag: per value, or per bin of values.
 
 use super::{
     cut_table::{CutTable, WideGroup},
@@ -10,7 +10,7 @@ use crate::{
     section::{self, Codes, ColumnData, Patch, StoredChunk, TagSection, ValueIndex},
 };
 
-/// How raw values map to groups.
+/// How a tag's raw (stored Int64) values map to the groups by which people are counted.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Groups<'a> {
     /// The raw value is the group number: a bool's 0 or 1, or a string's dictionary code.
@@ -78,7 +78,8 @@ impl ColumnCounter<'_> {
         };
         let presence = self.stored().presence()?;
         let one_group = self.groups.of(bounds.min) == self.groups.of(bounds.max);
-        // The few people of a rare tag are looked up in the set, without a bitmap of their own.
+        // The few people who have a rare tag are looked up in the set, so that their positions need
+        // not be expanded to a bitmap.
         if let (Container::Array(positions), false) = (presence, one_group)
             && let ColumnData::Sparse(codes) = self.stored().column()?.data
         {
@@ -113,8 +114,8 @@ impl ColumnCounter<'_> {
         }
     }
 
-    /// Counts by complement, for when `people` covers most of the chunk: adds the length of each
-    /// value's list in the index, then subtracts the people who are not in `people`.
+    /// Counts by complement, for when `people` are most of those who have a value: adds each
+    /// value's count from the value index, then subtracts the people who are not in `people`.
     fn count_all_but(
         &self,
         index: &ValueIndex<'_>,
@@ -192,7 +193,7 @@ impl ColumnCounter<'_> {
         }
         raws.clear();
         match self.groups {
-            // A scan reads every code, so it pays only if most of them are counted.
+            // A range scan reads every code, so it pays off only if most of them are counted.
             Groups::Cuts(table)
                 if !table.wide.is_empty() && codes.width() >= 8 && present > codes.count() / 2 =>
             {

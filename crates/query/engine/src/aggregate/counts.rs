@@ -18,11 +18,11 @@ pub struct Counts {
     /// The number of people in each set.
     pub(super) sizes: Vec<u64>,
     pub(super) overlaps: Vec<u64>,
-    /// The number of people in each bin of the key.
+    /// The number of people in each bin of the query's numeric key; empty without one.
     pub(super) keys: Vec<u32>,
-    /// Per tag; `None`: it has too many values.
+    /// The counts of each tag of the query; `None` for a tag with too many values.
     pub(super) tags: Vec<Option<TagCounts>>,
-    /// Set if a ranking was requested.
+    /// The people who may be at the top of the ranking, if one was requested.
     pub(super) candidates: Option<Candidates>,
 }
 
@@ -38,11 +38,12 @@ impl Baseline {
     }
 }
 
-/// The counts by the groups of one tag, for each set.
+/// The counts of one tag's values or bins, for each set of people.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct TagCounts {
     pub(super) sets: Vec<SetCounts>,
-    /// The values of people who are not alive. Empty unless baselines are used.
+    /// The counts for people who are not alive, which correct a [`Baseline`]. Empty without
+    /// baselines.
     pub(super) removed: SetCounts,
 }
 
@@ -51,7 +52,7 @@ pub(super) struct TagCounts {
 pub(super) struct SetCounts {
     /// The number of people who have a value.
     pub(super) present: u64,
-    /// The number of people in each group.
+    /// The number of people with each value, or in each bin.
     pub(super) groups: Vec<u32>,
 }
 

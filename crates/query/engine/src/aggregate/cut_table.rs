@@ -1,4 +1,5 @@
-//! Maps a raw value to its group, the bin between two cuts, with a lookup and a short search.
+//! Maps a raw value to its group: the bin between two cuts (bin boundaries). It uses a lookup table
+//! and a short binary search.
 
 /// Maximum slots of the lookup table: it fits in the CPU cache, yet most slots have few cuts.
 pub(super) const SLOTS_MAX: usize = 16_384;
@@ -11,10 +12,11 @@ const LANES: usize = 8;
 const FIXED_STEPS_MAX: u32 = 3;
 const FEW_CUTS: usize = 256;
 
-/// Up to this many groups between the outer cuts are faster to scan for than to search.
+/// The maximum number of wide groups between the first and last cut. Up to this many, one range
+/// scan per group is faster than one search per value.
 const SCANNED_MAX: usize = 12;
 
-/// A group that is counted with one range scan.
+/// A group (bin) that covers so many raw values that it is counted with a range scan of its own.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WideGroup {
     pub(super) number: usize,
@@ -27,20 +29,21 @@ pub(super) struct WideGroup {
 /// first to the last cut is divided into slots of equal width.
 #[derive(Debug, Clone)]
 pub(super) struct CutTable {
-    /// Ascending.
+    /// The bin boundaries, ascending.
     cuts: Vec<i64>,
-    /// Width of a slot, as a power of two.
+    /// Log2 of the width of a slot.
     shift: u32,
     /// The number of cuts before each slot, followed by the total.
     before: Vec<u32>,
     /// Steps of a binary search through the fullest slot.
     steps: u32,
-    /// Empty unless a few groups cover nearly all raw values, as when quantiles are refined.
+    /// The groups to count by range scans. Empty unless a few groups cover nearly all raw values,
+    /// as when quantiles are refined.
     pub(super) wide: Vec<WideGroup>,
 }
 
 impl CutTable {
-    /// `cuts` ascend. The table has at most `slots_max` slots, which is at least 2.
+    /// Builds the table for `cuts`. It has at most `slots_max` slots, which must be at least 2.
     pub(super) fn new(mut cuts: Vec<i64>, slots_max: usize) -> Self {
         // Cuts come from a request, so unsorted or duplicate ones must not cause a panic.
         cuts.sort_unstable();
@@ -126,7 +129,8 @@ impl CutTable {
     }
 }
 
-/// The outer groups and the widest inner ones, if those are few and cover 7/8 of the inner range.
+/// The two outer groups and the wide inner ones; `None` unless the wide ones are few and cover 7/8
+/// of the range between the first and last cut.
 fn wide_groups(cuts: &[i64]) -> Option<Vec<WideGroup>> {
     let (first, last) = (*cuts.first()?, *cuts.last()?);
     let span = distance(first, last);

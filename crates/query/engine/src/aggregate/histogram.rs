@@ -12,14 +12,14 @@ const DECODED_MAX: u32 = 512;
 /// Whether [`count_codes`] is the faster way to count this many people.
 pub(super) fn suits(codes: &Codes<'_>, people: u32) -> bool {
     match codes.width() {
-        // Decoding unpacks the whole word of each person.
+        // Decoding would unpack all 64 codes of every word that has one of the people.
         0..=4 => people as usize > codes.plane_words() / 2,
         width => width == 8 && people > DECODED_MAX,
     }
 }
 
-/// Calls `count(raw, people)` for the raw values of `people`, which holds indexes into `codes`. The
-/// codes have at most 8 bits.
+/// Calls `count(raw, number)` for each raw value that occurs among `people`, which holds indexes
+/// into `codes`. The codes have at most 8 bits.
 pub(super) fn count_codes(
     codes: &Codes<'_>,
     people: &ChunkSet,

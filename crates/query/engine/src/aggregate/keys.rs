@@ -45,7 +45,7 @@ impl KeyCounter {
         self.keys.cuts.len() + 1
     }
 
-    /// Adds the people of one chunk to the counts of their groups.
+    /// Adds the people of one chunk to the counts of their key's bins.
     pub(super) fn add(
         &self,
         (view, chunk): (&ShardView, u32),

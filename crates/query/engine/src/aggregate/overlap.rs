@@ -4,8 +4,9 @@ use tagma_core::insight::COMBINED_SETS_MAX;
 
 use crate::chunk::{Arena, ChunkSet};
 
-/// Adds the number of people in each cell of `tagma_core::insight::cells` to `counts`. With up to
-/// six sets, the first cell (people in none of the sets) is not counted.
+/// Adds to `counts` the number of people in each cell (combination of sets) that
+/// `tagma_core::insight::cells` lists. With up to six sets, the first cell (people in none of the
+/// sets) is not counted.
 pub(super) fn count_cells(sets: &[ChunkSet], counts: &mut [u64], arena: &mut Arena) {
     if sets.len() > COMBINED_SETS_MAX {
         return count_pairs(sets, counts, arena);

@@ -36,12 +36,12 @@ pub(super) struct Candidates {
     pub(super) limit: u32,
     /// (raw value, person), in any order.
     pub(super) people: Vec<(i64, OneId)>,
-    /// The last of the first `limit` candidates, as of the last trimming.
+    /// The lowest-ranked candidate that the latest trimming kept; `None` before the first trimming.
     last: Option<(i64, OneId)>,
 }
 
 impl Ranker {
-    /// `None` unless `keys` request a ranking by a tag.
+    /// Creates the ranker; `None` unless `keys` request a ranking by a tag.
     pub(super) fn new(keys: &KeyCuts) -> Option<Self> {
         let Key::Value(value) = &keys.key else {
             return None;
@@ -109,8 +109,8 @@ impl Ranker {
 }
 
 impl Candidates {
-    /// Once there are 1.5 × `limit` candidates, keeps the top `limit` and returns their lowest
-    /// value.
+    /// If there are at least 1.5 × `limit` candidates, keeps the top `limit` and returns their
+    /// lowest value.
     fn trim(&mut self) -> Option<i64> {
         let limit = self.limit as usize;
         if self.people.len() < limit + limit / 2 {

@@ -1,4 +1,5 @@
-//! A tally query prepared for use on any shard, and the loop that counts a shard's chunks.
+//! A tally (counts of people by tag value) prepared for any shard, and the loop that counts a
+//! shard's chunks.
 
 use std::{ops::Range, sync::Arc};
 
@@ -25,10 +26,10 @@ use crate::{
 /// whose values do not fit in the remainder is reported as having too many.
 const COUNTERS_MAX: usize = 1 << 23;
 
-/// Slots of all cut tables of one query, which are built for every request.
+/// The maximum number of slots in all [`CutTable`]s of one query, as they are built per request.
 const ALL_SLOTS_MAX: usize = 1 << 20;
 
-/// Per tag of a query, its baseline if one is known.
+/// For each tag of a query, its [`Baseline`] (the counts of all stored values), if that is known.
 type Baselines = [Option<Arc<Baseline>>];
 
 /// A prepared query that counts the people of several sets. Share it between the threads and shards
@@ -49,7 +50,7 @@ enum TagGroups {
 }
 
 impl Tallier {
-    /// Prepares the query, building the lookup tables for its cuts.
+    /// Prepares the query, building the lookup tables for its cuts (bin boundaries).
     pub fn new(spec: &TallySpec) -> Self {
         let slots = (ALL_SLOTS_MAX / spec.tags.len().max(1)).clamp(2, SLOTS_MAX);
         let ranker = spec.keys.as_ref().and_then(Ranker::new);
@@ -70,7 +71,7 @@ impl Tallier {
         }
     }
 
-    /// Zeroed counts, sized for the groups of a shard.
+    /// Zeroed counts, sized for the values or bins that each tag has in the shard of `program`.
     fn counts(&self, program: &Program) -> Result<Counts, Error> {
         let sets = program.conjuncts();
         let counted = sets.saturating_sub(1);
@@ -152,7 +153,7 @@ impl Tallier {
         Ok(())
     }
 
-    /// Adds the values of the people of `chunks` who are not alive.
+    /// Counts the tag values of the people of `chunks` who are not alive, for correcting baselines.
     fn add_removed(
         &self,
         view: &ShardView,

@@ -105,7 +105,7 @@ impl World {
             .collect()
     }
 
-    /// People of each set whose value is in a group.
+    /// For each set, the number of its living people whose value in `slot` satisfies `group`.
     fn people(&self, slot: usize, group: impl Fn(&Value) -> bool) -> Vec<u64> {
         let has = |ordinal: &u32| self.tags[slot].2.get(ordinal).is_some_and(&group);
         let people: Vec<u32> = self.alive().filter(has).collect();
@@ -170,7 +170,7 @@ fn each(value: &Value) -> Vec<Value> {
     }
 }
 
-/// A category for which lists of people are stored.
+/// A category tag with few, frequent strings, so that its chunks may get a value index.
 fn common_texts(random: &mut Random, population: u32) -> (TagKind, Option<Arc<TagSection>>, Model) {
     let texts = random.below(600) + 1;
     let value = |ordinal| (ordinal, Value::Text(format!("v{}", random.below(texts))));
@@ -189,7 +189,7 @@ fn raw(value: &Value) -> i64 {
     }
 }
 
-/// A random grouping for a tag. Cuts are placed at some of its values.
+/// A random grouping for a tag. Bin boundaries are placed at some of its values.
 fn grouping(random: &mut Random, world: &World, slot: usize) -> Grouping {
     let (kind, _, model) = &world.tags[slot];
     if matches!(
@@ -207,7 +207,7 @@ fn grouping(random: &mut Random, world: &World, slot: usize) -> Grouping {
         .step_by(step)
         .map(raw)
         .filter(|raw| *raw > i64::MIN);
-    // A search for quantiles also cuts at every value close to each of them.
+    // A quantile search also puts a boundary at every value near such a point.
     let reach = *random.pick(&[0, 0, 3, 60]);
     let cuts = cuts.flat_map(|cut| cut..=cut.saturating_add(reach));
     let mut cuts: Vec<i64> = cuts.collect();
@@ -317,7 +317,7 @@ fn tally_with(world: &World, spec: &TallySpec, baselines: &mut [Option<Arc<Basel
         let counts = evaluator.tally_with_baselines(&tallier, baselines, chunk..chunk + 1);
         counts.expect("no error")
     };
-    // Descending, so that a threshold of later people is applied to earlier ones who tie with it.
+    // Descending, so that a ranking threshold from later chunks meets ties in earlier ones.
     let last = view.chunks().saturating_sub(1);
     let mut counts = count(last);
     for chunk in (0..last).rev() {

@@ -15,7 +15,7 @@ pub(super) struct LiveChunk {
 }
 
 impl LiveChunk {
-    /// Makes `start..end` alive or not; returns how many of them changed.
+    /// Makes the positions `start..end` alive or not at `index`, and returns how many changed.
     pub(super) fn set(&mut self, index: LogIndex, start: u32, end: u32, alive: bool) -> u32 {
         let mut changed = 0;
         let mut next = start;
@@ -42,7 +42,7 @@ impl LiveChunk {
         changed
     }
 
-    /// Removes the people at `positions`, which ascend, from every index.
+    /// Removes the people at `positions`, which ascend, from the set at every log index.
     pub(super) fn erase(&mut self, positions: &[u32]) {
         for position in positions {
             if self.newest.contains(*position as u16) {

@@ -5,12 +5,12 @@ use tagma_core::{ErrorKind, LogIndex};
 /// An error in updating, reading or decoding the set of living people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// An entry is older than one that was already applied.
+    /// A log entry is older than one that was already applied.
     #[error("entry {index} is out of order: entry {newest} was already applied")]
     OutOfOrder {
-        /// The entry.
+        /// The log index of the rejected entry.
         index: LogIndex,
-        /// The newest one applied.
+        /// The newest log index that was applied.
         newest: LogIndex,
     },
     /// The index is below the floor, so its history has been dropped.

@@ -21,10 +21,10 @@ impl Change {
     }
 }
 
-/// Changes in a block. A clone copies at most one block.
+/// The number of changes in a full block. Cloning a history copies at most this many.
 const BLOCK_CHANGES: usize = 256;
 
-/// Changes, ascending by index, in order of application.
+/// The changes of one chunk in order of application, and so ascending by log index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct History {
     /// The full blocks. The first may be shorter, once old changes are dropped.
@@ -92,7 +92,7 @@ impl History {
         rest
     }
 
-    /// Whether there is a change up to `index`.
+    /// Whether the history has a change at or before `index`.
     pub(super) fn reaches(&self, index: LogIndex) -> bool {
         self.iter()
             .next()

@@ -18,7 +18,7 @@ pub struct LiveBitmap {
     pub(super) newest: LogIndex,
 }
 
-/// What an entry changed.
+/// The numbers of people that one call of [`LiveBitmap::apply`] added and removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Applied {
     /// People who were not alive and are now.
@@ -70,8 +70,8 @@ impl LiveBitmap {
         Ok(applied)
     }
 
-    /// Removes people from every index, as if they had never been alive. `ordinals` ascend. Views
-    /// that were taken earlier do not change.
+    /// Removes people from the set at every log index, as if they had never been alive. `ordinals`
+    /// ascend. Views that were taken earlier do not change.
     pub fn erase(&mut self, ordinals: &[u32]) {
         for same in ordinals.chunk_by(|a, b| split(*a).0 == split(*b).0) {
             let number = split(same[0]).0 as usize;
@@ -175,7 +175,7 @@ impl LiveBitmap {
         self.floor
     }
 
-    /// The newest entry applied.
+    /// The log index of the newest applied entry, or the floor if that is later.
     pub fn newest(&self) -> LogIndex {
         self.newest
     }

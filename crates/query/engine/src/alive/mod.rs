@@ -1,4 +1,4 @@
-//! Tracks which people of a shard are alive, at every readable log index.
+//! Tracks which people of a shard are alive (created and not removed), at every readable log index.
 //!
 //! Each chunk holds its newest set and its changes since the floor (the oldest readable index). A
 //! read at the newest index copies a bitmap; a read at an older one also undoes the later changes.

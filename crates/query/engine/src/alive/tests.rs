@@ -12,7 +12,8 @@ use crate::{
 
 type Model = BTreeSet<u32>;
 
-/// A state and the people alive after each entry; entry `i` is index `2 * i + 1`.
+/// A random bitmap, and its model after each number of entries, from 0. The log index of entry `n`
+/// is `2 * n`.
 fn random_history(random: &mut Random, entries: usize) -> (LiveBitmap, Vec<Model>) {
     let mut live = LiveBitmap::new();
     let mut models = vec![Model::new()];
@@ -84,7 +85,7 @@ fn every_index_reads_as_it_was() {
     for_seeds(12, |random| {
         let (live, models) = random_history(random, 12);
         for (entry, model) in models.iter().enumerate() {
-            // At the entry, and between it and the next.
+            // Read at the entry's log index, and at the unused index between it and the next entry.
             for between in [0, 1] {
                 let at = LogIndex(index(entry).0 + between);
                 check(&live.at(at).expect("nothing is folded"), model);

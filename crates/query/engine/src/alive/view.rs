@@ -78,7 +78,7 @@ impl AliveView {
         }
     }
 
-    /// Whether a person is alive.
+    /// Whether a person is in the view: alive, and in the subset if there is one.
     pub fn contains(&self, ordinal: u32) -> bool {
         if let Some(subset) = &self.subset {
             return subset.contains(ordinal);

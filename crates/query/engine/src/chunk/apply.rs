@@ -95,7 +95,7 @@ impl ChunkSet {
         }
     }
 
-    /// Replaces the set with the indexes of those stored `positions` that are in `people`.
+    /// Replaces the set with the indexes, within the array `positions`, of the entries in `people`.
     pub(crate) fn assign_ranks(&mut self, positions: &[[u8; 2]], people: &Self) {
         let position = |stored: &[u8; 2]| usize::from(u16::from_le_bytes(*stored));
         if let Some(len) = people.prefix {

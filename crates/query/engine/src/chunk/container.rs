@@ -60,7 +60,8 @@ impl<'a> Container<'a> {
         }
     }
 
-    /// Checks everything else: order, bounds (`< len`), and that it holds `count` positions.
+    /// Checks what [`Self::view`] does not: that the positions ascend, are below `len`, and number
+    /// `count`.
     ///
     /// # Errors
     /// [`Malformed`] naming the rule that is broken.
@@ -102,7 +103,7 @@ impl<'a> Container<'a> {
         match self {
             Self::Array(values) => kernel::prefetch(values.as_flattened()),
             Self::Runs(runs) => kernel::prefetch(runs.as_flattened()),
-            // The hardware prefetcher follows a bitmap.
+            // A prefix has no payload, and the hardware prefetcher handles a bitmap.
             Self::Prefix(_) | Self::Bitmap(_) => {}
         }
     }

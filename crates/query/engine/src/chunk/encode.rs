@@ -68,7 +68,8 @@ pub fn encode_words(set: &ChunkSet, len: u32, out: &mut Vec<u8>) -> ContainerFor
 /// An array of more positions than this is larger than a bitmap.
 pub(crate) const ARRAY_POSITIONS_MAX: usize = BITMAP_BYTES / 2;
 
-/// As [`encode_words`], for strictly ascending positions. An array holds at most `array_max`.
+/// As [`encode_words`], for strictly ascending positions. The array form is used only for up to
+/// `array_max` positions.
 pub(crate) fn encode_positions(
     positions: &[u16],
     len: u32,

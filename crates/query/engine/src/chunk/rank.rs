@@ -2,7 +2,7 @@
 
 use super::{Container, apply::run_bounds};
 
-/// Bytes of a bitmap that share one entry of the index.
+/// The number of bitmap bytes that share one entry of a [`RankIndex`].
 const BLOCK_BYTES: usize = 32;
 
 /// The number of positions before each block of a bitmap, or before each run.
@@ -54,7 +54,7 @@ impl RankIndex {
     }
 }
 
-/// The number of ones in whole words.
+/// The number of one bits in `bytes`, whose length must be a multiple of eight.
 pub(super) fn ones(bytes: &[u8]) -> u32 {
     let words = bytes.as_chunks().0.iter();
     let counts = words.map(|word| u64::from_le_bytes(*word).count_ones());

@@ -158,14 +158,14 @@ impl ChunkSet {
         }
     }
 
-    /// Adds positions, of which none may be less than the one before it.
+    /// Adds `positions`, which must be in ascending order. They may repeat.
     #[inline]
     pub fn insert_ascending(&mut self, positions: impl ExactSizeIterator<Item = u16>) {
         if positions.len() < 256 {
             positions.for_each(|position| self.insert(position));
             return;
         }
-        // Reading the word that was just written would make each position wait for the previous.
+        // Each word is built in a register. Rereading it from memory after every write would stall.
         let words = self.words_mut();
         let before = *words;
         let mut current = 0;
@@ -253,7 +253,8 @@ impl ChunkSet {
         self.prefix.is_none() && mixed.count() >= 4
     }
 
-    /// Calls `visit` with the ascending positions below `len` of a set that is scattered.
+    /// Calls `visit` with batches of the positions below `len`, ascending. The set must be in
+    /// bitmap form; see [`Self::is_scattered`].
     pub(crate) fn for_each_batch(&self, len: u32, mut visit: impl FnMut(&[u16])) {
         debug_assert!(self.prefix.is_none());
         let mut list: PositionList = [0; _];
@@ -280,7 +281,7 @@ impl ChunkSet {
         }
     }
 
-    /// The first word from index `from` on that is not 0.
+    /// The index of the first nonzero word of the bitmap, from index `from` on.
     #[inline]
     pub(crate) fn next_word(&self, from: usize) -> Option<usize> {
         if let Some(len) = self.prefix {

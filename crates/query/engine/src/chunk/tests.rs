@@ -7,7 +7,7 @@ use crate::testing::{Random, for_seeds};
 
 type Model = BTreeSet<u16>;
 
-/// Sets of every shape: empty, prefix, sparse, dense, runs.
+/// A random set and its model. It may be a prefix, sparse, dense, or a few runs.
 fn random_set(random: &mut Random, len: u32) -> (ChunkSet, Model) {
     let mut set = ChunkSet::default();
     match random.below(5) {

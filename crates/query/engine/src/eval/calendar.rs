@@ -67,8 +67,9 @@ impl TagField {
     }
 }
 
-/// The days of a date tag for which the leaf is TRUE, within the section's bounds. `None` if the
-/// leaf has another form or an error, or if the bounds are too far apart.
+/// The days of a date tag for which the leaf is TRUE, within the section's bounds. `None` unless
+/// the leaf reads only one calendar field and does not fail, and the section has values that span
+/// at most `ENUMERATED_DAYS_MAX` days.
 pub(super) fn days_where(leaf: &Node, section: &TagSection) -> Option<ValueSet> {
     let field = TagField::of_leaf(leaf)?;
     let bounds = section.all_bounds()?;

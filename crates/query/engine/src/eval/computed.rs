@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// Cached results of a leaf that reads one tag, indexed by offset from the section's smallest raw
-/// value. The last entry is for "no value".
+/// value, or by calendar field. The last entry is for "no value".
 #[derive(Debug, Default)]
 pub(super) struct Memo(Vec<Option<bool>>);
 
@@ -44,8 +44,8 @@ pub(super) struct MemoRange {
 const MEMO_VALUES_MAX: u64 = 1 << 20;
 
 impl MemoRange {
-    /// The range of a section; `None` where a memo would be large, and for sets, which have no raw
-    /// values of their own.
+    /// The memo range for a leaf that reads only the tag of `section`. `None` if the memo would be
+    /// too large, if the section has no values, or for a set tag, which has no single raw value.
     pub(super) fn of(leaf: &Node, section: &TagSection) -> Option<Self> {
         if let Some(field) = TagField::of_leaf(leaf) {
             return Some(Self {
@@ -68,7 +68,7 @@ impl MemoRange {
 
     fn key(self, raw: Option<i64>) -> usize {
         raw.map_or(self.values, |raw| match self.field {
-            // A key outside the memo is computed every time.
+            // An invalid value gets a key outside the memo, so its result is never cached.
             Some(field) => field.of_raw(raw).unwrap_or(usize::MAX),
             None => raw.wrapping_sub(self.min).cast_unsigned() as usize,
         })
@@ -113,7 +113,7 @@ impl Narrower<'_> {
 }
 
 impl Program {
-    /// The values of one chunk that `node` reads.
+    /// Loads, for one chunk, the values of the tags that `node` reads.
     pub(crate) fn columns(&self, node: &Node, chunk: u32) -> Result<Columns<'_>, Error> {
         Columns::load(&self.sections, &slots_of(node), chunk)
     }

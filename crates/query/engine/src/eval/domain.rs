@@ -62,14 +62,15 @@ impl ValueSet {
     }
 }
 
-/// Where a condition is TRUE and where it is FALSE; it is NULL elsewhere.
+/// The values for which a condition is TRUE, and those for which it is FALSE. It is NULL elsewhere.
 struct Division {
     yes: ValueSet,
     no: ValueSet,
 }
 
 impl Division {
-    /// TRUE on `yes`, FALSE for the other values, NULL without one.
+    /// A condition that is TRUE for the values in `yes`, FALSE for all others, and NULL without a
+    /// value.
     fn of_values(yes: IntervalSet) -> Self {
         let no = yes.complement();
         let values = |raws| ValueSet { raws, null: false };
@@ -173,7 +174,7 @@ fn fold(
     })
 }
 
-/// `tag op value`.
+/// Partitions the tag's values by the comparison `tag op value`.
 fn compare(op: CompareOp, value: &Value, ruler: Ruler<'_>) -> Option<Division> {
     if value.is_null() {
         return Some(Division::null());

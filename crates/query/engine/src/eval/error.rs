@@ -36,9 +36,9 @@ pub enum Error {
     /// The plan reads more tags than there are sections given.
     #[error("the plan reads tag number {slot}, but only {given} sections were provided")]
     NoSuchSlot {
-        /// The slot.
+        /// The slot that has no section.
         slot: usize,
-        /// Sections given.
+        /// The number of sections provided.
         given: usize,
     },
 }

@@ -15,7 +15,7 @@ const LOT_COST: f64 = 20.0;
 /// The assumed share of people that a leaf keeps when there are no statistics.
 const UNKNOWN_SHARE: f64 = 0.5;
 
-/// Share of people that are expected to be in a list.
+/// The assumed share of people who are in an explicit list of OneIDs.
 const LISTED_SHARE: f64 = 0.1;
 
 /// The estimated selectivity and cost of a step.
@@ -97,7 +97,7 @@ impl Estimate {
                 estimate(share, LOT_COST)
             }
             Step::Computed { .. } => estimate(UNKNOWN_SHARE, COMPUTED_COST),
-            // The bitmap is already computed.
+            // The leaf's members are computed beforehand, so this only intersects bitmaps.
             Step::Rows { .. } => estimate(UNKNOWN_SHARE, 0.125),
         }
     }
@@ -119,8 +119,8 @@ impl Estimate {
         }
     }
 
-    /// The sort key of conditions, lowest first: the cost per person eliminated
-    /// (Hellerstein and Stonebraker, "Predicate Migration", 1993).
+    /// The sort key of conditions, lowest first: the cost per person eliminated (Hellerstein and
+    /// Stonebraker, "Predicate Migration", 1993).
     pub(super) fn rank(self) -> f64 {
         self.cost / (1.0 - self.share).max(1e-6)
     }
@@ -162,10 +162,11 @@ fn spread(bounds: ChunkBounds, set: &IntervalSet) -> f64 {
     f64::from(bounds.rows) * (covered / width).min(1.0)
 }
 
-/// Ranges of more texts than this are estimated as if all texts were equally frequent.
+/// If a condition covers more strings than this, all strings are assumed to be equally frequent.
 const TEXTS_COUNTED_MAX: i64 = 4_096;
 
-/// The exact number of people, if the dictionary's counts give it cheaply.
+/// The number of people whose code is in `ranges`, from the dictionary's per-string counts. `None`
+/// if the tag has no such counts, or the ranges cover too many strings.
 fn counted(section: &TagSection, ranges: &[(i64, i64)]) -> Option<f64> {
     let dictionary = section.dictionary().ok()?;
     let last = i64::try_from(dictionary.len())

@@ -23,7 +23,7 @@ pub struct ShardView {
     pub alive: AliveView,
     /// The number of ordinals assigned so far. Every person's ordinal is below it.
     pub population: u32,
-    /// The segment.
+    /// The segment, compiled for this shard.
     pub program: Arc<Program>,
 }
 
@@ -93,8 +93,8 @@ impl<'a> Evaluator<'a> {
         Ok(members)
     }
 
-    /// Number of people of the chunks who are alive, then of those left after each conjunct in
-    /// written order: one more number than conjuncts.
+    /// The waterfall counts of `chunks`: the number of living people, then the number left after
+    /// each conjunct in written order.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].

@@ -34,7 +34,7 @@ pub(super) fn may_fail(leaf: &Node, sections: &[Option<Arc<TagSection>>]) -> boo
 enum Range {
     /// No bounds are needed: a bool, a string, a set, or always NULL.
     Safe,
-    /// `|unscaled|` at most this, at the scale of the node's type.
+    /// An upper bound on the absolute unscaled value, at the scale of the node's type.
     Number(u128),
     /// The first and last possible day, rounded outwards.
     Days(i64, i64),
@@ -50,7 +50,8 @@ impl Prover<'_> {
         match &node.kind {
             NodeKind::Tag(slot) => self.tag(*slot, node.value_type),
             NodeKind::Literal(value) => Some(of_value(value)),
-            // Rows have no bounds here. Leaves that read them are computed for all people anyway.
+            // Row values have no known bounds. Leaves that read them are computed for all people
+            // anyway.
             NodeKind::Rows(_) | NodeKind::Column(_) => None,
             NodeKind::Arithmetic { op, left, right } => self.arithmetic(*op, left, right, node),
             NodeKind::Shift { value, by, .. } => shifted(self.range(value)?, *by),

@@ -1,4 +1,4 @@
-//! Evaluates `has_any` and `has_all` on a set tag, using each string's list of people.
+//! Evaluates `has_any` and `has_all` on a set tag, using the value index (the people per string).
 
 use super::{Error, narrow::Narrower};
 use crate::{

@@ -68,7 +68,7 @@ impl<'a> LeafCompiler<'a> {
     }
 }
 
-/// Whether the boolean is TRUE where every tag has this value.
+/// Whether the condition `node` is TRUE when every tag that it reads has `value`.
 fn holds(node: &Node, value: &Value) -> Result<bool, EvalError> {
     scalar::matches(node, &mut |_| value.clone())
 }
@@ -100,8 +100,9 @@ fn category_set(node: &Node, dictionary: &Dictionary) -> Option<ValueSet> {
     })
 }
 
-/// Ranges of the sorted strings if possible. Strings that updates have added have codes in no
-/// order, like those of a category.
+/// The codes of a text tag for which `node` is TRUE: ranges of the sorted strings if possible, else
+/// by testing each string. Strings that updates added have unordered codes, and are handled like
+/// those of a category.
 fn text_set(node: &Node, texts: &TextDictionary) -> Option<ValueSet> {
     let Some(mut set) = values_where(node, Ruler::Texts(texts)) else {
         return by_every_text(node, |visit| texts.each(visit));
@@ -118,7 +119,8 @@ fn text_set(node: &Node, texts: &TextDictionary) -> Option<ValueSet> {
     Some(set)
 }
 
-/// Equality, IN and IS NULL: a search in the dictionary for each constant.
+/// Compiles `=`, `<>`, IN and IS NULL on a category by looking up each constant in the dictionary.
+/// `None` for other conditions.
 fn by_lookup(node: &Node, dictionary: &Dictionary) -> Option<ValueSet> {
     let codes = |texts: &[Value]| -> Option<IntervalSet> {
         let mut codes = Vec::with_capacity(texts.len());
@@ -162,7 +164,7 @@ fn by_lookup(node: &Node, dictionary: &Dictionary) -> Option<ValueSet> {
     }
 }
 
-/// `has_any`, `has_all` and IS NULL.
+/// Compiles `has_any`, `has_all` and IS NULL on a set tag. `None` for other conditions.
 fn set_step(node: &Node, slot: usize, dictionary: &Dictionary) -> Option<Step> {
     match &node.kind {
         NodeKind::Has { value, texts, all } if matches!(value.kind, NodeKind::Tag(_)) => {
@@ -185,7 +187,7 @@ fn set_step(node: &Node, slot: usize, dictionary: &Dictionary) -> Option<Step> {
     }
 }
 
-/// The tags that a node reads, ascending.
+/// The slots of the tags that a node reads, ascending.
 pub(super) fn slots_of(node: &Node) -> Vec<usize> {
     let mut slots = Vec::new();
     collect_slots(node, &mut slots);
@@ -194,7 +196,7 @@ pub(super) fn slots_of(node: &Node) -> Vec<usize> {
     slots
 }
 
-/// The tags that the leaves of a set read, ascending.
+/// The slots of the tags that the leaves of a predicate read, ascending.
 pub(super) fn slots_of_set(set: &Predicate) -> Vec<usize> {
     let mut slots = Vec::new();
     let mut open = vec![set];

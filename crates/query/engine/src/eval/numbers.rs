@@ -13,7 +13,8 @@ use tagma_core::{
 
 use crate::kernel::vectorized;
 
-/// Bools as 0 and 1, days, microseconds, or the digits of decimals.
+/// A column of nullable Int64: integers, unscaled decimals, days, microseconds, or bools as 0 and
+/// 1.
 #[derive(Debug, Clone)]
 pub(super) struct Numbers {
     /// 0 where the value is NULL, so that a NULL does not overflow.
@@ -96,7 +97,7 @@ impl Numbers {
         Some(Self { scale, ..self })
     }
 
-    /// Both at the greater scale.
+    /// Rescales both columns to the greater of their scales; `None` on overflow.
     fn aligned(self, other: Self) -> Option<(Self, Self)> {
         let scale = self.scale.max(other.scale);
         Some((self.at_scale(scale)?, other.at_scale(scale)?))
@@ -139,7 +140,7 @@ impl Numbers {
         self
     }
 
-    /// `other`, which has the same scale, in place of each NULL.
+    /// COALESCE: replaces each NULL with the value in `other`, which has the same scale.
     pub(super) fn coalesced(self, other: &Self) -> Self {
         self.with(other, |left, right| {
             let value = select_unpredictable(left.is_valid, left.value, right.value);

@@ -14,9 +14,9 @@ use super::{Error, Evaluator, leaf::slots_of_set};
 /// The result of one leaf of a segment, or of a saved segment in it, for one person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeafAnswer {
-    /// The tags that it reads, by slot, and the person's values; NULL without one.
+    /// The slot of each tag that it reads, with the person's value, or NULL.
     pub values: Vec<(usize, Value)>,
-    /// Whether the person is in it.
+    /// Whether the person matches it.
     pub holds: bool,
 }
 
@@ -24,7 +24,7 @@ impl Evaluator<'_> {
     /// Whether the person is in the segment. False for a person who is not alive.
     ///
     /// # Errors
-    /// [`Error::Section`], [`Error::Condition`].
+    /// [`Error::Section`], [`Error::Condition`], [`Error::Rows`].
     pub fn contains(&self, ordinal: u32) -> Result<bool, Error> {
         if !self.is_alive(ordinal) {
             return Ok(false);
@@ -41,7 +41,7 @@ impl Evaluator<'_> {
     /// the person is not alive.
     ///
     /// # Errors
-    /// [`Error::Section`], [`Error::Condition`].
+    /// [`Error::Section`], [`Error::Condition`], [`Error::Rows`].
     pub fn why(
         &self,
         ordinal: u32,
@@ -90,7 +90,7 @@ impl Evaluator<'_> {
     /// computed, so that an error does not depend on the order of conditions.
     ///
     /// # Errors
-    /// [`Error::Section`], [`Error::Condition`].
+    /// [`Error::Section`], [`Error::Condition`], [`Error::Rows`].
     pub fn holds(&self, ordinal: u32, set: &Predicate) -> Result<bool, Error> {
         let mut damage = None;
         let set = set.about(OneId::new(self.view.shard, ordinal));

@@ -30,7 +30,7 @@ pub struct Program {
     pub(super) rows: Arc<RowLeaves>,
 }
 
-/// A set of people, in the form in which it is evaluated.
+/// A compiled set expression: one node of the tree that the evaluator runs.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Step {
     All,
@@ -53,7 +53,7 @@ pub(super) enum Step {
     /// People whose set has one, or all, of the strings with these codes.
     Has {
         slot: usize,
-        /// Never empty.
+        /// The strings' dictionary codes; never empty.
         codes: Vec<u32>,
         all: bool,
     },
@@ -61,7 +61,7 @@ pub(super) enum Step {
     Below {
         end: i64,
     },
-    /// These people.
+    /// The people of an explicit list.
     People {
         people: PeopleList,
     },
@@ -92,11 +92,12 @@ pub(super) struct BoolSet {
 #[derive(Debug)]
 pub(super) struct ComputedLeaf {
     pub(super) node: Node,
-    /// The tags that it reads, ascending.
+    /// The slots of the tags that it reads, ascending.
     pub(super) slots: Vec<usize>,
     /// Whether it may fail for some person. If so, it is computed for every living person.
     pub(super) may_fail: bool,
-    /// Set if it reads one tag with a small range of values, so that its results can be cached.
+    /// Set if its results can be cached: it reads one tag with a small range of values, or only one
+    /// calendar field of a tag.
     pub(super) memo: Option<MemoRange>,
 }
 

@@ -5,7 +5,7 @@ use tagma_core::segment::{Key, KeyCuts, Node};
 use super::{Error, Program, leaf::slots_of, row_values::RowChunk};
 use crate::chunk::CHUNK_ORDINALS;
 
-/// The group of a person whose key is NULL.
+/// The bin number that marks a person whose key is NULL.
 const NONE: u32 = u32::MAX;
 
 /// A grouping key that has row subqueries, and each person's bin.
@@ -14,14 +14,14 @@ pub(super) struct RowKeys {
     keys: KeyCuts,
     /// The key's expression.
     node: Node,
-    /// The tags that it reads, ascending.
+    /// The slots of the tags that it reads, ascending.
     slots: Vec<usize>,
     /// Each person's bin, by chunk and position, for the chunks added so far.
     groups: Vec<Box<[u32]>>,
 }
 
 impl RowKeys {
-    /// Starts with no chunks; `None` if the key has no row subquery.
+    /// Creates the bins, with no chunks yet; `None` if the key has no row subquery.
     pub(super) fn of(keys: &KeyCuts) -> Option<Self> {
         let Key::Value(node) = &keys.key else {
             return None;
@@ -51,7 +51,8 @@ impl RowKeys {
             ([], [query]) => people.rows.few(*query),
             _ => None,
         };
-        // The key is computed once per distinct subquery result, such as a funnel's level.
+        // If the key depends only on a subquery with few results, such as a funnel's level, it is
+        // computed once per result.
         let mut known = [None; 1 << u8::BITS];
         for position in asked.iter() {
             let place = usize::from(position);
@@ -70,7 +71,7 @@ impl RowKeys {
         self.node.row_queries().contains(&query)
     }
 
-    /// Adds the chunks that follow.
+    /// Appends the bins of `next`, which has the chunks after those of `self`.
     pub(super) fn append(&mut self, next: Self) {
         self.groups.extend(next.groups);
     }

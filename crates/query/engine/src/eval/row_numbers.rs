@@ -16,7 +16,7 @@ use crate::chunk::ChunkSet;
 /// The number of people evaluated together, so that a condition's columns stay in the L1 cache.
 pub(super) const BLOCK_PEOPLE: usize = 512;
 
-/// Some people of a chunk.
+/// People of one chunk who are evaluated together, and the chunk's row subquery results.
 #[derive(Clone, Copy)]
 pub(super) struct Block<'a> {
     pub(super) rows: &'a dyn RowAnswers,
@@ -24,8 +24,8 @@ pub(super) struct Block<'a> {
 }
 
 impl Block<'_> {
-    /// Adds those for whom the condition is TRUE to `people`. Returns `false`, and adds no one, if
-    /// they must be evaluated one by one.
+    /// Adds the block's people for whom the condition is TRUE to `people`. Returns `false`, and
+    /// adds no one, if they must be evaluated one by one.
     pub(super) fn add_matching(self, condition: &Node, people: &mut ChunkSet) -> bool {
         let Some(truths) = self.eval(condition) else {
             return false;
@@ -122,7 +122,8 @@ impl Block<'_> {
     }
 }
 
-/// A value as [`Numbers`] stores it; `None` if it does not fit.
+/// A value as [`Numbers`] stores it, with `Some(None)` for NULL. `None` for a string, a set or a
+/// number beyond Int64.
 fn plain(value: &Value) -> Option<Option<i64>> {
     Some(match value {
         Value::Null => None,

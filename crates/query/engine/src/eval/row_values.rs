@@ -93,7 +93,7 @@ impl RowChunk<'_> {
     }
 }
 
-/// The tags and the rows of the people of a chunk.
+/// The tag values and row subquery results of a chunk's people, as inputs of an expression.
 pub(super) struct RowValues<'a> {
     columns: Columns<'a>,
     rows: &'a dyn RowAnswers,

@@ -29,17 +29,18 @@ use crate::{
 
 /// The results of a plan's row subqueries for the people of one chunk.
 pub trait RowAnswers {
-    /// The people with a row that counted for some subquery. All others have the results of a
+    /// The people who have a row that some subquery selected. All others have the results of a
     /// person without rows.
     fn met(&self) -> &ChunkSet;
 
-    /// For a subquery with few distinct results and one for every person: a code for each
-    /// position's result, 0 for people without rows. `None` for other subqueries.
+    /// For a subquery that has few distinct results and cannot fail, such as a funnel: a one-byte
+    /// code of each position's result, 0 for people without rows. `None` for other subqueries.
     fn few(&self, _query: usize) -> Option<&[u8]> {
         None
     }
 
-    /// The people for whom the result is TRUE, if it is FALSE for all others; else `None`.
+    /// For a subquery whose result is only TRUE or FALSE, such as EXISTS: the people for whom it is
+    /// TRUE. `None` for other subqueries.
     fn exists(&self, _query: usize) -> Option<&ChunkSet> {
         None
     }
@@ -65,7 +66,7 @@ pub trait RowAnswers {
 /// The leaves of a segment that have row subqueries, and the members of each.
 #[derive(Debug, Clone, Default)]
 pub struct RowLeaves {
-    /// Ascending by node.
+    /// The distinct leaves, sorted by their `node`.
     leaves: Vec<RowLeaf>,
     /// The grouping key, if it has a row subquery.
     keys: Option<RowKeys>,
@@ -78,7 +79,7 @@ pub struct RowLeaves {
 #[derive(Debug, Clone)]
 struct RowLeaf {
     node: Node,
-    /// The tags that it reads, ascending.
+    /// The slots of the tags that it reads, ascending.
     slots: Vec<usize>,
     /// Its members by chunk, for the chunks added so far.
     people: Vec<ChunkSet>,
@@ -125,7 +126,7 @@ impl RowLeaves {
         Self { keys, ..self }
     }
 
-    /// The leaves of a subset of the predicates, with the members computed so far.
+    /// Copies the leaves that occur in `predicates`, with the members computed so far.
     #[must_use]
     pub fn of_these(&self, predicates: &[Predicate]) -> Self {
         let mut some = Self::of(predicates);
@@ -138,14 +139,14 @@ impl RowLeaves {
         some
     }
 
-    /// The same leaves, which must not have chunks yet, for the chunks from `first` on.
+    /// A copy that will compute the chunks from `first` on. `self` must not have chunks yet.
     #[must_use]
     pub fn starting_at(&self, first: u32) -> Self {
         let all = self.clone();
         Self { first, ..all }
     }
 
-    /// Adds the chunks of the part that starts where these end.
+    /// Appends the results of `next`, which must start at the chunk after the last one of `self`.
     pub fn append(&mut self, next: Self) {
         debug_assert_eq!(self.first + self.chunks, next.first);
         for (leaf, more) in self.leaves.iter_mut().zip(next.leaves) {
@@ -184,7 +185,7 @@ impl RowLeaves {
         self.keys.as_ref()
     }
 
-    /// The number of a leaf; `None` if it has no row subquery.
+    /// The number of the leaf `node`; `None` if it is not one of these leaves.
     pub(super) fn find(&self, node: &Node) -> Option<usize> {
         self.leaves
             .binary_search_by(|leaf| leaf.node.cmp(node))

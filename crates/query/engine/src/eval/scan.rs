@@ -10,9 +10,9 @@ use crate::{
 /// From this many ranges on, each code is looked up, instead of scanning the codes once per range.
 const RANGES_SCANNED_MAX: usize = 12;
 
-/// Ors into `out` the indexes of the codes whose raw value is in `ranges`, which ascend and overlap
-/// `min..=max`, the bounds of the raw values. A position without a value has code 0, so it matches
-/// if `min` does.
+/// Sets in `out` the bits of the codes whose raw value is in `ranges`, which ascend and overlap
+/// `min..=max`, the bounds of the raw values. In dense codes, a position without a value has code
+/// 0, so it matches if `min` does.
 pub(super) fn scan(
     codes: &Codes<'_>,
     ranges: Ranges<'_>,
@@ -67,7 +67,7 @@ fn byte_table(ranges: impl Iterator<Item = (u64, u64)>) -> ByteTable {
     table
 }
 
-/// Many ranges of 16-bit codes: `table` holds a bit for each code.
+/// Sets in `out` the bits of the 16-bit codes that are in `table`, a bitmap indexed by code.
 fn scan_16_by_table(bytes: &[u8], table: &Words, out: &mut Words) {
     let (codes, _) = bytes.as_chunks::<2>();
     kernel::positions_where(codes.len(), out, |index| {

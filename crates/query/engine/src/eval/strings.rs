@@ -10,7 +10,7 @@ use tagma_core::{
 
 use super::{domain::ValueSet, interval::IntervalSet};
 
-/// A condition on one text, with its pattern compiled.
+/// A condition on one string. A LIKE pattern is compiled only once.
 enum Test<'a> {
     Like(LikePattern, bool),
     Contains(&'a str),
@@ -44,7 +44,7 @@ fn is_tag(node: &Node) -> bool {
 }
 
 /// The codes, and perhaps "no value", for which `node` is TRUE. It must read one tag. `each` calls
-/// its argument with every string and its code. `None` if the condition fails for one.
+/// its argument with every string and its code. `None` if the condition fails for a string or NULL.
 pub(super) fn by_every_text(
     node: &Node,
     each: impl FnOnce(&mut dyn FnMut(&str, u32)),

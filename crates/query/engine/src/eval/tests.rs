@@ -19,7 +19,7 @@ use self::{
 use super::*;
 use crate::testing::{Random, for_seeds};
 
-/// The living people in a set, evaluated one by one.
+/// The living people who match `set`, found by evaluating it for each person.
 fn members(world: &World, set: &Predicate) -> Vec<u32> {
     let inside = |ordinal: &u32| {
         let set = set.about(world.one_id(*ordinal));
@@ -137,7 +137,7 @@ fn steps_follow_the_written_order() {
         let mut evaluator = Evaluator::new(&view);
         let steps = evaluator.steps(0..view.chunks()).expect("no error");
         assert_eq!(steps, wanted);
-        // The plan's own conjuncts are its steps.
+        // A plan whose root is the AND of these conjuncts gives the same counts.
         let plan = world.plan(Predicate::And(conjuncts));
         let view = world.view(Program::compile(&plan, &world.sections).expect("compiles"));
         let steps = Evaluator::new(&view)

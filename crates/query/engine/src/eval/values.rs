@@ -18,10 +18,11 @@ use crate::{
 /// a scan costs as much as 500 to 1,500 lookups, depending on the width).
 const LOOKED_UP_MAX: u32 = 512;
 
-/// Scanning a chunk's 16-bit codes for one range costs as much as reading this many list entries.
+/// Scanning a chunk's 16-bit codes for one range costs as much as reading this many people from the
+/// value index.
 const LISTED_PER_RANGE: u32 = 2_000;
 
-/// Scanning for more ranges than this costs no more: they become one table.
+/// Scanning for more ranges than this costs no more, as they are tested with one lookup table.
 const RANGES_PAID_MAX: u32 = 20;
 
 /// The value index is used only if the ranges cover at most this many values.
@@ -149,7 +150,7 @@ impl Narrower<'_> {
     }
 
     /// Adds the people with values in `ranges` to `hits` from the value index. Returns `false` if
-    /// there is no index, or its lists are too long.
+    /// there is no index, or if the ranges cover too many values or people.
     fn read_lists(
         stored: StoredChunk<'_>,
         bounds: ChunkBounds,

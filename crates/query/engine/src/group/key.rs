@@ -1,4 +1,4 @@
-//! Computes the cell of each person of a chunk from the codes of the key tags.
+//! Computes the cell (group number) of each person of a chunk from the codes of the key tags.
 
 use std::{array::from_fn, sync::Arc};
 
@@ -54,7 +54,8 @@ impl Scratch {
 }
 
 impl Key {
-    /// A key of stride 1; `None` if the values span more than 32 bits.
+    /// Creates a key with stride 1; `None` if the tag's range of raw values does not fit in a
+    /// `u32`.
     pub(super) fn new(section: Option<Arc<TagSection>>) -> Option<Self> {
         let (min, digits) = match section.as_deref().and_then(TagSection::all_bounds) {
             Some(bounds) => {

@@ -61,7 +61,8 @@ impl Summary {
 }
 
 impl Measure {
-    /// Adds `people` to one summary. The chunk's directory entry replaces decoding if possible.
+    /// Adds `people` to a single summary, for a grouping with one cell. Uses the sum and bounds in
+    /// the chunk's directory entry instead of decoding where it can.
     pub(super) fn add_to_one(
         &self,
         chunk: u32,

@@ -1,4 +1,5 @@
-//! The layout of the cells, and the table that accumulates chunks in them.
+//! The layout of a grouping's cells (one per combination of key values), and the table that
+//! accumulates counts and summaries in them.
 
 use std::{ops::Range, sync::Arc};
 
@@ -25,8 +26,8 @@ pub struct Grouping {
 
 impl Grouping {
     /// Groups by `keys`, none of which is a set tag. A key without a section is always NULL.
-    /// Returns `None` if the keys have 2³² or more combinations, or if extremes are needed of a
-    /// text tag whose codes are no longer in order.
+    /// Returns `None` if the keys have 2³² or more combinations, or if a measure needs the minimum
+    /// or maximum of a text tag to which updates have added strings, whose codes are unordered.
     pub fn new(keys: Vec<Option<Arc<TagSection>>>, measures: Vec<Measure>) -> Option<Self> {
         let compared = measures.iter().filter(|measure| measure.needs_extremes);
         let mut compared = compared.filter_map(|measure| measure.section.as_deref());
@@ -54,14 +55,14 @@ impl Grouping {
     }
 }
 
-/// The groups of some chunks of one shard; one for each thread.
+/// The counts and summaries of each group, for some chunks of one shard. Each thread has its own.
 pub struct GroupTable {
     grouping: Arc<Grouping>,
     /// The cells that have people, in order of first appearance.
     occupied: Vec<u32>,
     /// Number of people, by cell.
     people: Vec<u32>,
-    /// By measure, then by cell.
+    /// The summaries, indexed by measure and then by cell.
     summaries: Vec<Vec<Summary>>,
     /// The cell of each position of the current chunk.
     located: Vec<u32>,

@@ -17,13 +17,14 @@ use crate::{
     },
 };
 
-/// Two full chunks and a part of a third.
+/// The number of people: two full chunks and a part of a third.
 const POPULATION: u32 = 140_000;
 
 /// A section and its raw values by ordinal.
 type Tag = (Option<Arc<TagSection>>, Vec<Option<i64>>);
 
-/// A tag whose coverage and minimum differ from chunk to chunk; it may be older than some people.
+/// A random tag whose coverage and minimum differ from chunk to chunk. Its section may be missing,
+/// or cover only part of the population.
 fn tag(random: &mut Random, spans: &[i64]) -> Tag {
     let mut raws = vec![None; POPULATION as usize];
     if random.one_in(12) {
@@ -57,7 +58,7 @@ fn tag(random: &mut Random, spans: &[i64]) -> Tag {
     (Some(section), raws)
 }
 
-/// Living people: none, a few, some, most or all of each chunk.
+/// A shard in which none, a few, some, most or all people of each chunk are alive.
 fn view(random: &mut Random) -> ShardView {
     let percents = [0; 3].map(|_| *random.pick(&[0, 3, 30, 90, 100, 100]));
     let is_dead = |ordinal: &u32| random.below(100) >= percents[split(*ordinal).0 as usize];

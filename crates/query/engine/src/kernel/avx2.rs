@@ -19,7 +19,7 @@ use super::{
     portable,
 };
 
-/// Builds a portable body with the features of this file.
+/// Defines wrappers that compile the portable kernels with this file's CPU features enabled.
 macro_rules! rebuilt {
     ($($name:ident($($arg:ident: $ty:ty),*) $(-> $ret:ty)?;)*) => {$(
         #[target_feature(enable = "avx2,popcnt,bmi1,bmi2")]

@@ -11,7 +11,7 @@ use crate::chunk::CHUNK_WORDS;
 pub(super) fn deposit(mask: &mut Words, ranks: &Words, pdep: impl Fn(u64, u64) -> u64) {
     let mut rank = 0_usize;
     for word in mask {
-        // An index only wraps for bits that are not used.
+        // The indexes wrap only at the end of the chunk, where the bits that are read are not used.
         let low = u128::from(ranks[rank / 64 % CHUNK_WORDS]);
         let high = u128::from(ranks[(rank / 64 + 1) % CHUNK_WORDS]);
         let window = ((high << 64 | low) >> (rank % 64)) as u64;

@@ -13,7 +13,7 @@ pub(crate) type Words = [u64; CHUNK_WORDS];
 /// Bytes of a bitmap as stored: words in little-endian order.
 pub(crate) const BITMAP_BYTES: usize = CHUNK_WORDS * 8;
 
-/// Which codes of one byte are members: byte `c` is 0 or 1.
+/// A set of one-byte codes: entry `c` is 1 if code `c` is a member, else 0.
 pub(crate) type ByteTable = [u8; 256];
 
 /// Truth table over codes of up to four bits: entry `c` is all ones where code `c` is a member.
@@ -25,10 +25,10 @@ pub(crate) type PlaneCounts = [u32; 16];
 /// The maximum number of words that one call of [`list_ones`] takes.
 pub(crate) const LISTED_WORDS: usize = 64;
 
-/// The positions of the ones of that many words, and space that [`list_ones`] may overwrite.
+/// The output of [`list_ones`]: the positions for [`LISTED_WORDS`] words, plus scratch space.
 pub(crate) type PositionList = [u16; (LISTED_WORDS + 1) * 64];
 
-/// The widest packed value that always fits in four bytes.
+/// The maximum bits of a packed value that one four-byte load can read at any bit offset.
 pub(crate) const PACKED_BITS_MAX: usize = 25;
 
 /// The weights of up to 16 codes or ranges.
@@ -216,7 +216,7 @@ kernel! {
     in sums, sums_avx2
 }
 
-/// Runs a plain loop that is compiled a second time for AVX2. Only code that is inlined gains.
+/// Runs `body` compiled with AVX2 if the CPU has it. Only code that is inlined into it benefits.
 #[inline(always)]
 #[allow(unsafe_code, reason = "the call is behind the feature check")]
 pub(crate) fn vectorized(body: impl FnOnce()) {

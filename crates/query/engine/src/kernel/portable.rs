@@ -158,7 +158,7 @@ pub(crate) fn pack(flags: &[u8; 64]) -> u64 {
     word
 }
 
-/// The word of at most 64 codes: bit `i` says whether code `i` is within `low..=low + span`.
+/// Tests up to 64 codes: bit `i` of the result is set if code `i` is within `low..=low + span`.
 #[inline(always)]
 pub(super) fn range_word<T: Code<N>, const N: usize>(codes: &[u8], low: T, span: T) -> u64 {
     let mut flags = [0_u8; 64];

@@ -2,7 +2,7 @@
 
 use super::{WeightTable, Words};
 
-/// For each byte, its bits as eight masks.
+/// For each byte value, eight masks: all ones where its bit is set, else 0.
 pub(super) static MASKS: [[i32; 8]; 256] = {
     let mut masks = [[0; 8]; 256];
     let mut bit = 0;

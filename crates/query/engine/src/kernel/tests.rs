@@ -74,7 +74,7 @@ fn word_kernels_are_those_of_single_words() {
     });
 }
 
-/// Counts of codes around block ends, and a whole chunk.
+/// The numbers of codes to test: around the ends of vector blocks, and a whole chunk.
 const COUNTS: [usize; 9] = [0, 1, 31, 63, 64, 65, 127, 1_000, 65_536];
 
 fn hits(codes: &[u64], held: impl Fn(u64) -> bool) -> Words {
@@ -234,7 +234,7 @@ fn ranks_and_positions_convert_into_each_other() {
     });
 }
 
-/// On a CPU with AVX-512, the other tests do not reach these forms.
+/// On a CPU with AVX-512, the other tests never run the AVX2 forms of these kernels.
 #[cfg(target_arch = "x86_64")]
 #[test]
 #[allow(unsafe_code, reason = "the calls are behind the feature check")]

@@ -6,10 +6,10 @@ use crate::{
     section::Codes,
 };
 
-/// Entries of the lookup table for wide codes of numbers. It fits the L1 cache.
+/// The size of the weight lookup table for numeric codes of 16 bits or more. It fits the L1 cache.
 const SLOTS: usize = 4_096;
 
-/// Marks an entry of that table whose codes have different weights.
+/// Marks a slot of the weight lookup table whose codes may have different weights.
 const MIXED: i32 = i32::MIN;
 
 /// Adds the weight of each code, minus that of code 0, to the sum with the same index. `sums` has
@@ -38,8 +38,9 @@ pub(super) fn add_codes(codes: &Codes<'_>, weights: &RawWeights<'_>, sums: &mut 
     }
 }
 
-/// The last code of each range but the last, and the ranges' weights minus `zero`. `None` unless
-/// these are at most 16 ranges of 16-bit or 24-bit codes.
+/// The arguments of the `add_ranges` kernels: the last code of each range but the last, and the
+/// ranges' weights minus `zero`. `None` unless there are at most 16 ranges of 16-bit or 24-bit
+/// codes.
 fn few_ranges(
     codes: &Codes<'_>,
     weights: &RawWeights<'_>,
@@ -62,7 +63,8 @@ fn last_code(codes: &Codes<'_>, end: i64) -> u64 {
     end.abs_diff(codes.base()) / codes.step()
 }
 
-/// Numbers are looked up by their leading bits, and searched only next to a boundary.
+/// [`add_codes`] for codes of `N` bytes. A number's weight is looked up by the code's leading bits,
+/// and found by binary search only near a range boundary.
 fn add_wide<const N: usize>(codes: &Codes<'_>, weights: &RawWeights<'_>, sums: &mut [i32]) {
     let zero = weights.of(codes.base());
     let exact = |code: u64| weights.of(codes.raw_of(code)).wrapping_sub(zero);

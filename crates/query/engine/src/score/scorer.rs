@@ -1,4 +1,5 @@
-//! The scores of a chunk, and their histograms, top people or tag section.
+//! Computes a model's scores chunk by chunk, and turns them into histograms, top people or a tag
+//! section.
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
@@ -24,12 +25,13 @@ const PRECISION: u32 = 9;
 /// Histogram bins per number of dropped bits, for both signs.
 const BINS_PER_SHIFT: usize = 2 << PRECISION;
 
-/// A model over the sections of one shard, with the scores of the current chunk.
+/// A scoring model bound to the sections of one shard, with the scores of the current chunk.
 pub(super) struct Scorer<'a> {
     tags: Vec<(&'a TagSection, RawWeights<'a>)>,
     /// Each position's sum over the single-valued tags, whose weights cannot overflow an `i32`.
     sums: Vec<i32>,
-    /// Each position's sum over the set tags, plus the corrections for patches.
+    /// Each position's sum over the set tags, plus corrections for values that updates have
+    /// changed.
     set_sums: Vec<i64>,
     /// The weights of a sparse column, in the order of its codes.
     sparse: Vec<i32>,
@@ -129,7 +131,8 @@ fn histogram(bins: Vec<u32>) -> Histogram {
 }
 
 impl Evaluator<'_> {
-    /// Scores the people of each conjunct except the last, taken as a set of its own.
+    /// Computes a score histogram for each conjunct except the last, each taken as a separate set.
+    /// If `spec` selects a score range, also lists the first set's people who reach its lower end.
     ///
     /// # Errors
     /// [`Error::Section`], [`Error::Condition`].

@@ -61,7 +61,7 @@ fn scores_equal_a_lookup_per_person() {
             values.push(value);
         }
         let section = any_section(random, SectionFormat::Original, kind, population, &model);
-        // With 20, there are more ranges than the vector kernels take.
+        // With 20 boundaries, there are more ranges than the vector kernels support.
         let boundaries = *random.pick(&[5, 11, 20]);
         let mut known: Vec<Value> = (0..4).map(|_| draw(random, kind, bits, 1)).collect();
         known.extend(

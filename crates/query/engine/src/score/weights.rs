@@ -1,4 +1,5 @@
-//! The weights of one tag by the raw values of one shard, which has its own dictionary.
+//! A scoring model's weights for one tag, indexed by one shard's raw values, as each shard has its
+//! own dictionary.
 
 use tagma_core::{
     Value,
@@ -10,7 +11,7 @@ use crate::section::{Error, TagSection};
 pub(super) enum RawWeights<'a> {
     /// Indexed by dictionary code, or by 0 and 1 for a bool.
     Codes(Vec<i32>),
-    /// Inclusive upper boundaries, and one more weight than those.
+    /// The inclusive upper ends of the ranges, and the ranges' weights. The last range has no end.
     Ranges(&'a [i64], &'a [i32]),
 }
 

@@ -47,7 +47,7 @@ pub struct SectionBuilder {
     default: Option<DefaultValue>,
 }
 
-/// A value for those of `people` who get no other.
+/// The default value of a tag: it is given to those of `people` who get no other value.
 #[derive(Debug)]
 struct DefaultValue {
     raw: i64,
@@ -81,15 +81,15 @@ impl SectionBuilder {
         self
     }
 
-    /// Gives `raw`, from [`Self::raw_of`], to those of `people` who get no other value. These are
-    /// listed by chunk. Call it before adding values.
+    /// Sets a default: gives `raw`, from [`Self::raw_of`], to those of `people` (one set per chunk)
+    /// who get no other value. Call it before adding values.
     pub fn set_default(&mut self, raw: i64, people: Arc<[ChunkSet]>) {
         debug_assert!(self.rows == 0, "the default is set first");
         self.default = Some(DefaultValue { raw, people });
     }
 
-    /// The raw form of `value`; `None` if it does not fit, or for a set or a text tag. A string is
-    /// stored even if no person gets it.
+    /// The raw form of `value`; `None` if it does not fit, or for a set or a text tag. A category's
+    /// string is added to the dictionary even if no person gets it.
     pub fn raw_of(&mut self, value: &Value) -> Option<i64> {
         match (self.kind, value) {
             (TagKind::Category, Value::Text(text)) => self.string_code(text).ok().map(i64::from),
@@ -150,8 +150,8 @@ impl SectionBuilder {
         Ok(())
     }
 
-    /// The raw value of a category's string for [`Self::push_raws`]. The string is stored even if
-    /// no person gets it.
+    /// The dictionary code of a string, for [`Self::push_raws`] or [`Self::push_sets`]. The string
+    /// is stored even if no person gets it.
     ///
     /// # Errors
     /// [`Error::DictionaryFull`].
@@ -166,7 +166,7 @@ impl SectionBuilder {
     /// a category, they come from [`Self::string_code`]. Set and text tags have no such form.
     ///
     /// # Errors
-    /// Those of [`Self::push`], for the first ordinal that has one.
+    /// Those of [`Self::push`], for the first ordinal that causes one.
     ///
     /// # Panics
     /// If the slices differ in length.
@@ -275,7 +275,7 @@ impl SectionBuilder {
         Ok(())
     }
 
-    /// The raw value of a string of a category or a set, counted for one more person.
+    /// The dictionary code of a string, whose count of people is incremented.
     fn code(&mut self, text: &str) -> Result<i64, Error> {
         let code = self.string_code(text)?;
         self.dictionary.count(code, 1);
@@ -322,7 +322,7 @@ impl SectionBuilder {
 
     /// Writes the remaining chunks, the dictionary, the directory and the header.
     pub fn finish(mut self) -> EncodedSection {
-        // Only one of the two dictionaries has strings, depending on the kind.
+        // At most one of the two dictionaries has strings, depending on the kind.
         let ranked = std::mem::take(&mut self.texts).ranked();
         for (ordinal, code) in ranked.codes {
             self.push_raw(ordinal, i64::from(code));

@@ -1,4 +1,5 @@
-//! Reads values person by person, from the patches or else from the stored chunk.
+//! Reads values person by person: from the in-memory updates ([`Patches`]), or else from the stored
+//! chunk.
 
 use tagma_core::{Value, schema::TagKind};
 
@@ -11,7 +12,7 @@ pub(crate) struct ChunkValues<'a> {
     chunk: u32,
     column: Column<'a>,
     patches: Patches<'a>,
-    /// The positions of the patches, if there are any. It saves a search for most people.
+    /// The people whose value an update has changed, if any. It saves a search for all others.
     patched: Option<ChunkSet>,
 }
 
@@ -72,7 +73,7 @@ impl TagSection {
         Ok(())
     }
 
-    /// Verifies a chunk as a whole, for reading many people of it.
+    /// Verifies a chunk's values as a whole, and returns a reader for many of its people.
     pub(crate) fn chunk_values(&self, chunk: u32) -> Result<ChunkValues<'_>, Error> {
         let patches = self.patches(chunk);
         let patched = (!patches.is_empty()).then(|| {
@@ -92,7 +93,7 @@ impl TagSection {
         })
     }
 
-    /// The value that has these raw values, which were read from `chunk`.
+    /// Converts one person's raw values, read from `chunk`, to a [`Value`]; NULL if there are none.
     #[inline]
     fn to_value(&self, chunk: u32, mut raws: impl Iterator<Item = i64>) -> Result<Value, Error> {
         let Some(raw) = raws.next() else {

@@ -11,17 +11,20 @@ use super::{
 };
 use crate::chunk::{ARRAY_POSITIONS_MAX, ChunkSet, ContainerForm, encode_positions, encode_words};
 
-/// Codes of fewer bits are scanned as fast as an index is read.
+/// The minimum code width, in bits, for a category's value index. Narrower codes are scanned as
+/// fast as an index is read.
 const INDEXED_WIDTH_MIN: u8 = 16;
 
-/// A compact chunk stores more `true` values than this as a bitmap, which is faster to combine.
+/// In the compact format, a chunk with more `true` values than this does not store them as an
+/// array, because a bitmap is faster to combine.
 const TRUE_ARRAY_MAX: usize = 1_024;
 
 /// The values of the chunk being written.
 #[derive(Debug, Default)]
 pub(super) struct ChunkWriter {
     pub(super) format: SectionFormat,
-    /// Ascending. For a set tag, a person's position is repeated for each string.
+    /// The position of each buffered value, ascending. For a set tag, it is repeated for each
+    /// string.
     positions: Vec<u16>,
     raws: Vec<i64>,
     /// Set if some people get the default value. It is then the last of `raws`, with no position.
@@ -86,7 +89,8 @@ impl ChunkWriter {
         if count == 0 {
             return 0;
         }
-        // Only dense codes without an index can be written without a list of all values.
+        // The default need not be expanded per person if the chunk gets dense codes and no value
+        // index.
         let is_byte = |code: &i64| *code <= i64::from(u8::MAX);
         let has_no_index = kind::is_quantity(kind)
             || (kind == TagKind::Category && self.raws.iter().chain([&raw]).all(is_byte));
@@ -213,7 +217,7 @@ impl ChunkWriter {
             entry.layout = CodeLayout::Dense;
             let own = self.positions.iter().map(|position| usize::from(*position));
             let own = own.zip(codes);
-            // Codes that are not given are 0.
+            // `pack` writes 0 for omitted positions, so a default whose code is 0 needs no entries.
             match (&self.defaulted, self.raws.last().map(code)) {
                 (Some(defaulted), Some(default @ 1..)) => {
                     let others = defaulted.people.list().into_iter();

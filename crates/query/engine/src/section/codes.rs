@@ -77,8 +77,8 @@ fn pack_bytes<const N: usize>(
     });
 }
 
-/// A code of `N` bytes. With debug assertions, `copy_from_slice` would go through the stack, where
-/// the wide load stalls on the narrow stores.
+/// Zero-extends a code of `N` bytes. It avoids `copy_from_slice`, which with debug assertions goes
+/// through the stack, where the wide load stalls on the narrow stores.
 #[inline(always)]
 fn widen<const N: usize>(code: &[u8; N]) -> u64 {
     let byte = |index: usize| if index < N { code[index] } else { 0 };

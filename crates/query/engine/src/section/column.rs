@@ -13,7 +13,7 @@ pub struct Column<'a> {
     pub presence: Container<'a>,
     /// The values.
     pub data: ColumnData<'a>,
-    /// The index of `presence`, built at the first lookup in sparse codes.
+    /// The rank index of `presence`, built at the first lookup in sparse codes.
     pub(super) ranks: Option<&'a OnceLock<RankIndex>>,
 }
 
@@ -40,7 +40,8 @@ impl Column<'_> {
         ranks: None,
     };
 
-    /// The raw value at a position; `None` for a set, which has several.
+    /// The raw value at a position; `None` if there is no value, and for a set tag, which has
+    /// several.
     pub fn raw(&self, position: u16) -> Option<i64> {
         match &self.data {
             ColumnData::Empty | ColumnData::Lists(_) => None,

@@ -16,7 +16,8 @@ pub struct DecodedChunk {
     pub nulls: usize,
     indexes: ChunkSet,
     scratch: ChunkSet,
-    /// Only allocated for a chunk with patches.
+    /// Scratch set of the requested people who have a value. It is allocated only when
+    /// [`TagSection::decode_present`] reads a chunk that has in-memory updates.
     present: Option<ChunkSet>,
 }
 
@@ -100,7 +101,7 @@ impl<'a> StoredChunk<'a> {
 }
 
 impl DecodedChunk {
-    /// Overwrites the slots of the patched people of `mask`.
+    /// Overwrites the slots of the people of `mask` whose value an update has changed.
     fn apply(&mut self, patches: Patches<'_>, mask: &ChunkSet) {
         // `before` people of the mask are in the words below `word`.
         let (mut word, mut before) = (0, 0);

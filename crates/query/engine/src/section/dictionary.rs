@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-/// Collects texts while a section is written.
+/// Collects the distinct strings of a category or set tag, and their counts, while a section is
+/// written.
 #[derive(Debug, Default)]
 pub(super) struct DictionaryBuilder {
     codes: BTreeMap<String, u32>,
@@ -37,7 +38,7 @@ fn recent_slot(text: &str) -> usize {
     (mix(words.fold(0, mix), last) >> (64 - RECENT_BITS)) as usize
 }
 
-/// Bytes of text that a dictionary holds at most.
+/// The maximum total bytes of the strings in a dictionary.
 pub(super) const TEXT_BYTES_MAX: u64 = u32::MAX as u64;
 
 impl DictionaryBuilder {
@@ -51,7 +52,7 @@ impl DictionaryBuilder {
         self.counts.len()
     }
 
-    /// Counts more `people` for the string of `code`, which is below [`Self::len`].
+    /// Adds `people` to the count of the string with `code`, which is below [`Self::len`].
     pub(super) fn count(&mut self, code: u32, people: u32) {
         self.counts[code as usize] += u64::from(people);
     }
@@ -104,7 +105,7 @@ impl DictionaryBuilder {
     }
 }
 
-/// Appends the block of sorted entries.
+/// Appends the encoded dictionary of `entries`, which are (string, code, count), sorted by string.
 pub(super) fn encode(entries: &[(String, u32, u64)], out: &mut Vec<u8>) {
     for (_, code, _) in entries {
         out.extend_from_slice(&code.to_le_bytes());
@@ -136,7 +137,7 @@ pub struct Dictionary {
 }
 
 impl Dictionary {
-    /// Reads the block of `len` texts, checking all that later reading relies on.
+    /// Decodes a dictionary of `len` strings, and validates everything that later reads rely on.
     pub(super) fn decode(block: &Bytes, len: u32) -> Result<Self, &'static str> {
         let len = len as usize;
         let table = len.checked_mul(12).filter(|table| *table <= block.len());
@@ -225,29 +226,29 @@ impl Dictionary {
         (start as usize, self.ends[rank] as usize)
     }
 
-    /// Number of texts.
+    /// The number of strings.
     pub fn len(&self) -> usize {
         self.ends.len()
     }
 
-    /// Whether there is no text.
+    /// Whether it has no strings.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
 
-    /// The string at a rank in sorted order. Panics from [`Self::len`] on.
+    /// The string at a rank in sorted order. Panics unless `rank` is below [`Self::len`].
     fn text_at(&self, rank: usize) -> &str {
         let (start, end) = self.bounds(rank);
         std::str::from_utf8(&self.texts[start..end]).expect("checked when it was read")
     }
 
-    /// The text of a code.
+    /// The string that has this code, if any.
     pub fn text(&self, code: u32) -> Option<&str> {
         let rank = *self.ranks.get(code as usize)?;
         Some(self.text_at(rank as usize))
     }
 
-    /// The code of a text.
+    /// The code of a string, if it is in the dictionary.
     pub fn code(&self, text: &str) -> Option<u32> {
         let mut range = 0..self.len();
         while !range.is_empty() {
@@ -261,15 +262,15 @@ impl Dictionary {
         None
     }
 
-    /// Number of people in the section who have the text of this code. Updates do not maintain it,
-    /// so it is only for estimates.
+    /// The number of people in the section who have the string with this code. Updates do not
+    /// maintain it, so it is only for estimates.
     pub fn people(&self, code: u32) -> u32 {
         self.ranks
             .get(code as usize)
             .map_or(0, |rank| self.counts[*rank as usize])
     }
 
-    /// (text, code), in the order of texts.
+    /// The (string, code) pairs, sorted by string.
     pub fn iter(&self) -> impl Iterator<Item = (&str, u32)> {
         (0..self.len()).map(|rank| (self.text_at(rank), self.codes[rank]))
     }

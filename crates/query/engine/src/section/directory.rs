@@ -5,7 +5,8 @@ use bytes::Bytes;
 use super::format::{Block, Entry, HEADER_BYTES, Header, align};
 use crate::chunk::chunk_count;
 
-/// The entries, after checking that directory, chunks and dictionary fill the bytes exactly.
+/// Parses the chunk entries, and checks that chunks, dictionary and directory fill the section
+/// exactly.
 pub(super) fn parse_directory(bytes: &Bytes, header: &Header) -> Result<Vec<Entry>, &'static str> {
     let Block { offset, len, crc } = header.directory;
     let end = offset

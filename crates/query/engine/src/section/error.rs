@@ -16,7 +16,7 @@ pub enum Error {
     OutOfOrder {
         /// The ordinal pushed.
         ordinal: u32,
-        /// The one pushed before.
+        /// The ordinal pushed before it.
         after: u32,
     },
     /// The ordinal is not one of the section's population.
@@ -37,7 +37,7 @@ pub enum Error {
         /// The value's type.
         found: ValueType,
     },
-    /// The value does not fit the kind: beyond Int64, too many digits, too many after the point.
+    /// The value does not fit the tag's kind: it is out of range, or has too many decimal places.
     #[error("the value of ordinal {ordinal} does not fit {kind}")]
     DoesNotFit {
         /// The person's ordinal.
@@ -45,14 +45,14 @@ pub enum Error {
         /// The tag's kind.
         kind: TagKind,
     },
-    /// The person has more texts than a set can hold.
+    /// The person has more strings than a set can hold.
     #[error("ordinal {ordinal} has {found} strings in a set, the limit is {limit}")]
     TooManyTexts {
         /// The person's ordinal.
         ordinal: u32,
-        /// Texts given.
+        /// The number of strings given.
         found: usize,
-        /// The limit.
+        /// The maximum number of strings in a set.
         limit: usize,
     },
     /// The strings exceed the size that a section can hold.
@@ -93,7 +93,7 @@ pub enum Part {
     Header,
     /// Entries of the chunks and checksums of the pages.
     Directory,
-    /// Texts of a category, a set or a text tag.
+    /// The strings of a category, set or text tag.
     Dictionary,
     /// Data of a chunk.
     Chunk(u32),

@@ -16,7 +16,7 @@ pub const FORMAT_VERSION: u16 = 3;
 /// The format in which a section is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SectionFormat {
-    /// Version 1, or 2 for a set or a text tag. Every release reads it.
+    /// Version 1, or 2 for a set or a text tag. It is readable at every feature level.
     #[default]
     Original,
     /// Version 3: a chunk's layout is chosen by size, and values are divided by a common step.
@@ -165,13 +165,13 @@ pub(super) fn read<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum CodeLayout {
-    /// There are none: no values, or a bool.
+    /// No codes: the chunk has no values, or the tag is a bool.
     None = 0,
-    /// One for every ordinal of the chunk; 0 where there is no value.
+    /// A code for every ordinal of the chunk; 0 where there is no value.
     Dense = 1,
-    /// One for every value, in the order of positions.
+    /// A code for every person who has a value, in the order of positions.
     Sparse = 2,
-    /// For a set tag: one for every string of every person, after the people's positions.
+    /// For a set tag: a code for every string of every person, stored after the people's positions.
     Lists = 3,
 }
 
@@ -198,7 +198,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// The entry of a chunk without values that would start at `offset`.
+    /// The entry of a chunk that has no values, placed at `offset`.
     pub(super) fn empty(offset: u64, first_page: u32) -> Self {
         Self {
             rows: 0,
@@ -218,7 +218,7 @@ impl Entry {
         }
     }
 
-    /// Offsets of presence, codes and extra, and the end.
+    /// The byte offsets of the chunk's three parts (presence, codes, extra), and of its end.
     pub(super) fn parts(&self) -> [usize; 4] {
         let presence = self.offset as usize;
         let codes = align(presence + self.presence_len as usize);
@@ -231,7 +231,7 @@ impl Entry {
         ]
     }
 
-    /// First pages of presence, codes and extra, and the page after them.
+    /// The first page number of each part (presence, codes, extra), and the page after the chunk.
     pub(super) fn pages(&self) -> [usize; 4] {
         let pages = |len: u32| (len as usize).div_ceil(PAGE_BYTES);
         let presence = self.first_page as usize;
@@ -393,7 +393,7 @@ impl Entry {
     }
 }
 
-/// Whether a container of this form can have this payload length.
+/// Whether a container of this form with `count` positions can have a payload of `len` bytes.
 fn container_len_fits(form: ContainerForm, len: u32, count: u32) -> bool {
     match form {
         ContainerForm::Empty => len == 0 && count == 0,

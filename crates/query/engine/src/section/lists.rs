@@ -6,7 +6,7 @@
 use super::codes::Codes;
 use crate::chunk::{ChunkSet, Container};
 
-/// The texts of every person of one chunk, read in place.
+/// The strings (as codes) of every person of one chunk of a set tag, read in place.
 #[derive(Debug, Clone, Copy)]
 pub struct Lists<'a> {
     positions: &'a [[u8; 2]],

@@ -1,4 +1,5 @@
-//! The chunks of an updated section: encoded chunks that it shares, and patches on top of them.
+//! The chunks of an updated section: encoded chunks that it shares with earlier states, and patches
+//! (changed values) on top of them.
 //!
 //! Decides when a chunk is folded: re-encoded with its patches applied. Nothing here is persisted.
 
@@ -12,13 +13,14 @@ use super::{
 };
 use crate::chunk::ChunkSet;
 
-/// The smallest number of patches at which a chunk is folded.
+/// The lower bound of [`fold_threshold`], the number of patches at which a chunk is re-encoded.
 const FOLDED_PATCHES_MIN: usize = 256;
 
 /// One chunk of an updated section.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OverlayChunk {
-    /// The section that has the encoded chunk, and its number there. `None` if it would be empty.
+    /// The section that has the encoded chunk, and the chunk's number there. `None` if the encoded
+    /// chunk has no values.
     stored: Option<(Arc<TagSection>, u32)>,
     patches: Arc<[Patch]>,
     /// The exact number of values, and bounds that enclose them.
@@ -43,7 +45,8 @@ impl OverlayChunk {
         !self.patches.is_empty()
     }
 
-    /// A chunk of `section` with `changes`, after which it has `rows` values and `len` ordinals.
+    /// Applies `changes` to a chunk of `section`, which then has `rows` values and `len` ordinals.
+    /// Re-encodes the chunk if it has too many patches.
     pub(super) fn changed(
         section: &Arc<TagSection>,
         chunk: u32,
@@ -68,13 +71,13 @@ impl OverlayChunk {
     }
 }
 
-/// The number of patches at which a chunk is folded. It differs from chunk to chunk, because under
-/// an even stream all of them would otherwise be folded in the same moment.
+/// The number of patches at which a chunk is folded (re-encoded). It differs from chunk to chunk,
+/// because evenly spread updates would otherwise fold all of them at the same moment.
 fn fold_threshold(chunk: u32) -> usize {
     FOLDED_PATCHES_MIN + (chunk as usize + 1) * 317 % (PATCHES_MAX - FOLDED_PATCHES_MIN)
 }
 
-/// The patches of `old`, with those of the people of `new` replaced.
+/// Merges two lists of patches. For a person who is in both, those of `new` are kept.
 fn merge(old: Patches<'_>, new: Patches<'_>) -> Vec<Patch> {
     let (mut merged, mut rest) = (Vec::with_capacity(old.0.len() + new.0.len()), old.0);
     for (position, own) in new.people() {
@@ -120,8 +123,9 @@ fn fold(
     Ok(TagSection::of_chunk(kind, len, entry, bytes))
 }
 
-/// Once an eighth of the chunks are folded, copies the others out of the section that they share.
-/// Otherwise that section would stay in memory as a whole until its last chunk is folded.
+/// Once an eighth of the chunks have been re-encoded, copies the others out of the section that
+/// they share. Otherwise that whole section would stay in memory until its last chunk is
+/// re-encoded.
 pub(super) fn release_base(chunks: &mut [OverlayChunk]) -> Result<(), Error> {
     let stored = chunks.iter_mut().filter_map(|chunk| chunk.stored.as_mut());
     let (shared, folded): (Vec<_>, Vec<_>) = stored.partition(|(section, _)| section.chunks() > 1);
@@ -136,7 +140,7 @@ pub(super) fn release_base(chunks: &mut [OverlayChunk]) -> Result<(), Error> {
 }
 
 impl TagSection {
-    /// The encoded form of a chunk, without its patches.
+    /// The encoded form of a chunk, without the changes that [`Self::patches`] returns.
     #[inline]
     pub(crate) fn stored(&self, chunk: u32) -> StoredChunk<'_> {
         let shared = self.overlay.get(chunk as usize);

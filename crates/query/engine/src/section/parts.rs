@@ -1,4 +1,4 @@
-//! Parts of chunks, checked when they are first read.
+//! Reads the parts of a chunk (presence, codes, extra), and verifies each when it is first read.
 //!
 //! A page is verified against its checksum and a container for its structure, each only once.
 
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::chunk::{Container, ContainerForm, Malformed};
 
-/// Which parts and pages of a section are known to be good.
+/// Which parts and pages of a section have been verified.
 #[derive(Debug)]
 pub(super) struct Checks {
     /// Per chunk, a [`Whole`] bit for each part that has been verified completely.

@@ -2,7 +2,7 @@
 
 use crate::chunk::ChunkSet;
 
-/// A chunk has fewer patches than this; with more, it is rewritten.
+/// An exclusive upper bound on a chunk's patches. The chunk is re-encoded before it has this many.
 pub(super) const PATCHES_MAX: usize = 768;
 
 /// A person's new raw value, or its removal. A set has one patch per string, ascending by code.
@@ -22,7 +22,7 @@ impl Patch {
         }
     }
 
-    /// `None`: the person has no value.
+    /// The person's new raw value; `None` if the update removed the value.
     #[inline]
     pub(crate) fn raw(&self) -> Option<i64> {
         self.is_present.then_some(self.raw)
@@ -52,7 +52,8 @@ impl<'a> Patches<'a> {
         &rest[..own.count()]
     }
 
-    /// Those of `people` whose stored value applies. `buffer` holds the result if necessary.
+    /// Those of `people` who have no patch. The result is built in `buffer` if the chunk has
+    /// patches.
     pub(crate) fn exclude<'s>(
         self,
         people: &'s ChunkSet,

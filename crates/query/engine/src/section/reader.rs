@@ -41,10 +41,10 @@ pub struct TagSection {
     pub(super) name: Box<str>,
     header: Header,
     pub(super) entries: Vec<Entry>,
-    /// Where the checksums of pages start.
+    /// The offset in `bytes` of the page checksums.
     pub(super) crcs: usize,
     pub(super) checks: Checks,
-    /// Per chunk, the index of its presence container.
+    /// Per chunk, the rank index of its presence container, built on first use.
     pub(super) ranks: Vec<OnceLock<RankIndex>>,
     dictionary: OnceLock<Arc<Dictionary>>,
     texts: OnceLock<Arc<TextDictionary>>,
@@ -114,7 +114,8 @@ impl TagSection {
         }
     }
 
-    /// The section with other chunks, and with more strings as in [`Dictionary::with`].
+    /// An updated copy of the section, whose chunks are `overlay` and whose dictionary also has the
+    /// `added` strings, numbered as in [`Dictionary::with`].
     pub(super) fn with_overlay(
         &self,
         population: u32,
@@ -210,8 +211,8 @@ impl TagSection {
         })
     }
 
-    /// The minimum and the maximum raw value, which [`Self::all_bounds`] may only enclose. For
-    /// dictionary codes, which have no order, it returns those bounds.
+    /// The exact minimum and maximum raw value; [`Self::all_bounds`] may be looser after an update.
+    /// For a tag of strings, it returns the bounds of the codes without tightening them.
     ///
     /// # Errors
     /// [`Error::Corrupt`].
@@ -294,7 +295,8 @@ impl TagSection {
         }
     }
 
-    /// Whether an update has added strings to a text tag, whose codes then have no order.
+    /// Whether an update has added strings to a text tag, so that its codes no longer sort like
+    /// them.
     pub(crate) fn has_added_texts(&self) -> bool {
         self.texts
             .get()

@@ -7,18 +7,19 @@ use tagma_core::{Value, limits::TOP_VALUES_PER_SHARD};
 pub struct SectionStats {
     /// People with a value.
     pub rows: u64,
-    /// Smallest value, of numbers, dates and timestamps.
+    /// The minimum value. Only for numbers, dates and timestamps.
     pub min: Option<Value>,
-    /// Greatest value, of numbers, dates and timestamps.
+    /// The maximum value. Only for numbers, dates and timestamps.
     pub max: Option<Value>,
     /// The exact number of distinct values, or of a set's strings. Only for bools and strings.
     pub distinct: Option<u64>,
     /// The most frequent values of a category or bool, or strings of a set, with their numbers of
     /// people. At most [`TOP_VALUES_PER_SHARD`], by descending count and then by value.
     pub top: Vec<(Value, u64)>,
-    /// Sum of int and decimal, in units of the last digit.
+    /// The sum of the values, unscaled. Only for ints and decimals.
     pub sum: Option<i128>,
-    /// People whom the writer omitted because their value does not fit. It is not in the section.
+    /// The number of people whom the caller omitted because their value does not fit the tag's
+    /// kind. The builder leaves it 0.
     pub unfit: u64,
 }
 

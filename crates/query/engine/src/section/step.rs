@@ -13,7 +13,8 @@ impl Step {
     /// `value` is at least 1.
     pub(super) fn new(value: u64) -> Self {
         let odd = value >> value.trailing_zeros();
-        // An odd number is its own inverse in three bits, and each Newton iteration doubles them.
+        // An odd number is its own inverse modulo 8, and each Newton iteration doubles the correct
+        // bits.
         let inverse = (0..5).fold(odd, |inverse, _| {
             inverse.wrapping_mul(2_u64.wrapping_sub(odd.wrapping_mul(inverse)))
         });

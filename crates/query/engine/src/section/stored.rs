@@ -68,7 +68,7 @@ impl<'a> StoredChunk<'a> {
         Ok(TagSection::of_chunk(section.kind(), len, entry, bytes))
     }
 
-    /// The people of every value, if the chunk has that index.
+    /// The chunk's value index (the people of each value), if it has one.
     pub(crate) fn value_index(self) -> Result<Option<ValueIndex<'a>>, Error> {
         let Self { section, chunk } = self;
         let has_lists = matches!(section.kind(), TagKind::Category | TagKind::Set);

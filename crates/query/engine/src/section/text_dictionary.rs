@@ -16,10 +16,11 @@ use super::Dictionary;
 /// Strings per block. A block is decoded sequentially.
 const BLOCK_TEXTS: usize = 16;
 
-/// The maximum bytes of a section's strings, duplicates included. It keeps the block below 4 GiB.
+/// The maximum bytes of a section's strings, duplicates included. It keeps the encoded dictionary
+/// below 4 GiB.
 pub(super) const COLLECTED_BYTES_MAX: u64 = 1 << 31;
 
-/// Collects the texts of people while a section is written.
+/// Collects each person's string while the section of a text tag is written.
 #[derive(Debug, Default)]
 pub(super) struct TextCollector {
     ordinals: Vec<u32>,
@@ -30,9 +31,9 @@ pub(super) struct TextCollector {
 
 /// The result of sorting the collected strings.
 pub(super) struct Ranked {
-    /// Ordinals as they were collected, each with the code of its text.
+    /// The ordinals in the order in which they were collected, each with the code of its string.
     pub(super) codes: Vec<(u32, u32)>,
-    /// Number of different texts.
+    /// The number of distinct strings.
     pub(super) texts: u32,
     /// The encoded dictionary.
     pub(super) block: Vec<u8>,
@@ -61,7 +62,7 @@ impl TextCollector {
         &self.bytes[start as usize..self.ends[index] as usize]
     }
 
-    /// Sorts the texts and writes the dictionary.
+    /// Sorts the strings, assigns their codes and encodes the dictionary.
     pub(super) fn ranked(self) -> Ranked {
         let mut order: Vec<u32> = (0..self.ends.len() as u32).collect();
         order.sort_unstable_by(|a, b| self.text(*a).cmp(self.text(*b)));
@@ -80,7 +81,7 @@ impl TextCollector {
     }
 }
 
-/// Writes sorted texts.
+/// Encodes sorted strings as front-coded blocks.
 #[derive(Default)]
 struct Writer<'a> {
     texts: u32,
@@ -146,7 +147,7 @@ fn take_number(bytes: &mut &[u8]) -> Option<usize> {
     None
 }
 
-/// Reads the texts of a block, one after another.
+/// Decodes the strings of one block in order.
 #[derive(Default)]
 struct Walk<'a> {
     rest: &'a [u8],
@@ -181,7 +182,7 @@ pub struct TextDictionary {
 }
 
 impl TextDictionary {
-    /// Reads the block of `len` texts, checking all that later reading relies on.
+    /// Decodes a dictionary of `len` strings, and validates everything that later reads rely on.
     pub(super) fn decode(block: &Bytes, len: u32) -> Result<Self, &'static str> {
         let table = (len as usize).div_ceil(BLOCK_TEXTS) * 4;
         let ends = block.get(..table).ok_or("too short for its strings")?;
@@ -196,7 +197,7 @@ impl TextDictionary {
         Ok(dictionary)
     }
 
-    /// The same with more strings, as in [`Dictionary::with`].
+    /// A copy that also has the `added` strings, numbered as in [`Dictionary::with`].
     pub(super) fn with(&self, added: &BTreeMap<String, u32>) -> Self {
         Self {
             len: self.len,
@@ -262,7 +263,7 @@ impl TextDictionary {
             .get(start as usize..*self.ends.get(block)? as usize)
     }
 
-    /// The codes of the texts in a block.
+    /// The codes of the strings in a block.
     fn codes(&self, block: usize) -> Range<u32> {
         let first = (block * BLOCK_TEXTS) as u32;
         first..self.len.min(first.saturating_add(BLOCK_TEXTS as u32))
@@ -275,17 +276,17 @@ impl TextDictionary {
         }
     }
 
-    /// Number of texts.
+    /// The number of strings, including those that updates added.
     pub fn len(&self) -> u32 {
         self.len + self.added.len() as u32
     }
 
-    /// Whether there is no text.
+    /// Whether it has no strings.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The text of a code.
+    /// The string that has this code, if any.
     pub fn text(&self, code: u32) -> Option<String> {
         if code >= self.len {
             return self.added.text(code - self.len).map(str::to_owned);
@@ -297,7 +298,7 @@ impl TextDictionary {
         String::from_utf8(walk.text).ok()
     }
 
-    /// Calls `visit` for every text with its code: the sorted ones in order, then the added ones.
+    /// Calls `visit` for every string with its code: the sorted ones in order, then the added ones.
     pub fn each(&self, visit: &mut dyn FnMut(&str, u32)) {
         for block in 0..self.ends.len() {
             let mut walk = self.walk(block);
@@ -314,8 +315,8 @@ impl TextDictionary {
         }
     }
 
-    /// Number of sorted texts that are smaller than this one, as UTF-8 bytes, and whether it is
-    /// among them: then that number is its code.
+    /// The number of sorted strings that are smaller than `text` as UTF-8 bytes, and whether `text`
+    /// is itself a sorted string. If so, that number is its code.
     pub(crate) fn place(&self, text: &str) -> (u32, bool) {
         let wanted = text.as_bytes();
         let place = self.first_beyond(|text| text < wanted);
@@ -410,7 +411,7 @@ mod tests {
             .map(|n| format!("https://example.com/people/{n:06}"))
             .collect();
         let (_, ranked) = dictionary(&texts);
-        // Of 33 bytes a text, one in sixteen is stored whole.
+        // Each string has 33 bytes, but only one in sixteen is stored in full.
         assert!(ranked.block.len() < 1_600 * 7, "{}", ranked.block.len());
     }
 }

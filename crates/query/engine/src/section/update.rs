@@ -1,4 +1,4 @@
-//! The next state of a tag in which only some people's values differ, as for a live tag.
+//! Derives the next state of a tag section by changing some people's values, as for a live tag.
 //!
 //! The work is proportional to the changes: they become patches on chunks that both states share
 //! (see `overlay.rs`). New strings get the next codes, and unused ones stay in the dictionary until
@@ -16,16 +16,16 @@ use super::{
 };
 use crate::chunk::{chunk_count, chunk_len, split};
 
-/// A section is rewritten when this many strings, and a 32nd of the stored ones, have been added.
+/// A section is rewritten once the added strings exceed this number plus a 32nd of the stored ones.
 const ADDED_STRINGS_MAX: usize = 65_536;
 
-/// Changes values of a section, in ascending order of ordinals. The section itself stays as it is.
+/// Builds an updated copy of a section from new values, given in ascending order of ordinals.
 #[derive(Debug)]
 pub struct SectionUpdate<'a> {
     base: &'a Arc<TagSection>,
     population: u32,
     last: Option<u32>,
-    /// The chunk of the last ordinal.
+    /// The chunk of the person who was set last.
     current: Option<CurrentChunk<'a>>,
     /// The earlier chunks that have changed, by number.
     changed: Vec<(u32, OverlayChunk)>,
@@ -66,8 +66,8 @@ impl<'a> SectionUpdate<'a> {
         })
     }
 
-    /// Sets a person's value, and returns whether it was a different one. NULL and an empty set
-    /// remove the value.
+    /// Sets a person's value, and returns whether it differs from the old one. NULL and an empty
+    /// set remove the value.
     ///
     /// # Errors
     /// Those of [`super::SectionBuilder::push`], and [`Error::Corrupt`]. The update must not be
@@ -126,7 +126,8 @@ impl<'a> SectionUpdate<'a> {
         Ok(Arc::new(next))
     }
 
-    /// Moves on to a person: fills `old`, and clears `new`.
+    /// Validates the next ordinal, reads that person's current raw values into `old`, and clears
+    /// `new`.
     fn read(&mut self, ordinal: u32) -> Result<(), Error> {
         let population = self.population;
         match self.last.replace(ordinal) {

@@ -12,7 +12,7 @@ use crate::chunk::{ARRAY_POSITIONS_MAX, Container, ContainerForm, encode_positio
 
 const ENTRY_BYTES: usize = 12;
 
-/// A category gets an index only if a chunk's values have this many people on average.
+/// A category's chunk gets an index only if it has at least this many people per value on average.
 pub(super) const PEOPLE_PER_VALUE_MIN: usize = 32;
 
 /// Bits of a code that one pass of the radix sort orders.
@@ -81,8 +81,8 @@ impl<'a> ValueIndex<'a> {
         })
     }
 
-    /// Checks everything that reading relies on: order, bounds, each list, `listed` people in all
-    /// lists together.
+    /// Validates what reads rely on: the codes ascend, each container is valid, and the containers
+    /// have `listed` people in total.
     pub(super) fn check(&self, listed: u32) -> Option<()> {
         let mut total = 0_u32;
         let mut before: Option<u32> = None;
@@ -119,7 +119,7 @@ impl<'a> ValueIndex<'a> {
         })
     }
 
-    /// Number of people and their list, for the values whose code lies in `low..=high`.
+    /// For each value whose code is in `low..=high`: the number of its people, and their set.
     pub fn lists(&self, low: u32, high: u32) -> impl Iterator<Item = (u32, Container<'a>)> + '_ {
         let code = |entry: &[u8; ENTRY_BYTES]| u32::from_le_bytes(read(entry, 0));
         // If the chunk has every code up to `low`, no search is needed.

@@ -169,7 +169,8 @@ pub(crate) fn updated_section(
         old.insert(ordinal, earlier);
         changed.insert(ordinal);
     }
-    // The extremes are often new, too, and so are their strings.
+    // The people who have the minimum or maximum often get it only by update, so that updates also
+    // widen the bounds and add strings.
     for extreme in [model.values().min(), model.values().max()] {
         if random.one_in(2) {
             let holders = model.iter().filter(|(_, own)| Some(*own) == extreme);

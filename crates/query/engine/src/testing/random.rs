@@ -25,7 +25,7 @@ impl Random {
         self.next() % end
     }
 
-    /// True once in `n`.
+    /// True with probability `1 / n`.
     pub(crate) fn one_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }

@@ -18,10 +18,10 @@ use crate::kernel::{self, LISTED_WORDS, PositionList};
 const HEADER_BYTES: usize = 14;
 const PADDING_BYTES: usize = 8;
 
-/// Wider values may span nine bytes, so they are stored with 64 bits.
+/// The maximum packed width. Wider values could span nine bytes, so they are stored with 64 bits.
 const PACKED_BITS_MAX: u32 = 56;
 
-/// Rows in ascending order of their people.
+/// A block of the timeline index: the person, time and event code of rows, sorted by person.
 #[derive(Debug, Clone, Copy)]
 pub struct Block<'a> {
     pub(super) positions: &'a [[u8; 2]],
@@ -33,14 +33,15 @@ pub struct Block<'a> {
 
 #[derive(Debug, Clone, Copy)]
 struct Packed<'a> {
-    /// Extends to the end of the block.
+    /// The bytes from the first value to the end of the block, whose padding allows eight-byte
+    /// loads.
     bytes: &'a [u8],
     bits: usize,
     mask: u64,
 }
 
 impl<'a> Packed<'a> {
-    /// The first `rows` values of `bytes`, and the bytes after them.
+    /// Splits off `rows` packed values of `bits` bits, and returns them with the remaining bytes.
     fn split(bytes: &'a [u8], bits: u8, rows: usize) -> Option<(Self, &'a [u8])> {
         let mask = match u32::from(bits) {
             0..=PACKED_BITS_MAX => (1 << bits) - 1,
@@ -95,7 +96,7 @@ impl<'a> Block<'a> {
         Vec::from_iter(positions.map(|own| u32::from(u16::from_le_bytes(*own))))
     }
 
-    /// Adds the people of `rows`, which are distinct, to a set.
+    /// Adds the people of `rows`, which are distinct row numbers of the block, to `people`.
     pub fn add_people(&self, rows: &[u32], people: &mut ChunkSet) {
         let position = |row: &u32| self.position(*row as usize);
         if rows.len() == self.positions.len() {

@@ -1,4 +1,5 @@
-//! Narrows the rows of a range of people to those near a row of every [`Anchor`].
+//! Narrows the rows of a range of people to those close in time to a row of every [`Anchor`], a
+//! condition that a match must include.
 //!
 //! Each person has one word, whose bits are time buckets. Anchors are applied one after the other:
 //! the anchor's rows that are in a marked bucket mark the buckets around them, and only buckets
@@ -11,7 +12,8 @@ use tagma_core::segment::Anchor;
 
 use super::block::Block;
 
-/// The marked buckets and the remaining rows. The buffers are reused for every range.
+/// The marked time buckets of a range of people, and the rows that are still in them. The buffers
+/// are reused for every range.
 #[derive(Debug, Default)]
 pub(super) struct Candidates {
     positions: Range<u32>,
@@ -19,9 +21,10 @@ pub(super) struct Candidates {
     shift: u32,
     /// The marked buckets of each person of the range, one bit per bucket.
     buckets: Vec<u64>,
-    /// The marks of the current anchor.
+    /// The buckets that the current anchor has marked so far, per person.
     next: Vec<u64>,
-    /// Row numbers of blocks, of which the first `used` belong to this range.
+    /// The numbers of the remaining rows, block after block. Only the first `used` entries are
+    /// valid.
     rows: Vec<u32>,
     used: usize,
     /// By block: its part of `rows`, once it has been scanned.
@@ -33,7 +36,8 @@ impl Candidates {
     /// candidates.
     pub(super) fn reset(&mut self, positions: Range<u32>, anchors: &[Anchor], blocks: usize) {
         let reach = |anchor: &Anchor| anchor.before.saturating_add(anchor.after);
-        // No anchor reaches more than nine buckets, or all 16 that the largest shift leaves.
+        // Buckets are so wide that an anchor row marks at most nine. With the largest shift, it may
+        // mark all 16 that exist.
         self.shift = anchors.iter().map(reach).fold(4, i64::max).ilog2() - 2;
         self.buckets.clear();
         self.buckets.resize(positions.len(), u64::MAX);
@@ -42,7 +46,7 @@ impl Candidates {
         (self.positions, self.used) = (positions, 0);
     }
 
-    /// Starts to collect the marks of an anchor.
+    /// Starts to collect the time buckets that the rows of the next anchor mark.
     pub(super) fn start_anchor(&mut self) {
         self.next.clear();
         self.next.resize(self.buckets.len(), 0);
@@ -101,7 +105,7 @@ impl Candidates {
             let (all, start) = (block.rows_of(self.positions.clone()), self.used);
             self.rows.resize(self.rows.len().max(start + all.len()), 0);
             let (slots, mut count) = (&mut self.rows[start..], 0_usize);
-            // Most people have no mark, and their times need not be unpacked.
+            // Most people have no marked bucket, so their rows' times need not be unpacked.
             for (row, position) in all.clone().zip(&block.positions[all]) {
                 slots[count] = row as u32;
                 count = count.wrapping_add(usize::from(marks(u16::from_le_bytes(*position)) != 0));

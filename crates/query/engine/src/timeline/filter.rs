@@ -41,7 +41,7 @@ impl TimeRange {
     }
 }
 
-/// What one query selects from the blocks of one section.
+/// Which rows one query selects from the timeline blocks of one section, by event code and time.
 #[derive(Debug, Clone)]
 pub struct RowFilter {
     /// By event code: 0, or [`Self::SELECTED`] with the bits of the conditions that the event
@@ -54,7 +54,8 @@ pub struct RowFilter {
 }
 
 impl RowFilter {
-    /// Marks a selected event. No condition of a sequence or funnel has this bit.
+    /// The bit of `by_code` that marks a selected event. No condition of a sequence or funnel uses
+    /// it.
     pub const SELECTED: u64 = 1 << 62;
 
     /// Replaces `selected` with those of `rows` that pass.
@@ -82,7 +83,7 @@ impl RowFilter {
         self.by_code.get(code).copied().unwrap_or(0)
     }
 
-    /// The conditions that a row satisfies; `None` if it is not selected.
+    /// The bits of the conditions that a row satisfies; `None` if the row is not selected.
     #[inline]
     pub(super) fn conditions(&self, code: usize, time: i64) -> Option<u64> {
         let mut conditions = self.of_code(code);

@@ -1,4 +1,5 @@
-//! Finds a sequence or funnel for all people of a chunk, from indexed and from scanned rows.
+//! Finds a sequence or funnel for all people of a chunk, from rows of the timeline index and from
+//! rows that a table scan supplies.
 //!
 //! Sorting is the main cost, so [`Candidates`] drops most rows first.
 
@@ -18,10 +19,10 @@ const RANGE_ROWS: usize = 65_536;
 /// The maximum number of people searched together, so that per-person arrays stay in the cache.
 const RANGE_PEOPLE: u32 = 8_192;
 
-/// The maximum number of anchors that are applied. Each costs a pass over the people.
+/// The maximum number of [`Anchor`]s used to drop rows. Each costs a pass over the people.
 const ANCHORS_MAX: usize = 4;
 
-/// Scanned rows whose memory is kept for the next chunk.
+/// The maximum capacity, in rows, that the buffers of scanned rows keep between chunks.
 const KEPT_ROWS: usize = 1 << 20;
 
 /// For a person with many rows, this many of the earliest are searched first.
@@ -30,9 +31,9 @@ const FIRST_ROWS: usize = 64;
 /// What is searched for in one person's rows.
 #[derive(Debug, Clone)]
 pub enum Matcher {
-    /// Level 1 is a match.
+    /// A sequence pattern. A person's level is 1 if it matches, else 0.
     Sequence(SequenceSearch),
-    /// The level is the number of steps reached.
+    /// A funnel. A person's level is the number of steps reached.
     Funnel(FunnelSearch),
 }
 
@@ -41,26 +42,26 @@ pub enum Matcher {
 pub struct IndexedRows<'a> {
     /// The rows.
     pub block: Block<'a>,
-    /// It must not select rows without a time.
+    /// The query's filter for the block. It must not select rows without a time.
     pub filter: &'a RowFilter,
 }
 
-/// One sequence or funnel, with the scanned rows of the current chunk.
+/// The search for one sequence or funnel, with the current chunk's rows from table scans.
 #[derive(Debug)]
 pub struct TimelineSearch {
     matcher: Matcher,
-    /// Lower levels are reported as 0.
+    /// The lowest level that is reported. People with a lower one keep level 0.
     min_level: u8,
     /// Whether rows that satisfy no condition take part in the search.
     sees_others: bool,
-    /// The rarest first.
+    /// The conditions that a match must include, in the order in which they are used to drop rows.
     anchors: Vec<Anchor>,
     scanned: Vec<Row>,
     /// The position of each scanned row's person.
     positions: Vec<u16>,
-    /// The scanned rows at which `positions` descends.
+    /// The indexes at which `positions` decreases, which divide the scanned rows into sorted runs.
     breaks: Vec<usize>,
-    /// The conditions and the level of the last person with a single row.
+    /// A cache for people with a single row: the conditions of the last such row, and its level.
     single_row: Option<(u64, u8)>,
 }
 
@@ -69,7 +70,7 @@ impl Matcher {
     pub fn max_level(&self) -> u8 {
         match self {
             Self::Sequence(_) => 1,
-            // At most 32.
+            // A funnel has at most 32 steps, so the cast is exact.
             Self::Funnel(funnel) => funnel.steps() as u8,
         }
     }
@@ -81,7 +82,7 @@ impl Matcher {
         }
     }
 
-    /// The level of rows that are in order.
+    /// The level that one person reaches with `rows`, which are in time order.
     fn level(&mut self, rows: &[Row], moments: &mut Vec<Moment>) -> u8 {
         moments.clear();
         moments.extend(rows.iter().map(|row| row.moment));
@@ -96,10 +97,12 @@ impl Matcher {
         }
     }
 
-    /// Sorts one person's rows by time and returns their level; `None` if it depends on arrival.
+    /// Sorts one person's rows by time and returns the level; `None` if it may depend on the `_seq`
+    /// order of simultaneous rows.
     fn level_by_time(&mut self, rows: &mut [Row], moments: &mut Vec<Moment>) -> Option<u8> {
         let time = |row: &Row| row.moment.time;
-        // Very active people usually finish early, and then the rest needs no sorting.
+        // Very active people usually reach the top level early, and then their later rows need no
+        // sorting.
         let mut count = FIRST_ROWS;
         while count * 4 <= rows.len() {
             let (first, next, _) = rows.select_nth_unstable_by_key(count, time);
@@ -141,7 +144,8 @@ impl TimelineSearch {
         self.anchors.sort_by_key(|anchor| rows(anchor.condition));
     }
 
-    /// Adds `rows` of a scanned batch. The other slices have one element per row of the batch.
+    /// Adds `rows` of a scanned batch. The other slices have one element per row of the batch;
+    /// `arrivals` has the `_seq` numbers.
     pub fn add_scanned(
         &mut self,
         rows: &[u32],
@@ -201,7 +205,7 @@ impl TimelineSearch {
     }
 
     /// Sets the `levels` of the people at `positions`, and adds those who have one to `matched`.
-    /// People whose level depends on arrival are left to [`Self::finish_tied`].
+    /// People with simultaneous rows that `_seq` must order are left to [`Self::finish_tied`].
     pub fn search(
         &mut self,
         indexed: &[IndexedRows<'_>],
@@ -231,7 +235,8 @@ impl TimelineSearch {
         }
     }
 
-    /// Completes [`Self::search`] after the arrivals of [`Workspace::tied_rows`] were set.
+    /// Completes [`Self::search`] once the caller has set the `_seq` of each
+    /// [`Workspace::tied_rows`] row.
     pub fn finish_tied(
         &mut self,
         space: &mut Workspace,
@@ -276,7 +281,7 @@ impl TimelineSearch {
         }
     }
 
-    /// The scanned rows of the people at `positions`.
+    /// The index ranges in `scanned` that have the rows of the people at `positions`.
     fn scanned_of(&self, positions: Range<u32>) -> impl Iterator<Item = Range<usize>> + '_ {
         let starts = [0].into_iter().chain(self.breaks.iter().copied());
         let ends = self.breaks.iter().copied().chain([self.positions.len()]);
@@ -286,7 +291,7 @@ impl TimelineSearch {
         })
     }
 
-    /// Keeps the candidates that are near a row of `anchor`.
+    /// Keeps only the time buckets of `candidates` that are near a row of `anchor`.
     fn apply(
         &self,
         anchor: Anchor,
@@ -314,7 +319,8 @@ impl TimelineSearch {
         candidates.finish_anchor();
     }
 
-    /// Collects the rows that are in a marked bucket of their person.
+    /// Collects into `space` the selected rows that are in a time bucket that `candidates` has
+    /// kept.
     fn gather(&self, indexed: &[IndexedRows<'_>], positions: &Range<u32>, space: &mut Workspace) {
         space.gathered.clear();
         space.owners.clear();

@@ -115,7 +115,8 @@ fn random_matcher(random: &mut Random) -> (Matcher, bool) {
     (Matcher::Funnel(funnel), rule.sees_others())
 }
 
-/// Three blocks and two scanned batches. The first people have most of the rows.
+/// Random events in five parts: three for index blocks, and two for scanned batches. The first
+/// people have most of the rows.
 fn random_parts(random: &mut Random, rows: i64) -> Vec<Vec<Event>> {
     let mut parts = vec![Vec::new(); 5];
     let seconds = *random.pick(&[20, 400, 20_000]);

@@ -8,32 +8,32 @@ use tagma_core::segment::Moment;
 
 use super::candidates::Candidates;
 
-/// A row that takes part in a search.
+/// A row that takes part in the search for a sequence or funnel.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Row {
     pub(super) moment: Moment,
-    /// Its `_seq`. Until that is read for a row of the index, a negative value from
-    /// [`Row::unread_arrival`].
+    /// The row's `_seq`. For a row of the timeline index, it is the negative value from
+    /// [`Row::unread_arrival`] until the `_seq` has been read.
     pub(super) arrival: i64,
 }
 
 impl Row {
-    /// Identifies a row by the number of its block and its number there.
+    /// A negative placeholder for an unread `_seq`, which encodes the row's block and number there.
     #[inline]
     pub(super) fn unread_arrival(block: usize, row: u32) -> i64 {
         !(((block as i64) << 32) | i64::from(row))
     }
 }
 
-/// A row of the index that has the same time as another row of its person, so that arrival decides
-/// their order.
+/// A row of the timeline index that has the same time as another row of its person, so that their
+/// `_seq` numbers decide their order.
 #[derive(Debug)]
 pub struct TiedRow<'a> {
     /// The number of its block among those searched.
     pub block: usize,
     /// Its number in the block.
     pub row: usize,
-    /// To be set to its `_seq`.
+    /// The caller must set this to the row's `_seq`.
     pub arrival: &'a mut i64,
 }
 
@@ -41,15 +41,16 @@ pub struct TiedRow<'a> {
 #[derive(Debug, Default)]
 pub struct Workspace {
     pub(super) candidates: Candidates,
-    /// The rows near the anchors, and the place of each one's person in the range.
+    /// The rows that remain candidates. `owners` has each one's person, as an offset in the range.
     pub(super) gathered: Vec<Row>,
     pub(super) owners: Vec<u16>,
-    /// The places of people who have such rows, in the order of `grouped`.
+    /// The offsets in the range of the people who have such rows, in the order of `grouped`.
     pub(super) people: Vec<u16>,
-    /// By place: where the person's rows end in `grouped`.
+    /// For each offset in the range, where that person's rows end in `grouped`.
     pub(super) ends: Vec<u32>,
     pub(super) grouped: Vec<Row>,
-    /// People whose result depends on arrival: position in the chunk, and rows in `grouped`.
+    /// The people whose simultaneous rows must be ordered by `_seq`: each one's position in the
+    /// chunk, and rows in `grouped`.
     pub(super) tied: Vec<(u16, Range<usize>)>,
     pub(super) moments: Vec<Moment>,
 }
@@ -62,7 +63,7 @@ impl Workspace {
             + rows * (2 * size_of::<Row>() + size_of::<Moment>() + indexes)
     }
 
-    /// The rows whose arrival [`super::TimelineSearch::finish_tied`] needs.
+    /// The rows whose `_seq` the caller must read before [`super::TimelineSearch::finish_tied`].
     pub fn tied_rows(&mut self) -> Vec<TiedRow<'_>> {
         let mut tied = Vec::new();
         let (mut rest, mut offset) = (self.grouped.as_mut_slice(), 0);

@@ -20,7 +20,8 @@ pub fn changed(answers: &[Answer]) -> Vec<Violation> {
     wrong
 }
 
-/// Results of linearizable queries from an index before an already acknowledged write.
+/// Finds linearizable queries that were evaluated at a log index before a write that had already
+/// been acknowledged.
 pub fn stale(answers: &[Answer]) -> Vec<Violation> {
     let old = answers
         .iter()

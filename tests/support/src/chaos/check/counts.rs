@@ -1,4 +1,5 @@
-//! Checks every count against a brute-force computation from the rows up to its index.
+//! Checks every count query's result against a brute-force computation from the rows acknowledged
+//! up to its log index.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +43,7 @@ pub fn miscounted(
     wrong.collect()
 }
 
-/// People with at least 1, 2, … rows.
+/// Entry `n` is the number of people who have at least `n + 1` rows.
 type Tally = Vec<u64>;
 
 /// How many people have at least `rows` rows; `rows` is at least 1.
@@ -51,7 +52,7 @@ fn people(tally: &Tally, rows: u32) -> u64 {
     tally.get(place).copied().unwrap_or(0)
 }
 
-/// The tally at each of the indexes.
+/// The [`Tally`] at each of `indexes`. `taken` has the acknowledged requests, sorted by log index.
 fn tallies(taken: &[(u64, &Request)], mut indexes: Vec<u64>) -> BTreeMap<u64, Tally> {
     indexes.sort_unstable();
     indexes.dedup();

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::Violation;
 use crate::chaos::history::{Fate, Request};
 
-/// The rows that the table has of one request.
+/// A summary of the rows of one write request that were found in the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Found {
-    /// Rows.
+    /// The number of rows, including duplicates.
     pub rows: u64,
     /// The number of distinct row numbers.
     pub different: u64,

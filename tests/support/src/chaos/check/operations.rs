@@ -110,12 +110,12 @@ fn flip(taken: &mut [u64], operation: usize) {
 /// The list's sentinel, before the first event and after the last.
 const HEAD: usize = 0;
 
-/// The event of an operation's call.
+/// The list node of an operation's call.
 fn call(operation: usize) -> usize {
     2 * operation + 1
 }
 
-/// The event of its return.
+/// The list node of an operation's return.
 fn end(operation: usize) -> usize {
     2 * operation + 2
 }
@@ -154,7 +154,7 @@ impl Line {
         self.after[event]
     }
 
-    /// The number of an event's operation, and whether the event is its call.
+    /// The number of a list node's operation, and whether the node is its call.
     fn event(&self, event: usize) -> (usize, bool) {
         ((event - 1) / 2, event % 2 == 1)
     }

@@ -96,7 +96,7 @@ fn impossible_histories_are_told() {
         vec![write(0, 1, 1), read(2, 3, 9)],
         // An old value after a newer one was written.
         vec![write(0, 1, 1), write(2, 3, 2), read(4, 5, 1)],
-        // Back to the old value although the new one was seen.
+        // A read returns the old value after an earlier read returned the new one.
         vec![write(0, 1, 1), write(2, 9, 2), read(3, 4, 2), read(5, 6, 1)],
         // Readers do not agree on the order.
         vec![

@@ -7,9 +7,9 @@ use crate::chaos::history::{Answer, Question, Reign, Request};
 /// A broken guarantee.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Violation {
-    /// Acknowledged rows are not all there.
+    /// Some rows of an acknowledged request are missing. The number is how many rows were found.
     Lost(Request, u64),
-    /// Rows are there more than once.
+    /// Some rows of a request are stored more than once. The number is how many rows were found.
     Doubled(Request, u64),
     /// Rows exist of a rejected request, or of only part of an unacknowledged one.
     Phantom(Request, u64),
@@ -17,7 +17,8 @@ pub enum Violation {
     Unsent(u32, u32),
     /// A writer got inconsistent responses about a request; the string describes them.
     Contradicted(Request, String),
-    /// A query returned a different count at the same index and `as_of`.
+    /// A repeated query returned a different count at the same index and `as_of`: the first result,
+    /// and the later count.
     Changed(Answer, u64),
     /// A linearizable query was evaluated at an index before an already acknowledged write.
     Stale(Answer),
@@ -30,11 +31,12 @@ pub enum Violation {
     /// A random expression's result differs from the oracle's: the query, the response, and the
     /// expected count.
     Differs(String, String, u64),
-    /// A worker resumed after its shards were reassigned, and one of its writes was accepted.
+    /// A paused worker resumed after its shards were reassigned, and still got a manifest
+    /// committed.
     Accepted(String),
     /// Two workers owned a shard under one epoch: one's ownership, and the other's name.
     TwoWriters(Reign, String),
-    /// A client's request was rejected for a reason that no fault explains.
+    /// A client stopped with an error that no fault explains, such as a rejected request.
     Refused(String),
     /// The cluster did not recover after a fault; the string says what was still missing.
     NotHealed(String),

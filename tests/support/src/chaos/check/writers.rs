@@ -1,4 +1,4 @@
-//! A shard has one writer under each of its epochs.
+//! Checks that a shard has only one owner under each of its epochs.
 
 use std::collections::BTreeSet;
 

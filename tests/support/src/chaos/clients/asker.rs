@@ -1,4 +1,5 @@
-//! A client that counts random expressions about the cast, and compares them with the oracle.
+//! A client that counts random expressions about the cast (a fixed set of people), and compares the
+//! counts with the oracle's.
 
 use std::mem;
 use std::sync::Arc;

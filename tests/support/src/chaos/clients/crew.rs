@@ -37,7 +37,7 @@ pub(in crate::chaos) struct Crew {
 }
 
 impl Crew {
-    /// Starts all of them.
+    /// Starts every client as a task on `runtime`.
     pub(in crate::chaos) fn start(
         runtime: &Runtime,
         shared: &Arc<Shared>,

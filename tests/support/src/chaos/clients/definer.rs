@@ -31,7 +31,7 @@ use crate::chaos::visits::TAGS;
 /// Time between two operations, and before an attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(15);
 
-/// After one in this many failed attempts, a client abandons a segment write.
+/// After a failed attempt, a client abandons a segment write with a chance of one in this many.
 const ABANDON_ONE_IN: u32 = 100;
 
 /// After this many rejected retries, a change's outcome is recorded as unknown.
@@ -40,21 +40,21 @@ const REFUSALS: u32 = 200;
 /// One in this many operations is a change.
 const WRITES: u32 = 3;
 
-/// Keys of each kind.
+/// The number of saved segments, and of static lists, that the clients contend for.
 const KEYS: u32 = 8;
 
 /// A client that changes and reads definitions until the run ends.
 pub(in crate::chaos) struct Definer {
     shared: Arc<Shared>,
     number: u32,
-    /// The last value that it used, from a range that no other client uses.
+    /// The last unique value that this client used, from a range that no other client uses.
     next: u64,
     random: StdRng,
     operations: Vec<(String, Operation)>,
 }
 
 impl Definer {
-    /// Client `number`, from 1.
+    /// Creates client `number`, counting from 1.
     pub(in crate::chaos) fn new(shared: Arc<Shared>, number: u32, random: StdRng) -> Self {
         Self {
             shared,
@@ -209,7 +209,7 @@ impl Definer {
                 Outcome::Refused(error) if is_first || error.kind == ErrorKind::AlreadyExists => {
                     return Changed::Refused(error);
                 }
-                // A refusal of this attempt says nothing about those before it.
+                // The rejection of a retry does not show whether an earlier attempt took effect.
                 Outcome::Refused(_) => refusals += 1,
                 Outcome::Nothing(_) => {}
             }
@@ -245,13 +245,14 @@ enum Changed {
     Unknown,
 }
 
-/// An index that holds everything acknowledged before the call.
+/// A log index that includes everything acknowledged before the call; `None` on a transient error.
 async fn index_now(shared: &Shared, channel: GrpcChannel) -> Result<Option<u64>> {
     let answer = ask(shared, channel, Question::Everybody, true).await?;
     Ok(answer.map(|answer| answer.index))
 }
 
-/// The value of a segment: `Some(None)` if it does not exist, `None` if the call failed.
+/// The number last written to the saved segment `key`: `Some(None)` if the segment does not exist,
+/// `None` if a call failed.
 async fn segment_now(
     shared: &Shared,
     channel: GrpcChannel,
@@ -276,7 +277,7 @@ async fn segment_now(
     Ok(Some(value.transpose()?))
 }
 
-/// The size of a list, as [`segment_now`].
+/// The number of entries in the static list `key`, with the same `None` cases as [`segment_now`].
 async fn list_now(shared: &Shared, channel: GrpcChannel, key: &str) -> Result<Option<Option<u64>>> {
     let Some(index) = index_now(shared, channel.clone()).await? else {
         return Ok(None);

@@ -1,7 +1,8 @@
 //! The clients of a chaos run. They write, query and change definitions until the run ends, and
 //! record the responses.
 //!
-//! Each continues through every fault. A response that no fault explains stops it with an error.
+//! Each client continues through every fault. A response that no fault explains stops it with an
+//! error, or is recorded as a violation.
 
 mod asker;
 mod crew;

@@ -9,7 +9,7 @@ use anyhow::{Result, bail};
 use super::Lines;
 use super::waits::{Wait, Waits};
 
-/// Shared by all clients of a run.
+/// The state that all clients of a run share: connections, progress counters and the stop signal.
 #[derive(Debug)]
 pub(in crate::chaos) struct Shared {
     pub(in crate::chaos) lines: Lines,
@@ -20,9 +20,9 @@ pub(in crate::chaos) struct Shared {
     patience: Duration,
     /// When the run ended; unset while it is running.
     over: OnceLock<Instant>,
-    /// Acknowledged rows.
+    /// The number of acknowledged rows.
     rows: AtomicU64,
-    /// Operations on definitions.
+    /// The number of recorded operations on saved segments and static lists.
     operations: AtomicU64,
     /// The number of random expressions that got a response.
     expressions: AtomicU64,
@@ -120,12 +120,12 @@ impl Shared {
         self.expressions.fetch_add(1, Ordering::SeqCst);
     }
 
-    /// Acknowledged rows so far.
+    /// The number of rows acknowledged so far.
     pub(in crate::chaos) fn rows(&self) -> u64 {
         self.rows.load(Ordering::SeqCst)
     }
 
-    /// Operations on definitions so far.
+    /// The number of operations on saved segments and static lists so far.
     pub(in crate::chaos) fn operations(&self) -> u64 {
         self.operations.load(Ordering::SeqCst)
     }
@@ -159,7 +159,8 @@ impl Shared {
         longest
     }
 
-    /// The longest such gap between the start of the run and the last acknowledgement.
+    /// The longest gap without a write acknowledgement, in nanoseconds, from the start of the run
+    /// to the last acknowledgement.
     pub(in crate::chaos) fn longest_silence(&self) -> u64 {
         let last = lock(&self.acknowledgements).last().copied();
         self.silence(0, last.unwrap_or(0))

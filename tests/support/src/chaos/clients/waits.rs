@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-/// All requests that are open.
+/// The requests that clients have sent and are still retrying.
 #[derive(Debug, Default)]
 pub(in crate::chaos) struct Waits {
     open: Mutex<BTreeMap<u64, Open>>,
@@ -17,7 +17,7 @@ struct Open {
     what: String,
     since: Instant,
     attempts: u32,
-    /// Coordinators of the last attempt.
+    /// The IDs of the coordinators to which the last attempt was sent.
     asked: String,
     /// The outcome of the last completed attempt.
     heard: String,

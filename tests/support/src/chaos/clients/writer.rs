@@ -26,7 +26,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// One in this many attempts is sent twice concurrently.
 const DUPLICATE_ONE_IN: u32 = 10;
 
-/// After one in this many attempts without a response, the writer simulates a restart.
+/// After an attempt without a response, the writer simulates a restart with a chance of one in this
+/// many.
 const RESTART_ONE_IN: u32 = 4;
 
 /// A producer that writes until the run ends.
@@ -51,7 +52,7 @@ struct ProducerSession {
 }
 
 impl Writer {
-    /// Writer `number`, from 1.
+    /// Creates writer `number`, counting from 1, which sends `rows` rows per request.
     pub(in crate::chaos) fn new(
         shared: Arc<Shared>,
         number: u32,

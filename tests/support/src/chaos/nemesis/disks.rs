@@ -7,7 +7,8 @@ use anyhow::Result;
 use super::Nemesis;
 use crate::harness::wait_within;
 
-/// How many times the disk is refilled, as deleted files free space, and the longest pause between.
+/// How many times the disk is refilled, as deleted files free space, and the maximum pause between
+/// two fills.
 const FILLINGS: (u32, Duration) = (30, Duration::from_millis(100));
 
 impl Nemesis<'_> {

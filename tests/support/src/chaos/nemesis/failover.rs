@@ -24,7 +24,8 @@ impl Nemesis<'_> {
     /// Kills the leader during writes, and restarts it once a new leader accepts writes.
     pub(super) fn kill_leader(&mut self) -> Result<()> {
         self.wait_for_rows(self.shared.rows())?;
-        // Trust only a node that reports itself as leader: followers may still name the last one.
+        // Trust only a node that reports itself as leader: followers may still name a former
+        // leader.
         let leader = self.with_status("", |status| {
             let leads = status.leader != 0 && status.leader == status.node;
             leads.then(|| format!("c{}", status.leader))

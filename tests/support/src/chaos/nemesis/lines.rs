@@ -7,8 +7,8 @@ use rand::seq::SliceRandom;
 
 use super::Nemesis;
 
-/// The maximum duration of a network fault; each lasts at least half of it. That is longer than the
-/// leader's heartbeat timeout.
+/// The maximum duration of a timed network fault. Each lasts at least half of it, which is longer
+/// than the leader's heartbeat timeout.
 const CUT: Duration = Duration::from_secs(6);
 
 /// The delay added to slow connections.

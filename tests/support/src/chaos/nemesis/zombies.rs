@@ -28,7 +28,8 @@ const POINTS: [&str; 8] = [
 /// The crash points that a shard's owner reaches after its manifest was committed.
 const COMMITTED: [&str; 2] = ["flush.after_commit", "compaction.after_commit"];
 
-/// How long to wait for shards to reach a crash point, or for a worker to have an even share.
+/// How long to wait for shards to reach a crash point, or for a worker to own an even share of
+/// them.
 const GATHER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// How long to watch a resumed worker for accepted writes.
@@ -37,7 +38,8 @@ const WATCH_TIME: Duration = Duration::from_millis(700);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(25);
 
-/// The value of `TAGMA_FAILPOINTS` that lets `gates` stop a worker at any of these points.
+/// The value of `TAGMA_FAILPOINTS` that lets `gates` block a worker at any crash point in
+/// [`POINTS`] or [`COMMITTED`].
 pub(in crate::chaos) fn gate_setting(gates: &Gates) -> String {
     gates.setting(&[POINTS.as_slice(), &COMMITTED].concat())
 }
@@ -97,8 +99,8 @@ impl Nemesis<'_> {
         })
     }
 
-    /// Shuts gates and waits, up to a timeout, until all of a worker's shards are blocked: first at
-    /// a random crash point, then at the start of a flush, which every shard reaches.
+    /// Closes gates (blocking crash points) and waits, up to a timeout, until all of a worker's
+    /// shards are blocked: first at a random point, then at the start of a flush, which all reach.
     fn gather(&mut self, process: u32, shards: usize) -> Result<Vec<Gate>> {
         let mut shut = Vec::new();
         let Some(gates) = self.gates else {

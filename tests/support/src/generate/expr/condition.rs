@@ -277,7 +277,8 @@ impl Generator<'_> {
         let mut list: Vec<Literal> = (0..count)
             .map(|_| self.literal_like(&value, sort))
             .collect();
-        // A NULL changes the result mostly after NOT IN, and only where no other condition decides.
+        // A NULL in the list matters mostly for NOT IN, and other conditions often hide its effect,
+        // so it is added more often there.
         let share = match (negated, self.lags("not in with null")) {
             (true, true) => 0.7,
             (true, false) => 0.5,

@@ -92,7 +92,8 @@ impl Generator<'_> {
         }
     }
 
-    /// The number itself, or its neighbour, or with more or fewer digits after the point.
+    /// A literal near a number: the number or a neighbour, sometimes with fewer or more decimal
+    /// places.
     fn near(&mut self, unscaled: i128, scale: u8) -> Literal {
         let unscaled = match self.rng.random_range(0..8) {
             0 => unscaled.saturating_add(1),

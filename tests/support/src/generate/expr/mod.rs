@@ -1,7 +1,7 @@
 //! Generates random, well-typed segment queries about a world.
 //!
 //! Literals come from the world's own values, and a query that matches no person or every person is
-//! regenerated. `sets` generates `Expr`s; the other files generate `Scalar`s.
+//! regenerated, up to a limit. `sets` generates `Expr`s; the other files generate `Scalar`s.
 
 mod condition;
 mod literal;
@@ -35,7 +35,8 @@ const TRIES: u32 = 60;
 /// A query: an expression, its evaluation context and the oracle's result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Question {
-    /// The expression; `audit` accepts it.
+    /// The expression. Unless it is from [`Generator::failing_question`], [`World::audit`] accepts
+    /// it.
     pub expr: Expr,
     /// The log index at which it is evaluated.
     pub index: LogIndex,

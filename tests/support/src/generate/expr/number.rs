@@ -1,4 +1,4 @@
-//! Generates numbers: tags, arithmetic, days between, date parts and anniversaries.
+//! Generates numeric expressions, such as tags, arithmetic, date functions, subqueries and funnels.
 
 use rand::Rng;
 use tagma_core::segment::{ArithmeticOp, DatePart, Scalar};
@@ -93,7 +93,7 @@ impl Generator<'_> {
         Scalar::DatePart { part, value }
     }
 
-    /// A date or a timestamp.
+    /// A random date or timestamp expression.
     fn moment(&mut self, depth: usize) -> Scalar {
         if self.rng.random_bool(0.5) {
             return self.date(depth);

@@ -40,7 +40,7 @@ pub(super) const FUNNELS: [&str; 6] = [
 ];
 
 impl Generator<'_> {
-    /// `sequence` with at most `depth` levels, 2 or more.
+    /// A random `sequence` call nested at most `depth` levels deep. `depth` must be at least 2.
     pub(super) fn sequence(&mut self, depth: usize) -> Scalar {
         let rows = self.timed_rows();
         let count = self.rng.random_range(2..=3);
@@ -56,7 +56,7 @@ impl Generator<'_> {
         }))
     }
 
-    /// `funnel_step` with at most `depth` levels, 2 or more.
+    /// A random `funnel_step` call nested at most `depth` levels deep. `depth` must be at least 2.
     pub(super) fn funnel_step(&mut self, depth: usize) -> Scalar {
         let rows = self.timed_rows();
         let has_gap = self.is_drawn("funnel gap");
@@ -99,7 +99,8 @@ impl Generator<'_> {
         rows
     }
 
-    /// A pattern of `conditions` references, mostly in order, with a random item between each two.
+    /// A pattern of `conditions` items `(?N)`, mostly in order, with a random item or none between
+    /// each two.
     fn sequence_pattern(&mut self, rows: &Rows, conditions: usize) -> SequencePattern {
         let mut text = String::new();
         for place in 1..=conditions {
@@ -118,7 +119,8 @@ impl Generator<'_> {
                 Between::Time => {
                     let operator = self.pick(&["<=", "<", ">=", ">", "=="]);
                     text += &format!("(?t{operator}{})", self.seconds_between(rows));
-                    // The time constraint is still measured from the same row.
+                    // A following `.` or `.*` does not change the row from which the time is
+                    // measured.
                     text += self.pick(&["", "", ".", ".*"]);
                 }
             }

@@ -16,13 +16,14 @@ use super::{
 pub(super) const NUMBERS: [&str; 5] = ["count rows", "count", "count distinct", "sum", "avg"];
 
 impl Generator<'_> {
-    /// The feature that is covered least.
+    /// The one of `features` that the queries so far have used least.
     pub(super) fn rarest(&self, features: &[&'static str]) -> &'static str {
         let found = features.iter().min_by_key(|one| self.coverage.count(one));
         found.copied().unwrap_or("")
     }
 
-    /// A subquery that returns a value of type `sort`, with at most `depth` levels, 1 or more.
+    /// A random subquery of type `sort`, nested at most `depth` levels deep, which must be at least
+    /// 1.
     pub(super) fn subquery(&mut self, sort: Sort, depth: usize) -> Scalar {
         use Aggregate::{Avg, Count, CountDistinct, First, Last, Max, Min, Sum};
         let numbers = [
@@ -62,7 +63,7 @@ impl Generator<'_> {
         }))
     }
 
-    /// EXISTS with at most `depth` levels, 1 or more.
+    /// A random EXISTS, nested at most `depth` levels deep, which must be at least 1.
     pub(super) fn exists(&mut self, depth: usize) -> Scalar {
         let rows = self.source(false);
         self.rows = Some(rows);
@@ -119,7 +120,7 @@ impl Generator<'_> {
         })
     }
 
-    /// Whether a subquery may be drawn here.
+    /// Whether a subquery may be generated here: the world has tables, and this is not inside one.
     pub(super) fn has_rows(&self) -> bool {
         self.rows.is_none() && !self.world.tables.is_empty()
     }
@@ -168,7 +169,7 @@ impl Generator<'_> {
         })
     }
 
-    /// Compares growth, usually of two subqueries, with a number.
+    /// A random comparison of a growth ratio, usually of two subqueries, with a number.
     pub(super) fn compare_growth(&mut self, depth: usize) -> Scalar {
         let side = |generator: &mut Self| match depth > 1 && generator.rng.random_bool(0.7) {
             true => generator.subquery(Sort::Number, depth - 1),

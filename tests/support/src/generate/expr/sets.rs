@@ -17,7 +17,7 @@ enum Form {
 }
 
 impl Generator<'_> {
-    /// A set of at most that depth, 1 or more.
+    /// A random set expression nested at most `depth` levels deep, which must be at least 1.
     pub(super) fn set(&mut self, depth: usize) -> Expr {
         if depth <= 1 {
             return self.flat(depth);
@@ -69,7 +69,7 @@ impl Generator<'_> {
         self.set(depth)
     }
 
-    /// A saved segment or a list, where there is one at the index.
+    /// A reference to a random saved segment or list; `None` if none exists at the query's index.
     fn named(&mut self, form: Form) -> Option<Expr> {
         let (names, named): (_, fn(Name) -> Expr) = match form {
             Form::Segment => (self.segments(), Expr::Segment),

@@ -69,7 +69,8 @@ impl Generator<'_> {
         (Box::new(value), text)
     }
 
-    /// A pattern that the text matches: some characters as wildcards, special ones escaped.
+    /// A LIKE pattern that `text` matches: some characters become wildcards, and special ones are
+    /// escaped.
     fn pattern(&mut self, text: &[char]) -> String {
         let mut pattern = String::new();
         if self.rng.random_bool(0.3) {

@@ -93,7 +93,7 @@ impl Generator<'_> {
         }
     }
 
-    /// COALESCE of two or three; the last may be a literal.
+    /// A random COALESCE of two or three operands, the last of which is a literal.
     pub(super) fn coalesce(&mut self, sort: Sort, depth: usize) -> Scalar {
         let mut parts = vec![self.value(sort, depth - 1)];
         if self.rng.random_bool(0.4) {

@@ -35,7 +35,7 @@ pub(super) enum Aggregate {
 const HOUR: i64 = 3_600_000_000;
 
 impl Aggregate {
-    /// The statement over a column of a table.
+    /// The SQL of a tag that applies this aggregate to `column` of `table`.
     pub(super) fn sql(self, table: &str, column: &str) -> String {
         let value = match self {
             Self::Latest | Self::All => {
@@ -86,7 +86,7 @@ impl Aggregate {
     }
 }
 
-/// Texts as a set; NULL where there is none.
+/// The strings as a set value; NULL if there are none.
 fn set_of(texts: impl Iterator<Item = Value>) -> Value {
     let texts = texts.filter_map(|value| match value {
         Value::Text(text) => Some(text),

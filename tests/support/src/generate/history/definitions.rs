@@ -10,7 +10,7 @@ use super::{
 };
 use crate::oracle::SegmentDefinition;
 
-/// The documents of the identifier types and tables.
+/// The YAML documents that define the identifier types and tables.
 pub(super) fn of_tables(tables: &[Table]) -> String {
     let identifiers = [
         "identifier: crm\nnormalize: none\npriority: 1\n".to_owned(),
@@ -45,7 +45,7 @@ fn of_table(table: &Table) -> String {
     )
 }
 
-/// The documents of the tags.
+/// The YAML documents that define the tags.
 pub(super) fn of_tags(plans: &[TagPlan], tables: &[Table]) -> String {
     let document = |plan: &TagPlan| {
         let (name, kind) = (&plan.name, kind_text(plan.kind));
@@ -61,7 +61,8 @@ pub(super) fn of_tags(plans: &[TagPlan], tables: &[Table]) -> String {
     documents.join("---\n")
 }
 
-/// A tag's `rules:` or `sql:`. Half of the tags that copy an attribute column use `source:`.
+/// The YAML that defines a tag's values: `rules:`, `sql:`, or `source:` for half of the tags that
+/// copy an attribute column.
 fn origin(plan: &TagPlan, tables: &[Table]) -> String {
     match &plan.from {
         From::Rules(rules) => {
@@ -83,7 +84,7 @@ fn origin(plan: &TagPlan, tables: &[Table]) -> String {
     }
 }
 
-/// The document of a segment.
+/// The YAML document that defines a saved segment.
 pub(super) fn of_segment(name: &Name, definition: &SegmentDefinition) -> String {
     let expr = quoted(&print(&definition.expr.normalized()));
     let zone = definition.zone.map(|zone| format!("timezone: {zone}\n"));

@@ -34,25 +34,25 @@ pub struct HistoryShape {
     pub people: u32,
     /// The number of stages. Between stages, a test may restart processes.
     pub stages: u32,
-    /// Rows of one write, at most.
+    /// The maximum number of rows in one write, apart from those that create people.
     pub rows: u32,
 }
 
 /// The steps to perform, and the expected state after each.
 #[derive(Debug, Clone)]
 pub struct History {
-    /// The cluster's zone.
+    /// The cluster's time zone.
     pub zone: Tz,
     /// The tables.
     pub tables: Vec<Table>,
     /// The steps of each stage. The very first step defines the tables and tags.
     pub stages: Vec<Vec<Step>>,
-    /// People, tags and segments at the index of every change.
+    /// The expected state of people, tags, tables, segments and lists after every change.
     pub world: World,
 }
 
 impl History {
-    /// The history of a seed.
+    /// Generates a history. The same seed and shape always give the same one.
     pub fn draw(seed: u64, shape: HistoryShape) -> Self {
         let mut rng = StdRng::seed_from_u64(seed);
         let zone = random_zone(&mut rng);
@@ -83,8 +83,8 @@ enum Origin {
     Traits,
 }
 
-/// The base tags: name, kind, whether values are extreme, and source. Each kind occurs at least
-/// twice.
+/// The tags that are computed from rows: name, kind, whether values include outliers, and source.
+/// Each kind occurs at least twice.
 fn listed(scale: u8) -> [(&'static str, TagKind, bool, Origin); 20] {
     use Origin::{Facts, Traits};
     let decimal = |precision, scale| TagKind::Decimal { precision, scale };
@@ -277,7 +277,7 @@ struct Draw {
 
 impl Draw {
     fn stage(&mut self, stage: u32) -> Vec<Step> {
-        // Half of the people are there after the first stage.
+        // The first stage creates half of the people, unless it is the only one.
         let people = match stage {
             0 if self.shape.stages > 1 => self.shape.people / 2,
             0 => self.shape.people,
@@ -451,7 +451,7 @@ impl Draw {
         Step { first, change }
     }
 
-    /// Writes a static list of people, some of whom do not exist yet.
+    /// Creates or replaces a static list, some of whose people may not exist yet.
     fn keep(&mut self, number: u32) -> Step {
         let first = self.ledger.next();
         let list = named(&format!("名单_{number}"));

@@ -11,11 +11,11 @@ use tagma_core::{OneId, Value};
 pub(super) enum Everybody {
     /// The dense rank of the person's age.
     Place,
-    /// The age of those who are older than the average.
+    /// The person's age, only for those who are older than the average.
     AboveMean,
-    /// The age of the oldest quarter.
+    /// The person's age, only for those in the oldest quarter.
     Oldest,
-    /// How many people are older.
+    /// The number of people who are older than the person; no value if there are none.
     Older,
 }
 

@@ -25,7 +25,7 @@ pub fn person(number: u32) -> OneId {
 #[derive(Debug)]
 pub(super) struct Ledger {
     pub(super) world: World,
-    /// Index of the last change.
+    /// The world's index of the last change.
     last: LogIndex,
     /// For each table, its current rows of people in arrival order, with the index that added each.
     rows: Vec<Vec<(LogIndex, Row)>>,
@@ -58,7 +58,7 @@ impl Ledger {
         }
     }
 
-    /// Index of the next change.
+    /// The world's index of the next change.
     pub(super) fn next(&self) -> LogIndex {
         LogIndex(self.last.0 + 1)
     }
@@ -166,7 +166,7 @@ impl Ledger {
         people.difference(&apart).copied().collect()
     }
 
-    /// People who are merged away.
+    /// The people who are currently merged into another person.
     pub(super) fn merged_away(&self) -> Vec<OneId> {
         self.merged.keys().copied().collect()
     }
@@ -243,7 +243,7 @@ impl Ledger {
         published.expect("the tag was declared");
     }
 
-    /// Tags that have two versions or more.
+    /// The tags that can be rolled back, because they have at least two versions.
     pub(super) fn rolled_forward(&self) -> Vec<Name> {
         let tags = self.world.tags.iter();
         let many = tags.filter(|(_, tag)| tag.versions.len() > 1);

@@ -9,9 +9,9 @@ use super::rows::{crm, email};
 /// The identifiers in a list, each given as the number of its person.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listed {
-    /// People by customer number.
+    /// The people who are listed by customer number.
     pub(super) by_crm: BTreeSet<u32>,
-    /// People by email address.
+    /// The people who are listed by email address.
     pub(super) by_email: BTreeSet<u32>,
 }
 

@@ -7,7 +7,7 @@
 //! these to Tagma's log indexes.
 //!
 //! ```text
-//! History::draw(seed, shape) → setup, stages of steps, world
+//! History::draw(seed, shape) → tables, stages of steps, world
 //! ```
 
 mod aggregate;

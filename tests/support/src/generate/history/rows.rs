@@ -5,7 +5,7 @@ use tagma_core::Value;
 
 use super::table::Table;
 
-/// Microseconds of 2023-01-01.
+/// The start of the period in which events happen: 2023-01-01 UTC, in Unix microseconds.
 const START: i64 = 1_672_531_200_000_000;
 
 /// The length of the period in which events happen: four years, in microseconds.
@@ -24,14 +24,14 @@ pub enum KnownBy {
     Nobody,
 }
 
-/// A row.
+/// A generated row of a table.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Row {
-    /// Number of the person.
+    /// The number of its person, counting from 0 in order of creation.
     pub person: u32,
     /// The identifiers that it carries.
     pub known_by: KnownBy,
-    /// When, UTC microseconds.
+    /// Its time, in Unix microseconds.
     pub at: i64,
     /// A value per column of the table.
     pub values: Vec<Value>,
@@ -74,7 +74,8 @@ pub(super) struct Crowd {
 }
 
 impl Crowd {
-    /// `count` rows for one write. Up to `new` of them create people, in order of their numbers.
+    /// Generates `count` rows for one write. Up to `new` of them create people, who are numbered in
+    /// order.
     pub(super) fn rows(
         &mut self,
         table: &Table,
@@ -117,8 +118,8 @@ impl Crowd {
             true => column.source.draw(rng),
             false => Value::Null,
         };
-        // Use few distinct times, so that some of a person's rows are simultaneous or seconds
-        // apart.
+        // Half of the rows get one of three times, so that some of a person's rows are simultaneous
+        // or seconds apart.
         let at = START + rng.random_range(0..SPAN / 3_600_000_000) * 3_600_000_000;
         let at = match rng.random_bool(0.5) {
             true => START + rng.random_range(0..=2) * 1_000_000,

@@ -17,10 +17,11 @@ pub enum Way {
     Csv,
 }
 
-/// One step.
+/// One operation of a history, and its place in the oracle's world.
 #[derive(Debug, Clone)]
 pub struct Step {
-    /// Index in the world of its first change. A load has one per write, others have one.
+    /// The world's index of its first change. A load has one change per write; other steps have
+    /// one.
     pub first: LogIndex,
     /// What is done.
     pub change: Change,
@@ -31,11 +32,11 @@ pub struct Step {
 pub enum Change {
     /// These YAML documents are applied.
     Define(String),
-    /// These live tags have had their first run, which starts automatically.
+    /// The test waits for the first run of these live tags, which starts automatically.
     GoLive(Vec<Name>),
     /// Rows are loaded into a table.
     Load {
-        /// Position of the table.
+        /// The table's position in [`super::History::tables`].
         table: usize,
         /// How the rows are sent.
         way: Way,
@@ -71,7 +72,7 @@ pub enum Change {
     Undo(LogIndex),
     /// A segment is deleted.
     Delete(Name),
-    /// The values of the version before a tag's newest become its newest.
+    /// The tag is rolled back: the values of its previous version become its newest.
     RollBack(Name),
 }
 

@@ -8,12 +8,12 @@ use tagma_core::schema::{Name, TableKind, TagKind};
 use super::super::values::Source;
 use crate::oracle;
 
-/// A table.
+/// The definition of a generated table.
 #[derive(Debug, Clone)]
 pub struct Table {
     /// Its name.
     pub name: &'static str,
-    /// How its rows are read.
+    /// Its kind, which decides how its rows combine.
     pub kind: TableKind,
     /// The columns other than `at`. In a table with a key, the first is the key and the second the
     /// version.
@@ -39,7 +39,7 @@ impl Table {
     }
 }
 
-/// A column of values.
+/// A column of a generated table, with the distribution of its values.
 #[derive(Debug, Clone)]
 pub struct Column {
     /// Its name.
@@ -64,7 +64,7 @@ impl Column {
     }
 }
 
-/// A kind as tags declare it.
+/// The name of a tag kind as a YAML definition spells it.
 pub(super) fn kind_text(kind: TagKind) -> String {
     match kind {
         TagKind::Bool => "bool".to_owned(),

@@ -1,4 +1,4 @@
-//! Tags of a history: what they are computed from.
+//! The tags of a history, and what each is computed from.
 
 use tagma_core::{
     schema::{Name, TagKind},
@@ -7,7 +7,7 @@ use tagma_core::{
 
 use super::{aggregate::Aggregate, global::Everybody, table::Table};
 
-/// A tag's definition at some time.
+/// The definition of a generated tag, which a later step may replace.
 #[derive(Debug, Clone)]
 pub(super) struct TagPlan {
     pub(super) name: Name,
@@ -22,9 +22,9 @@ pub(super) struct TagPlan {
 pub(super) enum From {
     /// Rows of a table.
     Rows {
-        /// Position of the table.
+        /// The table's position in the history's tables.
         table: usize,
-        /// Position of the column.
+        /// The column's position in the table's `columns`.
         column: usize,
         /// How the column's values are aggregated.
         aggregate: Aggregate,

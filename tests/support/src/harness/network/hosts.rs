@@ -1,4 +1,4 @@
-//! Hosts with one link each to a switch.
+//! The hosts of the test network: network namespaces, each with one link to a virtual switch.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -52,7 +52,7 @@ impl Hosts {
     }
 
     /// # Errors
-    /// There is none of that name.
+    /// There is no host of that name.
     pub(super) fn get(&self, name: &str) -> Result<&Host> {
         let host = self.hosts.get(name);
         host.with_context(|| format!("there is no host {name}"))

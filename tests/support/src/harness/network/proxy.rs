@@ -13,7 +13,7 @@ use super::line::{Front, accept};
 use super::namespace::Namespace;
 use super::ways::Ways;
 
-/// Where the process of a host listens.
+/// The port on which the process of each host listens.
 const PORT: u16 = 7_700;
 
 /// The hosts and proxies of one cluster. Dropping it shuts them down.
@@ -25,7 +25,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// What a machine needs for a network, for the `skipped:` line.
+    /// What a machine needs to build a network, for the message of a test that is skipped.
     pub const NEEDS: &str = "Linux, root, network namespaces, unshare and ip";
 
     /// Builds a network with a host for each name, and runs `work` in the switch's namespace. The
@@ -54,7 +54,8 @@ impl Network {
         Self::with(&["host".to_owned()], |_| Ok(())).is_ok()
     }
 
-    /// Where the process of a host listens, and the test reaches it.
+    /// The address on which the process of host `name` listens. The test reaches it without a
+    /// proxy.
     ///
     /// # Errors
     /// There is no such host.
@@ -98,7 +99,7 @@ impl Network {
         self.ways.send_modify(|ways| ways.cut(from, to));
     }
 
-    /// Everything that `from` sends reaches `to` this much later.
+    /// Delays everything that `from` sends to `to` by `delay`.
     pub fn slow(&self, from: &str, to: &str, delay: Duration) {
         self.ways.send_modify(|ways| ways.slow(from, to, delay));
     }
@@ -113,7 +114,8 @@ impl Network {
         self.ways.send_modify(Ways::heal);
     }
 
-    /// While the link of a host is down, all packets from it and to it are lost, the test's too.
+    /// Brings a host's link up or down. While it is down, all packets to and from the host are
+    /// lost, including the test's.
     ///
     /// # Errors
     /// There is no such host.

@@ -22,7 +22,7 @@ pub(super) fn date_to_day(date: NaiveDate) -> i32 {
     date.num_days_from_ce() - EPOCH_FROM_CE
 }
 
-/// A day within years 1 to 9999.
+/// The date as days since 1970-01-01; an error outside the years 1 to 9999.
 pub(super) fn checked_day(date: NaiveDate) -> Result<i32, OracleError> {
     match date.year() {
         1..=9999 => Ok(date_to_day(date)),
@@ -30,7 +30,7 @@ pub(super) fn checked_day(date: NaiveDate) -> Result<i32, OracleError> {
     }
 }
 
-/// An instant within years 1 to 9999, UTC.
+/// Returns `micros` unchanged; an error if the instant is outside the years 1 to 9999 in UTC.
 pub(super) fn checked_instant(micros: i64) -> Result<i64, OracleError> {
     let utc = DateTime::from_timestamp_micros(micros).ok_or(OracleError::OutOfTime)?;
     match utc.year() {

@@ -66,8 +66,8 @@ impl Evaluator<'_> {
         places.iter().map(|place| people[*place]).collect()
     }
 
-    /// Evaluates a branch for the people in `asked`. In eager mode, it must also succeed for
-    /// `everybody`.
+    /// Evaluates a branch for the people in `asked`. In [`Mode::Eager`], it must also succeed for
+    /// all of `everybody`.
     pub(super) fn branch(
         &self,
         scalar: &Scalar,

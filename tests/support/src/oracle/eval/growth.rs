@@ -48,7 +48,7 @@ impl Evaluator<'_> {
         Ok(result)
     }
 
-    /// A comparison one side of which is growth.
+    /// Evaluates a comparison in which exactly one side is a growth ratio.
     pub(super) fn compare_growth(
         &self,
         op: CompareOp,

@@ -1,4 +1,4 @@
-//! Earlier versions of tags, and the steps of paths.
+//! Evaluates reads of earlier tag versions, and `path_step`.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,8 @@ struct Visit {
 }
 
 impl Evaluator<'_> {
-    /// Versions are numbered from 1 in order of publication, and never expire here.
+    /// The people's values in the chosen version of a tag. Versions are numbered from 1 in order of
+    /// publication, and never expire in the oracle.
     pub(super) fn versioned_tag(
         &self,
         name: &Name,

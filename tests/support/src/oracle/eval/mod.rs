@@ -184,7 +184,7 @@ impl<'w> Evaluator<'w> {
         self.column(scalar, self.type_of(scalar)?, &self.people)
     }
 
-    /// A tag with a person's value.
+    /// The tag's name, paired with the person's value of it.
     pub(super) fn value(&self, tag: &Name, person: OneId) -> (Name, Value) {
         let value = self.world.value(tag, person, self.index);
         (tag.clone(), value)

@@ -38,7 +38,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// Digits and scale of a number.
+/// The unscaled value and the scale of a number; `None` for other values.
 pub(super) fn parts(value: &Value) -> Option<(i128, u8)> {
     match value {
         Value::Int(number) => Some((*number, 0)),

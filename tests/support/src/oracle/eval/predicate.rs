@@ -1,4 +1,4 @@
-//! Comparisons, IN, BETWEEN and tests of texts.
+//! Evaluates comparisons, IN, BETWEEN, and functions on strings and sets.
 
 use std::cmp::Ordering;
 
@@ -42,8 +42,8 @@ impl Evaluator<'_> {
         self.compare_as(op, [left, right], met, people)
     }
 
-    /// Compares two values as type `met`. A timestamp compared with a date is reduced to its local
-    /// day.
+    /// Compares two operands as type `met`. A timestamp that is compared with a date counts as its
+    /// local day.
     fn compare_as(
         &self,
         op: CompareOp,
@@ -160,7 +160,7 @@ impl Evaluator<'_> {
         self.text_test(value, people, |text| text::like(text, &pattern))
     }
 
-    /// A test of a text; NULL where the text is NULL.
+    /// Applies `test` to each person's string; NULL where the string is NULL.
     pub(super) fn text_test(
         &self,
         value: &Scalar,
@@ -175,7 +175,7 @@ impl Evaluator<'_> {
         Ok(texts.map(truth).collect())
     }
 
-    /// Whether each person's set holds one, or all, of the texts; NULL without a set.
+    /// Whether each person's set has one of `texts`, or each of them if `all`; NULL without a set.
     pub(super) fn has(
         &self,
         value: &Scalar,

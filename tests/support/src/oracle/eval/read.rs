@@ -54,7 +54,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// `yyyy-mm-dd`.
+/// Parses a date of the form `yyyy-mm-dd`.
 fn date(text: &str) -> Option<NaiveDate> {
     let mut parts = text.split('-');
     let mut field = |width: usize| {
@@ -71,7 +71,8 @@ fn date(text: &str) -> Option<NaiveDate> {
     NaiveDate::from_ymd_opt(i32::try_from(year).ok()?, month, day)
 }
 
-/// `yyyy-mm-dd`, or `yyyy-mm-dd hh:mm:ss` with up to six digits of a second after a point.
+/// Parses `yyyy-mm-dd`, optionally followed by a space or `T` and `hh:mm:ss` with an optional
+/// fraction.
 fn local_time(text: &str) -> Option<NaiveDateTime> {
     let Some((day, time)) = text.split_once([' ', 'T']) else {
         return Some(date(text)?.and_time(NaiveTime::MIN));
@@ -80,7 +81,7 @@ fn local_time(text: &str) -> Option<NaiveDateTime> {
     Some(date(day)?.and_time(time))
 }
 
-/// Digits with an optional sign and point.
+/// Parses an integer, or a decimal if it has a point. It may have a sign.
 fn number(text: &str) -> Option<Value> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let unscaled = format!("{whole}{fraction}").parse().ok()?;

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::oracle::{OracleError, Table};
 
-/// Rows of several people.
+/// The rows that a subquery reads, for all evaluated people.
 #[derive(Debug)]
 pub(super) struct RowSet {
     columns: Vec<RowColumn>,
@@ -210,7 +210,7 @@ impl Evaluator<'_> {
         rows.iter().map(value).collect()
     }
 
-    /// The values of a scalar for all rows that `rows` names.
+    /// The value of `scalar` for each row that the evaluated people have in the source `rows`.
     pub(in crate::oracle) fn row_values(
         &self,
         rows: &Rows,
@@ -220,7 +220,7 @@ impl Evaluator<'_> {
     }
 }
 
-/// A reference table at an index.
+/// The current rows of a joined reference table, and the columns of the join.
 struct Joined<'r> {
     /// The indexes of the joined columns: (in the subquery's table, in the reference table).
     on: Vec<(usize, usize)>,

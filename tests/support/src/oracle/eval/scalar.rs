@@ -1,4 +1,4 @@
-//! Values of a scalar: dispatch over its forms.
+//! Evaluates a scalar expression for many people, by dispatching on its operator.
 
 use tagma_core::{OneId, Value, segment::Scalar};
 
@@ -120,7 +120,8 @@ impl Evaluator<'_> {
         Ok(result)
     }
 
-    /// AND of the negations: OR by De Morgan, which holds in three values.
+    /// The AND of the negated parts. Its negation is OR, as De Morgan's law holds in three-valued
+    /// logic.
     fn all_of_negated(&self, parts: &[Scalar], people: &[OneId]) -> Result<Column, OracleError> {
         let mut result = vec![Value::Bool(true); people.len()];
         for part in parts {

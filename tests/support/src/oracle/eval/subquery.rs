@@ -109,8 +109,8 @@ impl Evaluator<'_> {
         Ok(rows)
     }
 
-    /// Whether a condition may fail for some row: it computes from a column, or is a failing
-    /// constant.
+    /// Whether a condition may fail for some row: it applies arithmetic, a conversion or the like
+    /// to a column, or has a constant that fails.
     fn may_fail(&self, scalar: &Scalar) -> Result<bool, OracleError> {
         if !reads_rows(scalar) {
             let found = self.type_of(scalar)?;

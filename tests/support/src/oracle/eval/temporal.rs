@@ -213,8 +213,8 @@ fn start_of(unit: DateUnit, local: NaiveDateTime) -> NaiveDateTime {
     }
 }
 
-/// Microseconds since the start of an hour or minute. They are counted back from the instant: an
-/// hour that clocks show twice has two starts.
+/// Microseconds since the start of the hour or minute; `None` for other units. Truncation subtracts
+/// them from the instant, because an hour that clocks show twice has two starts.
 fn since_unit(unit: DateUnit, local: NaiveDateTime) -> Option<i64> {
     let seconds = match unit {
         DateUnit::Hour => local.minute() * 60 + local.second(),

@@ -1,4 +1,4 @@
-//! Walking a scalar: its direct parts, the tags that it reads.
+//! Traverses a scalar expression: its direct operands, and the tags that it reads.
 
 use std::collections::BTreeSet;
 

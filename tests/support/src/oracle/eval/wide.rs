@@ -10,7 +10,7 @@ const BASE: u64 = 1_000_000_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Wide {
     negative: bool,
-    /// Lowest first.
+    /// The base-10⁹ digits, least significant first.
     digits: Vec<u64>,
 }
 

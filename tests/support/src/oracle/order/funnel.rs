@@ -4,7 +4,7 @@ use tagma_core::segment::{FunnelMode, FunnelRule};
 
 use super::{Event, SECOND};
 
-/// Steps of the longest chain; 0 where no row satisfies the first step.
+/// The number of steps in the longest allowed chain of rows; 0 if no row satisfies the first step.
 pub fn funnel_level(rule: &FunnelRule, rows: &[Event]) -> usize {
     let starts = (0..rows.len()).filter(|row| rows[*row].holds[0]);
     let levels = starts.map(|start| longest(rule, rows, &[start]));

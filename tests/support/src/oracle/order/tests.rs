@@ -33,7 +33,7 @@ fn adjacent_items_are_adjacent_rows_of_those_that_are_seen() {
     assert!(has(&[Row(1), Row(2)], "a0 b1"));
     assert!(has(&[Row(1), Row(2)], "c0 a1 b2 c3"));
     assert!(!has(&[Row(1), Row(2)], "a0 c1 b2"));
-    // The row in between satisfies nothing.
+    // The row in between satisfies no condition, so it is ignored.
     assert!(has(&[Row(1), Row(2)], "a0 -1 b2"));
     assert!(!has(&[Row(1), Row(2)], "b0 a1"));
     // One row matches only one item.
@@ -94,7 +94,8 @@ fn points_and_runs_do_not_move_the_anchor() {
     assert!(has(&point, "a0 c3 b5"));
     assert!(!has(&point, "a0 c3 b7"));
     assert!(!has(&point, "a0 b5"));
-    // A `.` after the time bound does not move the anchor either, but the next `(?N)` does.
+    // A `.` after the time bound does not change the row that the time is measured from, but the
+    // next `(?N)` does.
     assert!(!has(&[Row(1), WITHIN, Any, Row(2)], "a0 c3 b7"));
     assert!(has(&[Row(1), WITHIN, Row(3), WITHIN, Row(2)], "a0 c3 b7"));
 }
@@ -140,7 +141,7 @@ fn a_funnel_lets_other_rows_pass_and_one_row_be_several_steps() {
 fn a_window_runs_from_the_first_step_and_a_gap_from_the_last() {
     assert_eq!(level(10, &[], "a0 b5 c10"), 3);
     assert_eq!(level(10, &[], "a0 b5 c11"), 2);
-    // A later start reaches further.
+    // The chain from the second `a` reaches step 3, while that from the first runs out of time.
     assert_eq!(level(10, &[], "a0 b5 a6 b7 c16"), 3);
     // An earlier start can also be better: the later one has no second step.
     assert_eq!(level(10, &[], "a0 b5 a6 c9"), 3);

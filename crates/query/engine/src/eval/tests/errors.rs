@@ -60,7 +60,7 @@ fn view(root: Predicate, section: Arc<TagSection>, dead: Option<u32>) -> ShardVi
     }
 }
 
-/// `n * n * n > 0`: 57 digits for the greatest Int64.
+/// The condition `n * n * n > 0`, whose product overflows (57 digits) for the largest Int64.
 fn cube() -> Predicate {
     let n = || Box::new(node(ValueType::Int, NodeKind::Tag(0)));
     let product = |left, right| {

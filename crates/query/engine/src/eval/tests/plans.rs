@@ -36,7 +36,7 @@ pub(super) fn compare(op: CompareOp, left: Node, right: Node) -> Node {
     node(ValueType::Bool, NodeKind::Compare { op, left, right })
 }
 
-/// A set of at most this depth.
+/// A random predicate whose AND, OR and NOT operators nest at most `depth` deep.
 pub(super) fn random_set(random: &mut Random, world: &World, depth: u32) -> Predicate {
     let parts = |random: &mut Random| {
         (0..random.below(3) + 2)
@@ -52,7 +52,7 @@ pub(super) fn random_set(random: &mut Random, world: &World, depth: u32) -> Pred
     }
 }
 
-/// A set that depends only on OneIDs.
+/// A random predicate that depends only on OneIDs: a bound, a list or a hash sample.
 fn by_identity(random: &mut Random, world: &World) -> Predicate {
     if random.one_in(2) {
         let ordinal = random.below(u64::from(world.population) + 2) as u32;
@@ -131,7 +131,7 @@ fn is_null(random: &mut Random, value: Node) -> Node {
     node(ValueType::Bool, NodeKind::IsNull { value, negated })
 }
 
-/// The second tag of the same kind.
+/// The slot of the other tag of the same kind, as a world has two of each.
 fn same_family(world: &World, slot: usize) -> usize {
     (slot + world.tags.len() / 2) % world.tags.len()
 }
@@ -243,7 +243,7 @@ pub(super) fn between(random: &mut Random, world: &World, slot: usize) -> Node {
     node(ValueType::Bool, kind)
 }
 
-/// Three-valued connectives below a leaf.
+/// A leaf that combines conditions on one tag with three-valued AND or OR, and perhaps NOT.
 fn connected(random: &mut Random, world: &World, slot: usize) -> Node {
     let parts = vec![
         constant_compare(random, world, slot),
@@ -261,7 +261,7 @@ fn connected(random: &mut Random, world: &World, slot: usize) -> Node {
     }
 }
 
-/// CASE and COALESCE.
+/// A random condition that uses CASE or COALESCE.
 fn chosen(random: &mut Random, world: &World, slot: usize) -> Node {
     let own = tag(world, slot);
     if random.one_in(2) {

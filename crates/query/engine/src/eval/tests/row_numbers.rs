@@ -43,7 +43,8 @@ fn number_type(scale: u8) -> ValueType {
     }
 }
 
-/// Usually a small number, often repeated; rarely NULL, or near the limit of Int64 or of 38 digits.
+/// A random value: usually a small number, sometimes NULL, rarely near the limit of Int64 or of 38
+/// digits.
 fn random_number(random: &mut Random, scale: u8) -> Value {
     let unscaled = match random.below(150) {
         0 => *random.pick(&[i64::MIN.into(), i64::MAX.into(), 1 << 40, 10_i128.pow(37)]),

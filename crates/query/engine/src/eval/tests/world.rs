@@ -25,7 +25,7 @@ const SHARD: ShardId = match ShardId::new(3) {
     None => unreachable!(),
 };
 
-/// A shard at one index.
+/// A test shard at one log index: its people, its tag sections and a naive model of each tag.
 pub(super) struct World {
     pub(super) population: u32,
     pub(super) alive: Vec<u32>,
@@ -95,8 +95,8 @@ impl World {
     }
 }
 
-/// Two tags of each kind, the last one of each perhaps unpublished, over populations that are
-/// older or newer than the shard's.
+/// A shard with two tags of each kind, the second of which may be unpublished. A tag's section may
+/// cover fewer or more ordinals than the shard has.
 pub(super) fn random_world(random: &mut Random) -> World {
     let large = random.one_in(8);
     let populations = if large {
@@ -122,7 +122,7 @@ pub(super) fn random_world(random: &mut Random) -> World {
     world
 }
 
-/// One random tag over one whole chunk and a short one.
+/// A shard of one full chunk and a short one, with one random tag.
 pub(super) fn world_of_one(random: &mut Random, kind: TagKind) -> World {
     let mut world = World::new(70_000);
     let (section, model) = random_tag(random, kind, 70_000);
@@ -131,7 +131,7 @@ pub(super) fn world_of_one(random: &mut Random, kind: TagKind) -> World {
     world
 }
 
-/// Two categories of many common values, for which lists of people are stored.
+/// A shard with two category tags whose values are many and frequent, so they get value indexes.
 pub(super) fn listed_world(random: &mut Random) -> World {
     let mut world = World::new(70_000);
     for texts in [300, 900] {
@@ -154,7 +154,7 @@ pub(super) fn listed_world(random: &mut Random) -> World {
     world
 }
 
-/// One tag with these values, repeated over 3,000 people.
+/// A shard of 3,000 people with one tag, whose values cycle through `values`.
 pub(super) fn world_of(random: &mut Random, kind: TagKind, values: &[Value]) -> World {
     let mut world = World::new(3_000);
     let people = (0..3_000_u32).zip(values.iter().cloned().cycle());
@@ -165,7 +165,7 @@ pub(super) fn world_of(random: &mut Random, kind: TagKind, values: &[Value]) -> 
     world
 }
 
-/// Adds people in batches and removes some. The view is at a middle index or the last.
+/// Adds people in batches and removes some. The view is at the last log index or the one before.
 fn populate(random: &mut Random, world: &mut World) {
     let mut live = LiveBitmap::new();
     let mut alive = BTreeSet::new();

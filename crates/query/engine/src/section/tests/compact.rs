@@ -5,7 +5,7 @@ use tagma_core::catalog::COMPACT_SECTIONS_LEVEL;
 use super::*;
 use crate::{section::step::Step, testing::Random};
 
-/// One chunk in which `percent` of the people have a value, checked against its model.
+/// Builds and verifies a section of one chunk in which about `percent`% of people have a value.
 fn covering(kind: TagKind, percent: u64, value: impl Fn(u64) -> Value) -> TagSection {
     let mut random = Random::new(percent);
     let mut model = Model::new();

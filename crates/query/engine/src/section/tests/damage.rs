@@ -82,7 +82,7 @@ fn a_damaged_chunk_is_named_and_the_others_still_read() {
         error.to_string(),
         "t: chunk 1 is corrupt: checksum mismatch"
     );
-    // Another page of the same chunk.
+    // A value in another page of the corrupt chunk is still readable.
     assert_eq!(section.value(131_071), Ok(Value::Int(131_071 * 7)));
     assert!(section.stored(1).column().is_err());
 }

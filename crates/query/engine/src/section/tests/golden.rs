@@ -10,7 +10,7 @@ use crate::{
     testing::column::{KINDS, encode, encode_in},
 };
 
-/// By kind, in order of [`KINDS`]: the number in the name is the version.
+/// The golden files, in the order of [`KINDS`]. The number in each name is its format version.
 const FILES: [&[u8]; 9] = [
     include_bytes!("golden/1-bool.section"),
     include_bytes!("golden/1-category.section"),
@@ -23,7 +23,8 @@ const FILES: [&[u8]; 9] = [
     include_bytes!("golden/2-text.section"),
 ];
 
-/// 65,540 people: some with a value in the first chunk, three of the four in the second.
+/// The values of 65,540 people: every 997th of the first chunk, and three of the four in the
+/// second.
 fn model(kind: TagKind) -> Model {
     let ordinals = (0..65_536).step_by(997).chain([65_536, 65_537, 65_539]);
     let value = |n: u32| match kind {
@@ -58,8 +59,8 @@ fn sections_read_and_are_written_as_ever() {
     }
 }
 
-/// Sparse codes with bitmap presence and a step of a day, then with run presence and one of a
-/// second.
+/// Timestamps that give two chunks of sparse codes: one with a presence bitmap and a step of a day,
+/// and one with presence runs and a step of a second.
 fn sparse_timestamps() -> Model {
     let at = |seconds: u32| Value::Timestamp((1_700_000_000 + i64::from(seconds)) * 1_000_000);
     let days = (0..65_536).step_by(15).map(|n| (n, at(n % 16 * 86_400)));

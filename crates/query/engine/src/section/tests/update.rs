@@ -28,7 +28,8 @@ fn updated(section: &Arc<TagSection>, population: u32, changes: &Model) -> Arc<T
     update.finish().expect("own bytes")
 }
 
-/// Few or many changes. Those near the end of the population hit the same people repeatedly.
+/// Random changes, few or many. They may be confined to the last ordinals, so that successive
+/// updates hit the same people.
 fn random_changes(random: &mut Random, kind: TagKind, population: u32) -> Model {
     let window = population.min(*random.pick(&[40, 1_000, u32::MAX]));
     let (low, span) = *random.pick(&[(0, 3), (-9_000, 20_000), (i64::MIN, i64::MAX)]);
