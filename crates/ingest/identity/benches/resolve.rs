@@ -87,7 +87,7 @@ fn run(people: u64, rules: &Rules) {
     let mut resolver = Resolver::new();
     let mut most_memory = 0.0f64;
     let started = Instant::now();
-    // The first record of every person, then the second ones.
+    // Round 0 has the first record of every person, and round 1 the second.
     for round in 0..2 {
         for start in (0..people).step_by(RECORDS_PER_BATCH as usize) {
             let end = people.min(start + RECORDS_PER_BATCH);

@@ -1,15 +1,16 @@
 //! An in-memory index of a forward file, which finds an entry with one access to the index and one
 //! to the file.
 //!
-//! A bucket has the position of its first entry, and a tag for each of its first entries: the eight
-//! bits of the hash after those that choose the bucket. Entries are sorted, so the tags are too.
+//! A bucket stores the position of its first entry, and a one-byte tag for each of its first twelve
+//! entries: the eight bits of the hash after those that choose the bucket. Entries are sorted, so
+//! the tags are too.
 
 use crate::table::{bucket_bits, bucket_of};
 
-/// Tags of a bucket, which has 4 to 8 entries on average.
+/// The number of one-byte hash tags in a bucket, which has 4 to 8 entries on average.
 const TAGS: usize = 12;
 
-/// Follows the last tag of a bucket. It is greater than every tag.
+/// The value of unused tag slots in a bucket. It is greater than every tag.
 const NO_TAG: u8 = u8::MAX;
 
 #[derive(Debug, Clone, Copy)]
@@ -19,7 +20,7 @@ struct IndexedBucket {
     tags: [u8; TAGS],
 }
 
-/// The index of a sorted list of uniform keys.
+/// An index from the leading bits of a key to its position in a sorted list of uniform keys.
 #[derive(Debug)]
 pub(super) struct BucketIndex {
     buckets: Vec<IndexedBucket>,
@@ -88,7 +89,7 @@ mod tests {
     fn a_search_starts_at_or_before_every_key() {
         for count in [0_u64, 1, 7, 100, 4_000] {
             let mut keys = Vec::from_iter((0..count).map(scattered));
-            // Overfull buckets at both ends, repeated keys, and the greatest tags.
+            // Add overfull buckets at both ends, repeated keys, and keys with the maximum tag byte.
             keys.extend((0..count.min(40)).flat_map(|n| [n << 45, !(n << 45), 1 << 63]));
             keys.sort_unstable();
             let index = BucketIndex::new(keys.iter().copied());

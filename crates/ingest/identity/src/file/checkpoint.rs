@@ -22,7 +22,7 @@ use crate::table::Entry;
 #[derive(Debug)]
 pub struct Checkpoint {
     files: CheckpointFiles,
-    /// Newest first.
+    /// The generations of identifier files, newest first.
     generations: Vec<Arc<Generation>>,
     state: Arc<Pages>,
 }
@@ -85,7 +85,8 @@ impl Checkpoint {
         &self.files
     }
 
-    /// Reads the creation order, the forest and the days. Takes time linear in the merges.
+    /// Reads the creation order, the merge forest and the commit day of each log index. Takes time
+    /// linear in the number of merges.
     ///
     /// # Errors
     /// [`Error::Corrupt`] naming the file.
@@ -130,7 +131,7 @@ impl Checkpoint {
         &self.generations
     }
 
-    /// The newest entry of a hash with an index at or below `at`.
+    /// The newest entry of the hash `(high, low)` with a log index at or below `at`.
     pub(crate) fn find(&self, high: u64, low: u64, at: u64) -> Result<Option<Entry>, Error> {
         for generation in &self.generations {
             if let Some(entry) = generation.find(high, low, at)? {
@@ -140,7 +141,7 @@ impl Checkpoint {
         Ok(None)
     }
 
-    /// Adds all entries of `origins`, which must be ascending, to `entries`.
+    /// Adds to `entries` all identifier entries of the OneIDs `origins`, which must be ascending.
     pub(crate) fn entries_of(
         &self,
         origins: &[OneId],

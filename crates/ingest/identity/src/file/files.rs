@@ -23,7 +23,7 @@ pub(super) const SUFFIX: &str = ".tgm";
 pub struct CheckpointFile {
     /// Name within the directory, the same on every node.
     pub name: String,
-    /// Its size.
+    /// Its size in bytes.
     pub bytes: u64,
     /// CRC-32C of all its bytes.
     pub crc32c: u32,
@@ -69,7 +69,7 @@ impl CheckpointFile {
     }
 }
 
-/// Reads a file of a checkpoint in `dir` from end to end and compares size and checksum.
+/// Reads a file of a checkpoint in `dir` in full, and compares its size and checksum with `file`.
 ///
 /// # Errors
 /// [`Error::Corrupt`] where it differs, [`Error::Io`].
@@ -110,7 +110,7 @@ pub(super) fn verify_path(path: &Path, file: &CheckpointFile) -> Result<(), Erro
 /// checkpoints stay readable, because their files are mapped.
 ///
 /// # Errors
-/// [`Error::Io`]; what was removed until then is gone.
+/// [`Error::Io`]. Files that were removed before the error stay removed.
 pub fn remove_others(dir: &Path, keep: &[&CheckpointFiles]) -> Result<(), Error> {
     let kept: BTreeSet<&str> = keep
         .iter()

@@ -22,11 +22,11 @@ const RESERVED_BYTES: usize = CHECKSUM_AT - 88;
 /// What a file holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// Entries in hash order.
+    /// Identifier entries in hash order.
     Forward,
-    /// Links in OneID order.
+    /// Reverse-index records (links) in OneID order.
     Reverse,
-    /// Creation order and forest.
+    /// Creation order, merge forest, commit days, and the state of sharing limits and erasures.
     State,
     /// The body of a [`super::MapFile`]. Its ID takes the place of the fingerprint.
     Standalone,
@@ -38,15 +38,15 @@ pub(super) struct Footer {
     pub(super) kind: Kind,
     /// Number of this file among those of its kind.
     pub(super) partition: u32,
-    /// Forward: how many top bits of the hash choose the partition.
+    /// In a forward file, the number of top bits of the hash that choose the partition.
     pub(super) partition_bits: u32,
-    /// Forward: how many further bits choose the bucket.
+    /// In a forward file, the number of further bits that choose the bucket.
     pub(super) bucket_bits: u32,
     pub(super) index: LogIndex,
     pub(super) fingerprint: KeyFingerprint,
-    /// Number of entries or links; for a state file, of bytes.
+    /// Number of entries, links or a standalone file's records; for a state file, of bytes.
     pub(super) records: u64,
-    /// Reverse: first and last OneID, 0 where there is none.
+    /// In a reverse file, the first OneID, with the last in `last`. Both are 0 in other files.
     pub(super) first: i64,
     pub(super) last: i64,
 }

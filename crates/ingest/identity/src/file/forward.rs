@@ -17,7 +17,8 @@ use super::{CheckpointFile, Error};
 use crate::key::KeyFingerprint;
 use crate::table::{Entry, bucket_bits, bucket_of};
 
-/// Buckets are counted at this resolution while the number of entries is not known yet.
+/// The maximum bits of a bucket number. The writer counts entries at this resolution, because their
+/// total is not known until the end.
 const COUNTED_BITS: u32 = 18;
 
 /// Entries decoded at a time when a file is read from end to end.
@@ -26,7 +27,7 @@ const PAGE_ENTRIES: usize = PAGE_BYTES / Entry::BYTES;
 /// The encoded entries that share a hash prefix.
 pub(crate) type Bucket<'a> = &'a [[u8; Entry::BYTES]];
 
-/// One partition of a checkpoint.
+/// One forward file: the entries of one hash partition of a generation.
 #[derive(Debug)]
 pub(super) struct Forward {
     pages: Pages,
@@ -77,7 +78,7 @@ impl Forward {
         self.marks.get().map_or(0, BucketIndex::memory_bytes)
     }
 
-    /// Whether a hash of this partition may be here.
+    /// Whether the file may contain a hash of its partition. Always true without a bucket index.
     #[inline]
     pub(super) fn may_have(&self, high: u64) -> bool {
         let below = below_partition(high, self.pages.footer().partition_bits);
@@ -104,7 +105,7 @@ impl Forward {
         Ok((!bounds.is_empty()).then_some(bounds.start))
     }
 
-    /// A byte of the entry at `position`.
+    /// A byte of the entry at `position`, for bringing it into the CPU cache.
     #[inline]
     pub(super) fn entry_byte(&self, position: usize) -> &u8 {
         self.pages.byte(position * Entry::BYTES)
@@ -259,7 +260,7 @@ impl Partition {
         })
     }
 
-    /// Writes the directory at the resolution that fits the number of entries.
+    /// Writes the bucket directory at a resolution that fits the entries, and returns its bits.
     fn write_directory(&mut self) -> Result<u32, Error> {
         let bits = bucket_bits(self.records as usize).min(COUNTED_BITS);
         self.writer.pad_page()?;
@@ -307,7 +308,7 @@ impl<'a> ForwardWriter<'a> {
         self.current.writer.write(&entry.to_bytes())
     }
 
-    /// The files of all partitions, empty ones included.
+    /// Finishes writing, and returns the files of all partitions, empty ones included.
     pub(super) fn finish(mut self) -> Result<Vec<CheckpointFile>, Error> {
         for number in self.finished.len() + 1..1 << self.partition_bits {
             let next = Partition::create(self.dir, self.index, number)?;

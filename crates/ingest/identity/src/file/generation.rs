@@ -29,7 +29,7 @@ fn touch(bytes: &[&u8; BLOCK]) {
 /// Forward and reverse files that were written together.
 #[derive(Debug)]
 pub(crate) struct Generation {
-    /// Index of the checkpoint that it was written for.
+    /// Log index of the checkpoint for which the generation was written.
     index: LogIndex,
     partition_bits: u32,
     forward: Vec<Forward>,
@@ -75,7 +75,7 @@ impl Generation {
         Ok(())
     }
 
-    /// Whether every partition and every identifier is there, in both directions.
+    /// Whether no forward partition is missing, and the reverse files have one link per entry.
     pub(super) fn is_complete(&self) -> bool {
         let links = self
             .reverse
@@ -99,7 +99,7 @@ impl Generation {
         forward.chain(self.reverse.iter().map(Reverse::pages))
     }
 
-    /// Whether both consist of the very same files.
+    /// Whether both generations map the same files (by inode).
     pub(super) fn is_same(&self, other: &Self) -> bool {
         let mut both = self.pages().zip(other.pages());
         self.pages().count() == other.pages().count() && both.all(|(a, b)| a.is_same_file(b))
@@ -115,7 +115,8 @@ impl Generation {
         self.forward.iter().map(Forward::marks_bytes).sum()
     }
 
-    /// Whether a hash that begins with `high` may be here. If not, its bucket need not be read.
+    /// Whether the generation may contain a hash that begins with `high`. If not, its bucket need
+    /// not be read.
     #[inline]
     pub(crate) fn may_have(&self, high: u64) -> bool {
         self.file_of(high).is_some_and(|file| file.may_have(high))
@@ -130,7 +131,7 @@ impl Generation {
         }
     }
 
-    /// The partition of a hash.
+    /// The forward file that covers a hash.
     #[inline]
     fn file_of(&self, high: u64) -> Option<&Forward> {
         self.forward.get(bucket_of(high, self.partition_bits))
@@ -172,8 +173,8 @@ impl Generation {
         Ok(buckets)
     }
 
-    /// Where each of the first [`BLOCK`] hashes is searched; `None` for one that is not here.
-    /// The entries at these positions are brought into the cache.
+    /// For each of the first [`BLOCK`] hashes, the position in its forward file at which its search
+    /// starts; `None` if it is known to be absent. Brings those entries into the CPU cache.
     pub(crate) fn starts(
         &self,
         highs: impl Iterator<Item = u64> + Clone,
@@ -216,7 +217,7 @@ impl Generation {
         }
     }
 
-    /// Adds all entries of `origins`, which must be ascending, to `entries`.
+    /// Adds to `entries` all identifier entries of the OneIDs `origins`, which must be ascending.
     pub(super) fn entries_of(
         &self,
         origins: &[OneId],
@@ -250,7 +251,7 @@ impl Generation {
         Ok(())
     }
 
-    /// All entries in hash order: partitions are ranges of it.
+    /// All entries in hash order, which is the concatenation of the partitions.
     pub(crate) fn entries(&self) -> impl Iterator<Item = Result<Entry, Error>> + '_ {
         self.forward.iter().flat_map(Forward::entries)
     }

@@ -49,7 +49,8 @@ pub enum KeyFileError {
 }
 
 impl KeyFileError {
-    /// NotFound for a missing file; AlreadyExists if a file to be created exists.
+    /// The kind of error: NotFound for a missing file, AlreadyExists if a file to be created
+    /// exists, and Invalid for wrong permissions or content.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Io { source, .. } => match source.kind() {

@@ -24,7 +24,7 @@ const HEADER_BYTES: u64 = 64;
 /// The distance from the field with the map file's length to the end.
 const LENGTH_FROM_END: u64 = 60;
 
-/// Where the map file is in `file`: all of it, unless it has a frame.
+/// The byte range of the map file within `file`: all of it, unless it has the store's frame.
 pub(super) fn content_range(file: &File) -> io::Result<Range<u64>> {
     let size = file.metadata()?.len();
     let Some(length_max) = size.checked_sub(HEADER_BYTES + LENGTH_FROM_END) else {

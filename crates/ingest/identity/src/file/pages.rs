@@ -26,8 +26,8 @@ pub(super) struct Pages {
 }
 
 impl Pages {
-    /// Maps `dir/name`, which must have `bytes` bytes without a frame; checks sizes, footer and
-    /// page table.
+    /// Maps `dir/name`, which must have `bytes` bytes, not counting the store's frame. Checks its
+    /// sizes, footer and page table.
     pub(super) fn open(dir: &Path, name: &str, bytes: u64) -> Result<Self, Error> {
         let damaged = |what| Error::corrupt(name, what);
         let file = File::open(dir.join(name)).map_err(Error::io(name, "opening"))?;
@@ -122,7 +122,7 @@ impl Pages {
         self.mapping.bytes()
     }
 
-    /// The byte at `offset`, unverified: reading it only brings its memory into the cache.
+    /// The byte at `offset`, unverified. Only for bringing its memory into the CPU cache.
     #[inline]
     pub(super) fn byte(&self, offset: usize) -> &u8 {
         self.mapping.bytes().get(offset).unwrap_or(&0)

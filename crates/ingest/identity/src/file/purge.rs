@@ -4,8 +4,8 @@
 //! which would otherwise take effect again, down to one by which an operator unbound the identifier
 //! from another person: that history is the other person's.
 //!
-//! Of an erasure after the purge's index, it keeps the entries that unbind the identifiers, by
-//! which the next purge finds them in lists.
+//! For an erasure after the purge's index, it keeps the entries that unbind the identifiers,
+//! because the next purge needs them to find those identifiers in static lists.
 
 use std::collections::BTreeMap;
 
@@ -15,15 +15,16 @@ use crate::forest::ErasedPeople;
 use crate::key::IdentifierHash;
 use crate::table::{Entry, Link};
 
-/// Must see all entries in their order, and then all links.
+/// Decides which entries and links a purge keeps. It must see all entries in their sort order, and
+/// then all links.
 pub(super) struct PurgeFilter<'a> {
     erased: &'a ErasedPeople,
-    /// `None`: everything is kept.
+    /// The log index up to which erasures are purged; `None` keeps everything.
     through: Option<LogIndex>,
     /// The identifier whose older entries are being dropped.
     dropping: Option<IdentifierHash>,
-    /// The links of kept entries with an erased origin, and of dropped entries with another one,
-    /// with their number.
+    /// The links of kept entries whose origin is erased, and of dropped entries whose origin is
+    /// not, each with its number of occurrences.
     exceptions: BTreeMap<Link, u32>,
     dropped: u64,
 }

@@ -211,7 +211,7 @@ impl<'a> ReverseWriter<'a> {
         range.writer.write(&link.to_bytes())
     }
 
-    /// The files of all ranges; none where there is no link.
+    /// Finishes writing, and returns the files of all OneID ranges; none if there were no links.
     pub(super) fn finish(mut self) -> Result<Vec<CheckpointFile>, Error> {
         self.seal()?;
         Ok(self.finished)

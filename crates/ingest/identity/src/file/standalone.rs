@@ -16,7 +16,7 @@ use super::pages::Pages;
 use super::writer::TEMPORARY;
 use crate::key::KeyFingerprint;
 
-/// Makes the stored object of a file from its ID and its contents.
+/// A function that wraps a file's contents in the store's object frame, given the file's ID.
 pub type Framing = fn(u128, &[u8]) -> Vec<u8>;
 
 /// A directory that contains only [`MapFile`]s.
@@ -36,7 +36,7 @@ pub struct MapFile {
 }
 
 impl MapDirectory {
-    /// The directory is created with its first file.
+    /// A map directory at `path`, which is created on disk with its first file.
     pub fn new(path: PathBuf) -> Self {
         Self {
             path,
@@ -44,8 +44,9 @@ impl MapDirectory {
         }
     }
 
-    /// Writes new files as stored objects, so that a store can link to them. A file is mapped as
-    /// soon as it is written, so replacing it with a link afterwards would free no space.
+    /// Makes new files carry the store's object frame, so that a store can hard-link to them. A
+    /// file is mapped as soon as it is written, so replacing it with a link later would free no
+    /// space.
     pub fn with_framing(mut self, framing: Framing) -> Self {
         self.framing = Some(framing);
         self
@@ -61,7 +62,7 @@ impl MapDirectory {
         self.path.join(file_name(id))
     }
 
-    /// Protects a file from removal until the result is dropped, and returns its name too.
+    /// Protects a file from removal until the returned ID is dropped. Also returns the file's name.
     fn reserve(&self, id: u128) -> Result<(Arc<u128>, String), Error> {
         let name = file_name(id);
         fs::create_dir_all(&self.path).map_err(Error::io(&name, "creating the directory of"))?;
@@ -203,7 +204,7 @@ impl MapFile {
         self.pages.footer().records
     }
 
-    /// The body.
+    /// The file's body, without its page table and footer.
     #[inline]
     pub fn body(&self) -> &[u8] {
         &self.pages.contents()[..self.pages.body_bytes()]

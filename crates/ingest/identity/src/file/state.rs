@@ -1,4 +1,5 @@
-//! The state file: creation order, forest and days. Read in full when a map is created from it.
+//! The state file: creation order, merge forest and commit days. It is read in full when a map is
+//! created from it.
 //!
 //! Body: the three one after the other, each as it encodes itself, then the state of sharing
 //! limits and that of erasures, if there is any.
@@ -18,7 +19,7 @@ use crate::resolve::CreationOrder;
 pub(crate) struct State {
     /// The order in which people were created.
     pub(crate) order: CreationOrder,
-    /// Merges up to its index.
+    /// The merges up to the checkpoint's index, with the state of sharing limits and erasures.
     pub(crate) forest: Forest,
     /// On which day each index was committed.
     pub(crate) days: Days,
@@ -46,7 +47,7 @@ pub(super) fn read(pages: &Pages) -> Result<State, Error> {
     })
 }
 
-/// Writes what `map` has committed.
+/// Writes the state file for `map`, without its staged layers.
 pub(super) fn write(dir: &Path, map: &IdentityMap) -> Result<CheckpointFile, Error> {
     let (order, forest, days) = map.committed_state();
     let rest = [forest.sharing().encode(), forest.erased().encode()].concat();

@@ -22,7 +22,8 @@ fn hash(value: u32) -> IdentifierHash {
     key().hash(1, &value.to_le_bytes())
 }
 
-/// `people` people with two identifiers each, in batches of 1,000, and one merge.
+/// A map of `people` people with two identifiers each, added in batches of 1,000. The first two
+/// people are merged.
 fn sample(people: u32) -> IdentityMap {
     let mut map = IdentityMap::empty(key().fingerprint());
     let mut placement = Placement::new(4);
@@ -210,7 +211,7 @@ fn equal_maps_give_equal_files_however_they_were_folded() {
             fs::read(right).expect("read")
         );
     }
-    // A map of which everything is in its checkpoint already writes nothing.
+    // A map without changes since its checkpoint writes no new files.
     let rebased = open(a.path(), &once).expect("opens");
     assert_eq!(write_checkpoint(b.path(), &rebased).expect("made"), once);
 }
@@ -304,7 +305,7 @@ fn flipped_bits_are_found_or_change_no_answer() {
             let bit = (state % (good.len() as u64 * 8)) as usize;
             let mut bad = good.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
-            // A new file: the old one may still be mapped.
+            // Write a new file, because the old one may still be mapped.
             fs::remove_file(&path).expect("removed");
             fs::write(&path, &bad).expect("written");
             let outcome = ask(dir.path(), &files, people);

@@ -19,7 +19,7 @@ use super::{CheckpointFile, CheckpointFiles, Error, Generation, state};
 use crate::map::IdentityMap;
 use crate::table::{MergeEntries, MergeLinks, folded_on_disk};
 
-/// Identifiers per forward file, at most.
+/// The maximum average number of identifiers per forward file, which sets the number of partitions.
 const IDENTIFIERS_PER_PARTITION: u64 = 1 << 20;
 
 /// Writes what `map` has committed into new files in `dir`, fsynced, at the map's index.

@@ -8,7 +8,7 @@ use super::checksum::masked_crc32c;
 use super::footer::{FOOTER_BYTES, Footer, PAGE_BYTES, Sealed};
 use super::{CheckpointFile, Error};
 
-/// Pages that are written at once: 2 MiB, which the kernel can cache as one huge page.
+/// Pages per write to the file: 2 MiB, which the kernel can cache as one huge page.
 const PAGES_PER_WRITE: usize = 128;
 
 /// Suffix of a file that is not complete.

@@ -50,7 +50,8 @@ impl Evidence {
     }
 }
 
-/// One step of a merge, a separation, a quarantine or an erasure; its index is that of its layer.
+/// One step of a merge, a separation, a quarantine, a sharing count or an erasure. It takes effect
+/// at the log index of its layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ForestChange {
     /// A merge is decided: every new row of `loser` now goes to `survivor`.
@@ -96,7 +97,7 @@ pub enum ForestChange {
         /// The identifier.
         identifier: IdentifierHash,
     },
-    /// Sets how many values of a stronger type an identifier has linked.
+    /// Sets how many values of a stronger type an identifier has linked, for its sharing limit.
     Linked {
         /// The identifier.
         identifier: IdentifierHash,
@@ -112,7 +113,8 @@ pub enum ForestChange {
         /// A person or an alias.
         person: OneId,
     },
-    /// An identifier of an erased person, or a blocked one, loses its link counts.
+    /// An identifier of an erased person, or a blocked one, loses its link counts (see
+    /// [`super::Sharing`]) and may be suppressed.
     IdentifierErased {
         /// The identifier.
         identifier: IdentifierHash,
@@ -134,8 +136,9 @@ pub enum ForestChange {
 }
 
 impl ForestChange {
-    /// Byte 0 kind, 1–7 zero, 8–15 loser i64 LE, 16–23 survivor i64 LE (0 where none), or 8–23
-    /// the identifier; 24–31 and 32–39 the evidence, loser's first, as in hashes (0 where none).
+    /// Encodes the change: byte 0 kind, 1–7 zero, 8–15 loser i64 LE, 16–23 survivor i64 LE (0 where
+    /// none), or 8–23 the identifier; 24–31 and 32–39 the evidence, loser's first, big-endian (0
+    /// where none).
     ///
     /// After the identifier, `Linked` has the stronger type (u16 LE) at 24 and the count (u32 LE)
     /// at 28. `Shared` has the stronger type at 24, its own at 26 and the producer (u64 LE) at 32.
@@ -291,7 +294,7 @@ impl ForestChange {
         }
     }
 
-    /// Loser, survivor and evidence, where it has them.
+    /// The change's loser, survivor and evidence, if any. An erased person takes the loser's place.
     fn people(&self) -> (Option<OneId>, Option<OneId>, Evidence) {
         match *self {
             Self::Decided {

@@ -1,4 +1,5 @@
-//! `Edge`: one merge, with the indexes of its decision, landing and cut; 48 bytes in a checkpoint.
+//! `Edge`: one merge, with the log indexes at which it was decided, applied (landed) and undone
+//! (cut). It takes 48 bytes in a checkpoint.
 
 use tagma_core::{LogIndex, OneId};
 
@@ -8,7 +9,7 @@ use crate::codec::Reader;
 /// Bytes of an encoded edge.
 pub(crate) const EDGE_BYTES: usize = 48;
 
-/// All ones in 40 bits: "not yet".
+/// The encoding of an absent index: all ones in 40 bits.
 const NEVER: u64 = (1 << 40) - 1;
 
 /// A merge of `loser` into `survivor`.
@@ -39,7 +40,7 @@ impl Edge {
         self.holds_at(index) && self.landed.is_some_and(|landed| landed <= index)
     }
 
-    /// Newest index that changed the edge.
+    /// The newest log index at which the merge was decided, applied or undone.
     pub(super) fn newest(&self) -> LogIndex {
         let later = self.landed.max(self.cut);
         later.map_or(self.decided, |later| later.max(self.decided))

@@ -9,7 +9,8 @@ use super::{CHANGE_BYTES, Error, ForestChange, Suppression};
 use crate::codec::{Reader, Short};
 use crate::key::IdentifierHash;
 
-/// Starts the encoded state, where a sharing record would have its index.
+/// The first word of the encoded erasure state. It distinguishes that state from the sharing
+/// records before it, which start with a log index.
 pub(super) const MARKER: u64 = u64::MAX;
 
 /// A person under whom data of a now erased person was stored, before a split or an undo.
@@ -97,7 +98,8 @@ impl ErasedPeople {
         }
     }
 
-    /// No bytes if there is no state. The layout is in `docs/internals/formats/identity-map.md`.
+    /// Encodes the state, as no bytes if it is empty. The layout is in
+    /// `docs/internals/formats/identity-map.md`.
     pub(crate) fn encode(&self) -> Vec<u8> {
         if *self == Self::default() {
             return Vec::new();

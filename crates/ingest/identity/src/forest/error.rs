@@ -18,10 +18,10 @@ pub enum Error {
         /// The person who would remain.
         survivor: OneId,
     },
-    /// There is no merge to land or to cut.
+    /// The OneID has no merge to apply or to undo.
     #[error("{0} is not merged")]
     NotMerged(OneId),
-    /// The merge has landed before.
+    /// The merge has already been applied.
     #[error("the merge of {0} has already been applied")]
     AlreadyLanded(OneId),
     /// The two people are already separated, or are the same person.
@@ -54,7 +54,7 @@ pub enum Error {
     /// An erased OneID cannot take part in a merge.
     #[error("{0} was erased")]
     Erased(OneId),
-    /// Encoded edges are damaged.
+    /// The encoded forest, or its state of sharing limits or erasures, is corrupt.
     #[error("the encoded merge forest is corrupt: {0}")]
     Damaged(&'static str),
 }

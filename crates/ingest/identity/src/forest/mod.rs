@@ -1,8 +1,8 @@
 //! The forest of merges, which resolves a OneID to its person, now or at a past index.
 //!
-//! Owns edges (loser → survivor) with the indexes at which they were decided, landed and cut, and
-//! also separations, quarantined identifiers and erased OneIDs. Must not decide merges: it only
-//! rejects changes that would make the forest invalid.
+//! Owns edges (loser → survivor) with the indexes at which they were decided, applied (landed) and
+//! undone (cut), and also separations, quarantined identifiers, sharing counts and erased OneIDs.
+//! Must not decide merges: it only rejects changes that would make the forest invalid.
 
 mod change;
 mod edge;

@@ -26,19 +26,20 @@ pub struct SharedValue {
     pub producer: u64,
 }
 
-/// Link counts and shared values. A clone is O(1).
+/// The state of sharing limits: how many stronger values each identifier has linked, and which
+/// identifiers exceeded their limit. A clone is O(1).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sharing {
-    /// By identifier and stronger type.
+    /// The number of linked values, by identifier and stronger type.
     links: OrdMap<(IdentifierHash, u16), u32>,
-    /// With the index of the quarantine.
+    /// The identifiers that exceeded their limit, each with the log index of its quarantine.
     shared: OrdMap<IdentifierHash, (LogIndex, SharedValue)>,
     /// The keys of `shared` in log order.
     order: OrdSet<(LogIndex, IdentifierHash)>,
 }
 
 impl Sharing {
-    /// Values of a stronger type that an identifier has linked; 0 if that is at most one.
+    /// The number of values of a stronger type that an identifier has linked; 0 if at most one.
     pub fn links(&self, identifier: IdentifierHash, stronger_type: u16) -> u32 {
         let links = self.links.get(&(identifier, stronger_type));
         links.copied().unwrap_or(0)
@@ -59,7 +60,8 @@ impl Sharing {
         self.shared.get(&identifier).map(|(index, _)| *index)
     }
 
-    /// The shared values that were quarantined after `index`, with their indexes, in log order.
+    /// The identifiers that were quarantined for exceeding their sharing limit after `index`, with
+    /// the indexes of their quarantines, in log order.
     pub fn shared_after(&self, index: LogIndex) -> impl Iterator<Item = (LogIndex, SharedValue)> {
         let start = Bound::Excluded((index, IdentifierHash([u8::MAX; 16])));
         let keys = self.order.range((start, Bound::Unbounded));

@@ -8,7 +8,7 @@ use tagma_core::LogIndex;
 
 use crate::key::IdentifierHash;
 
-/// Words of the Bloom filter: 128 KiB.
+/// The size of the Bloom filter of suppressed identifiers, in 64-bit words: 128 KiB.
 const FILTER_WORDS: usize = 1 << 14;
 
 /// Which rows with an identifier are dropped. A stronger suppression is greater.
@@ -23,10 +23,10 @@ pub enum Suppression {
 /// Suppressed identifiers. A clone is O(1).
 #[derive(Debug, Clone, Default)]
 pub(super) struct Suppressions {
-    /// With the index of the identifier's last erasure.
+    /// The suppression of each identifier, with the log index of its last erasure.
     by_hash: OrdMap<IdentifierHash, (LogIndex, Suppression)>,
-    /// One bit per hash that was ever added. Every identifier of every row is looked up, and nearly
-    /// none is suppressed.
+    /// A Bloom filter with one bit set per hash that was ever added. It pays off because every
+    /// identifier of every row is looked up, and nearly none is suppressed.
     filter: Option<Arc<[u64]>>,
 }
 
@@ -52,7 +52,7 @@ impl Suppressions {
         self.by_hash.get(&hash).copied()
     }
 
-    /// In hash order.
+    /// Each suppressed identifier with its last erasure's index and its suppression, in hash order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (IdentifierHash, LogIndex, Suppression)> {
         let all = self.by_hash.iter();
         all.map(|(hash, (index, suppression))| (*hash, *index, *suppression))

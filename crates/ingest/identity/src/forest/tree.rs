@@ -1,4 +1,4 @@
-//! `Forest`: all edges ever, as a persistent map: a clone is O(1).
+//! `Forest`: all merges, including undone ones, in persistent maps, so that a clone is O(1).
 
 mod erase;
 
@@ -17,7 +17,8 @@ const SEPARATION_BYTES: usize = 16;
 /// Bytes of an identifier in quarantine.
 const HASH_BYTES: usize = 16;
 
-/// Merges over OneIDs, with their whole history above the oldest readable index.
+/// The merges between OneIDs with their history, and the state of separations, quarantines, sharing
+/// limits and erasures.
 ///
 /// A loser has at most one edge that is not cut; edges of one loser do not overlap in time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub struct Forest {
     survivors: OrdMap<OneId, OneId>,
     /// (survivor, loser) of edges that are not cut. Used to list a person's aliases.
     children: OrdSet<(OneId, OneId)>,
-    /// (survivor, loser) of edges that are cut.
+    /// (survivor, loser) of edges that are cut, that is, of undone merges.
     cuts: OrdSet<(OneId, OneId)>,
     /// The keys of `survivors`, as a bitmap.
     losers: PeopleSet,
@@ -46,7 +47,7 @@ impl Forest {
         Self::default()
     }
 
-    /// Number of edges, cut ones included.
+    /// Number of merges, undone ones included.
     pub fn len(&self) -> usize {
         self.edges.len()
     }
@@ -85,7 +86,7 @@ impl Forest {
         self.climb(person, |edge| edge.is_alias_at(index))
     }
 
-    /// `person` and all OneIDs merged into it by edges that are not cut, breadth first. The
+    /// `person` and all OneIDs that are merged into it now, directly or not, breadth first. The
     /// children of each are in OneID order.
     pub fn subtree(&self, person: OneId) -> Vec<OneId> {
         let mut people = vec![person];
@@ -106,7 +107,7 @@ impl Forest {
         landed.map(move |edge| (edge.loser, self.alias_at(edge.survivor, index)))
     }
 
-    /// The newest merge of `loser`, if it is not cut.
+    /// The newest merge of `loser`, unless it has been undone.
     pub fn open_edge(&self, loser: OneId) -> Option<Edge> {
         let newest = self.edges_of(loser).next_back().copied();
         newest.filter(|edge| edge.cut.is_none())
@@ -214,8 +215,8 @@ impl Forest {
         }
     }
 
-    /// Three lists, each after its length (u64): edges by loser and age, separations, identifiers
-    /// in quarantine. [`Forest::sharing`] and [`Forest::erased`] are encoded separately.
+    /// Encodes three lists, each after its length (u64): edges by loser and age, separations, and
+    /// quarantined identifiers. [`Forest::sharing`] and [`Forest::erased`] are encoded separately.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(24 + self.edges.len() * EDGE_BYTES);
         bytes.extend_from_slice(&(self.edges.len() as u64).to_le_bytes());

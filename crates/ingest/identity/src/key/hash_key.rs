@@ -197,7 +197,7 @@ mod tests {
         for count in (0..20).chain([140, 141]) {
             let key = HashKey::from_bytes(&random.random::<[u8; 32]>()).expect("32 bytes");
             let number = random.random();
-            // Every length around a block's, in changing lanes.
+            // Cover all lengths up to just beyond one BLAKE3 block, in varying SIMD lanes.
             let lengths = (0..count).map(|position| (position + count) % 70);
             let bytes = |length| Vec::from_iter((0..length).map(|_| random.random::<u8>()));
             let values = Vec::from_iter(lengths.map(bytes));

@@ -11,13 +11,13 @@ use std::arch::x86_64::{
 };
 use std::mem::transmute;
 
-/// Inputs that are hashed together.
+/// The number of inputs that are hashed together.
 pub(super) const LANES: usize = 8;
-/// Maximum length of an input.
+/// Maximum length of an input in bytes: one BLAKE3 block.
 pub(super) const BLOCK_BYTES: usize = 64;
 
 const IV: [u32; 4] = [0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a];
-/// `CHUNK_START`, `CHUNK_END`, `ROOT` and `KEYED_HASH`.
+/// The BLAKE3 flags `CHUNK_START`, `CHUNK_END`, `ROOT` and `KEYED_HASH`.
 const FLAGS: u32 = 1 | 2 | 8 | 16;
 const ROUNDS: usize = 7;
 
@@ -46,7 +46,7 @@ fn lanes(vector: __m256i) -> [u32; LANES] {
     unsafe { transmute::<__m256i, [u32; LANES]>(vector) }
 }
 
-/// The function G on four words of the state. A macro keeps the state in registers.
+/// BLAKE3's mixing function G on four words of the state. A macro keeps the state in registers.
 macro_rules! mix {
     ($s:ident, $a:literal, $b:literal, $c:literal, $d:literal, $x:expr, $y:expr) => {
         $s[$a] = _mm256_add_epi32(_mm256_add_epi32($s[$a], $x), $s[$b]);
@@ -69,7 +69,7 @@ fn compress(key: &[u8; 32], inputs: &Inputs) -> [[u8; 16]; LANES] {
         }
     }
     let mut m = words.map(vector);
-    // The key, the IV, a counter of 0 in two words, the length and the flags.
+    // The initial state: the key, the IV, a counter of 0 in two words, the length and the flags.
     let mut s = [_mm256_set1_epi32(0); 16];
     for (word, bytes) in s.iter_mut().zip(key.as_chunks().0) {
         *word = _mm256_set1_epi32(i32::from_le_bytes(*bytes));

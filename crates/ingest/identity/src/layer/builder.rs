@@ -17,7 +17,8 @@ pub struct LayerBuilder {
 }
 
 impl LayerBuilder {
-    /// Starts a layer whose people are numbered from `first_creation`, on `shard_count` shards.
+    /// Starts a layer whose new people get creation numbers from `first_creation`, and are placed
+    /// on `shard_count` shards.
     pub fn new(shard_count: u16, first_creation: u64) -> Self {
         Self {
             shard_count,
@@ -63,7 +64,7 @@ impl LayerBuilder {
         self.changes.push(change);
     }
 
-    /// Identifiers attached or unbound so far.
+    /// The number of identifiers attached or unbound so far.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
@@ -76,7 +77,8 @@ impl LayerBuilder {
     /// Builds the layer.
     ///
     /// # Errors
-    /// [`Error::Twice`] where a hash was attached twice, [`Error::TooLarge`] beyond 2³² − 1.
+    /// [`Error::Twice`] if a hash was attached or unbound twice; [`Error::TooLarge`] for more than
+    /// 2³² − 1 identifiers, people or changes.
     pub fn finish(self) -> Result<Layer, Error> {
         let most = u32::MAX as usize;
         if self.entries.len() > most || self.people.len() > most || self.changes.len() > most {

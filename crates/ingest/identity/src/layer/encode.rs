@@ -23,7 +23,7 @@ pub(super) const FOREST: u16 = 3;
 pub(super) const UNBOUND: u16 = 4;
 pub(super) const UNBOUND_BY_OPERATOR: u16 = 5;
 
-/// Bytes of a record of each kind.
+/// Bytes of a person record and, below, of an identifier record.
 pub(super) const PERSON_BYTES: usize = 8;
 pub(super) const IDENTIFIER_BYTES: usize = 26;
 

@@ -16,16 +16,16 @@ pub enum Error {
         /// The first unknown section kind; 0 if the version itself is unsupported.
         kind: u16,
     },
-    /// One identifier twice in one batch.
+    /// A layer attaches or unbinds the same identifier twice.
     #[error("an identifier is attached to both {0} and another person")]
     Twice(OneId),
-    /// More than 2³² − 1 identifiers or people.
+    /// More than 2³² − 1 identifiers, people or forest changes.
     #[error("an identity layer can contain at most 2^32 - 1 identifiers and people")]
     TooLarge,
 }
 
 impl Error {
-    /// Corrupt, Incompatible, or Internal for a builder that was misused.
+    /// Corrupt or Incompatible for bad bytes, Internal for a duplicate, Exhausted for too many.
     pub fn kind(self) -> ErrorKind {
         match self {
             Self::Damaged(_) => ErrorKind::Corrupt,

@@ -6,7 +6,7 @@ use crate::forest::{ForestChange, Suppression};
 use crate::key::IdentifierHash;
 use crate::table::{Entry, Table};
 
-/// One identifier that a batch attaches.
+/// One identifier that a batch attaches or unbinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NewIdentifier {
     /// Keyed hash of type and value.
@@ -27,7 +27,7 @@ impl From<&Entry> for NewIdentifier {
     }
 }
 
-/// What one batch adds; immutable.
+/// The changes that one batch makes to the identity map.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Layer {
     pub(super) shard_count: u16,
@@ -58,7 +58,7 @@ impl Layer {
         &self.changes
     }
 
-    /// Also suppresses `hashes`, which no person has.
+    /// Adds changes that suppress `hashes`, which no person may have.
     pub fn suppress(&mut self, hashes: &[IdentifierHash], suppression: Suppression) {
         let changes = hashes.iter().map(|hash| ForestChange::IdentifierErased {
             identifier: *hash,
@@ -67,7 +67,7 @@ impl Layer {
         self.changes.extend(changes);
     }
 
-    /// The OneIDs that it erases, aliases included, ascending.
+    /// The OneIDs that the layer erases, aliases included, ascending.
     pub fn erased(&self) -> impl Iterator<Item = OneId> + '_ {
         self.changes.iter().filter_map(|change| match change {
             ForestChange::Erased { person } => Some(*person),
@@ -75,7 +75,7 @@ impl Layer {
         })
     }
 
-    /// The identifiers that it erases or blocks, suppressed or not, in hash order. Those in
+    /// The identifiers that the layer erases or blocks, suppressed or not, in hash order. Those in
     /// quarantine are not among them.
     pub fn erased_identifiers(&self) -> impl Iterator<Item = IdentifierHash> + '_ {
         self.changes.iter().filter_map(|change| match change {
@@ -84,7 +84,7 @@ impl Layer {
         })
     }
 
-    /// The identifiers that it suppresses, in hash order.
+    /// The identifiers that the layer suppresses, in hash order.
     pub fn suppressed(&self) -> impl Iterator<Item = (IdentifierHash, Suppression)> + '_ {
         self.changes.iter().filter_map(|change| match *change {
             ForestChange::IdentifierErased {
@@ -95,7 +95,7 @@ impl Layer {
         })
     }
 
-    /// The identifiers whose suppression it ends, in hash order.
+    /// The identifiers whose suppression the layer ends, in hash order.
     pub fn lifted_suppressions(&self) -> impl Iterator<Item = IdentifierHash> + '_ {
         self.changes.iter().filter_map(|change| match change {
             ForestChange::SuppressionLifted { identifier } => Some(*identifier),
@@ -121,7 +121,7 @@ impl Layer {
             .map(NewIdentifier::from)
     }
 
-    /// The identifiers that it unbinds, each with its former origin, in hash order.
+    /// The identifiers that the layer unbinds, each with its former origin, in hash order.
     pub fn unbound(&self) -> impl Iterator<Item = NewIdentifier> + '_ {
         let entries = self.table.entries().iter();
         entries
@@ -129,7 +129,8 @@ impl Layer {
             .map(NewIdentifier::from)
     }
 
-    /// Those of [`Layer::unbound`] that an operator unbound if `is_said`, or else the others.
+    /// Those of [`Layer::unbound`] that an operator or an erasure unbound if `is_said`, or else the
+    /// others.
     pub(super) fn unbound_as(&self, is_said: bool) -> impl Iterator<Item = NewIdentifier> + '_ {
         let entries = self.table.entries().iter();
         entries
@@ -145,7 +146,7 @@ impl Layer {
             .map(NewIdentifier::from)
     }
 
-    /// What the batch attaches to one origin, in hash order.
+    /// The identifiers that the layer attaches to the OneID `origin`, in hash order.
     pub fn identifiers_of(&self, origin: OneId) -> Vec<NewIdentifier> {
         let links = self.table.links_of(origin).iter();
         let mut found: Vec<NewIdentifier> = links

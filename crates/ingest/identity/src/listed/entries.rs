@@ -25,9 +25,10 @@ const HASH_BYTES: usize = 16;
 /// The entries of a list: OneIDs, and identifiers, which need not belong to a person yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Entries {
-    /// Ascending, distinct.
+    /// The hashes of the listed identifiers, ascending and distinct.
     identifiers: Vec<IdentifierHash>,
-    /// The hashed forms of those, which match people but do not count as entries. Ascending.
+    /// The hashed forms (MD5, SHA-256) of `identifiers`, ascending. They match people, but do not
+    /// count as entries.
     digests: Vec<IdentifierHash>,
     people: PeopleList,
 }
@@ -50,7 +51,7 @@ impl Entries {
         Self::sorted(identifiers, people.into_iter().collect())
     }
 
-    /// Not generic, so that the sorts are compiled in this crate and not in the caller's.
+    /// As [`Entries::new`], but not generic, so that the sorts are compiled in this crate only.
     fn sorted(mut identifiers: Vec<IdentifierHash>, people: Vec<OneId>) -> Self {
         identifiers.sort_unstable();
         identifiers.dedup();

@@ -49,7 +49,7 @@ impl Meant {
         })
     }
 
-    /// The first and the last index that it covers.
+    /// The first and the last log index for which the members are known.
     pub fn stretch(&self) -> (LogIndex, LogIndex) {
         (self.from, self.through)
     }
@@ -59,7 +59,7 @@ impl Meant {
         self.later.len()
     }
 
-    /// The same members, for a range that begins where this one ends.
+    /// The members at the last index, as a new range that begins and ends there.
     #[must_use]
     pub fn renewed(&self) -> Self {
         let people = self.first.iter().chain(self.later.keys().copied());

@@ -29,7 +29,7 @@ fn person(ordinal: u8) -> OneId {
     OneId::from_i64((1 << 32) | i64::from(ordinal)).expect("a OneID")
 }
 
-/// The action of one layer. It is skipped if it is impossible.
+/// The change that one test layer makes. It is skipped if it is impossible.
 #[derive(Debug, Clone, Copy)]
 enum Act {
     Create(u8),

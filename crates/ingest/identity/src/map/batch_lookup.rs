@@ -15,7 +15,7 @@ use crate::table::{BLOCK, Entry, LINE_ENTRIES, Table};
 /// Number of recent identifiers to remember. Rows of one person are often close together.
 const RECENT: usize = 256;
 
-/// One identifier that is not found yet.
+/// One identifier of a batched lookup, until it is found.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wanted {
     high: u64,
@@ -25,7 +25,7 @@ pub(super) struct Wanted {
     is_found: bool,
 }
 
-/// A direct-mapped cache of the identifiers that were looked up last.
+/// A direct-mapped cache of the most recently looked-up identifiers, which detects duplicates.
 #[derive(Debug)]
 pub(super) struct Recent {
     slots: [Option<Wanted>; RECENT],

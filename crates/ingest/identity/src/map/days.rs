@@ -23,7 +23,7 @@ struct Start {
     day: i32,
 }
 
-/// Days by the first index that was committed on each; both ascend. Cheap to clone.
+/// The UTC day of each log index, stored as the first index of each day. Cheap to clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Days {
     starts: Arc<Vec<Start>>,
@@ -46,7 +46,7 @@ impl Days {
         start.map_or(i32::MIN, |start| start.day)
     }
 
-    /// Number of days u64, then for each: day i32, zero u32, index u64.
+    /// Encodes the number of days (u64), then for each: day (i32), zero (u32), first index (u64).
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = (self.starts.len() as u64).to_le_bytes().to_vec();
         for start in self.starts.iter() {

@@ -15,7 +15,8 @@ use crate::layer::Layer;
 use crate::resolve::{CreationOrder, Placement};
 use crate::table::{BLOCK, Entry, INDEX_MAX, INDEX_PENDING, Table};
 
-/// Maps identifiers to their origin OneIDs at every index, and people back to their identifiers.
+/// Maps identifiers to their origins (the OneIDs to which they were attached) at every index, and
+/// people back to their identifiers.
 ///
 /// Cheap to clone, and clones are independent snapshots. Committed layers have a log index. Staged
 /// layers do not yet: [`IdentityMap::lookup`] sees them, but lookups at an index do not, and they
@@ -31,7 +32,7 @@ pub struct IdentityMap {
     staged: Vec<Staged>,
     /// Number of layers ever staged, from which their provisional indexes are derived.
     stagings: u64,
-    /// `committed` with the staged layers on it.
+    /// The state of `committed` with the staged layers applied.
     newest: People,
 }
 
@@ -39,7 +40,8 @@ pub struct IdentityMap {
 #[derive(Debug, Clone)]
 struct Staged {
     layer: Arc<Layer>,
-    /// Its stand-in index in the forest. These increase, and exceed every real index.
+    /// The index under which its changes are in the forest until it is committed. These increase,
+    /// and exceed every real index.
     provisional: LogIndex,
     /// The UTC day on which it was resolved.
     day: i32,
@@ -93,7 +95,7 @@ impl IdentityMap {
         }
     }
 
-    /// The map that a checkpoint holds, at its index. Reads all its merges.
+    /// Loads the map from a checkpoint, at the checkpoint's index. Reads all of its merges.
     ///
     /// # Errors
     /// [`file::Error::Corrupt`] naming the file.
@@ -119,8 +121,8 @@ impl IdentityMap {
     /// The same map based on a newer checkpoint. Entries in the checkpoint are dropped from memory.
     ///
     /// # Errors
-    /// [`Error::Checkpoint`] where it is newer than the map, older than its base, or of another
-    /// key.
+    /// [`Error::Checkpoint`] if the checkpoint is newer than the map, is older than its base, or
+    /// has another hash key.
     pub fn rebased(&self, checkpoint: Arc<Checkpoint>) -> Result<Self, Error> {
         let files = checkpoint.files();
         let base = self.base.as_ref().map(|base| base.files().index);
@@ -194,7 +196,7 @@ impl IdentityMap {
         base + self.runs.memory_bytes() + staged
     }
 
-    /// People ever created, staged ones included.
+    /// The number of people ever created, staged ones included.
     pub fn creation_count(&self) -> u64 {
         self.newest.order.count()
     }
@@ -204,7 +206,7 @@ impl IdentityMap {
         &self.newest.order
     }
 
-    /// Merges, staged ones included.
+    /// The merge forest, including the changes of staged layers.
     pub fn forest(&self) -> &Forest {
         &self.newest.forest
     }
@@ -268,7 +270,7 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// Drops the staged layers after the first `keep`: their put or proposal has failed.
+    /// Drops the staged layers after the first `keep`, as when their put or proposal has failed.
     pub fn unstage(&mut self, keep: usize) {
         self.staged.truncate(keep);
         // The remaining layers were staged on this same state, so they still apply.
@@ -326,7 +328,7 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// The UTC day, since 1970, on which an entry with rows was stamped.
+    /// The UTC day, since 1970, of the timestamp of the journal entry at `index`.
     pub fn day_at(&self, index: LogIndex) -> i32 {
         self.days.day_of(index)
     }
@@ -379,7 +381,8 @@ impl IdentityMap {
         Ok(unbound.max(suppressed.map(|(index, _)| index)))
     }
 
-    /// [`IdentityMap::lookup`] for a batch, into `found`. Several times faster per identifier.
+    /// [`IdentityMap::lookup`] for the `hash` of each of `items`, with the results in `found`.
+    /// Several times faster per identifier.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -409,7 +412,7 @@ impl IdentityMap {
         Ok(())
     }
 
-    /// Every identifier of a person and of all who were merged into it, oldest first.
+    /// Every current identifier of a person and of the OneIDs merged into it, oldest first.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.
@@ -427,8 +430,9 @@ impl IdentityMap {
         Ok(found)
     }
 
-    /// All entries, current or not, of `origins`, which must be ascending. Unordered, and may have
-    /// duplicates. One call for many origins is several times faster than separate calls.
+    /// All identifier entries, current or not, of the OneIDs `origins`, which must be ascending.
+    /// The result is unordered and may have duplicates. One call is much faster than one per
+    /// origin.
     pub(crate) fn entries_of(&self, origins: &[OneId]) -> Result<Vec<Entry>, Error> {
         let mut entries = Vec::new();
         for table in self.tables() {
@@ -466,7 +470,7 @@ impl IdentityMap {
         self.runs.newest_first()
     }
 
-    /// Tables in memory, newest first.
+    /// The in-memory tables of identifiers, newest first: staged layers, then committed runs.
     pub(super) fn tables(&self) -> impl Iterator<Item = &Table> {
         let staged = self.staged.iter().rev().map(|one| one.layer.table());
         staged.chain(self.runs.newest_first())

@@ -1,4 +1,4 @@
-//! People with more values than limits allow: one pass over the whole map.
+//! Finds the people with more identifier values than limits allow, in one pass over the whole map.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +9,9 @@ use crate::resolve::Rules;
 use crate::table::MergeEntries;
 
 impl IdentityMap {
-    /// The people who have more values of a type than its limit allows, ignoring time windows, or
-    /// more than one value of a weaker type may link. Ignores staged layers. Needs two bytes per
-    /// person ever created for each such type.
+    /// The people who have more values of an identifier type than its limit allows, ignoring time
+    /// windows, or more than the sharing limit of a weaker type. Ignores staged layers. Needs two
+    /// bytes per person ever created for each such type.
     ///
     /// # Errors
     /// [`Error::File`] where the checkpoint is damaged.

@@ -6,7 +6,8 @@ use tagma_core::LogIndex;
 
 use crate::table::{Table, folded};
 
-/// Tables from oldest to newest. Entries have their index, so merging tables keeps their history.
+/// Sorted tables of committed identifier entries, oldest first. Each entry has its log index, so
+/// merging tables keeps the history.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Runs {
     tables: Vec<Arc<Table>>,
@@ -41,7 +42,7 @@ impl Runs {
         newer
     }
 
-    /// Number of identifiers.
+    /// Number of identifier entries.
     pub(super) fn len(&self) -> usize {
         self.tables.iter().map(|table| table.len()).sum()
     }

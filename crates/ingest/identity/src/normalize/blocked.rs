@@ -3,7 +3,7 @@
 /// Words that stand for "no value", compared without case.
 const WORDS: [&str; 5] = ["null", "unknown", "anonymous", "none", "n/a"];
 
-/// Stars in a row that make a value a masked one: `138****1234`.
+/// The run of asterisks that marks a masked value, as in `138****1234`.
 const MASK: &str = "***";
 
 /// The reason for blocking a value such as `138****0000`.

@@ -15,8 +15,8 @@ const ENCLOSURES: [(char, char); 7] = [
     ('《', '》'),
 ];
 
-/// As version 1, after removing a display name, brackets, quotes, `mailto:` and list punctuation.
-/// The ideographic full stop `。` is a dot.
+/// Normalizes an address as version 1 does, after removing a display name, brackets, quotes,
+/// `mailto:` and list punctuation. The ideographic full stop `。` counts as a dot.
 pub(super) fn normalize(raw: &str) -> Normalized<'_> {
     let value = match text::lower(raw) {
         Normalized::Value(value) if value.is_ascii() => value,
@@ -36,7 +36,7 @@ pub(super) fn normalize(raw: &str) -> Normalized<'_> {
     text::checked_address(Cow::Owned(address.to_owned()))
 }
 
-/// Removes the outermost thing around an address; `None` if there is nothing left to remove.
+/// Removes the outermost wrapping of an address, such as quotes; `None` if none is left.
 fn unwrap_once(text: &str) -> Option<&str> {
     let is_separator = |c: char| c.is_whitespace() || matches!(c, ';' | ',' | '.' | '、');
     let trimmed = text.trim_matches(is_separator);
@@ -50,7 +50,7 @@ fn unwrap_once(text: &str) -> Option<&str> {
         return None;
     }
     if let Some((name, address)) = text.strip_suffix('>').and_then(|rest| rest.split_once('<')) {
-        // A name that is another address makes this a list.
+        // If the display name is another address, the text is a list of addresses: do not unwrap.
         let name = name.trim().trim_matches(['"', '\'']);
         let is_name = !name.contains('@') || name == address.trim_start_matches("mailto:");
         return is_name.then_some(address);

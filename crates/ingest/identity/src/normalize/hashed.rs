@@ -24,7 +24,7 @@ pub struct HashedForm {
     spelling: Option<PhoneSpelling>,
     /// The calling code of the plain type's region; empty if it has none.
     calling_code: String,
-    /// The type's own blocked digests, in lower case.
+    /// The digests that the hashed type itself lists as blocked, in lower case.
     blocked: BTreeSet<String>,
 }
 
@@ -63,7 +63,8 @@ impl HashedForm {
         &self.name
     }
 
-    /// The digest of a normalized plain value; `None` if the value does not have the spelling.
+    /// The digest of a normalized plain value; `None` if it cannot be written in this form's phone
+    /// spelling, as with a foreign number and the national spelling.
     pub fn digest(&self, plain: &str) -> Option<String> {
         let spelled = match self.spelling {
             None | Some(PhoneSpelling::E164) => plain,
@@ -75,7 +76,7 @@ impl HashedForm {
         Some(digest(self.algorithm, spelled))
     }
 
-    /// The digest of a normalized plain value as an identifier, and its text.
+    /// The digest of a normalized plain value, as a hashed identifier and as hexadecimal text.
     pub fn identifier(&self, key: &HashKey, plain: &str) -> Option<(RecordIdentifier, String)> {
         let digest = self.digest(plain)?;
         let identifier = RecordIdentifier {
@@ -94,8 +95,8 @@ impl HashedForm {
                 .is_some_and(|one| self.blocked.contains(&one))
     }
 
-    /// The digests that a source may supply for a junk text: of the text itself, and for digits, of
-    /// the spelling that they have as a national number.
+    /// The digests that a source may supply for a placeholder or blocked `text`: that of the text
+    /// itself and, for a phone number, that of the number in this form's spelling.
     pub(super) fn digests_of_junk(&self, text: &str) -> impl Iterator<Item = String> + use<> {
         let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
         let spelled = match text.starts_with('+') {
@@ -116,7 +117,7 @@ pub(super) fn digest(algorithm: Normalizer, text: &str) -> String {
     }
 }
 
-/// A digest of the algorithm's length, in lower case.
+/// Accepts a hexadecimal digest of the algorithm's length, and converts it to lower case.
 pub(super) fn normalize(algorithm: Normalizer, text: &str) -> Normalized<'_> {
     let (digits, problem) = match algorithm {
         Normalizer::Md5 => (32, "not an MD5 digest (it must have 32 hexadecimal digits)"),
@@ -135,8 +136,8 @@ pub(super) fn normalize(algorithm: Normalizer, text: &str) -> Normalized<'_> {
     })
 }
 
-/// Texts that sources hash in place of a missing value. A digest does not show that it is junk, so
-/// it is compared with the digests of these.
+/// Strings that sources hash in place of a missing value. A digest does not show that it is of a
+/// placeholder, so it is compared with the digests of these.
 pub(super) fn placeholders() -> Vec<String> {
     let spelled = [
         "",

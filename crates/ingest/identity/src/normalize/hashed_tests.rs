@@ -102,7 +102,7 @@ fn a_value_is_blocked_in_all_forms() {
     // The digests of 8613800138000 and 8611111111111.
     assert!(is_blocked("b", "3188d9b70320caec2e668ab7ccc50a27"));
     assert!(is_blocked("b", "a17201e7befeb03952bd76040ae4a86c"));
-    // The type `a` blocks its digest.
+    // The hashed form `a` lists the digest of this number as blocked.
     assert!(is_blocked("phone", "13912340002"));
     assert!(!is_blocked("phone", "13912340001"));
     assert!(is_blocked("unlinked", "d41d8cd98f00b204e9800998ecf8427e"));

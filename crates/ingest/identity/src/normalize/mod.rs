@@ -1,4 +1,5 @@
-//! Raw text of an identifier → the value that is compared, or the reason why it identifies nobody.
+//! Converts an identifier's raw text to the value that is compared, or to the reason for rejecting
+//! it.
 //!
 //! Owns normalisers, blocked values and the phone tables, in every version. A change that gives any
 //! value another result needs a new version, because stored hashes were made with the old one.

@@ -1,4 +1,4 @@
-//! `normalize`: one raw text through one normaliser and the rules of every type.
+//! `normalize`: applies one normaliser, and the built-in blocked values, to an identifier's text.
 
 use std::borrow::Cow;
 
@@ -6,13 +6,13 @@ use tagma_core::schema::{IdentifierType, Normalizer};
 
 use super::{blocked, email, hashed, invisible, phone, phone_v2, placeholder, text};
 
-/// The newest version of the normalisers and the built-in blocked values; all from 1 are supported.
+/// The newest version of the normalisers and built-in blocked values. All earlier ones still work.
 pub const NORMALIZE_VERSION: u16 = IdentifierType::NEWEST_VERSION;
 
 const LOWER: u8 = 1;
 const UPPER: u8 = 2;
 const NONZERO_DIGIT: u8 = 4;
-/// The class of bytes that never occur in a code (see [`is_normal_code`]).
+/// The class of bytes that never occur in an ID code (see [`is_normal_code`]).
 const OTHER: u8 = 8;
 
 /// The class of each byte, for [`is_normal_code`].
@@ -36,9 +36,9 @@ static CLASSES: [u8; 256] = {
 pub enum Normalized<'a> {
     /// The value that is hashed; borrowed where the text was already normal.
     Value(Cow<'a, str>),
-    /// Nothing but white space.
+    /// The text is empty, or has only white space and removed invisible characters.
     Empty,
-    /// A value that never identifies anybody; the text says which rule.
+    /// A value that never identifies a person, with the reason why it is blocked.
     Blocked(&'static str),
     /// Not a value of this type; the text says why.
     Invalid(&'static str),
@@ -72,8 +72,8 @@ pub fn normalize<'a>(
     by_all_rules(version, normalizer, region, raw)
 }
 
-/// Whether `raw` is a code such as `C0017` or a UUID, which no rule changes or blocks. Most IDs
-/// are, and one pass over their bytes shows it.
+/// Whether `raw` is an ID code such as `C0017` or a UUID, which no built-in rule changes or blocks.
+/// Most IDs are, and one pass over their bytes shows it.
 fn is_normal_code(normalizer: Normalizer, raw: &str) -> bool {
     let changed = match normalizer {
         Normalizer::None | Normalizer::Trim => OTHER,

@@ -9,7 +9,7 @@ use phonenumber::Metadata;
 use phonenumber::metadata::{DATABASE, Descriptor};
 use regex::Regex;
 
-/// What the regions with one calling code have assigned.
+/// The ranges of phone numbers that the regions with one calling code have assigned.
 #[derive(Debug)]
 pub(super) struct NumberingPlan {
     /// The calling code, in digits.

@@ -89,8 +89,9 @@ fn international<'s>(stripped: &'s str, home: Option<&Region>) -> Option<&'s str
         .filter(|digits| !digits.starts_with('0') && home_allows(stripped, digits, home))
 }
 
-/// A prefix such as Japan's `010` counts as international only if the whole is not a national
-/// number and a known calling code follows. In China, `010` stays the area code of Beijing.
+/// Whether the prefix before `digits` counts as international. `00` always does. One such as
+/// Japan's `010` does only if `stripped` is not a national number and a known calling code follows.
+/// In China, `010` stays the area code of Beijing.
 fn home_allows(stripped: &str, digits: &str, home: Option<&Region>) -> bool {
     if stripped.starts_with("00") {
         return true;

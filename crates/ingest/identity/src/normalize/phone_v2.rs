@@ -19,14 +19,14 @@ use super::placeholder::calling_code_length;
 const UNKNOWN_NUMBER: &str =
     "not a valid phone number (wrong number of digits or unknown prefix for its region)";
 
-/// The longest E.164 number with an international prefix and a carrier code.
+/// The maximum digits of a dialled number: E.164 with an international prefix and a carrier code.
 const DIALLED_DIGITS_MAX: usize = 24;
 
 /// The zeros of the scripts whose digits NFKC leaves alone: Arabic, Persian, Devanagari, Bengali,
 /// Thai and Burmese.
 const ZEROS: [u32; 6] = [0x660, 0x6f0, 0x966, 0x9e6, 0xe50, 0x1040];
 
-/// A calling code and a national number.
+/// One interpretation of dialled digits: a calling code's numbering plan and a national number.
 type Reading<'d> = (&'static NumberingPlan, &'d str);
 
 /// Whether a default region is known. Does not load the metadata.
@@ -71,7 +71,8 @@ fn with_ascii_digits(text: &str) -> Cow<'_, str> {
     text.chars().map(|c| digit(c).unwrap_or(c)).collect()
 }
 
-/// The fast path, which needs no metadata. Gives the result of [`by_metadata`] or none.
+/// The fast path for Chinese mobile numbers, which needs no metadata. Returns the same number as
+/// [`by_metadata`], or `None` for any other input.
 pub(super) fn chinese_mobile(region: Option<&str>, dialled: &str) -> Option<String> {
     let is_home = region.is_some_and(|region| region.eq_ignore_ascii_case("CN"));
     let (prefix, national) = dialled.split_at(dialled.len().checked_sub(11)?);
@@ -80,7 +81,7 @@ pub(super) fn chinese_mobile(region: Option<&str>, dialled: &str) -> Option<Stri
     (is_chinese && is_mobile).then(|| ["+86", national].concat())
 }
 
-/// `dialled`, digits with at most a leading `+`, in E.164.
+/// Converts `dialled`, which is digits with at most a leading `+`, to E.164.
 pub(super) fn by_metadata(region: Option<&str>, dialled: &str) -> Result<String, &'static str> {
     if dialled.len() > DIALLED_DIGITS_MAX {
         return Err(UNKNOWN_NUMBER);
@@ -151,7 +152,7 @@ fn best<'d>(readings: impl Iterator<Item = Reading<'d>>) -> Option<String> {
 
 /// Applies the region's dialling rules: carrier codes, and local forms such as Argentina's `15`.
 fn by_parser(home: &Metadata, dialled: &str) -> Option<String> {
-    // Other regions have no rule that the readings do not cover.
+    // Without such parsing rules, the parser finds nothing that `by_metadata` has not tried.
     home.national_prefix_for_parsing()?;
     let number = phonenumber::parse(Some(home.id().parse().ok()?), dialled).ok()?;
     let (plan, national) = (

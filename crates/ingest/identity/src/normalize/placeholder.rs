@@ -5,7 +5,7 @@ use tagma_core::schema::Normalizer;
 /// The Android ID of many old devices.
 pub(super) const ANDROID_ID: &str = "9774d56d682e549c";
 
-/// Compared without case, and without enclosing quotes and brackets.
+/// Placeholder values. They are compared without case, and without enclosing quotes and brackets.
 pub(super) const WORDS: [&str; 36] = [
     "undefined",
     "null",
@@ -62,7 +62,7 @@ const MAILBOXES: [&str; 9] = [
     "undefined",
 ];
 
-/// Phone numbers that are a run along the keyboard.
+/// Placeholder phone numbers that consist of consecutive digits.
 pub(super) const DIGIT_RUNS: [&str; 5] = [
     "12345678",
     "123456789",
@@ -95,7 +95,7 @@ fn is_placeholder_address(address: &str) -> bool {
     mailbox.is_some_and(|mailbox| MAILBOXES.contains(&mailbox))
 }
 
-/// One repeated digit or a run of digits, as written or after the calling code.
+/// Whether a number is one repeated digit or in [`DIGIT_RUNS`], ignoring its calling code or `0`.
 fn is_placeholder_number(number: &str) -> bool {
     let national = match number.strip_prefix('+') {
         Some(digits) => digits
@@ -109,7 +109,7 @@ fn is_placeholder_number(number: &str) -> bool {
     is_repeated || (first == Some(b'1') && DIGIT_RUNS.iter().any(|run| digits().eq(run.bytes())))
 }
 
-/// Digits of the calling code that an international number starts with (ITU-T E.164).
+/// The length of the calling code that an international number starts with (ITU-T E.164).
 pub(super) fn calling_code_length(digits: &str) -> usize {
     match digits.as_bytes() {
         [b'1' | b'7', ..] => 1,

@@ -1,4 +1,4 @@
-//! `TypeRule`: one identifier type ready to normalise values at full speed.
+//! `TypeRule`: the normalisation rules of one identifier type, compiled for fast use.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,7 @@ pub enum InvalidRule {
     /// The default region of a phone type is not in the table.
     #[error("`{region}` is not a region with a known calling code")]
     Region {
-        /// As declared.
+        /// The region as it was declared.
         region: String,
     },
     /// A blocked pattern is not a valid regular expression.
@@ -63,8 +63,8 @@ impl InvalidRule {
 }
 
 impl TypeRule {
-    /// Prepares one of `types`, with its hashed forms. A hashed form also blocks the digests of
-    /// what its plain type blocks.
+    /// Builds the rule for `declared`, one of `types`, with its hashed forms. A type of digests
+    /// also blocks the digests of placeholders, and of the values that its plain type blocks.
     ///
     /// # Errors
     /// As [`TypeRule::new`].
@@ -97,8 +97,8 @@ impl TypeRule {
         Ok(rule)
     }
 
-    /// Prepares a type without regard to other types; see [`TypeRule::among`]. Its blocked and
-    /// allowed values count as written and as normalised.
+    /// Builds the rule for a type without regard to other types; see [`TypeRule::among`]. Its
+    /// blocked and allowed values count both as written and as normalised.
     ///
     /// # Errors
     /// [`InvalidRule`] for an unknown version, an unknown region of a phone type, or an invalid
@@ -153,7 +153,7 @@ impl TypeRule {
         self.normalizer.is_digest()
     }
 
-    /// A normalized value as an identifier, followed by its digests.
+    /// Hashes a normalized value: yields its own identifier, then those of its hashed forms.
     pub fn identifiers<'a>(
         &'a self,
         key: &'a HashKey,
@@ -169,7 +169,8 @@ impl TypeRule {
         std::iter::once(own).chain(digests)
     }
 
-    /// The type's own blocked values, as written and as normalised.
+    /// The type's blocked values, as written and as normalised, including any digests that
+    /// [`TypeRule::among`] has added.
     pub fn blocked_values(&self) -> impl Iterator<Item = &str> {
         self.blocked.iter().map(String::as_str)
     }
@@ -184,7 +185,8 @@ impl TypeRule {
         self.priority
     }
 
-    /// The `reason` of a [`Normalized::Blocked`] or [`Normalized::Invalid`] value with its ID.
+    /// Pairs the `reason` of a [`Normalized::Blocked`] or [`Normalized::Invalid`] value with its
+    /// diagnostic ID.
     pub fn explain(&self, is_blocked: bool, reason: &str) -> Message {
         let diagnostic = match self.normalizer {
             _ if reason == super::blocked::MASKED => Diagnostic::new("masked_identifier"),

@@ -1,4 +1,4 @@
-//! Normalisers of version 1 on known values, and their laws on arbitrary text.
+//! Tests of the normalisers of version 1: known values, and idempotence on arbitrary text.
 
 use proptest::prelude::*;
 use tagma_core::schema::{IdentifierType, Name, Normalizer};

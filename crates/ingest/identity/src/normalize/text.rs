@@ -6,10 +6,11 @@ use unicode_normalization::UnicodeNormalization;
 
 use super::Normalized;
 
-/// Maximum rounds of folding before a string is rejected. With Unicode 16, three always suffice.
+/// Maximum rounds of NFKC and case folding before a string is rejected. With Unicode 16, three
+/// always suffice.
 const ROUNDS_MAX: usize = 6;
 
-/// NFKC, trimmed, lower case.
+/// Applies NFKC, trims white space, and converts to lower case.
 pub(super) fn lower(raw: &str) -> Normalized<'_> {
     let trimmed = raw.trim();
     if trimmed.is_ascii() {
@@ -22,7 +23,7 @@ pub(super) fn lower(raw: &str) -> Normalized<'_> {
     settle(trimmed, str::to_lowercase)
 }
 
-/// NFKC, trimmed, upper case.
+/// Applies NFKC, trims white space, and converts to upper case.
 pub(super) fn upper(raw: &str) -> Normalized<'_> {
     let trimmed = raw.trim();
     if trimmed.is_ascii() {
@@ -35,7 +36,7 @@ pub(super) fn upper(raw: &str) -> Normalized<'_> {
     settle(trimmed, str::to_uppercase)
 }
 
-/// As [`lower`]; one `@` with text on both sides, no white space inside.
+/// Normalizes an email address (version 1): [`lower`], then [`checked_address`].
 pub(super) fn email(raw: &str) -> Normalized<'_> {
     let value = match lower(raw) {
         Normalized::Value(value) => value,

@@ -1,4 +1,4 @@
-//! Brings the digest of a stored plain identifier into the state of that identifier (ADR 120).
+//! Gives the digest of a stored plain identifier the same owner or quarantine (ADR 120).
 
 use super::Error;
 use crate::forest::{ForestChange, SharedValue};
@@ -10,14 +10,15 @@ use crate::resolve::RecordIdentifier;
 /// The change that a digest needs if its plain value arrived before the hashed form was declared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DigestChange {
-    /// It goes to the origin of the plain value.
+    /// The digest is attached to the same OneID as the plain value.
     Attach(NewIdentifier),
-    /// It is quarantined like the plain value.
+    /// The digest is quarantined like the plain value.
     Quarantine(ForestChange),
 }
 
-/// What must change about `digest`, which is a form of `plain`. A digest that has an owner stays
-/// there, because only a re-resolution may merge people. So does one that was unbound or erased.
+/// The change, if any, that `digest`, a hashed form of `plain`, needs. A digest that has an owner
+/// is not moved, because only a re-resolution may merge people. One that an operator or an erasure
+/// has unbound is not attached again.
 ///
 /// # Errors
 /// If the map cannot be read.

@@ -32,7 +32,7 @@ pub struct Erasure {
     pub suppression: Option<Suppression>,
     /// The `_seq` of dead letters to hide.
     pub dead_letters: Vec<i64>,
-    /// Whether anonymous people expire. Otherwise the erasure was requested.
+    /// Whether this is the expiry of anonymous people, and not a requested erasure.
     pub is_expiry: bool,
 }
 
@@ -130,8 +130,9 @@ fn roots(map: &IdentityMap, erasure: &Erasure) -> Result<BTreeSet<OneId>, Error>
     Ok(named.into_iter().map(|one| forest.root(one)).collect())
 }
 
-/// An erasure is final, so it must not take along rows that are about to become another person's.
-/// The catalog does not know whom an undo or a re-resolution affects.
+/// Rejects the erasure while the people may still be split: it is final, so it must not remove rows
+/// that are about to become another person's. Any undo or re-resolution blocks it, because the
+/// catalog does not know whom those affect.
 fn check_no_split_pending(
     map: &IdentityMap,
     catalog: &Catalog,
@@ -229,8 +230,8 @@ fn erase_identifiers(
     Ok(())
 }
 
-/// Lists the holders, whose tags and deliveries may have data of the erased, and drops those of
-/// purged erasures.
+/// Records the former holders, whose tags and deliveries may have data of the erased people.
+/// Removes the former holders of erasures that have been purged.
 fn list_former_holders(
     map: &IdentityMap,
     catalog: &Catalog,
@@ -248,8 +249,9 @@ fn list_former_holders(
     }
 }
 
-/// A re-resolution can make a new person from identifiers that rules had dropped, which leaves no
-/// trace of the person who had the rows. So nothing below such an entry stays readable.
+/// The minimum floor (oldest readable index) after erasing the identifier `entries`. A
+/// re-resolution can create a person from identifiers that rules had dropped, which leaves no trace
+/// of who had the rows before. So no index below an entry that it wrote may stay readable.
 fn reresolution_floor(catalog: &Catalog, entries: &[Entry]) -> LogIndex {
     let last = catalog.reresolution.filter(|last| last.people.created > 0);
     let is_within = |index: &LogIndex| {

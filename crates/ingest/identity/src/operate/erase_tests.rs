@@ -239,7 +239,7 @@ fn former_holders_are_found_by_cut_merges_and_by_moved_identifiers() {
     let mut map = four();
     apply(&mut map, |layer| layer.attach(identifier(0, 3)));
     assert_eq!(holders(&map, &catalog, 3), (2, vec![(0, 2)]));
-    // A reassigned phone number does not make its previous subscriber a holder.
+    // A reassigned phone number does not make its previous subscriber a former holder.
     apply(&mut map, |layer| layer.unbind_as_said(identifier(1, 1)));
     apply(&mut map, |layer| layer.attach(identifier(1, 2)));
     assert_eq!(holders(&map, &catalog, 2), (0, vec![]));

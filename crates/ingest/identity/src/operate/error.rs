@@ -42,7 +42,7 @@ pub enum Error {
     /// There is no separation to lift.
     #[error("{0} and {1} are not separated")]
     NotSeparated(OneId, OneId),
-    /// Nobody has this identifier.
+    /// No person has this identifier.
     #[error("no person has this identifier")]
     UnknownIdentifier,
     /// The identifier is not in quarantine.
@@ -92,7 +92,8 @@ impl ToMessage for Error {
 }
 
 impl Error {
-    /// Unavailable for a merge that has not landed: the same call succeeds later.
+    /// The kind of error. It is Unavailable for a pending merge or split: a later retry can
+    /// succeed.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Map(source) => source.kind(),

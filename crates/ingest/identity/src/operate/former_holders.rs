@@ -1,7 +1,7 @@
 //! Finds the people under whom data of erased people was stored before a split or an undo.
 //!
-//! Both leave traces in the map: a cut merge, or an identifier with an older entry of another
-//! origin. The search errs on the side of naming a holder.
+//! Both leave traces in the map: an undone merge, or an identifier with an older entry of another
+//! origin. When in doubt, the search counts a person as a former holder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,13 +11,13 @@ use tagma_core::{LogIndex, OneId};
 use crate::forest::Forest;
 use crate::table::Entry;
 
-/// The former holders of the data of some people.
+/// A search for the former holders of the data of people who are being erased.
 pub(super) struct HolderSearch<'a> {
     forest: &'a Forest,
     erasures: &'a Erasures,
     /// The OneIDs that are being erased.
     people: &'a BTreeSet<OneId>,
-    /// Each holder, with the index from which it no longer had the data.
+    /// Each former holder, with the log index from which it no longer had the data.
     found: BTreeMap<OneId, LogIndex>,
 }
 
@@ -52,7 +52,7 @@ impl<'a> HolderSearch<'a> {
         }
     }
 
-    /// Adds the survivors of the people's cut merges, and returns all holders.
+    /// Adds the survivors of the people's undone merges, and returns all former holders.
     pub(super) fn finish(mut self) -> BTreeMap<OneId, LogIndex> {
         let (forest, people) = (self.forest, self.people);
         for edge in people.iter().flat_map(|person| forest.edges_of(*person)) {
@@ -64,7 +64,7 @@ impl<'a> HolderSearch<'a> {
         self.found
     }
 
-    /// Adds a holder, and everybody into whom it was merged between `from` and `until`.
+    /// Adds a former holder, and every person into whom it was merged between `from` and `until`.
     fn add(&mut self, holder: OneId, from: LogIndex, until: LogIndex) {
         let mut seen = BTreeSet::new();
         let mut next = vec![holder];

@@ -34,7 +34,8 @@ pub struct Parted {
     pub origins: Vec<OneId>,
 }
 
-/// Merges the people to whom `a` and `b` resolve now. Limits and guards are not checked.
+/// Plans a manual merge of the people to whom `a` and `b` resolve now. Identifier limits and the
+/// maximum size of a merge are not checked.
 ///
 /// # Errors
 /// [`Error::UnknownPerson`], [`Error::SamePerson`], [`Error::Separated`].
@@ -69,7 +70,7 @@ pub fn merge(map: &IdentityMap, a: OneId, b: OneId) -> Result<Joined, Error> {
     })
 }
 
-/// Undoes the merge of `loser`, and keeps the two apart until that is lifted.
+/// Plans to undo the merge of `loser`, and to keep the two people separated until [`lift`].
 ///
 /// Identifiers do not move in the map: those whose origin is in the loser's subtree resolve to the
 /// loser again. All OneIDs that were merged into the loser stay with it.

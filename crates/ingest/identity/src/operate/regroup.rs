@@ -18,14 +18,14 @@ use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{self, Attached, IdentityMap};
 use crate::resolve::Placement;
 
-/// The most parts of a person for which a linear search is faster than the forest.
+/// The maximum number of OneIDs in a person for which a linear search beats a forest lookup.
 const SMALL_TREE: usize = 32;
 
-/// The remaining rows of a person.
+/// The rows that a person has left after an undo, grouped by their shared identifiers.
 #[derive(Debug, Clone, Default)]
 pub struct RowsLeft {
     groups: Groups,
-    /// The origin of each row, with the mark by which its group is found.
+    /// The origin OneID of each row, with the [`Mark`] by which its group is found.
     members: BTreeSet<(OneId, Mark)>,
     /// The origins of rows that do not record their identifiers.
     untold: BTreeSet<OneId>,
@@ -63,7 +63,7 @@ impl RowsLeft {
     }
 }
 
-/// The mark by which a row's group is found.
+/// The key by which a row's group is found: its first identifier, or else its origin.
 fn mark_of_row(origin: OneId, ids: Option<&[u8]>) -> Mark {
     let named = ids.and_then(|ids| marks_of(ids).next());
     named.unwrap_or(Mark::Origin(origin))
@@ -83,11 +83,12 @@ pub struct Regrouped {
     /// The identifiers that are unbound.
     pub unbound: Vec<NewIdentifier>,
     groups: Groups,
-    /// The person who owns each group.
+    /// The person who gets each group of connected rows, by group number.
     owners: BTreeMap<usize, OneId>,
-    /// Whether the person owns no group.
+    /// Whether the person's OneID gets no group of rows, and so ceases to exist.
     is_gone: bool,
-    /// The forest before the change. All people share it; a changed copy each takes kilobytes.
+    /// The forest before the change. It shares its memory with the map, whereas a changed copy
+    /// would take kilobytes for each regrouped person.
     before: Forest,
     /// The new roots of those merged OneIDs that no longer resolve to the person.
     roots: BTreeMap<OneId, OneId>,
@@ -127,7 +128,8 @@ impl Regrouped {
         Some((owner, if is_its { origin } else { owner }))
     }
 
-    /// The new root of one of the person's origins; `None` if that root owns no group.
+    /// The OneID to which one of the person's origins resolves after the change; `None` if that
+    /// OneID has no rows left.
     pub fn meaning(&self, origin: OneId) -> Option<OneId> {
         let person = self.root(origin);
         let mut owners = self.owners.values();
@@ -142,7 +144,7 @@ impl Regrouped {
                 type_number: known.type_number,
                 origin: known.origin,
             };
-            // Its origin was part of the person.
+            // An origin that is not in `roots` still resolves to the person.
             let root = self.roots.get(&known.origin).unwrap_or(&self.person);
             let group = self.groups.of(known.hash.mark());
             match group.and_then(|group| self.owners.get(&group)) {
@@ -206,7 +208,7 @@ pub fn regroup_in_place(
     assign_groups(person, &groups, (placement, layer)).map(Some)
 }
 
-/// Makes each group a person.
+/// Assigns each group of connected rows to a person, and adds the identity changes to `layer`.
 fn assign_groups(
     person: Person<'_>,
     groups: &[Candidate],
@@ -272,14 +274,14 @@ struct Person<'a> {
     map: &'a IdentityMap,
     /// The person's OneID, then all that were merged into it.
     tree: Vec<OneId>,
-    /// Oldest first.
+    /// The person's identifiers, oldest first.
     identifiers: Vec<Attached>,
     groups: Groups,
     members: BTreeSet<(OneId, Mark)>,
     untold: BTreeSet<OneId>,
 }
 
-/// A group that has to become a person.
+/// A group of connected rows that has to become a person.
 struct Candidate {
     number: usize,
     /// (creation number, OneID) of the group's origins.
@@ -305,7 +307,7 @@ impl<'a> Person<'a> {
         Ok(person)
     }
 
-    /// Whether a OneID is the person, or merged into them. Most trees are small enough to search.
+    /// Whether a OneID is the person or one of their aliases. Small trees are searched linearly.
     fn has_part(&self, origin: OneId) -> bool {
         if self.tree.len() <= SMALL_TREE {
             return self.tree.contains(&origin);
@@ -328,7 +330,7 @@ impl<'a> Person<'a> {
         }
     }
 
-    /// Rows that do not record their identifiers count as naming all identifiers of their origin.
+    /// Groups the rows that do not record their identifiers with all identifiers of their origin.
     fn join_rows_without_ids(&mut self) {
         for identifier in &self.identifiers {
             if self.untold.contains(&identifier.origin) {
@@ -402,7 +404,7 @@ impl<'a> Person<'a> {
         named.next().or_else(of_row)
     }
 
-    /// The groups, those of the oldest people first.
+    /// The groups of connected rows, ordered by the creation of their oldest origin.
     fn candidates(&self) -> Vec<Candidate> {
         let mut found: BTreeMap<usize, Candidate> = BTreeMap::new();
         let identifiers = self.identifiers.iter().enumerate();
@@ -429,7 +431,8 @@ impl<'a> Person<'a> {
         groups
     }
 
-    /// The person to whom each origin should resolve: the owner of its oldest identifier or row.
+    /// The person to whom each origin should resolve: the one who gets its oldest identifier that a
+    /// row still names, or else one of its rows.
     fn meanings(&self, owners: &BTreeMap<usize, OneId>) -> BTreeMap<OneId, OneId> {
         let identifiers = self.identifiers.iter();
         let identifiers = identifiers.map(|one| (one.origin, one.hash.mark()));
@@ -461,7 +464,7 @@ impl Change<'_> {
         Ok(())
     }
 
-    /// Cuts the merge of each alias that owns a group, and returns these revived people.
+    /// Undoes the merge of each alias that gets a group of rows, and returns these revived people.
     fn part(
         &mut self,
         tree: &[OneId],
@@ -475,7 +478,8 @@ impl Change<'_> {
         Ok(revived)
     }
 
-    /// Merges each origin that owns no group into its person in `meanings`; returns the merges.
+    /// Merges each origin that gets no group of rows into its person in `meanings`. Returns the
+    /// merges.
     fn join(
         &mut self,
         tree: &[OneId],

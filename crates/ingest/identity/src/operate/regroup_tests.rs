@@ -18,7 +18,7 @@ const VALUES: u8 = 9;
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// A record of a load.
+    /// Adds a record: the number of its load, and its identifier values.
     Record(u8, BTreeSet<u8>),
     /// Undoes a load.
     Undo(u8),

@@ -61,7 +61,7 @@ fn unmerge_gives_the_subtree_back_and_keeps_the_two_apart() {
     let pending = unmerge(&map, person(2)).expect_err("on its way");
     assert_eq!(pending.kind(), ErrorKind::Unavailable);
     land(&mut map, person(2));
-    // Its survivor's merge has not landed either.
+    // Person 2 cannot be unmerged yet, because the merge of its survivor is still pending.
     let pending = unmerge(&map, person(2)).expect_err("on its way");
     assert!(matches!(pending, Error::Pending { loser, .. } if loser == person(1)));
     land(&mut map, person(1));

@@ -14,13 +14,13 @@ use crate::resolve::Rules;
 /// People who must be re-resolved together, because rules could merge or split them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Concerned {
-    /// Ascending.
+    /// The people, in ascending order of OneID.
     pub people: Vec<OneId>,
     /// Whether the person's group contains a separation. Each person of such a group is re-resolved
     /// on their own.
     pub alone: bool,
-    /// Whether they are two separated people, who are regrouped instead of resolved again. Such a
-    /// pair is never read together with other groups.
+    /// Whether `people` are two separated people, whose rows are redistributed between them instead
+    /// of being resolved again. Such a pair is never read together with other groups.
     pub separated: bool,
 }
 
@@ -105,7 +105,8 @@ impl Ties {
         place
     }
 
-    /// The groups. One that contains both people of a pair in `apart` is split into single people.
+    /// The connected groups of people. One with both people of a pair in `apart` is split into
+    /// single people.
     fn groups(mut self, apart: &[(OneId, OneId)]) -> Vec<Concerned> {
         let mut groups: BTreeMap<usize, Vec<OneId>> = BTreeMap::new();
         let mut of: HashMap<OneId, usize> = HashMap::with_capacity(self.people.len());

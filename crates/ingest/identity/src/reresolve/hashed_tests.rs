@@ -23,7 +23,7 @@ const DEVICE: u16 = 3;
 const MD5: u16 = 4;
 const SHA: u16 = 5;
 
-/// Values of each type.
+/// The number of distinct values of each identifier type.
 const VALUES: u8 = 6;
 
 /// A type and a value. A digest has the value of its phone number.

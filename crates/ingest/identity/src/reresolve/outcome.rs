@@ -19,9 +19,9 @@ use crate::resolve::{Placement, RecordIdentifier, Rules};
 /// The result of a re-resolution. The layer that was built with it applies the change.
 #[derive(Debug, Default)]
 pub struct Outcome {
-    /// The people who change.
+    /// The existing people whose rows or identifiers change.
     pub changed: BTreeSet<OneId>,
-    /// Those of them whose rows change, and so must be rewritten.
+    /// The people whose rows change or who are merged away, so that their rows must be rewritten.
     pub rewritten: BTreeSet<OneId>,
     /// The people who no longer exist, because they are merged away.
     pub gone: BTreeSet<OneId>,
@@ -48,7 +48,7 @@ pub struct Outcome {
 /// A row's person and identifiers after a re-resolution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowAfter {
-    /// Its person.
+    /// The person who has the row afterwards.
     pub person: OneId,
     /// Its new origin.
     pub origin: OneId,
@@ -190,8 +190,8 @@ struct After<'a> {
 }
 
 impl After<'_> {
-    /// The new person and origin of a row or identifier in `group`. One without a group goes to the
-    /// person to whom its origin resolves.
+    /// The new person and origin of a row or identifier that the replay has put in `group`. One
+    /// without a group goes to the person to whom its origin resolves.
     fn place(&self, group: Option<usize>, origin: OneId) -> (OneId, OneId) {
         let meant = self.owners.forest.root(origin);
         let owner = group.and_then(|group| self.owners.of(self.resolved.person(group)));
@@ -229,8 +229,8 @@ impl After<'_> {
         }
     }
 
-    /// Gives each identifier to the owner of its group. Unbinds those that rows name but the rules
-    /// no longer keep.
+    /// Gives each identifier to the person whom the replay assigns it to. Unbinds those that rows
+    /// name but the rules no longer keep.
     fn identifiers(&mut self, known: &[Attached], layer: &mut LayerBuilder) {
         let named = self.past.rows.iter().flat_map(PastRow::named);
         let named: BTreeMap<IdentifierHash, u16> =
@@ -298,8 +298,8 @@ impl After<'_> {
     }
 }
 
-/// The row's identifiers that type rules have dropped, now or earlier. As in a load, those that
-/// guards, separations or quarantine drop are not recorded.
+/// The row's identifiers that the rules of their types have dropped, now or earlier. As in a load,
+/// those dropped for a merge's size, a separation or an ordinary quarantine are not recorded.
 fn left_out(
     row: &PastRow,
     kept: &[RecordIdentifier],

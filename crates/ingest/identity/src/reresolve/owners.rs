@@ -14,11 +14,11 @@ use crate::resolve::Placement;
 
 /// The assignment of OneIDs after a re-resolution.
 pub(super) struct Owners {
-    /// The OneID of each group.
+    /// The OneID of each group of rows that the replay has found to be one person.
     owners: BTreeMap<usize, OneId>,
     /// The forest after the change.
     pub(super) forest: Forest,
-    /// OneIDs that are new.
+    /// The OneIDs of newly created people.
     pub(super) created: Vec<OneId>,
     /// People who were merged away and are alive again.
     pub(super) revived: Vec<OneId>,
@@ -40,7 +40,7 @@ pub struct Joined {
 /// A OneID that a group may keep: ((whether it is an alias, creation number), OneID).
 type Candidate = ((bool, u64), OneId);
 
-/// The input for assigning OneIDs to the re-resolved groups.
+/// The input for assigning OneIDs to the groups of rows that the replay has found.
 pub(super) struct Found<'a> {
     pub(super) map: &'a IdentityMap,
     pub(super) past: &'a Past,
@@ -62,7 +62,7 @@ impl Found<'_> {
         identifiers.chain(rows)
     }
 
-    /// Preserves manual merges, by uniting the first groups of the two merged OneIDs.
+    /// Preserves manual merges, by uniting the two merged OneIDs' groups in `first_groups`.
     fn join_manual_merges(&mut self) {
         let first = self.first_groups();
         for person in &self.past.people {
@@ -142,8 +142,8 @@ impl Found<'_> {
         Ok(owners)
     }
 
-    /// Groups in the order of their oldest people, each with the OneIDs that it may keep: those of
-    /// living people first, then by age.
+    /// The replay's groups in the order of their oldest people, each with the OneIDs that it may
+    /// keep: those that are not aliases first, then by age.
     fn candidates(&self) -> Vec<(usize, Vec<Candidate>)> {
         let forest = self.map.forest();
         let age = |one: OneId| self.map.creation_order().number_of(one);
@@ -169,7 +169,7 @@ impl Found<'_> {
         groups
     }
 
-    /// Merges each OneID that owns no group into the owner of its first group.
+    /// Merges each OneID that no group keeps into the person of its group in `first_groups`.
     fn join(
         &self,
         owners: &mut Owners,
@@ -228,7 +228,7 @@ impl Found<'_> {
 }
 
 impl Owners {
-    /// The OneID of a group, given its representative from `Resolved::person`.
+    /// The OneID of a group of the replay, given its representative from `Resolved::person`.
     pub(super) fn of(&self, person: usize) -> Option<OneId> {
         self.owners.get(&person).copied()
     }

@@ -91,7 +91,8 @@ pub struct PastRow {
     pub seq: RowSeq,
     /// Its current person.
     pub person: OneId,
-    /// Its origin: the OneID under which it was stored.
+    /// Its origin: the OneID to which its strongest known identifier was attached, or that it
+    /// created.
     pub origin: OneId,
     /// The identifiers that resolution used, with their current priorities.
     pub kept: Vec<RecordIdentifier>,

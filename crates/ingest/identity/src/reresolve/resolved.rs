@@ -1,6 +1,6 @@
 //! `Resolved`: replays past rows through the ordinary resolver, on an empty scratch map.
 //!
-//! The resulting group numbers are unrelated to real OneIDs.
+//! A *group* is a person of the replay. Group numbers are unrelated to real OneIDs.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,17 +15,17 @@ use crate::resolve::{
     DropReason, Placement, RecordIdentifier, Records, Resolution, Resolver, Rules,
 };
 
-/// The group of each row and identifier under the current rules.
+/// The result of a replay: the group (future person) of each row and identifier.
 pub(super) struct Resolved {
     /// The group of each row, in the order of [`Past::rows`]; `None` if the row is now rejected.
     pub(super) rows: Vec<Option<usize>>,
     /// For each row, the identifiers that resolution used.
     pub(super) kept: Vec<Vec<RecordIdentifier>>,
-    /// For each row, the identifiers that a limit or uniqueness dropped in the replay.
+    /// For each row, the identifiers that a limit, uniqueness or a sharing limit dropped.
     pub(super) left_out: Vec<Vec<RecordIdentifier>>,
     /// The group of each attached identifier.
     pub(super) identifiers: BTreeMap<IdentifierHash, usize>,
-    /// Identifiers that link too many people.
+    /// The identifiers that the replay has quarantined for linking too many people or values.
     pub(super) quarantined: Vec<IdentifierHash>,
     /// Link counts, and identifiers that exceed their sharing limit.
     pub(super) sharing: Sharing,

@@ -23,13 +23,13 @@ fn undone_merge(forest: &Forest, loser: OneId, survivor: OneId) -> Option<Edge> 
     edges.rfind(|edge| edge.survivor == survivor && edge.cut.is_some())
 }
 
-/// Whether a record, and not an operator, caused a merge at `since` or later.
+/// Whether a record, and not an operator, caused the merge `edge`, at index `since` or later.
 fn is_doubtful(edge: &Edge, since: LogIndex) -> bool {
     edge.evidence != Evidence::default() && edge.decided >= since
 }
 
-/// Whether a record merged anybody else with two separated people while they were one. If not,
-/// only a digest can be misplaced.
+/// Whether a record merged a third person with two separated people while those were merged. If
+/// not, only a digest can be with the wrong person.
 pub fn grew_while_merged(forest: &Forest, loser: OneId, survivor: OneId) -> bool {
     let Some(Edge {
         decided,
@@ -72,7 +72,7 @@ impl Sides {
         self.people.get(&self.representative(origin)).copied()
     }
 
-    /// Unites two sets, unless both have a person.
+    /// Unites the sets of two origins, unless both sets are already assigned to a person.
     fn link(&mut self, one: OneId, other: OneId) {
         let one = self.representative(one);
         let other = self.representative(other);
@@ -119,7 +119,7 @@ pub fn regroup_separated(
     Ok(regrouping.finish())
 }
 
-/// `None` if the people are not separated any more.
+/// Assigns each origin to one of the two people; `None` if they are no longer separated.
 fn choose_sides(
     forest: &Forest,
     past: &Past,
@@ -163,7 +163,7 @@ fn choose_sides(
     for (weaker, strongest) in row_links(past, identifiers) {
         sides.link(weaker, strongest);
     }
-    // What no remaining row links stays with its survivor.
+    // An origin that no remaining row links stays with the survivor of its merge.
     for edge in edges {
         sides.link(edge.loser, edge.survivor);
     }
@@ -171,7 +171,7 @@ fn choose_sides(
 }
 
 /// The pairs of origins that rows link, in order of arrival. A link comes last if an identifier was
-/// attached again after the row: it may have been unbound, and now belong to somebody else.
+/// attached again after the row: it may have been unbound, and now belong to another person.
 fn row_links(past: &Past, identifiers: &Identifiers) -> Vec<(OneId, OneId)> {
     let mut links = Vec::new();
     let mut outdated = Vec::new();
@@ -223,7 +223,8 @@ impl Regrouping<'_> {
         Ok(())
     }
 
-    /// Cuts the merges between the sides, and makes each side one tree again.
+    /// Undoes the merges between origins of different people, and merges each person's origins into
+    /// one tree again.
     fn move_origins(&mut self, sides: &Sides) -> Result<(), Error> {
         let before = self.map.forest();
         let past = self.past;
@@ -258,7 +259,7 @@ impl Regrouping<'_> {
             own.map(|one| one.hash)
         };
         let by = known_as(loser);
-        // Zeros would mean that an operator has merged them.
+        // Use 1 for a missing identifier, because all zeros would mean a manual merge.
         let evidence = Evidence {
             loser: by.map_or(1, IdentifierHash::high),
             survivor: known_as(survivor).map_or(1, IdentifierHash::high),
@@ -282,7 +283,7 @@ impl Regrouping<'_> {
     }
 
     /// The new origin of each digest whose plain value the other person has. A person who has no
-    /// other identifier keeps theirs, because that is what the operator has separated.
+    /// other identifiers keeps such digests, because they are all that the operator separated.
     fn stray_digests(&self) -> BTreeMap<IdentifierHash, OneId> {
         let owner = |one: &Attached| self.outcome.meaning(one.origin);
         let mut strays = forms(self.past, &self.identifiers);
@@ -308,7 +309,8 @@ impl Regrouping<'_> {
         }
     }
 
-    /// Identifiers and rows follow their origins, or the digest that decided them.
+    /// Builds the outcome. Identifiers and rows follow their origins, except that a digest from
+    /// `stray_digests` moves, together with the rows whose strongest identifier it is.
     fn finish(mut self) -> Outcome {
         let strays = self.stray_digests();
         for (hash, known) in std::mem::take(&mut self.identifiers) {

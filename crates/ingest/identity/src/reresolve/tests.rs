@@ -16,7 +16,7 @@ use crate::map::IdentityMap;
 use crate::operate;
 use crate::resolve::{RecordIdentifier, Records, Resolution, Resolver, Rules};
 
-/// Values of each type.
+/// The number of distinct values of each identifier type.
 const VALUES: u8 = 6;
 
 /// Number of types, each with its own priority.
@@ -24,7 +24,7 @@ const TYPES: u16 = 3;
 
 const SHARDS: u16 = 2;
 
-/// (type, value).
+/// An identifier as (type, value).
 type Identifier = (u16, u8);
 
 /// The rules of the identifier types.
@@ -85,7 +85,7 @@ fn hash((kind, value): Identifier) -> IdentifierHash {
     key.hash(kind + 1, &[value])
 }
 
-/// People and their rows.
+/// An identity map with its rules, and the rows that it has resolved.
 struct World {
     map: IdentityMap,
     said: Said,
@@ -125,7 +125,7 @@ impl World {
         let resolved = Resolver::new()
             .resolve(map, &mut placement, &rules, self.day, &records)
             .expect("resolved");
-        // Rows of the same day are told apart by their number.
+        // The record's number determines its log index, so rows are comparable between worlds.
         let index = LogIndex(number + 1);
         assert!(index > self.map.index(), "each record has room for merges");
         self.map.advance(LogIndex(index.0 - 1)).expect("ahead");
@@ -269,7 +269,7 @@ fn record() -> impl Strategy<Value = Step> {
     (ids, 0..3i32).prop_map(|(ids, later)| Step::Record(ids, later))
 }
 
-/// The distance between the indexes of records, which leaves indexes for landing merges.
+/// The distance between the log indexes of records, which leaves room for applying merges.
 const APART: u64 = 100;
 
 /// Runs the steps, and compares the result after each change of rules.
@@ -326,7 +326,7 @@ fn world(rows: &[&[Identifier]]) -> World {
     world
 }
 
-/// People by the numbers of their records.
+/// Each person as the list of the numbers of their records.
 fn people(world: &World) -> Vec<Vec<u64>> {
     let rows = world.sight().into_iter().map(|(rows, _)| rows);
     rows.map(|rows| rows.into_iter().map(|row| row / APART).collect())

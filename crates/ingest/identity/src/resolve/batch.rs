@@ -19,20 +19,20 @@ use crate::key::IdentifierHash;
 use crate::layer::{LayerBuilder, NewIdentifier};
 use crate::map::{IdentityMap, Origin};
 
-/// A batch on top of a map.
+/// The state of a batch of records while it is resolved against an identity map.
 pub(super) struct Batch<'a> {
     pub(super) rules: &'a Rules,
     pub(super) has_limits: bool,
     pub(super) has_sharing_limits: bool,
     /// Identifiers that exceeded their sharing limit, each with the number of the record.
     pub(super) shared: Vec<(u32, SharedValue)>,
-    /// UTC days since 1970.
+    /// The batch's date, in UTC days since 1970.
     pub(super) day: i32,
     /// The provisional index of the batch in `forest`.
     pub(super) index: LogIndex,
-    /// Merges, those of the batch included.
+    /// The merge forest, including the merges of this batch so far.
     pub(super) forest: Forest,
-    /// Creation numbers, those of the batch included.
+    /// The creation order of people, including those whom this batch creates.
     order: CreationOrder,
     /// Creation number of the first person that the batch creates.
     first_new: u64,
@@ -47,7 +47,7 @@ pub(super) struct Batch<'a> {
     attached: Vec<(u32, IdentifierHash)>,
     pub(super) other_origins: BTreeMap<IdentifierHash, OneId>,
     pub(super) counts: RuleCounts,
-    /// Origin of each identifier of the current record.
+    /// For each identifier of the current record, the OneID to which it is attached, if any.
     pub(super) origins: Vec<Option<OneId>>,
     pub(super) place: Place,
 }
@@ -57,7 +57,7 @@ pub(super) struct Batch<'a> {
 pub(super) struct Place {
     /// Its number within the batch.
     pub(super) record: u32,
-    /// Position of its first identifier.
+    /// Position of its first identifier in [`Records::identifiers`].
     pub(super) start: u32,
 }
 
@@ -65,7 +65,7 @@ pub(super) struct Place {
 enum Quick {
     /// All known identifiers belong to one person; the origin is that of the strongest.
     Known { origin: OneId, person: OneId },
-    /// No identifier is known.
+    /// No identifier is known, so the record creates a person.
     Nobody,
     /// The record needs the full rules.
     Rules,
@@ -250,7 +250,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Origins of the record's identifiers, from the map or from earlier records of the batch.
+    /// Fills `origins` for the record's identifiers, from the map or from earlier records.
     fn find_origins(&mut self, record: &[RecordIdentifier], known: &[Option<Origin>]) {
         self.origins.clear();
         for (identifier, known) in record.iter().zip(known) {
@@ -299,7 +299,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Whether the record has a value with several forms. Only the rules rank and attach those.
+    /// Whether the record has a type that is, or has, a hashed form. Only the full rules handle it.
     fn has_forms(&self, record: &[RecordIdentifier]) -> bool {
         let mut types = record.iter().map(|one| one.type_number);
         types.any(|number| self.rules.has_other_forms(number))

@@ -36,7 +36,7 @@ pub(super) struct Known {
 /// The record's identifiers, strongest first, and the people to whom they belong.
 pub(super) struct Candidates {
     pub(super) list: Vec<Candidate>,
-    /// Strongest first; never empty where an identifier is known.
+    /// The people who have any of the identifiers, ordered by their strongest identifier.
     pub(super) people: Vec<OneId>,
 }
 
@@ -92,15 +92,15 @@ impl Candidates {
         self.people.len() > 1
     }
 
-    /// The forms of the values that nobody has in any form, strongest first.
+    /// The identifiers of the values that no person has in any form, strongest first.
     pub(super) fn new_values(&self) -> impl Iterator<Item = &RecordIdentifier> {
         let is_new = |one: &&Candidate| one.known.is_none() && self.known_value(one).is_none();
         self.list.iter().filter(is_new).map(|one| &one.identifier)
     }
 }
 
-/// Gives each digest the value of the plain identifier before it, and removes a digest that a
-/// column repeats.
+/// Sets each digest's `value` to the plain identifier before it. Removes a digest that the record
+/// also supplies on its own.
 fn pair_digests(list: &mut Vec<Candidate>, rules: &Rules) {
     let mut plain: Option<RecordIdentifier> = None;
     let mut paired = Vec::new();

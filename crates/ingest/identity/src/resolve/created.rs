@@ -8,13 +8,15 @@ use tagma_core::OneId;
 use crate::key::IdentifierHash;
 use crate::layer::NewIdentifier;
 
-/// An open-addressing set of positions in a list; hashes are uniform, so they are their own hash.
+/// The identifiers that a batch has attached so far, in a list with an open-addressing hash table.
+/// Identifier hashes are uniform, so they need no further hashing.
 #[derive(Debug, Default)]
 pub(super) struct Created {
-    /// Position in `identifiers` plus 1; 0 is free. A power of two, at most half full.
+    /// The hash table. Each slot is a position in `identifiers` plus 1, or 0 if it is free. Its
+    /// size is a power of two, and it is at most half full.
     slots: Vec<u32>,
     identifiers: Vec<NewIdentifier>,
-    /// The newest one of a limited type, by origin: its position plus 1.
+    /// For each origin, the position plus 1 of its newest identifier of a type with a limit.
     limited: HashMap<OneId, u32>,
     /// For each of `identifiers`, the next older limited one of its origin: position plus 1, or 0.
     older: Vec<u32>,
@@ -24,7 +26,7 @@ pub(super) struct Created {
 }
 
 impl Created {
-    /// Empties it and makes room for `most` identifiers.
+    /// Removes all identifiers, and reserves memory for `most` new ones.
     pub(super) fn reset(&mut self, most: usize) {
         let wanted = (most * 2).next_power_of_two().max(16);
         self.slots.clear();
@@ -73,7 +75,7 @@ impl Created {
         &self.identifiers
     }
 
-    /// What the batch attached to one origin, of limited types, newest first.
+    /// The identifiers of types with a limit that the batch attached to `origin`, newest first.
     pub(super) fn limited_of(&self, origin: OneId) -> impl Iterator<Item = &NewIdentifier> {
         let newest = self.limited.get(&origin).copied();
         let positions = successors(newest, |position| {

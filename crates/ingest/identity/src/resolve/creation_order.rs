@@ -17,11 +17,11 @@ struct Epoch {
     /// Creation number of its first person.
     from: u64,
     shard_count: u16,
-    /// Next ordinal of each shard when it began, never ascending.
+    /// The next ordinal of each shard when the epoch began. The values never ascend.
     first_ordinals: Arc<[u32]>,
 }
 
-/// Creation numbers of all people, from 0.
+/// Maps each person to their creation number, counted from 0, and back.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CreationOrder {
     epochs: Vec<Epoch>,
@@ -34,7 +34,7 @@ impl CreationOrder {
         Self::default()
     }
 
-    /// People created so far.
+    /// The number of people created so far.
     pub fn count(&self) -> u64 {
         self.count
     }
@@ -108,8 +108,8 @@ impl CreationOrder {
     /// Adds the people of a batch, which must be those that [`Placement`] gives.
     ///
     /// # Errors
-    /// [`Error::CreationOrder`] for any other person, [`Error::Placement`] as above; then nothing
-    /// has changed.
+    /// [`Error::CreationOrder`] for any other person, [`Error::Placement`] as in
+    /// [`CreationOrder::placement`]. The order is then unchanged.
     pub fn extend(&mut self, shard_count: u16, people: &[OneId]) -> Result<(), Error> {
         if people.is_empty() {
             return Ok(());
@@ -128,7 +128,9 @@ impl CreationOrder {
         Ok(())
     }
 
-    /// Count u64, epochs u32, zero u32; per epoch: from u64, shards u16, six zeros, one u32 each.
+    /// Encodes the count of people (u64), the number of epochs (u32) and a zero (u32). Then for
+    /// each epoch: `from` (u64), the shard count (u16), six zero bytes, and each first ordinal
+    /// (u32).
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         bytes.extend_from_slice(&self.count.to_le_bytes());
@@ -213,7 +215,7 @@ impl Epoch {
     fn people_below(&self, ordinal: u32) -> u64 {
         let mut people = 0;
         let mut rest = &self.first_ordinals[..];
-        // There are few distinct values, however many shards there are.
+        // Handle shards with the same first ordinal together: there are few distinct ones.
         while let Some(&first) = rest.first() {
             let shards = rest.partition_point(|other| *other >= first);
             people += u64::from(ordinal.saturating_sub(first)) * shards as u64;
@@ -232,7 +234,7 @@ impl Epoch {
                 ordinal = higher;
             }
         }
-        // The limit only applies once all ordinals are used.
+        // The cap at `shard_count` only applies once all ordinals are used.
         let shards = (earlier - self.people_below(ordinal)).min(u64::from(self.shard_count));
         (ordinal, self.first_slot(ordinal) + shards as usize)
     }

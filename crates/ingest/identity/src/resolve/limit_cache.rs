@@ -57,7 +57,7 @@ impl<'a> IdentifierLimitCache<'a> {
     }
 
     /// The position in the cache and the type number of every entry, current or not, that attached
-    /// an identifier of a counted type to `origin` itself.
+    /// an identifier to `origin` itself, for the types to which a limit or a sharing limit applies.
     pub(super) fn of(
         &mut self,
         origin: OneId,

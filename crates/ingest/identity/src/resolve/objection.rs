@@ -25,7 +25,7 @@ struct Value {
     /// Its position in the limit cache, where it may no longer be current; `None` if it is new in
     /// this batch.
     held: Option<usize>,
-    /// The person who has it; `None` if the record brings it.
+    /// The person who has it; `None` if it is a new identifier of the current record.
     person: Option<OneId>,
 }
 
@@ -48,7 +48,7 @@ impl Value {
 }
 
 impl Batch<'_> {
-    /// The first rule that the candidates violate.
+    /// The first rule that the record's remaining identifiers violate, if any.
     pub(super) fn objection(
         &mut self,
         candidates: &Candidates,
@@ -144,7 +144,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Which rule the values of one type violate.
+    /// The limit or uniqueness rule, if any, that `values`, all of one type, violate.
     fn violated_by(&mut self, values: &[Value]) -> Result<Option<DropReason>, Error> {
         let Some(&Value { type_number, .. }) = values.first() else {
             return Ok(None);

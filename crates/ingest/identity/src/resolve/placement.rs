@@ -7,14 +7,15 @@ use super::Error;
 /// Assigns OneIDs. A new person goes to the first of the shards that have had the fewest people:
 /// round robin, except that added shards are filled first. Ordinals are dense in each shard.
 ///
-/// It follows the staged layers, so the OneIDs of a dropped batch are assigned again.
+/// It is derived from the map with its staged layers, so a dropped batch's OneIDs are used again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Placement {
-    /// Shards of the cluster, from 1.
+    /// The number of shards, at least 1.
     pub shard_count: u16,
-    /// People created so far.
+    /// The number of people created so far.
     pub creation_count: u64,
-    /// Next ordinal of each shard, shard 1 first, and so never ascending; `u32::MAX`: it is full.
+    /// The next ordinal of each shard, shard 1 first. The values never ascend. `u32::MAX` means
+    /// that the shard is full.
     pub next_ordinal: Vec<u32>,
 }
 

@@ -80,7 +80,7 @@ impl Batch<'_> {
         if list[0].value != weakest {
             return self.drop_value(list, weakest, why);
         }
-        // The forms of the only value belong to people who must not be merged.
+        // Only one value is left, and its forms belong to people who must not merge: drop one form.
         let known = list.iter().rposition(|one| one.known.is_some());
         let form = list.remove(known.unwrap_or_default());
         self.note_dropped(form.at, why);

@@ -19,7 +19,7 @@ pub enum Resolution {
     },
     /// A person that the record creates.
     Created {
-        /// The person at the end of the batch; differs from `origin` if a later record merged it.
+        /// The person at the end of the batch; differs from `origin` if a later record merged them.
         oneid: OneId,
         /// The new person.
         origin: OneId,
@@ -118,7 +118,8 @@ pub enum DropReason {
 }
 
 impl DropReason {
-    /// Whether a type's rule dropped it. Those rules can change, so the row records the identifier.
+    /// Whether the rule is a limit, uniqueness or a sharing limit. A row records the identifiers
+    /// that these drop, because the rules can change.
     pub fn is_of_type(self) -> bool {
         matches!(
             self,
@@ -158,18 +159,18 @@ pub struct RuleCounts {
 /// A resolved batch.
 #[derive(Debug)]
 pub struct Resolved {
-    /// One for each record, in order.
+    /// The resolution of each record, in order.
     pub resolutions: Vec<Resolution>,
     /// What the batch adds to the map.
     pub layer: Layer,
     /// (record number, identifier) for each identifier that the layer attaches, in record order.
     pub attached: Vec<(u32, IdentifierHash)>,
-    /// The attached identifiers that got the origin of another form of their value instead of their
-    /// record's, each with that origin.
+    /// The attached identifiers whose origin is not their record's, but that of another form (plain
+    /// or hashed) of the same value. Each maps to that origin.
     pub other_origins: BTreeMap<IdentifierHash, OneId>,
     /// The merges, in order. The layer has them too.
     pub merges: Vec<Merge>,
-    /// Identifiers left out, in order of the records.
+    /// The identifiers that rules have dropped, in the order of the records.
     pub dropped: Vec<Dropped>,
     /// How often each rule applied.
     pub counts: RuleCounts,

@@ -8,7 +8,7 @@ use tagma_core::schema::{IdentifierType, LimitWindow, PersonLimit};
 /// Records are resolved by the priority that each [`super::RecordIdentifier`] carries.
 #[derive(Debug, Clone)]
 pub struct Rules {
-    /// By type number; types beyond its end have no limit.
+    /// The rules of each type, indexed by type number. Types beyond the end have the defaults.
     types: Vec<TypeRules>,
     people_per_merge: usize,
     has_hashed_forms: bool,
@@ -102,7 +102,7 @@ impl Rules {
         self.plain_type(type_number) != type_number
     }
 
-    /// Origins that one person may consist of after a merge.
+    /// The maximum number of OneIDs that one person may consist of after an automatic merge.
     pub(super) fn people_per_merge(&self) -> usize {
         self.people_per_merge
     }
@@ -116,22 +116,22 @@ impl Rules {
         }
     }
 
-    /// Whether a person's values of a type are counted.
+    /// Whether a type is unique or has a limit per person.
     #[inline]
     pub(super) fn is_limited(&self, type_number: u16) -> bool {
         let rules = self.types.get(usize::from(type_number));
         rules.is_some_and(|rules| rules.unique || rules.limit.is_some())
     }
 
-    /// Whether values of any type are counted.
+    /// Whether any type is unique or has a limit per person.
     pub(crate) fn has_limits(&self) -> bool {
         self.types
             .iter()
             .any(|rules| rules.unique || rules.limit.is_some())
     }
 
-    /// Values of a type that a person may have at any time, whatever the window; `None`: any
-    /// number.
+    /// The number of values of a type that a person may always have, whatever the limit's time
+    /// window; `None`: any number.
     pub(crate) fn values_allowed(&self, type_number: u16) -> Option<u32> {
         let rules = self.of(type_number);
         match rules.unique {
@@ -140,7 +140,7 @@ impl Rules {
         }
     }
 
-    /// Values of one stronger type that one value of a type may link; `None`: any number.
+    /// The number of values of one stronger type that one value of this type may link; `None`: any.
     #[inline]
     pub(super) fn sharing_limit(&self, type_number: u16) -> Option<u32> {
         self.types.get(usize::from(type_number))?.sharing_limit
@@ -152,15 +152,15 @@ impl Rules {
         types.any(|rules| rules.weaker_sharing_limit.is_some())
     }
 
-    /// Values of a type that a person can have without any limit or sharing limit being exceeded;
-    /// `None`: any number.
+    /// The number of values of a type that a person can have without any limit or sharing limit
+    /// being exceeded; `None`: any number.
     pub(crate) fn values_without_effect(&self, type_number: u16) -> Option<u32> {
         let shared = self.of(type_number).weaker_sharing_limit;
         let allowed = self.values_allowed(type_number);
         allowed.into_iter().chain(shared).min()
     }
 
-    /// Whether a person has at most one value of a type.
+    /// Whether a person may have at most one value of a type.
     pub(super) fn is_unique(&self, type_number: u16) -> bool {
         self.of(type_number).unique
     }

@@ -16,9 +16,9 @@ use crate::forest::{ForestChange, SharedValue};
 struct Link {
     identifier: RecordIdentifier,
     stronger_type: u16,
-    /// Values of the stronger type that it has linked before the record.
+    /// The number of values of the stronger type that it had linked before the record.
     before: u32,
-    /// The same after the record.
+    /// The number of such values if the record is accepted.
     after: u32,
     limit: u32,
 }
@@ -36,8 +36,8 @@ impl Batch<'_> {
             return Ok(false);
         }
         let links = self.links(candidates)?;
-        // The merge guard would keep a shared value below its limit for ever, with its people
-        // merged.
+        // The maximum merge size would stop a shared identifier from ever reaching its limit, and
+        // leave its people merged. So also quarantine it then, if it has linked several values.
         let exceeds = |link: &&Link| link.after > link.limit || (is_guarded && link.before > 1);
         let mut is_exceeded = false;
         for link in links.iter().filter(exceeds) {
@@ -96,8 +96,8 @@ impl Batch<'_> {
         Ok(links)
     }
 
-    /// How `identifier` of `person` would link a number of values of one type; `None` if its type
-    /// has no limit.
+    /// The link counts if `identifier` of `person` links `values` more values of `stronger_type`;
+    /// `None` if the identifier's type has no sharing limit.
     fn link(
         &mut self,
         identifier: RecordIdentifier,

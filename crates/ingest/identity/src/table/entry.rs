@@ -21,8 +21,8 @@ pub(crate) struct Entry {
     pub(crate) high: u64,
     pub(crate) low: u64,
     pub(crate) origin: OneId,
-    /// `index << 24 | type << 8 | flags`; flag bit 0 says "unbound", bit 1 "by an operator", the
-    /// others are 0.
+    /// `index << 24 | type << 8 | flags`. The flags are [`UNBOUND`] and [`SAID`]; the other flag
+    /// bits are 0.
     meta: u64,
 }
 
@@ -58,7 +58,7 @@ impl Entry {
         entry
     }
 
-    /// The same entry, flagged as an operator's unbinding.
+    /// The same entry, flagged as an unbinding by an operator or an erasure.
     pub(crate) fn said(self) -> Self {
         let meta = self.meta | SAID;
         Self { meta, ..self }
@@ -103,7 +103,7 @@ impl Entry {
         }
     }
 
-    /// Bytes 0–15 hash, 16–23 origin LE, 24–31 meta LE.
+    /// Encodes the entry: bytes 0–15 hash, 16–23 origin LE, 24–31 `meta` LE.
     pub(crate) fn to_bytes(self) -> [u8; Self::BYTES] {
         let mut bytes = [0; Self::BYTES];
         bytes[..8].copy_from_slice(&self.high.to_be_bytes());
@@ -113,7 +113,7 @@ impl Entry {
         bytes
     }
 
-    /// `None` where the origin is not a OneID.
+    /// Decodes an entry; `None` if its origin is not a valid OneID.
     #[inline]
     pub(crate) fn from_bytes(bytes: &[u8; Self::BYTES]) -> Option<Self> {
         let word = |at: usize| {
@@ -158,7 +158,7 @@ impl Link {
     /// Bytes of a link in a map file.
     pub(crate) const BYTES: usize = 16;
 
-    /// Bytes 0–7 origin LE, 8–15 the first half of the hash.
+    /// Encodes the link: bytes 0–7 origin LE, 8–15 the first half of the hash.
     pub(crate) fn to_bytes(self) -> [u8; Self::BYTES] {
         let mut bytes = [0; Self::BYTES];
         bytes[..8].copy_from_slice(&self.origin.get().to_le_bytes());
@@ -166,7 +166,7 @@ impl Link {
         bytes
     }
 
-    /// `None` where the origin is not a OneID.
+    /// Decodes a link; `None` if its origin is not a valid OneID.
     pub(crate) fn from_bytes(bytes: &[u8; Self::BYTES]) -> Option<Self> {
         let (origin, prefix) = bytes.split_at(8);
         Some(Self {

@@ -1,7 +1,7 @@
 //! The size-tiered policy for merging sorted tables, both in memory and on disk.
 
-/// A table is at least this many times larger than the next newer one; 2 makes equal tables fold
-/// like the bits of a binary counter.
+/// A table is merged with the next newer one unless it is at least this many times as large. With
+/// 2, tables of equal size merge like the bits of a binary counter.
 const SIZE_RATIO: u64 = 2;
 
 /// A merge of files writes at most `1 / MERGED_PARTS` of all identifiers, or [`MERGED_MIN`] if that

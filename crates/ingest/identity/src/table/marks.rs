@@ -24,7 +24,7 @@ impl Marks {
         Self { words, bits }
     }
 
-    /// Whether a key may be there.
+    /// Whether the filter may contain `key`. False means that it certainly does not.
     #[inline]
     pub(crate) fn may_have(&self, key: u64) -> bool {
         let marked = marked(key, self.bits);

@@ -1,7 +1,7 @@
 //! Sorted tables of identifiers in memory, of which layers and runs consist.
 //!
-//! Owns the entry, its order, and the look-up in both directions. Must not know of files: they hold
-//! the same entries in the same order, so that writing a checkpoint is one merge of streams.
+//! Owns the entry, its order, and the lookup in both directions. Must not depend on map files. They
+//! hold the same entries in the same order, so writing a checkpoint is one streaming merge.
 
 mod entry;
 mod folding;

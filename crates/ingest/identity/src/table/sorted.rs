@@ -8,7 +8,8 @@ use tagma_core::{LogIndex, OneId};
 use super::marks::Marks;
 use super::{Entry, Link, merge_sorted};
 
-/// Lookups per block. Their buckets (up to 256 bytes each) fit in the first-level cache.
+/// The number of lookups that are done together. Their buckets (up to about 256 bytes each) fit in
+/// the first-level CPU cache.
 pub(crate) const BLOCK: usize = 128;
 
 /// Entries in a cache line.
@@ -39,7 +40,7 @@ pub(crate) struct Table {
     hashes: Marks,
     /// A Bloom filter of the origins.
     people: Marks,
-    /// Oldest and newest index of an entry.
+    /// The oldest and the newest log index among the entries.
     span: (u64, u64),
 }
 
@@ -50,7 +51,7 @@ impl Default for Table {
 }
 
 impl Table {
-    /// Sorts `entries`; at most 2³² − 1 of them.
+    /// Builds a table from at most 2³² − 1 `entries` in any order.
     pub(crate) fn build(entries: Vec<Entry>) -> Self {
         let mut links: Vec<Link> = entries.iter().map(Entry::link).collect();
         // New people ascend within each shard, so the second sort often finds nothing to do.
@@ -132,7 +133,8 @@ impl Table {
             + self.people.memory_bytes()
     }
 
-    /// Whether a hash that begins with `high` may be here. If not, its bucket need not be read.
+    /// Whether the table may contain a hash that begins with `high`. If not, its bucket need not be
+    /// read.
     #[inline]
     pub(crate) fn may_have(&self, high: u64) -> bool {
         self.hashes.may_have(high)

@@ -7,7 +7,8 @@ use crate::forest::Suppression;
 use crate::key::IdentifierHash;
 
 impl Forest {
-    /// Marks a OneID as erased. The same layer must erase everybody who is merged with it.
+    /// Marks a OneID as erased, and removes its merges. The same layer must erase every OneID that
+    /// is merged with it.
     pub(super) fn erase(&mut self, person: OneId) {
         let mut edges: Vec<Edge> = self.edges_of(person).copied().collect();
         for loser in paired_with(&self.cuts, person) {
@@ -39,7 +40,7 @@ impl Forest {
         self.edges.remove(&(loser, edge.decided));
         if edge.cut.is_some() {
             self.cuts.remove(&(survivor, loser));
-            // Only a cut leads to a separation.
+            // Only an undone merge can have a separation.
             self.separations.remove(&(loser, survivor));
         } else {
             self.survivors.remove(&loser);

@@ -63,7 +63,7 @@ fn origins_stay_and_rows_go_to_the_root() {
     let merge = merge.finish().expect("a layer");
     map.push(LogIndex(2), Arc::new(merge), 0).expect("follows");
 
-    // Both identifiers mean one person now; the stronger one (priority 1) gives the origin.
+    // Both identifiers belong to one person now; the stronger one (priority 1) gives the origin.
     let of: [&[Id]; 3] = [&[(2, 1), (1, 2), (3, 7)], &[(3, 7)], &[(2, 1)]];
     let resolved = resolve(&mut map, &Rules::default(), 0, &of);
     let row = |origin| Resolution::Existing {

@@ -76,7 +76,7 @@ fn limited(number: u16, per_person: u32, window: LimitWindow) -> IdentifierType 
     }
 }
 
-/// Resolves on one shard and commits.
+/// Resolves the records `of` as one batch on one shard, and commits its layer to `map`.
 pub(super) fn resolve(map: &mut IdentityMap, rules: &Rules, day: i32, of: &[&[Id]]) -> Resolved {
     let mut placement = map.placement(1).expect("a placement");
     let resolved = Resolver::new()

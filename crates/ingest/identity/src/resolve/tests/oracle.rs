@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::world::{Act, Chosen};
 use super::{Id, identifier};
 
-/// What a type allows.
+/// The priority and limits of an identifier type.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TypeSpec {
     pub(super) priority: u16,
@@ -87,7 +87,8 @@ impl Oracle {
         }
     }
 
-    /// Picks an act's people or identifier, applies it if possible, and returns whether it was.
+    /// Selects the people or identifier for an operator's change, and applies it if possible.
+    /// Returns the selection and whether it was possible.
     pub(super) fn act(&mut self, act: Act) -> (Chosen, bool) {
         let some = |number: usize| number % self.people.max(1);
         match act {

@@ -24,7 +24,7 @@ fn type_spec() -> impl Strategy<Value = TypeSpec> {
     )
 }
 
-/// Some types have rules, some none.
+/// Random rules for a random subset of the identifier types.
 fn types() -> impl Strategy<Value = BTreeMap<u16, TypeSpec>> {
     prop::collection::btree_map(1..=TYPES, type_spec(), 0..=usize::from(TYPES))
 }

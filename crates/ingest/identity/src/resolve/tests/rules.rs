@@ -1,4 +1,4 @@
-//! Merges, limits, windows, guards, quarantine: one example of each, by hand.
+//! One fixed example each of merges, limits, time windows, the maximum merge size and quarantine.
 
 use super::*;
 use crate::forest::{Evidence, ForestChange};

@@ -31,7 +31,7 @@ fn is_shared(map: &IdentityMap, id: Id) -> bool {
 
 #[test]
 fn attachments_and_merges_count_alike_in_any_batch_size() {
-    // Users 2 and 4 exist before, and every record comes twice.
+    // Users 2 and 4 exist before they appear with the shared device, and each such record repeats.
     let mut records = vec![vec![JUNK], vec![(1, 2)], vec![(1, 4)]];
     records.extend((2..14).map(|n| vec![(1, n / 2), JUNK]));
     for batch in [1, 2, 5, 100] {

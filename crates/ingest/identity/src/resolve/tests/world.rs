@@ -82,7 +82,7 @@ struct Before {
     day: i32,
     rows: usize,
     counts: RuleCounts,
-    /// Day of the layer.
+    /// The day on which the layer was staged.
     staged_on: i32,
 }
 
@@ -96,13 +96,13 @@ pub(super) struct World<'a> {
     chance: Chance,
     pub(super) map: IdentityMap,
     day: i32,
-    /// The next step.
+    /// The position of the next step in `steps`.
     at: usize,
     staged: Vec<Before>,
     /// Origin of each record's row.
     pub(super) rows: Vec<Option<OneId>>,
     pub(super) counts: RuleCounts,
-    /// Where it writes checkpoints along the way, if it does.
+    /// The directory for checkpoints during the history; `None` if none are written.
     files: Option<TempDir>,
 }
 
@@ -151,7 +151,7 @@ impl<'a> World<'a> {
         self.map = self.map.rebased(Arc::new(opened)).expect("newer");
     }
 
-    /// Runs all steps, in batches of fewer than `batch` records.
+    /// Runs all steps, in batches of at most `batch` records.
     pub(super) fn live(&mut self, batch: u64) {
         while self.at < self.steps.len() || !self.staged.is_empty() {
             match self.chance.below(10) {
@@ -300,7 +300,7 @@ impl<'a> World<'a> {
         self.counts = before.counts;
     }
 
-    /// Some pending merges land.
+    /// Applies a random subset of the pending merges.
     fn land(&mut self) {
         let all = self.chance.below(4) == 0;
         self.land_some(|chance| all || chance.below(2) == 0);
@@ -358,7 +358,7 @@ impl<'a> World<'a> {
         number.expect("created") as usize
     }
 
-    /// Every record, identifier, person and count is as the oracle says.
+    /// Checks that every record, identifier, person and rule count agrees with the oracle.
     pub(super) fn check(&self, oracle: &Oracle, rows: &[Option<usize>]) {
         let forest = self.map.forest();
         assert_eq!(self.map.creation_count() as usize, oracle.people);
