@@ -1,8 +1,8 @@
 //! Backpressure: writers wait while a worker flushes rows more slowly than they arrive.
 //!
-//! Owns the limit. Rows stay in the workers' memory until their shard's owner has flushed them.
-//! Without a limit, a long compaction or a slow object store would make one worker after another
-//! run out of memory.
+//! Owns the limit on a shard's unflushed bytes. Rows stay in the workers' memory until their
+//! shard's owner has flushed them. Without a limit, a long compaction or a slow object store would
+//! make one worker after another run out of memory.
 
 use std::time::Duration;
 

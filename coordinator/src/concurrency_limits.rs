@@ -1,8 +1,8 @@
 //! Admission control: a concurrency limit for each class of requests, so that expensive work cannot
 //! starve cheap queries.
 //!
-//! Owns the limits. A query acquires its permit only once its read index is served, so waiting for
-//! an index does not block other queries. The cluster's background work needs no permit.
+//! Owns the limits. A query acquires its permit only once the workers serve its log index, so
+//! waiting for an index does not block other queries. Most background work needs no permit.
 
 use std::{num::NonZeroUsize, sync::Arc};
 
@@ -15,8 +15,8 @@ use crate::{settings::AtOnce, sql_queue::SqlQueue, write_memory::WriteMemory};
 /// Role of this node in metrics.
 const ROLE: &str = "coordinator";
 
-/// The requests in one batch of the sequencer. A lower concurrency limit would make batches
-/// smaller.
+/// The default limit of concurrent writes: as many requests as fit into one batch of the sequencer.
+/// A lower limit would make batches smaller.
 const LOADS: usize = 1_000;
 
 /// The concurrency limit of each class of requests.
@@ -27,7 +27,7 @@ pub(crate) struct Gates {
     pub(crate) insights: Gate,
     /// Ad hoc SQL.
     pub(crate) sql: Arc<SqlQueue>,
-    /// Exports of members, as a stream or as a list.
+    /// Exports of a segment's members, and other long-running reads of many people.
     pub(crate) exports: Gate,
     /// Requests that write rows.
     pub(crate) loads: Gate,
@@ -61,7 +61,8 @@ impl Gates {
         }
     }
 
-    /// Acquires a permit to count the sets of `bound`: that of an insight if the count reads rows.
+    /// Acquires a permit to count the segments of `bound`: from `insights` if they have row
+    /// subqueries, and otherwise from `counts`.
     ///
     /// # Errors
     /// [`Full`].

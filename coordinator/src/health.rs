@@ -82,8 +82,8 @@ impl HealthCheck {
         self.liveness.check()
     }
 
-    /// Checks that the coordinator is a member, is in contact with a leader, has not stepped aside,
-    /// has caught up, and can answer queries.
+    /// Checks that the coordinator is live, is in contact with a leader, is a member, has not left
+    /// its clients to the leader because of a fault, has caught up, and can answer queries.
     ///
     /// # Errors
     /// The first of these conditions that does not hold.
@@ -115,7 +115,8 @@ impl HealthCheck {
         }
     }
 
-    /// A leader that lacks workers stays ready. Otherwise, neither a worker nor an operator could
+    /// Checks that the workers serve this coordinator's queries. Once they have opened their
+    /// shards, a leader stays ready without them. Otherwise, neither a worker nor an operator could
     /// reach the cluster through a load balancer to end that state.
     fn check_workers(&self) -> Result<(), String> {
         let raft = &self.context.raft;
@@ -137,7 +138,8 @@ impl HealthCheck {
     /// Checks that queries still work, after [`crate::Coordinator::ready`] has returned.
     ///
     /// # Errors
-    /// There is no contact with a leader, it has stepped aside, or a shard has no worker.
+    /// There is no contact with a leader, this coordinator has left its clients to the leader
+    /// because of a fault, or a shard has no worker.
     pub fn serves_queries(&self) -> Result<(), String> {
         self.context.in_touch().map_err(|error| error.to_string())?;
         self.check_not_aside()?;
@@ -177,8 +179,9 @@ impl HealthCheck {
         Ok(index)
     }
 
-    /// Waits until `index` is served. A cluster without workers does not wait, and neither does the
-    /// leader: if workers do not reach it, no other coordinator is a better choice.
+    /// Waits until `index` is served, for at most [`WORKER_TIMEOUT`]. A cluster without workers
+    /// does not wait, and neither does the leader: if workers do not reach it, no other coordinator
+    /// is a better choice.
     async fn wait_for_workers(&self, index: LogIndex) {
         let raft = &self.context.raft;
         let served = &self.context.served;

@@ -134,8 +134,8 @@ impl Series {
     }
 }
 
-/// Gauges that are sampled together, and whose series come and go, such as one per tag.
-/// Dropping them withdraws all series.
+/// Gauges that are sampled together, and whose series come and go, such as one per tag. Dropping
+/// this value removes all its series from `/metrics`.
 #[derive(Debug, Default)]
 pub(crate) struct SampledGauges {
     previous: BTreeSet<Series>,

@@ -28,7 +28,7 @@ const MARK: &str = "cluster/founded";
 /// Pause between two rounds of join requests.
 const JOIN_RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Time for any coordinator to respond to a pod that already has a node ID. None does while the
+/// The timeout of [`ask_any`], which a pod with a node ID calls. No coordinator responds while the
 /// whole cluster is starting.
 const ASK_ANY_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -41,9 +41,9 @@ pub(crate) fn raft_folder(settings: &Settings) -> PathBuf {
 /// until the cluster assigns one.
 ///
 /// # Errors
-/// Invalid if the directory or the store belongs to another node or cluster, or if the only
-/// coordinator has lost its log; Incompatible if this version is too old; Unavailable if the
-/// coordinator was removed.
+/// Invalid if the directory or the store belongs to another node or cluster, if `--auto-join` lacks
+/// the pod's name, or if the only coordinator has lost its log; Incompatible if this version is too
+/// old; Unavailable if the coordinator was removed; those of the disk and store.
 pub(crate) async fn take_seat(
     settings: &Settings,
     store: &Store,
@@ -188,7 +188,8 @@ fn ordinal(settings: &Settings) -> Option<u32> {
     ordinal.filter(|_| settings.auto_join)
 }
 
-/// A recovered cluster has a marker of its own, because it bootstraps in a used store.
+/// The key of the marker object. A cluster that a recovery has created, the successor in `fence`,
+/// has a marker of its own, because it bootstraps in a used store.
 fn mark_key(fence: Option<tagma_archive::Fence>) -> String {
     fence.map_or_else(
         || MARK.to_owned(),
@@ -230,7 +231,7 @@ pub(crate) async fn mark_founded(store: &Store, cluster: &str) -> Result<()> {
     }
     match store.create(&key, object, nonce).await {
         Ok(_) => Ok(()),
-        // Another coordinator was faster.
+        // Another coordinator has written the marker first.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
         Err(error) => Err(error.into()),
     }

@@ -24,8 +24,8 @@ pub(crate) const WORKER_SILENCE: Duration = Duration::from_millis(2_000);
 /// 400 ms old.
 const NEAR: u64 = 1_024;
 
-/// A replica is read once the owner has over twice as many calls in progress, plus this number.
-/// Until then only owners fill their caches.
+/// Reads go to a replica once the owner has more calls in progress than twice the replica's plus
+/// this number. Until then, only owners fill their caches.
 const OWNER_CALLS: usize = 3;
 
 /// The state of the workers, as reported by their heartbeats.
@@ -65,7 +65,7 @@ impl Drop for ActiveCall<'_> {
 #[derive(Debug)]
 struct Report {
     expires: Instant,
-    /// Whether it is sick, and a healthy worker can take its shards.
+    /// Whether the worker reports a fault, and a healthy worker can take its shards.
     is_aside: bool,
     is_leaving: bool,
     shards: BTreeMap<ShardId, Progress>,
@@ -98,7 +98,7 @@ enum Standing {
 }
 
 impl Served {
-    /// With the default timeout.
+    /// Starts with the default heartbeat timeout.
     #[cfg(test)]
     pub(crate) fn new() -> Self {
         Self::with_timeout(WORKER_SILENCE)
@@ -144,12 +144,12 @@ impl Served {
         self.reports.lock().health.insert(node, health);
     }
 
-    /// Why a worker is sick.
+    /// The fault that a worker has reported about itself; `None` if it has reported none.
     pub(crate) fn fault(&self, node: NodeId) -> Option<String> {
         self.reports.lock().health.get(&node)?.fault.clone()
     }
 
-    /// Whether a worker is sick, and loses its shards to healthy ones.
+    /// Whether a worker has reported a fault, and loses its shards to healthy workers.
     pub(crate) fn is_aside(&self, node: NodeId) -> bool {
         self.reports.lock().is_aside(node)
     }
@@ -172,8 +172,9 @@ impl Served {
         self.reports.lock().levels.insert(node, level);
     }
 
-    /// The highest feature level that the registered workers allow. A worker that has not reported
-    /// one may run an older version.
+    /// The highest feature level that the registered workers allow, and at least the last level
+    /// before [`WORKER_FORMATS_LEVEL`]. A worker that has not reported one may run an older
+    /// version.
     pub(crate) fn worker_level(&self, catalog: &Catalog) -> u32 {
         let reports = self.reports.lock();
         let workers = catalog.workers.iter();
@@ -315,7 +316,8 @@ impl Reports {
             .is_some_and(|report| report.is_aside)
     }
 
-    /// If all workers are sick, each keeps its shards, and serves what it has cached.
+    /// Whether `node` reports a fault and a healthy worker can take its shards. If all workers have
+    /// a fault, each keeps its shards, and serves what it has cached.
     fn must_step_aside(&self, node: NodeId, catalog: &Catalog) -> bool {
         let is_sick = self
             .health
@@ -472,7 +474,7 @@ mod tests {
     #[test]
     fn an_owner_that_reports_a_prepared_index_is_not_stuck() {
         let (served, catalog) = (Served::new(), catalog());
-        // 400 ms apart at 2,000 entries per second.
+        // The two reports are 400 ms apart at 2,000 entries per second.
         served.report(NodeId(1), false, [at(1, 100)], &catalog);
         served.report(NodeId(2), false, [at(1, 900)], &catalog);
         assert!(served.seen(&catalog).stuck.is_empty());

@@ -68,7 +68,8 @@ impl Coordinator {
     /// With an empty data directory, it waits until an existing cluster admits it.
     ///
     /// # Errors
-    /// Invalid settings, corrupt files, a lost log, or a key that is not the cluster's.
+    /// Invalid settings, corrupt files, a lost log, a key or a store that is not the cluster's, a
+    /// rejected request to join, and errors of the disk and the store.
     pub async fn start(
         settings: Settings,
         store: Store,
@@ -90,7 +91,8 @@ impl Coordinator {
         let start_access = |auth| Access::start(auth, &raft, &store, &key).map(Arc::new);
         let access = settings.auth.as_ref().map(start_access).transpose()?;
         let identity_dir = settings.data.join("identity");
-        // Until the level rises, the previous version may open this directory again.
+        // Hard links to stored objects wait for the feature level: until it rises, the previous
+        // version may open this directory again.
         let links =
             settings.links_store_files && !is_level_of_earlier_release(raft.catalog().level);
         let checkpoints =
@@ -156,7 +158,7 @@ impl Coordinator {
         Ok(coordinator)
     }
 
-    /// Its liveness and readiness checks.
+    /// This coordinator's liveness and readiness checks.
     pub fn health(&self) -> HealthCheck {
         self.health.clone()
     }
@@ -196,7 +198,8 @@ impl Coordinator {
         }
     }
 
-    /// Waits until the cluster has this version's feature level, or its level is held.
+    /// Waits until the cluster has this version's feature level, or keeps its old level until an
+    /// operator finalizes the upgrade.
     pub async fn level_settled(&self) {
         let raft = &self.context.raft;
         let is_settled = || raft.catalog().level >= FEATURE_LEVEL || raft.is_level_held();
@@ -237,7 +240,8 @@ impl Coordinator {
     /// once the work in progress is done. Call it while the routes are still served, so that writes
     /// are forwarded to the next leader.
     pub async fn hand_over(&self) {
-        // The guard is never released, because this process must start no further batch.
+        // The guard is never released, because the delivery engine of this process must start no
+        // further batch of messages.
         std::mem::forget(LeaderEngine::drain(&self.context).await);
         self.context.leaving.cancel();
         self.context.uploads.cancel_all().await;
@@ -417,10 +421,11 @@ fn sql_threads(settings: &Settings, store: &Store) -> Result<SqlThreads> {
         .map_err(|error| Error::wrap(ErrorKind::Exhausted, &error))
 }
 
-/// After a snapshot, the log keeps its last `snapshot_entries / KEPT_SHARE` entries.
+/// After a snapshot, the Raft log keeps its last `snapshot_entries / KEPT_SHARE` entries.
 const KEPT_SHARE: u64 = 5;
 
-/// In a restored store, the cluster's name comes from the store and overrides the settings.
+/// Returns `settings` with the cluster name of a restored store, which overrides the configured
+/// one.
 async fn as_restored(settings: Settings, store: &Store) -> Result<Settings> {
     let restored = backup::restored_cluster(store).await?;
     Ok(Settings {
@@ -476,7 +481,7 @@ const MARK_INTERVAL: Duration = Duration::from_secs(5);
 /// Pause before retrying a failed attempt, such as a proposal without a quorum.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Writes the cluster's marker to the store, and then proposes its creation to the log.
+/// Writes the cluster's marker to the store, and then proposes `CreateCluster`.
 async fn found(context: &Context, create: &CreateCluster) -> Result<Applied> {
     mark_founded(&context.store, &create.cluster_id).await?;
     let command = Command::CreateCluster(create.clone());
@@ -526,9 +531,9 @@ async fn create_cluster(context: Context, create: CreateCluster, stop: Cancellat
     }
 }
 
-/// Writes the marker for a cluster that was not created in this log: a restored one, or one from a
-/// version without markers. Only a leader writes it. Until one is elected, each initial member must
-/// bootstrap itself, because no majority exists that could admit it.
+/// Writes the store's cluster marker for a cluster that was not created in this log: a restored
+/// one, or one from a version without markers. Only a leader writes it. Until one is elected, each
+/// initial member must bootstrap itself, because no majority exists that could admit it.
 async fn mark_as_leader(context: Context, stop: CancellationToken) {
     let mut leadership = context.raft.leadership();
     loop {

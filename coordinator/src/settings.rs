@@ -8,7 +8,7 @@ use tagma_proto::channel::Connector;
 
 use crate::service::{AuthSettings, project::ProjectTemplates};
 
-/// Name of every cluster that was not restored from a backup.
+/// The default name of a cluster. A restored or recovered cluster adds a random suffix to it.
 pub(crate) const CLUSTER: &str = "tagma";
 
 /// Settings, validated by [`crate::Coordinator::start`].
@@ -29,11 +29,11 @@ pub struct Settings {
     pub data: PathBuf,
     /// Number of shards, to which a smaller cluster grows; `None`: the default for a new cluster.
     pub shards: Option<u16>,
-    /// IANA name of a new cluster's zone.
+    /// The IANA name of a new cluster's time zone.
     pub zone: String,
     /// Whether the operator named `zone`, which is otherwise a default.
     pub is_zone_chosen: bool,
-    /// For how long an index stays readable.
+    /// For how long a log index stays readable.
     pub retention: Duration,
     /// How long dead letters are kept; above 0.
     pub letter_retention: Duration,
@@ -41,10 +41,12 @@ pub struct Settings {
     pub erasure_deadline: Duration,
     /// Whether the leader archives the catalog and the log in the store.
     pub archives: bool,
-    /// A second location of the erasure log and the refusals, which outlives the cluster's store.
+    /// A second store for the erasure log and the consent refusals, which outlives the cluster's
+    /// own.
     pub erasure_log_mirror: Option<tagma_store::Store>,
-    /// Whether a restored cluster erases a person who has more identifiers in the backup than were
-    /// erased later, or keeps them. `None`: it serves no request until that is decided.
+    /// Whether a restored cluster erases (`true`) or keeps a person of its backup if a later
+    /// erasure covered only some of that person's identifiers. `None`: if there is such a person,
+    /// it serves no request until that is decided.
     pub erases_mixed_people: Option<bool>,
     /// The pause between two background checks of all stored objects.
     pub verify_interval: Duration,
@@ -60,17 +62,17 @@ pub struct Settings {
     pub clean: CleanLimits,
     /// Resource limits of global SQL.
     pub sql: SqlLimits,
-    /// Bytes of the newest journal objects held in memory.
+    /// The maximum bytes of the newest journal objects that are cached in memory.
     pub journal_cache_bytes: usize,
-    /// Bytes of static lists held in memory; the list used last is always kept.
+    /// The maximum bytes of static lists cached in memory; the list used last is always kept.
     pub list_cache_bytes: usize,
-    /// Encoded bytes of the write requests in progress.
+    /// The limit on the encoded bytes of all write requests in progress.
     pub write_bytes: usize,
     /// Bytes that unread SQL results may hold, unless `at_once` has a limit for SQL.
     pub cursor_bytes: usize,
     /// Bytes that the leader may use for the recent keys of tables with `key_scope: table`.
     pub key_map_bytes: usize,
-    /// Rows of such a table after which its keys are written to files.
+    /// Rows of a table with `key_scope: table` after which its keys are written to files.
     pub checkpoint_keys: usize,
     /// Whether identity and key files are hard links to their objects, if the store is a directory
     /// on the same file system. That halves their size, but neither can then repair the other.
@@ -99,7 +101,8 @@ pub struct Settings {
     pub auth: Option<AuthSettings>,
     /// Duration from which a query is written to the slow-query log; `None`: never.
     pub slow_query: Option<Duration>,
-    /// What channels may use. Every coordinator needs the same settings, because any may lead.
+    /// The secrets, hosts and URLs that channels may use. Every coordinator needs the same
+    /// settings, because any may lead.
     pub delivery: DeliverySettings,
     /// The project templates that clients can request; `None`: there are none.
     pub project_templates: Option<&'static dyn ProjectTemplates>,
@@ -150,7 +153,7 @@ pub struct AtOnce {
     pub insights: Option<NonZeroUsize>,
     /// Ad hoc SQL queries.
     pub sql: Option<NonZeroUsize>,
-    /// Streams of members.
+    /// Exports of a segment's members, and other long-running reads of many people.
     pub exports: Option<NonZeroUsize>,
     /// Requests that write rows.
     pub loads: Option<NonZeroUsize>,
@@ -161,8 +164,8 @@ pub struct AtOnce {
 pub struct CheckpointLimits {
     /// The number of identifiers in memory that triggers a checkpoint; at least 1.
     pub identifiers: usize,
-    /// The number of entries that triggers a checkpoint even with few identifiers, so that the
-    /// journal can be trimmed; at least 1.
+    /// The number of journal entries that triggers a checkpoint even with few identifiers, so that
+    /// the journal can be trimmed; at least 1.
     pub entries: u64,
     /// Interval between checks of these limits; above 0.
     pub interval: Duration,

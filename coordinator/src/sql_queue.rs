@@ -37,16 +37,16 @@ const CLASS: &str = "sql";
 /// How long the rows of a query may wait for their client before the query is suspended.
 const SUSPEND_AFTER: Duration = Duration::from_secs(1);
 
-/// Suspended queries for each permit. Each keeps its buffers and its calls to workers.
+/// The maximum suspended queries per permit. Each keeps its buffers and its calls to workers.
 const SUSPENDED_PER_PERMIT: usize = 2;
 
-/// The memory of a suspended query over a large table.
+/// The estimated memory of a suspended query over a large table.
 const SUSPENDED_BYTES: usize = 50 << 20;
 
-/// Queued queries of one user for each permit.
+/// The maximum queued queries of one user, per permit.
 const QUEUED_PER_PERMIT: usize = 4;
 
-/// All users together can queue as many queries as this number of users.
+/// The total number of queued queries is limited to this multiple of one user's limit.
 const FULL_QUEUES_MAX: usize = 8;
 
 /// What a query is doing. Only a running one holds a permit.
@@ -61,7 +61,7 @@ pub(crate) enum QueryState {
 #[derive(Clone)]
 pub(crate) struct QueryEntry {
     pub(crate) number: u32,
-    /// Empty on a server without authentication.
+    /// The user who sent the query; empty on a server without authentication.
     pub(crate) user: String,
     pub(crate) sql: Arc<str>,
     pub(crate) started_unix_us: i64,
@@ -75,7 +75,8 @@ pub(crate) struct SqlQueue {
     permits: usize,
     suspended_max: usize,
     next_number: AtomicU32,
-    /// Queued entries are in the order of their turns, and suspended ones oldest first.
+    /// All queries that have not ended. Queued ones are in the order of their turns, and suspended
+    /// ones oldest first.
     entries: Mutex<Vec<QueryEntry>>,
     metrics: GateMetrics,
 }
@@ -93,7 +94,8 @@ impl QueryEntry {
         self.updates.send_modify(|update| *update = Ok(state));
     }
 
-    /// The error has no retry delay, so that clients do not start the query again.
+    /// Fails the query with `reason`. The error has no retry delay, so that clients do not start
+    /// the query again.
     fn cancel(self, reason: Message) {
         let error = Error::new(ErrorKind::Exhausted, reason);
         self.updates.send_modify(|update| *update = Err(error));
@@ -114,7 +116,8 @@ fn positions(entries: &[QueryEntry], state: QueryState) -> impl Iterator<Item = 
 }
 
 impl SqlQueue {
-    /// `cursor_bytes` also limits the suspended queries by their memory.
+    /// Creates a queue that runs at most `permits` queries. `cursor_bytes` also limits the
+    /// suspended queries by their estimated memory.
     pub(crate) fn new(
         role: &'static str,
         permits: usize,
@@ -134,7 +137,8 @@ impl SqlQueue {
     /// Waits for the turn of a new query.
     ///
     /// # Errors
-    /// Exhausted if the user's queue is full, the wait times out, or the query is canceled.
+    /// Exhausted if the queue is full for this user or for all, the wait times out, or the query is
+    /// canceled.
     pub(crate) async fn enter(self: &Arc<Self>, user: &str, sql: &str) -> Result<QueryTicket> {
         if let Some(ticket) = self.enqueue(user, sql) {
             let turn = timeout(QUEUE_TIMEOUT, ticket.wait(Some(QueryState::Running))).await;
@@ -230,8 +234,9 @@ impl SqlQueue {
         self.metrics.waiting.set(count(QueryState::Queued));
     }
 
-    /// The first query of the user who runs the fewest. A query can run for an hour, so the last
-    /// quarter of the permits is only for users who run none.
+    /// The position of the next query to run: the first queued one of the user who runs the fewest.
+    /// A query can run for an hour, so the last quarter of the permits is only for users who run
+    /// none. Without authentication, no permit is reserved.
     fn next_turn(&self, entries: &[QueryEntry]) -> Option<usize> {
         let running = counts(entries, QueryState::Running);
         let free = self.permits - running.values().sum::<usize>();
@@ -295,8 +300,8 @@ impl QueryTicket {
                 break;
             }
             if is_unread {
-                // A client cannot retry half a result, so only the deadline ends this wait. The
-                // rows report it themselves.
+                // A client cannot retry half a result, so only the query's deadline ends this wait.
+                // The `rows` stream then reports the timeout.
                 self.queue.move_to(self.number, QueryState::Queued);
                 let left = deadline.map_or(Duration::MAX, |at| {
                     at.saturating_duration_since(Instant::now())

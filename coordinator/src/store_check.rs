@@ -38,10 +38,11 @@ pub(crate) async fn check_store_key(store: &Store, cluster: &str, fingerprint: &
     Ok(())
 }
 
-/// Compares the store's marker with the state of this node.
+/// Compares the store's cluster marker with the state of this node.
 ///
 /// # Errors
-/// Invalid if it names another cluster, or if the store is empty although the cluster has used one.
+/// Invalid if the marker names another cluster, or if the store is empty although the cluster has
+/// used one.
 pub(crate) async fn check_store(
     store: &Store,
     node: &NodeIdentity,

@@ -69,7 +69,8 @@ impl Alone {
         self.propose(Command::Apply(Box::new(documents))).await
     }
 
-    /// Stores a journal object with these sections and commits it. Returns its index and key.
+    /// Stores a journal object with these sections, and commits it as a batch. Returns the entry's
+    /// log index and the object's key.
     pub(crate) async fn commit_batch(
         &self,
         store: &Store,
@@ -150,7 +151,7 @@ async fn start(folder: &TempDir) -> RaftNode {
     raft
 }
 
-/// Parses YAML definitions. The caller must still set their chain number.
+/// Parses YAML definitions into a command. The caller must still set its `chain` number.
 pub(crate) fn documents(yaml: &str) -> ApplyDocuments {
     let mut documents = ApplyDocuments::default();
     for document in parse_documents(yaml, "test.yaml").expect("documents") {

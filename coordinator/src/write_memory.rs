@@ -13,7 +13,8 @@ use tokio::sync::watch;
 
 use crate::error::{Error, Result};
 
-/// Above the sequencer's limit for out-of-order writes, so they cannot block their predecessors.
+/// The smallest memory limit. It exceeds what the sequencer buffers of out-of-order writes, so that
+/// those cannot block their predecessors.
 const LIMIT_BYTES_MIN: usize = 12 * BATCH_BYTES;
 
 /// Requests up to this size are always admitted, so bulk loads cannot starve them.
@@ -46,7 +47,8 @@ impl WriteMemory {
         }
     }
 
-    /// Admits a request of any size while some memory is free, so that large ones do not starve.
+    /// Admits a request of any size while some memory is free, so that large ones do not starve. A
+    /// small request is always admitted.
     ///
     /// # Errors
     /// Exhausted, with a retry delay.
@@ -64,8 +66,8 @@ impl WriteMemory {
         Err(error.because(ErrorReason::QueueFull))
     }
 
-    /// Admits the next request of a stream. Once half of the memory is used, it first waits for
-    /// the stream's earlier requests, each of which holds a receiver of `stream`.
+    /// Admits the next request of a stream. Once half of the memory is used, a request that is not
+    /// small first waits for the stream's earlier ones, each of which holds a receiver of `stream`.
     pub(crate) async fn admit_next(&self, bytes: usize, stream: &watch::Sender<()>) -> Reservation {
         let is_scarce = *self.used_bytes.lock() >= self.limit_bytes / 2;
         if is_scarce && bytes > SMALL_REQUEST_BYTES {

@@ -6,8 +6,9 @@
 //! | `erasures/{key fingerprint}/{cluster}/{index}` | a [`LoggedErasure`] |
 //! | `erasures/{key fingerprint}/mirror` | nothing: a cluster mirrors its log to this location |
 //!
-//! Entries are derived from the journal, so the log has exactly the committed erasures. An identity
-//! checkpoint waits for [`append`], and the journal is never trimmed beyond the checkpoint.
+//! Entries are derived from the journal, so the erasure log has only committed erasures. An
+//! identity checkpoint waits for [`append`], and the journal is never trimmed beyond the
+//! checkpoint.
 
 use std::collections::BTreeSet;
 
@@ -28,21 +29,21 @@ use crate::{
 
 const MIRROR_MARKER: &str = "mirror";
 
-/// Entries that are read or copied concurrently.
+/// The number of erasure log entries that are read or copied concurrently.
 pub(super) const CONCURRENCY: usize = 16;
 
-/// One entry of the log. It has only keyed hashes, and no plaintext identifiers.
+/// One entry of the erasure log. It has only keyed hashes, and no plaintext identifiers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LoggedErasure {
     /// Commit time, UTC microseconds.
     pub(crate) stamp: i64,
     /// The erased OneIDs, aliases included.
     pub(crate) people: Vec<OneId>,
-    /// The hashes of their identifiers, and of blocked ones.
+    /// The hashes of the erased people's identifiers, and of identifiers that the erasure blocked.
     pub(crate) identifiers: Vec<[u8; 16]>,
-    /// How these identifiers are suppressed.
+    /// How the erased `identifiers` are suppressed; `None` if they are not.
     pub(crate) suppression: Option<Suppression>,
-    /// The hashes whose suppression ends.
+    /// The identifier hashes whose suppression ends.
     pub(crate) lifted: Vec<[u8; 16]>,
 }
 
@@ -55,7 +56,7 @@ pub struct ErasureLog {
 }
 
 impl ErasureLog {
-    /// The log in `store` for the identifier key of `catalog`.
+    /// The erasure log in `store` for the identifier key of `catalog`.
     pub fn new(store: &Store, catalog: &Catalog) -> Self {
         let cluster = catalog.cluster.as_ref();
         let fingerprint = cluster.map_or("none", |cluster| &cluster.key_fingerprint);
@@ -65,7 +66,7 @@ impl ErasureLog {
         }
     }
 
-    /// The keys of all entries, ascending.
+    /// The object keys of all entries of the erasure log, ascending.
     ///
     /// # Errors
     /// Those of the store.
@@ -75,7 +76,7 @@ impl ErasureLog {
         Ok(keys.filter(|key| position(key).is_some()).collect())
     }
 
-    /// Whether a cluster has used this location as its mirror.
+    /// Whether a cluster has used this location as the mirror (second copy) of its erasure log.
     ///
     /// # Errors
     /// Those of the store.
@@ -112,12 +113,13 @@ impl ErasureLog {
         codec::decode(&content, "erasure").map_err(|error| Error::wrap(error.kind(), &error))
     }
 
-    /// The key of the entry at `index` of the cluster of `catalog`.
+    /// The object key for the erasure at log index `index` of the cluster of `catalog`.
     pub(crate) fn key(&self, catalog: &Catalog, index: LogIndex) -> String {
         format!("{}/{}/{:020}", self.prefix, origin(catalog), index.0)
     }
 
-    /// Writers of one key agree on its content, so an existing object is the right one.
+    /// Stores an object unless it exists. All writers of one key agree on its content, so an
+    /// existing object is correct.
     pub(super) async fn create(&self, key: &str, content: &[u8]) -> Result<()> {
         let nonce = Nonce::random();
         let object = encode_single(ObjectKind::ErasureLog, nonce, content);
@@ -155,20 +157,21 @@ impl ErasureLog {
     }
 }
 
-/// The cluster's name as a part of a key.
+/// The cluster's name, escaped for use in an object key.
 pub(super) fn origin(catalog: &Catalog) -> String {
     tagma_archive::key_part(catalog.cluster_id())
 }
 
-/// The [`origin`] and the log index in the key of an entry.
+/// The cluster name ([`origin`]) and the log index in the object key of an erasure log entry.
 pub(super) fn position(key: &str) -> Option<(&str, LogIndex)> {
     let mut parts = key.split('/').skip(2);
     let origin = parts.next()?;
     Some((origin, LogIndex(parts.next()?.parse().ok()?)))
 }
 
-/// The recent entries of `catalog` that belong in the log, ascending. A restored cluster omits
-/// those that it inherited or replayed: they are logged under the cluster that first made them.
+/// The log indexes of the recent erasures and lifted suppressions of `catalog` that belong in the
+/// erasure log, ascending. A restored cluster omits those that it inherited or replayed: they are
+/// logged under the cluster that first made them.
 pub(crate) fn recent_entries(catalog: &Catalog) -> Result<Vec<LogIndex>> {
     if is_replay_pending(catalog) {
         return Ok(Vec::new());
@@ -178,7 +181,8 @@ pub(crate) fn recent_entries(catalog: &Catalog) -> Result<Vec<LogIndex>> {
     Ok(entries.filter(|index| *index > after).collect())
 }
 
-/// Writes every erasure of `catalog` that the log in `store` lacks. Safe to run concurrently.
+/// Writes each of the [`recent_entries`] of `catalog` that the erasure log in `store` lacks. Safe
+/// to run concurrently.
 ///
 /// # Errors
 /// Those of the store; Corrupt for a corrupt journal entry.

@@ -1,7 +1,8 @@
 //! The object formats that `tagma backup` needs from the coordinator, and the initial state of a
 //! restored cluster.
 //!
-//! Owns the prefix `restored/` of a store and the erasure log. The CLI copies everything else.
+//! Owns the prefix `restored/` of a store, the erasure log, and the recovery of a cluster from its
+//! archive. The CLI copies all other objects of a backup.
 
 pub(crate) mod erasure_log;
 mod objects;

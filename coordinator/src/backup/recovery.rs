@@ -23,20 +23,21 @@ use crate::{
     raft::RaftNode,
 };
 
-/// How often a coordinator looks for its fence.
+/// How often a coordinator looks for a [`Fence`], the object that marks its cluster as replaced.
 pub(crate) const FENCE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A request to recover a cluster.
 pub struct Recovery {
     /// The cluster's object store.
     pub store: Store,
-    /// Its identifier key.
+    /// The cluster's identifier key.
     pub key: HashKey,
     /// The data directory of a stopped coordinator.
     pub disk: Option<PathBuf>,
     /// The only cluster that may be replaced; `None`: the store's current one.
     pub cluster: Option<String>,
-    /// Whether the new cluster is held as a copy, even if the store is at its own location.
+    /// Whether the new cluster is marked as a copy, even if the store is at its original location.
+    /// A copy reaches nothing outside until an admin promotes it.
     pub holds: bool,
 }
 
@@ -45,7 +46,8 @@ pub struct Recovery {
 pub enum StoreOrigin {
     /// It is at the same location.
     Same {
-        /// The location of the old cluster's mirror.
+        /// The location of the old cluster's mirror: the second store for its erasure log and
+        /// consent refusals.
         mirror: Option<String>,
     },
     /// It is a copy of the store at this location.
@@ -59,11 +61,11 @@ pub enum StoreOrigin {
 pub struct Recovered {
     /// The name of the new cluster.
     pub cluster: String,
-    /// The last recovered entry.
+    /// The log index of the last recovered entry.
     pub index: LogIndex,
-    /// Its time, UTC microseconds.
+    /// The time of the last recovered entry, UTC microseconds.
     pub stamp: i64,
-    /// The number of OneIDs that may have been assigned after it.
+    /// The number of OneIDs that lost entries may have assigned, and that the new cluster skips.
     pub skipped_oneids: u64,
 }
 
@@ -71,8 +73,9 @@ impl Recovery {
     /// The state that would be recovered; `None` if the recovery is done. Changes nothing.
     ///
     /// # Errors
-    /// NotFound without an archive, Invalid for another key or cluster, Conflict if the named
-    /// cluster's successor is lost too or a finished recovery lacks the hold, or Corrupt.
+    /// NotFound without an archive, Invalid for another key or cluster, Incompatible for a newer
+    /// feature level, Conflict if the named cluster's successor is lost too or a finished recovery
+    /// did not mark the cluster as a copy as required; Corrupt, and those of the store.
     #[tagma_macros::boxed]
     pub async fn plan(&self) -> Result<Option<Catalog>> {
         let store = &self.store;
@@ -129,12 +132,13 @@ impl Recovery {
         Ok(Some(catalog))
     }
 
-    /// Whether the new cluster must be a copy, whatever the old one was.
+    /// Whether the new cluster must be marked as a copy, even if the old one was not a copy.
     async fn needs_hold(&self) -> Result<bool> {
         Ok(self.holds || matches!(self.origin().await?, StoreOrigin::CopyOf(_)))
     }
 
-    /// A finished recovery cannot get the hold afterwards, so its repetition must not succeed.
+    /// Fails if a finished recovery did not mark `successor` as a copy although this one requires
+    /// it. The mark cannot be added afterwards, so the repeated recovery must not succeed.
     async fn check_hold(&self, successor: &str) -> Result<()> {
         if !self.needs_hold().await? {
             return Ok(());
@@ -218,7 +222,8 @@ impl Recovery {
             provenance.backed_up_at = Some(catalog.stamp);
         } else {
             provenance.sender = Some(catalog.sender_id());
-            // A fenced cluster acknowledges no further refusal, but it sees no fence in a copy.
+            // A fenced cluster acknowledges no further consent refusal. But the original cluster
+            // does not see a fence in a copy of its store, so it may record more.
             let included = if provenance.is_copy {
                 catalog.applied
             } else {
@@ -329,8 +334,9 @@ async fn assigned_oneids(store: &Store, catalog: &Catalog) -> Result<AssignedOne
     Ok(assigned)
 }
 
-/// Moves the term, the index and the epochs past those in any key. Garbage collection and purges
-/// would otherwise mistake the objects of lost entries for work in progress.
+/// Advances the catalog's term, log index and shard epochs to the highest ones in any object key.
+/// Garbage collection and purges would otherwise mistake the objects of lost entries for work in
+/// progress.
 async fn pass_lost_keys(store: &Store, catalog: &mut Catalog) -> Result<()> {
     for prefix in ["journal", "list", "delivery"] {
         for name in store.list_children(prefix).await? {

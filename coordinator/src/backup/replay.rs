@@ -21,17 +21,18 @@ use crate::{
 const RESTORED_LOG: &str = "privacy/restored-log";
 pub(crate) const PENDING_REPLAY: &str = "privacy/pending-replay";
 
-/// What a catalog contains of the erasures of other clusters.
+/// How much of the erasure logs of earlier clusters a restored catalog contains.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct RestoredLog {
-    /// For each cluster, the index up to which its entries are applied here.
+    /// For each cluster, the log index up to which its erasures are applied in this catalog.
     applied: BTreeMap<String, LogIndex>,
-    /// This cluster's entries up to this index were inherited or replayed.
+    /// This cluster's erasures up to this log index were inherited or replayed.
     pub(super) own_entries_after: LogIndex,
 }
 
-/// Which logged OneIDs mean the same people here. Those that were assigned after the backup, or by
-/// another cluster, do not.
+/// The record of an unfinished replay. It determines which OneIDs in the erasure log mean the same
+/// people in this cluster. Those that were assigned after the backup, or by another cluster, do
+/// not.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct PendingReplay {
     /// The cluster that was backed up.
@@ -44,7 +45,7 @@ struct PendingReplay {
     /// See [`AssignedOneIds::shard_counts`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     shard_counts: BTreeMap<u16, u64>,
-    /// The index of the backup.
+    /// The log index of the backup.
     #[serde(default)]
     index: LogIndex,
 }
@@ -52,9 +53,10 @@ struct PendingReplay {
 /// The OneIDs that an earlier cluster has assigned.
 #[derive(Debug, Default)]
 pub(crate) struct AssignedOneIds {
-    /// Their number.
+    /// The number of assigned OneIDs.
     pub(crate) count: u64,
-    /// For each number of shards that it grew to, the number of OneIDs assigned until then.
+    /// For each number of shards that the cluster grew to, the number of OneIDs assigned until
+    /// then.
     pub(crate) shard_counts: BTreeMap<u16, u64>,
 }
 
@@ -113,8 +115,9 @@ pub(crate) async fn wait_for_replay(raft: &RaftNode) {
     let _stopped = replayed.await.is_err();
 }
 
-/// Notes in the catalog of a backup that the entries of `log` that it lacks must be replayed, and
-/// returns how many of them erase. Without erasures, the catalog stays as it is.
+/// Records in the catalog of a backup that the entries of `log` that it lacks must be replayed.
+/// Returns how many of them are erasures, and not only lifted suppressions. Without any entries,
+/// the catalog stays as it is.
 pub(super) async fn prepare(catalog: &mut Catalog, log: &ErasureLog) -> Result<usize> {
     let keys = log.keys().await?;
     if keys.is_empty() && catalog.erasures.journal_entries.is_empty() {
@@ -133,7 +136,8 @@ pub(super) async fn prepare(catalog: &mut Catalog, log: &ErasureLog) -> Result<u
     Ok(entries.iter().filter(|(_, entry)| erases(entry)).count())
 }
 
-/// Makes the new cluster replay, and skip the `assigned` OneIDs.
+/// Makes the new cluster replay the erasure log before it serves requests, and skip the `assigned`
+/// OneIDs.
 pub(super) fn require_replay(catalog: &mut Catalog, assigned: &AssignedOneIds) -> Result<()> {
     let mut pending: PendingReplay = read_record(catalog, PENDING_REPLAY)?;
     if !is_replay_pending(catalog) {
@@ -157,8 +161,8 @@ pub(crate) fn oneids_to_skip(catalog: &Catalog) -> Result<AssignedOneIds> {
     })
 }
 
-/// The entries that `catalog` lacks, oldest first, with their keys and only the OneIDs that are
-/// valid in it.
+/// The erasure log entries that `catalog` lacks, oldest first, with their object keys. Each keeps
+/// only the OneIDs that mean the same person in `catalog`.
 pub(crate) async fn entries_to_replay(
     catalog: &Catalog,
     log: &ErasureLog,
@@ -173,7 +177,8 @@ pub(crate) async fn entries_to_replay(
         let origin = position(key).map_or("", |(origin, _)| origin);
         entry.people.retain(|person| pending.knows(origin, *person));
     }
-    // The sort is stable, and the stamps of one cluster never decrease.
+    // The sort is stable, and the commit times of one cluster never decrease, so each cluster's
+    // entries keep their order.
     entries.sort_by_key(|(_, entry)| entry.stamp);
     Ok(entries)
 }
@@ -250,7 +255,8 @@ mod tests {
         log.create(&key, &content).await.expect("created");
     }
 
-    /// Restores and replays; the stamp and people of each replayed entry.
+    /// Restores `catalog` as `cluster`, and replays the erasure log. Returns the time and the
+    /// people of each replayed entry.
     async fn restore(
         catalog: &mut Catalog,
         log: &ErasureLog,

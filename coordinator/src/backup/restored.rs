@@ -8,8 +8,8 @@
 //! | `restored/{cluster}/purged` | nothing: a purge has deleted the catalog |
 //!
 //! Ensures that a restored cluster is never mistaken for the one that was backed up: it gets a
-//! random name here, which every user of the store reads from here. After a recovery, the last
-//! fence has the name.
+//! random name, which every user of the store reads from these keys. After a recovery, the name is
+//! the successor in the last fence, the object that marks a cluster as replaced.
 
 use std::sync::Arc;
 
@@ -36,7 +36,8 @@ use crate::{
 const FOLDER: &str = "restored";
 const BEGUN: &str = "begun";
 const CATALOG: &str = "catalog";
-/// Version 0.2.0 would skip the replay. This name makes it treat the restore as incomplete.
+/// The name of a catalog that requires an erasure replay. Version 0.2.0 would skip the replay, and
+/// this name makes it treat the restore as incomplete.
 const CATALOG_WITH_REPLAY: &str = "catalog-with-replay";
 const PURGED: &str = "purged";
 
@@ -101,8 +102,8 @@ pub(super) fn new_name() -> String {
     format!("{CLUSTER}-{}", &Nonce::random().to_string()[..12])
 }
 
-/// Puts the newest of `copies` into the catalog of a backup. Returns whether the refusals are known
-/// to be complete, and why any newer copies could not be used.
+/// Puts the newest of `copies` of the consent refusals into the catalog of a backup. Returns
+/// whether the refusals are known to be complete, and why any newer copies could not be used.
 ///
 /// # Errors
 /// Those of the stores.
@@ -130,7 +131,8 @@ pub async fn restore_refusals(
     Ok((are_complete, carried.problems))
 }
 
-/// Makes the cluster that starts from `catalog` a copy, which is held until it is promoted.
+/// Marks the cluster that starts from `catalog` as a copy, which reaches nothing outside until an
+/// admin promotes it.
 ///
 /// # Errors
 /// Those of changing a record.
@@ -194,7 +196,8 @@ pub(crate) async fn delete_restored_catalog(store: &Store, cluster: &str) -> Res
     }
     let mut catalogs = store.list(FOLDER).await?;
     catalogs.retain(|(key, _)| key.ends_with(CATALOG) || key.ends_with(CATALOG_WITH_REPLAY));
-    // Checked after the listing: without a fence, the listing has no catalog of a successor.
+    // Checked after the listing: if this cluster has not been replaced by now, the listing cannot
+    // contain the catalog of a successor.
     if tagma_archive::is_fenced(store, cluster).await? {
         return Ok(());
     }
@@ -242,8 +245,8 @@ pub(crate) async fn restored_cluster(store: &Store) -> Result<Option<String>> {
 /// was not restored.
 ///
 /// # Errors
-/// Corrupt if the catalog is corrupt, Incompatible if it requires a newer version; those of the
-/// store.
+/// Conflict if the restore is incomplete, Corrupt if the catalog is corrupt, Incompatible if it
+/// requires a newer version; those of the store.
 pub(crate) async fn beginning(store: &Store) -> Result<Option<Arc<Catalog>>> {
     let Some(cluster) = restored_cluster(store).await? else {
         return Ok(None);

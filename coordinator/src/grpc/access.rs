@@ -338,7 +338,8 @@ fn note_token(caller: &Caller, token: Option<&pb::Token>) {
     }
 }
 
-/// Adds a grant to the audit record, without its scope, which can contain identifier values.
+/// Adds a grant to the audit record, without the text of its row scope, which can contain
+/// identifier values.
 fn note_grant(caller: &Caller, grant: Option<&pb::Grant>) {
     let Some(grant) = grant else { return };
     let is_scoped = !grant.scope.is_empty();

@@ -98,7 +98,8 @@ fn query(request: pb::ListAuditRecordsRequest) -> Result<AuditQuery, Status> {
     })
 }
 
-/// The chain's name becomes part of an object key, so it is restricted.
+/// Validates the head of an audit log chain that a client expects. The chain's name becomes part of
+/// an object key, so its characters are restricted.
 fn expected_head(head: pb::AuditChainHead) -> Result<ChainHead, Status> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
     let is_chain = (1..=64).contains(&head.chain.len()) && head.chain.bytes().all(is_plain);

@@ -139,7 +139,7 @@ impl BusinessEventService for BusinessEvents {
         request: Request<pb::ReviewLoadRequest>,
     ) -> Result<Response<pb::ReviewLoadResponse>, Status> {
         let context = self.context.acting_for(caller(&request)?);
-        // The leader stores the table's problems.
+        // The review runs on the leader, which stores the problems that it finds in the table.
         let here = |request| review_load_here(&context, request);
         self.forwarder.on_leader(request, here).await
     }

@@ -38,8 +38,8 @@ use crate::service::{
     SegmentDraft,
 };
 
-/// The maximum sample in a plan: of the people who enter or leave a segment, and of the values that
-/// distinguish them.
+/// The maximum size of a sample in the plan of a definition change: of the people who enter or
+/// leave a segment, and of the values that distinguish them.
 pub(super) const SAMPLE_MAX: u32 = 100;
 
 pub(super) struct Catalog {
@@ -179,7 +179,7 @@ impl CatalogService for Catalog {
         request: Request<ListTablesRequest>,
     ) -> Result<Response<ListTablesResponse>, Status> {
         let service = self.service.of(&request)?;
-        // Workers store rows by these schemas, so those of another cluster must be rejected.
+        // Workers store rows by these schemas, so a worker of another cluster must be rejected.
         self.forwarder.check_cluster(request.metadata())?;
         let for_writing = request.into_inner().for_writing;
         let tables = service.tables(for_writing).await.map_err(status)?;

@@ -227,7 +227,8 @@ impl ClusterService for Cluster {
         if jobs.is_empty() {
             jobs.extend(now.jobs.into_iter().map(leader_job));
         }
-        // An error can quote any definition or row.
+        // A job's error can quote any definition or row, so only a caller who may read all of them
+        // sees it.
         if !caller.allows(Permission::Sql) || caller.label_limit() != Label::HIGHEST {
             for error in jobs.iter_mut().filter_map(|job| job.last_error.as_mut()) {
                 error.message.clear();

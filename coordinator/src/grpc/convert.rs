@@ -84,7 +84,7 @@ pub(super) fn table_problem_to_wire(problem: &TableProblem) -> pb::common::v1::T
     }
 }
 
-/// A worker's warnings. Only their texts are known if the worker is of another version.
+/// Decodes a worker's warnings. Only their texts are known if the worker is of another version.
 pub(super) fn worker_warnings(texts: Vec<String>, details: &[u8]) -> Vec<Warning> {
     let decoded = codec::decode(details, "warnings");
     decoded.unwrap_or_else(|_| texts.into_iter().map(Warning::Text).collect())
@@ -139,7 +139,7 @@ pub(super) fn shard_id(number: u32) -> Result<ShardId, Status> {
     shard.ok_or_else(|| invalid(format!("{number} is not a valid shard number")))
 }
 
-/// Converts the snapshot to read at. If it is absent, the current state is read.
+/// Converts the snapshot that a request reads. If it is absent, the current state is read.
 pub(super) fn read_request(at: Option<pb::segment::v1::ReadAt>) -> ReadRequest {
     let at = at.unwrap_or_default();
     ReadRequest {

@@ -99,8 +99,8 @@ impl DeadLetterService for DeadLetters {
     }
 }
 
-/// The filter for workers. One that is too old to read the ID finds nothing, which is correct: no
-/// dead letter has an ID yet.
+/// The filter by rejection reason, in the form that workers compare. A worker that is too old to
+/// read the reason's ID finds nothing, which is correct: no dead letter has such an ID yet.
 fn reason_filter(text: String, id: String) -> String {
     let diagnostic = Diagnostic {
         id,

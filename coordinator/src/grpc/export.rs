@@ -154,7 +154,7 @@ impl ExportService for Exports {
     }
 }
 
-/// What the first message says about the file.
+/// The name and content type of an exported file, which the first response message carries.
 #[derive(Default)]
 struct FileName {
     name: String,

@@ -28,7 +28,7 @@ pub(super) const FORWARDED: &str = "tagma-forwarded";
 /// How long a request waits for a leader. It is longer than an election takes.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long the audit log may delay an opt-out, a refusal or a revocation.
+/// How long writing the audit record may delay a request that only takes consent or access away.
 const RESTRICTION_DELAY_MAX: Duration = Duration::from_millis(500);
 
 /// Longest time between two attempts to find the leader.
@@ -40,7 +40,8 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Default)]
 struct Search(Option<((Term, bool), Instant)>);
 
-/// Serves one RPC on this node. Its types are hidden, so that all RPCs share the code around it.
+/// The handler that serves one RPC on this node. Its types are erased, so that all RPCs share the
+/// forwarding code.
 struct Handler<'a>(Box<dyn Fn(AnyMessage) -> Reply<'a, AnyMessage> + Send + Sync + 'a>);
 
 impl<'a> Handler<'a> {
@@ -56,7 +57,7 @@ impl<'a> Handler<'a> {
     }
 }
 
-/// Channels to other coordinators.
+/// Forwards requests to the leader or another coordinator, and caches the channels to them.
 pub(super) struct Forwarder {
     leader: LeaderService,
     channels: Mutex<HashMap<String, GrpcChannel>>,
@@ -207,7 +208,8 @@ impl Forwarder {
             if search.is_over(term, is_led) {
                 return outcome;
             }
-            // The timeout covers the same node leading again without a change of leadership.
+            // The timeout is for a node that becomes able to lead again without any change in
+            // `changes`.
             if let Ok(Err(_stopped)) = timeout(LEADER_POLL_INTERVAL, changes.changed()).await {
                 return outcome;
             }
@@ -244,7 +246,7 @@ impl Forwarder {
 
 impl Search {
     /// Whether the timeout has passed since the request was first rejected in `term`: by its leader
-    /// or, without `is_led`, for lack of one.
+    /// if `is_led`, and otherwise for lack of a leader.
     fn is_over(&mut self, term: Term, is_led: bool) -> bool {
         let stage = (term, is_led);
         let begun = self.0.filter(|(of, _)| *of == stage);

@@ -59,7 +59,7 @@ pub(super) async fn sample_database(
     let limits = &access.limits;
     let read =
         tagma_load::connector::sample_database(&access.settings_json, &request.tables, limits);
-    // Also for an unreachable database, so that clients do not retry.
+    // Every failure is Invalid, even an unreachable database, so that clients do not retry.
     let mut samples = read.await.map_err(|failure| {
         let message = failure.to_message();
         let redacted = limits.redact(message.text.clone());
@@ -208,7 +208,7 @@ async fn proposal(
             next_files.insert(table.name.clone(), next_file);
         }
     }
-    // Hints must not undo what a user has decided about a saved purchase.
+    // Proposals must not undo what a user has decided in a saved purchase business event.
     let is_read = |table: &Name| scope.event_tables.contains(table);
     let hints = if model.purchase_tables.iter().any(is_read) {
         PurchaseHints::default()
@@ -270,8 +270,8 @@ fn concepts_of(table: &PlannedTable, concepts: &[ConceptProposal]) -> Vec<String
     own.map(|one| one.definition.concept().to_owned()).collect()
 }
 
-/// The YAML of the proposed concepts other than the purchase. Empty if tables with identifiers
-/// exist, because these documents could replace their events and tags.
+/// The YAML of the proposed business events and tags other than the purchase. Empty if tables with
+/// identifiers exist, because these documents could replace their events and tags.
 fn concepts_yaml(concepts: &[ConceptProposal], scope: &ImportScope) -> String {
     if scope.tables.iter().any(|one| !one.identifiers.is_empty()) {
         return String::new();
@@ -295,7 +295,8 @@ fn proposed_column(column: &import::ProposedColumn, sources: &Sources) -> pb::Pr
     }
 }
 
-/// What the later files of a new table contain. Gives the table the kind and key that this needs.
+/// Proposes how later files of a new table relate to its rows ([`NextFile`]), and gives the table
+/// the kind and key that this needs.
 fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile {
     if table.parent.is_some() || table.is_state == Some(true) {
         table.kind = TableKind::Keyed;
@@ -320,7 +321,7 @@ fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile
     let has_time = columns.iter().any(|one| is_time(one) && one.nulls == 0);
     let lists_cards = table.is_state == Some(true);
     if lists_cards && !has_time {
-        // Its only date may be an expiry, which some cards lack.
+        // The only date in a list of cards may be an expiry, which some cards lack.
         table.time = None;
     }
     let shape = FileShape {
@@ -328,7 +329,7 @@ fn plan_next_file(table: &mut PlannedTable, samples: &[TableSample]) -> NextFile
         is_child: table.parent.is_some(),
         key: &table.key,
         has_version: false,
-        // Without a time, each file is complete.
+        // Without a time column, each file is taken as a complete copy of the table.
         has_time: has_time && !lists_cards,
         columns: &columns,
     };
@@ -373,7 +374,7 @@ fn target(table: &PlannedTable, next_file: Option<&NextFile>) -> pb::UploadTarge
         target.parent = parent.table.to_string();
         target.parent_columns = links.collect();
     } else {
-        // Only a child must name its computed key: for the others, `next_file` implies it.
+        // Only a child table must name its computed key: for other tables, `next_file` implies it.
         target.key.retain(|column| column != ROW_KEY_COLUMN);
         target.time = table.time.as_ref().map(Name::to_string).unwrap_or_default();
         if table.kind == TableKind::Keyed {

@@ -26,8 +26,8 @@ impl Journal {
     }
 }
 
-/// How long a single coordinator keeps streaming after it starts to stop. No other node has the
-/// journal, and queries may be waiting for its last entries.
+/// How long the only coordinator of a cluster keeps streaming after it starts to stop. No other
+/// node has the journal, and queries may be waiting for its last entries.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
 /// Returns when this node is about to stop, so that workers must follow another coordinator.
@@ -56,7 +56,7 @@ impl JournalService for Journal {
         let shard = shard_id(request.shard)?;
         let parts = tail(raft, journal, shard, LogIndex(request.after_log_index));
         let parts = parts.take_until(is_leaving(self.context.clone()));
-        // A sick coordinator may be unable to read the next entry.
+        // A coordinator whose store or disk fails may be unable to read the next entry.
         let sickness = self.context.state::<Sickness>();
         let parts = parts.take_until(async move { sickness.stepped_aside().await });
         let parts = parts.map(|part| {

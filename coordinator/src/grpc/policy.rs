@@ -193,7 +193,7 @@ async fn control_here(
     Ok(pb::ControlChangeResponse { change })
 }
 
-/// Adds a request to the caller's audit record.
+/// Adds a change request to the caller's audit record.
 fn note_change(caller: &Caller, change: Option<&pb::ChangeRequest>) {
     let Some(change) = change else {
         return;

@@ -1,4 +1,5 @@
-//! Relays the requests that still reach a removed or sick coordinator to another one.
+//! Relays to another coordinator the requests that still reach one that was removed, or that is
+//! *sick*: its store or disk fails.
 //!
 //! A client behind a Kubernetes Service keeps its connection to one pod, and the Service sends new
 //! connections there until a readiness probe has failed. Rejecting those requests would fail every
@@ -43,8 +44,8 @@ pub(super) const RELAYED_MCP: &str = "tagma-relayed-mcp";
 /// workers make the second one without a token.
 const SERVED_WHILE_SICK: [&str; 2] = [".ClusterService/Status", ".CatalogService/ListTables"];
 
-/// Makes the services that `routes` has so far relay their requests when that is needed.
-/// Services that are added later, and unknown paths, are never relayed.
+/// Makes the services already in `routes` relay their requests while this coordinator is removed or
+/// has stepped aside. Services that are added later, and unknown paths, are never relayed.
 pub(super) fn with_relay(routes: Routes, context: &Context) -> Routes {
     let relay = Arc::new(Relay {
         context: context.clone(),
@@ -63,13 +64,15 @@ struct Relay {
     context: Context,
     sickness: Arc<Sickness>,
     channels: Mutex<BTreeMap<String, GrpcChannel>>,
-    /// Selects the target: after a failure, the client's retry goes to the next coordinator.
+    /// The number of failed relays, which selects the target: after a failure, the client's retry
+    /// goes to the next coordinator.
     failures: AtomicUsize,
 }
 
 impl Relay {
     /// Whether a request is relayed while this coordinator is sick. A forwarded request is meant
-    /// for this node, and the job of an ended term must not reach the next leader.
+    /// for this node, and a request of a leader job whose term has ended must not reach the next
+    /// leader.
     fn leaves_sick_node(&self, path: &str, headers: &HeaderMap) -> bool {
         !headers.contains_key(FORWARDED)
             && !self.context.raft.is_fenced()
@@ -109,7 +112,7 @@ impl Relay {
         });
         let failure = Status::from_header_map(response.headers());
         if failure.is_some_and(|failure| failure.code() == Code::Unavailable) {
-            // Concurrent failures of one target advance only once.
+            // Concurrent failures of one target advance the counter only once.
             self.failures.fetch_max(failures + 1, Ordering::Relaxed);
         }
         response

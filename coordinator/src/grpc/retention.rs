@@ -131,7 +131,8 @@ async fn purge_trash(
     Ok(pb::PurgeTrashResponse { log_index })
 }
 
-/// Reads the item that a request names, and notes it for the audit log.
+/// Parses the table and log index by which a request names an item in the trash, and notes the
+/// table for the audit log.
 fn trash_item(context: &Context, table: &str, index: u64) -> Result<(Name, Option<LogIndex>)> {
     let table = Name::new(table).map_err(|error| Error::wrap(ErrorKind::Invalid, &error))?;
     context.caller.note("table", &table);

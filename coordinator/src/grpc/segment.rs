@@ -41,7 +41,8 @@ use crate::{
 
 /// Maximum people in one message of a segment watch.
 const PEOPLE_PER_MESSAGE: usize = 100_000;
-/// A longer page counts as an export, even if it is requested for display.
+/// The most people in a page of members that counts as display. A longer page counts as an export,
+/// even if it is requested for display.
 const DISPLAYED_PEOPLE_MAX: u64 = 100;
 
 /// Whether the caller's pages can count as display rather than export. An API token has no screen,
@@ -67,7 +68,8 @@ impl Segments {
     }
 }
 
-/// Relays the leader's members. The audit entry is written here, so its details are noted here.
+/// Forwards a `Members` call to the leader. This node writes the audit record, so it notes the
+/// details.
 async fn members_from_leader(
     leader: GrpcChannel,
     request: Request<MembersRequest>,
@@ -212,7 +214,7 @@ impl SegmentService for Segments {
             earlier: request.earlier.map(earlier).transpose()?,
         };
         let mut warnings = Vec::new();
-        // A page is not an export, and one that resumes has been checked.
+        // A page is not an export, and an export that resumes was checked when it began.
         if query.limit.is_none() && query.after.is_none() {
             let wanted = request.with_warnings;
             let checked = enforce_audience_check(context, &query.expr, wanted).await;

@@ -50,7 +50,7 @@ fn error(status: &Status) -> Error {
     convert::error(status)
 }
 
-/// The request for a part, without its shard.
+/// The request for one shard's part of a global SQL query, with the shard still unset.
 fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
     let answers = call.part.scalars.as_ref().map(to_ipc).transpose();
     let answers = answers.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?;
@@ -69,7 +69,7 @@ fn part_request(call: SqlPartCall) -> Result<pb::SqlPartRequest> {
     })
 }
 
-/// Clients by worker address.
+/// The gRPC clients of the workers, by address.
 pub(crate) struct ShardClients {
     connector: WorkerConnector,
     last_removal: LastRemoval,
@@ -88,7 +88,8 @@ impl ShardClients {
         }
     }
 
-    /// The index that a worker must have applied, whichever index it reads.
+    /// The log index of the last removal of data, such as an erasure, which a worker must have
+    /// applied whichever index it reads.
     fn removed(&self) -> u64 {
         self.last_removal.index().0
     }

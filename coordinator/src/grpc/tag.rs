@@ -55,8 +55,8 @@ impl Tags {
         }
     }
 
-    /// Waits for the tags of the export `call`, and moves `at` to their versions. A read at a given
-    /// index waits for nothing.
+    /// Waits until the tags that the export `call` reads are refreshed, and makes `at` read their
+    /// new versions. A read at a given index waits for nothing.
     pub(super) async fn await_export(
         &self,
         call: &Request<()>,
@@ -73,7 +73,7 @@ impl Tags {
         let wait = refresh_wait(&service, &read, since).await;
         let mut state = awaited(&wait, since, wait.is_pending().await);
         while state.waiting {
-            // It has the caller's credentials, but not the audit record of the export.
+            // This request has the caller's credentials, but not the audit record of the export.
             let mut request = Request::new(read.clone());
             request.metadata_mut().clone_from(call.metadata());
             let here = |request| Self::await_refresh_here(&service, request);
@@ -86,7 +86,7 @@ impl Tags {
     }
 }
 
-/// What the leader does itself.
+/// The handlers that run on the leader.
 impl Tags {
     async fn list_runs_here(
         runs: &service::TagRunService,

@@ -1,4 +1,4 @@
-//! Sends a follower's query counts to the leader (`RegistryService.ReportTagUsage`).
+//! Sends a follower's counts of queries per tag to the leader (`RegistryService.ReportTagUsage`).
 
 use std::time::Duration;
 

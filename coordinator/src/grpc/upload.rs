@@ -1,4 +1,5 @@
-//! UploadService: finds the coordinator that holds an upload, and acts there for its owner.
+//! UploadService: forwards each call to the coordinator that holds the upload, which acts with the
+//! rights of the user who uploaded it.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -97,7 +98,8 @@ impl UploadCalls {
         self.public.get_or_init(routes).clone()
     }
 
-    /// `load` allows any target, and `upload` only adds rows to an existing table.
+    /// Checks that the caller may load into `target`. The permission `load` allows any target, and
+    /// `upload` only adds rows to an existing table.
     async fn authorize_target(
         &self,
         caller: &Arc<Caller>,

@@ -1,4 +1,5 @@
-//! `KeyFiles`: this coordinator's key files, and what its sequencer and its publisher share.
+//! `KeyFiles`: this coordinator's checkpoint files of table-wide keys, and the state that its
+//! sequencer and its [`super::KeyPublisher`] share.
 
 use std::{
     collections::BTreeMap,
@@ -21,15 +22,16 @@ use tracing::warn;
 
 use crate::error::{Error, Result};
 
-/// Files that are uploaded or downloaded concurrently. Each has up to about 18 MB.
+/// The number of key files that are uploaded or downloaded concurrently. Each has up to about 18
+/// MB.
 pub(super) const CONCURRENT_FILES: usize = 4;
 
 #[derive(Debug, Default)]
 pub(crate) struct KeyFiles {
     pub(crate) space: KeySpace,
-    /// The lowest [`KeyHeader::scanned`] of a usable map, by table.
+    /// By table, the lowest [`KeyHeader::scanned`] that a key map must have to be usable.
     pub(crate) oldest: watch::Sender<BTreeMap<Name, LogIndex>>,
-    /// The last checkpoint of each of the sequencer's maps, for as long as that map exists.
+    /// By table, the last checkpoint of the sequencer's key map, for as long as that map exists.
     pub(crate) latest: Mutex<BTreeMap<Name, Weak<KeyCheckpoint>>>,
     /// The published files that are open, by ID.
     pub(super) open: Mutex<BTreeMap<u128, Arc<MapFile>>>,
@@ -45,7 +47,8 @@ impl KeyFiles {
         }
     }
 
-    /// Rules out a table's maps and checkpoints that were built from the shards before `index`.
+    /// Makes a table's key maps and checkpoints unusable if they were built from the shards before
+    /// `index`.
     pub(crate) fn discard_before(&self, table: &Name, index: LogIndex) {
         self.oldest.send_if_modified(|oldest| {
             let old = oldest.entry(table.clone()).or_default();
@@ -61,7 +64,7 @@ impl KeyFiles {
             && (header.places.is_some() || !is_parent(catalog, table))
     }
 
-    /// The published checkpoint of a table, unless it is outdated or corrupt.
+    /// The published key checkpoint of a table, unless it is outdated or corrupt.
     ///
     /// # Errors
     /// Those of the store and of the disk.
@@ -73,8 +76,8 @@ impl KeyFiles {
     ) -> Result<Option<Arc<KeyCheckpoint>>> {
         let mut all = catalog.published_keys();
         all.retain(|one| one.table == *table && self.is_usable(catalog, table, &one.header));
-        // A checkpoint from before the last change of origins would give child rows outdated parent
-        // locations, and no job would move those rows afterwards.
+        // A checkpoint from before the last rewrite of rows' `_origin` would give child rows
+        // outdated parent locations, and no job would move those rows afterwards.
         all.retain(|one| {
             one.header
                 .places
@@ -141,7 +144,7 @@ impl KeyFiles {
         Ok(file)
     }
 
-    /// Deletes the local files that are neither published in `catalog` nor used by a map.
+    /// Deletes the local key files that are neither published in `catalog` nor used by a key map.
     ///
     /// # Errors
     /// Those of the disk.
@@ -161,8 +164,9 @@ fn is_parent(catalog: &Catalog, table: &Name) -> bool {
     !catalog.children_of(table, catalog.applied).is_empty()
 }
 
-/// An empty map for the keys that a table has at the index of `catalog`, starting at the `_seq`
-/// `from`. If the table has children, the map also records the location of each row.
+/// An empty key map, to be filled with the keys that `table` has at the index of `catalog`, in rows
+/// whose `_seq` is at least `from`. If the table has children, the map also records the location of
+/// each row.
 pub(crate) fn empty_key_map(catalog: &Catalog, table: &TableSchema, from: i64) -> KeyMap {
     let map = KeyMap::new(table, from).scanned_at(catalog);
     if is_parent(catalog, &table.name) {
@@ -172,7 +176,7 @@ pub(crate) fn empty_key_map(catalog: &Catalog, table: &TableSchema, from: i64) -
     }
 }
 
-/// The ID at the end of an object's key. It is also the object's nonce.
+/// The file ID at the end of a key file's object key. It is also the object's nonce.
 pub(super) fn file_id(key: &str) -> u128 {
     let id = key.rsplit('-').next().unwrap_or_default();
     u128::from_str_radix(id, 16).unwrap_or_default()
@@ -269,7 +273,8 @@ columns: {item_id: int, order_id: int}
         };
         assert_eq!(names(), 2);
 
-        // The second node has a copy, which its restart with links replaces.
+        // The second node has a copy of the file. When it restarts with hard links enabled, a link
+        // replaces the copy.
         let nodes = [
             (directory("other"), 2),
             (directory("other").with_framing(stored_object), 3),

@@ -50,7 +50,8 @@ impl KeyPublisher<'_> {
             // Makes the sequencer switch to a checkpoint that was rebuilt from the shards.
             self.files.discard_before(table, header.scanned);
             let cutoff = catalog.row_cutoffs.get(table);
-            // The next checkpoint of an existing map can reuse the objects.
+            // Stays published while the sequencer has a key map, whose next checkpoint can reuse
+            // the objects.
             let has_map = latest.get(table).is_some_and(|one| one.strong_count() > 0);
             if cutoff.is_some_and(|cutoff| cutoff.removable().removal_us > header.scanned_us) {
                 outcome = outcome.and(self.rebuild(table).await);
@@ -61,7 +62,7 @@ impl KeyPublisher<'_> {
         outcome
     }
 
-    /// Removes the keys that the shards have purged from all maps and checkpoints.
+    /// Removes the keys that the shards have purged from all key maps and their checkpoints.
     pub(crate) async fn purge(self) -> Result<()> {
         let _publishing = self.files.publishing.lock().await;
         let barrier = propose_accepted(self.raft, Command::Barrier, None).await?;
@@ -124,7 +125,8 @@ impl KeyPublisher<'_> {
         self.publish(table, &checkpoint).await
     }
 
-    /// Does nothing if the checkpoint is outdated, or not newer than the published one.
+    /// Uploads a key checkpoint and records it in the catalog. Does nothing if the checkpoint is
+    /// outdated, or not newer than the published one.
     async fn publish(self, table: &Name, checkpoint: &KeyCheckpoint) -> Result<()> {
         let catalog = self.raft.catalog();
         let header = &checkpoint.header;
@@ -165,6 +167,7 @@ impl KeyPublisher<'_> {
         self.commit(&self.raft.catalog(), change).await
     }
 
+    /// Commits a new revision of the key files, with an optional change of one table's record.
     /// Fails if any table's record has changed since `catalog`.
     async fn commit(self, catalog: &Catalog, change: Option<(&Name, RecordAction)>) -> Result<()> {
         let expected = catalog

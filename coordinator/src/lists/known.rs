@@ -24,19 +24,19 @@ use crate::{
 /// Approximate memory of one cached list entry.
 const ENTRY_BYTES: usize = 25;
 
-/// Ranges of log indexes that are cached for one list. There are several, so that queries at older
-/// indexes do not evict the newest range.
+/// The maximum number of ranges of log indexes ([`Stretch`]) that are cached for one list. There
+/// are several, so that queries at older indexes do not evict the newest range.
 const STRETCHES_MAX: usize = 3;
 
-/// Once more people than this have joined a list since its range began, a new range begins, because
-/// each query sends these people to the workers.
+/// Once more people than this have joined a list since its cached range of log indexes began, a new
+/// range begins, because each query sends these people to the workers.
 const LATER_MAX: usize = 10_000;
 
 /// This node's cache of static lists.
 pub(crate) struct Lists {
     store: Store,
     directory: Arc<Directory>,
-    /// By the key of their object. The weight of a list is its number of entries.
+    /// The cached lists, by the key of their object. The weight of a list is its number of entries.
     known: WeightedCache<String, Arc<Known>>,
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct Lists {
 struct Known {
     object: ObjectRef,
     entries: OnceCell<Arc<Entries>>,
-    /// The cached resolutions, newest last.
+    /// The people that the list resolves to in each cached range of log indexes, newest last.
     stretches: AsyncMutex<Vec<Stretch>>,
 }
 
@@ -65,7 +65,7 @@ impl Lists {
         }
     }
 
-    /// The people that a list resolves to at `index`, whether or not they are alive.
+    /// The people that a list resolves to at `index`, including any that no longer exist.
     ///
     /// # Errors
     /// Unavailable if the identity map does not reach `index` in time; those of the store; Corrupt.
@@ -100,7 +100,7 @@ impl Lists {
         Ok(people)
     }
 
-    /// The entries of a list.
+    /// The entries of a static list: its identifiers and OneIDs.
     ///
     /// # Errors
     /// Those of the store, Corrupt.

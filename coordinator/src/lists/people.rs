@@ -60,7 +60,7 @@ impl ListPeople {
         self.said.contains(person) || self.held.iter().any(|part| part.people.contains(person))
     }
 
-    /// All of them, in no order.
+    /// All people of the list, cached and inline, in no particular order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = OneId> + '_ {
         let held = self.held.iter().flat_map(|part| part.people.iter());
         held.chain(self.said.iter())

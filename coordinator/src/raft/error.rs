@@ -17,7 +17,7 @@ pub enum Error {
     /// A file system operation failed.
     #[error("cannot {doing} {path}", path = path.display())]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         doing: &'static str,
         /// The file or folder.
         path: PathBuf,
@@ -28,7 +28,7 @@ pub enum Error {
     /// The log file could not be used.
     #[error("cannot {doing} the log {path}", path = path.display())]
     Log {
-        /// What was tried.
+        /// The operation that failed.
         doing: &'static str,
         /// The file.
         path: PathBuf,
@@ -49,9 +49,9 @@ pub enum Error {
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// Which part of it.
+        /// The part of the file that cannot be decoded.
         what: String,
-        /// Why.
+        /// The decoding error.
         #[source]
         source: codec::Error,
     },
@@ -72,7 +72,7 @@ pub enum Error {
     /// The settings are invalid.
     #[error("invalid settings: {what}")]
     Settings {
-        /// What and why.
+        /// Which setting is invalid, and why.
         what: String,
     },
     /// This node is not the leader.
@@ -84,19 +84,19 @@ pub enum Error {
     /// A quorum did not respond in time. A membership change may still take effect later.
     #[error("no response from a quorum: {what}")]
     NoQuorum {
-        /// What was tried.
+        /// The operation that needed a quorum.
         what: String,
     },
     /// A membership change was rejected.
     #[error("the membership change failed: {what}")]
     Membership {
-        /// Why.
+        /// The reason for the rejection.
         what: String,
     },
     /// Raft has stopped permanently.
     #[error("consensus has stopped: {reason}")]
     Stopped {
-        /// Why.
+        /// The failure that stopped it.
         reason: String,
     },
 }

@@ -4,11 +4,11 @@
 //! entries, read the catalog, subscribe to applied entries and find the leader. This module must
 //! not interpret an entry, except by calling the catalog's `apply`.
 //!
-//! - `codec`: bytes of everything stored and sent;
-//! - `log_store`: the files;
-//! - `state_machine`: the catalog, its feed and its snapshots;
+//! - `codec`: the encoding of everything stored and sent;
+//! - `log_store`: the files of the log, the snapshots and the node identity;
+//! - `state_machine`: the catalog, its snapshots and the feed of applied entries;
 //! - `network`: the calls between coordinators;
-//! - `node`: the handle.
+//! - `node`: [`RaftNode`], the handle on a running node.
 
 mod blocking;
 mod codec;

@@ -35,7 +35,7 @@ pub struct RaftSettings {
     /// This node's ID. Never reuse the ID of a node whose directory was lost for an empty
     /// directory: the node could vote twice in one term.
     pub node_id: u64,
-    /// Voters of a new cluster and their addresses (`host:port`), this node among them.
+    /// The voters of a new cluster and their addresses. A node that joins later may be absent.
     pub members: BTreeMap<u64, String>,
     /// Folder of log and snapshots; created if missing.
     pub folder: PathBuf,

@@ -47,7 +47,7 @@ pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
 /// A snapshot with its metadata.
 pub(crate) type Snapshot = alias::SmSnapshotOf<TypeConfig, StateMachine>;
 
-/// The identity of an entry.
+/// The ID of the log entry with this term and index.
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId::new_term_index(term, index)
 }
@@ -62,12 +62,12 @@ impl EntryBytes {
         Self(codec::encode_entry(entry).into())
     }
 
-    /// Takes bytes that were encoded elsewhere.
+    /// Wraps the bytes of an entry that is already encoded.
     pub(crate) fn from_slice(bytes: &[u8]) -> Self {
         Self(bytes.into())
     }
 
-    /// The bytes.
+    /// The encoded entry.
     pub(crate) fn as_slice(&self) -> &[u8] {
         &self.0
     }

@@ -20,7 +20,7 @@ use crate::{
     tasks::cluster_jobs,
 };
 
-/// Small enough that every run creates snapshots.
+/// Log entries between snapshots: few enough that every run creates some.
 const SNAPSHOT_ENTRIES: u64 = 120;
 const KEPT_ENTRIES: u64 = 40;
 
@@ -60,7 +60,8 @@ impl Coordinator {
         };
         net.open(number, desk);
         let stop = CancellationToken::new();
-        // One task polls them in a fixed order. Separate ones would be woken in a random order.
+        // One task polls both jobs in a fixed order. Separate tasks would be woken in a random
+        // order.
         let jobs = cluster_jobs(Duration::ZERO);
         join_all(jobs.map(|job| job.run(context.clone(), stop.clone()))).await;
     }

@@ -15,7 +15,7 @@ pub(super) struct Acknowledged {
     pub(super) index: LogIndex,
 }
 
-/// What all clients of a run share.
+/// The results that all clients of a run have recorded; clones share them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct History {
     told: Arc<Mutex<Told>>,
@@ -42,7 +42,7 @@ impl History {
         told.acknowledged.push(acknowledged);
     }
 
-    /// Everything acknowledged.
+    /// All write requests that were acknowledged.
     pub(super) fn acknowledged(&self) -> Vec<Acknowledged> {
         self.told.lock().acknowledged.clone()
     }

@@ -18,7 +18,7 @@ use tagma_core::{
 use super::{history::Acknowledged, violation::Violation};
 use crate::raft::{Disk, Leadership, RaftNode, read_frame};
 
-/// Everything that was ever applied.
+/// The reference log: every entry that any coordinator has applied, with the resulting catalogs.
 pub(super) struct Ledger {
     /// The encoded entries, from index 1.
     frames: Vec<Vec<u8>>,

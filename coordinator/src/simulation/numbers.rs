@@ -14,7 +14,7 @@ pub(super) const HOLDERS: u16 = 2;
 /// The node IDs of coordinators: up to five initial members, and one that may join later.
 pub(super) const COORDINATORS: RangeInclusive<u64> = 1..=6;
 
-/// Hosts of workers, in two zones.
+/// The host numbers of the workers, which are spread over two availability zones.
 pub(super) const WORKERS: RangeInclusive<u64> = 11..=13;
 
 /// The number of the host that runs all clients, which is also the operator's client number.

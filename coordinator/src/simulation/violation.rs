@@ -5,7 +5,7 @@ use tagma_core::{LogIndex, ShardId, Term, catalog::ProducerId};
 /// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Violation {
-    /// Election safety.
+    /// Two coordinators lead in one term, which violates Raft's election safety.
     #[error("coordinators {first} and {second} both lead in term {term}", term = term.0)]
     TwoLeaders {
         /// The term.
@@ -15,7 +15,7 @@ pub(super) enum Violation {
         /// The second leader of the same term.
         second: u64,
     },
-    /// State machine safety.
+    /// Two catalogs differ at one log index, which violates Raft's state machine safety.
     #[error("coordinator {node} has another catalog at {index} than others have had")]
     OtherCatalog {
         /// The coordinator.
@@ -23,25 +23,26 @@ pub(super) enum Violation {
         /// The last entry applied.
         index: u64,
     },
-    /// Fencing: only a shard's current owner may commit a manifest.
+    /// A manifest was committed by a worker other than the shard's current owner, or in an old
+    /// epoch.
     #[error("the manifest {key} of shard {shard} was taken at {index} from who is not its owner")]
     NotTheOwner {
         /// The shard.
         shard: ShardId,
-        /// The entry's position.
+        /// The log index of the entry that committed the manifest.
         index: u64,
-        /// The manifest.
+        /// The manifest's object key.
         key: String,
     },
-    /// Epochs grow with each owner.
+    /// A shard's owner changed without a higher epoch.
     #[error("shard {shard} has another owner and no newer epoch at {index}")]
     SameEpoch {
         /// The shard.
         shard: ShardId,
-        /// The entry's position.
+        /// The log index of the entry that changed the owner.
         index: u64,
     },
-    /// A request is committed at most once.
+    /// A write request was committed twice.
     #[error("request {sequence} of producer {producer} was taken at {first} and at {second}",
         producer = producer.0)]
     TakenTwice {
@@ -49,12 +50,12 @@ pub(super) enum Violation {
         producer: ProducerId,
         /// The request's sequence number.
         sequence: u64,
-        /// The first entry.
+        /// The log index at which it was first committed.
         first: LogIndex,
-        /// The second one.
+        /// The log index at which it was committed again.
         second: LogIndex,
     },
-    /// An acknowledged request is never lost.
+    /// An acknowledged write request is not in the log at the index that its writer received.
     #[error("request {sequence} of producer {producer} was acknowledged and is lost",
         producer = producer.0)]
     Lost {
@@ -63,7 +64,7 @@ pub(super) enum Violation {
         /// The request's sequence number.
         sequence: u64,
     },
-    /// Reads are linearizable.
+    /// A read missed an acknowledged write, which violates linearizability.
     #[error("coordinator {node} told a reader {read} after {acknowledged} was acknowledged")]
     Stale {
         /// The coordinator that served the read.
@@ -73,15 +74,15 @@ pub(super) enum Violation {
         /// The newest index that was acknowledged before the read began.
         acknowledged: LogIndex,
     },
-    /// No external fault stops Raft.
+    /// Raft has stopped on a coordinator, which no injected fault may cause.
     #[error("the consensus of coordinator {node} has stopped: {reason}")]
     Stopped {
         /// The coordinator.
         node: u64,
-        /// Why.
+        /// The failure that stopped it.
         reason: String,
     },
-    /// The cluster recovers without intervention after the faults end.
+    /// The cluster did not recover by itself after the faults ended. The text says what is missing.
     #[error("long after the last fault {0}")]
     NotHealed(String),
 }

@@ -40,7 +40,8 @@ const LAST_FAULT_MS: u64 = 10_000;
 /// The timeout for each phase of the recovery.
 const RECOVERY_TIMEOUT_MS: u64 = 60_000;
 
-/// How often catalogs are compared as a whole.
+/// The interval in milliseconds at which each coordinator's whole catalog is compared with the
+/// reference log's.
 const COMPARED_MS: u64 = 100;
 
 /// The result of a run.
@@ -57,7 +58,7 @@ pub(super) struct Report {
 pub(super) struct World {
     pub(super) hosts: BTreeMap<u64, Host>,
     pub(super) net: Net,
-    /// Logs of coordinators.
+    /// The disks with the coordinators' logs, by node ID.
     pub(super) disks: BTreeMap<u64, Disk>,
     pub(super) history: History,
     pub(super) dice: StdRng,
@@ -77,7 +78,7 @@ pub(super) struct World {
     here: Here,
 }
 
-/// Runs the cluster of a seed, with a known bug if one is given.
+/// Runs the simulation that `seed` determines, with a known bug if one is given.
 pub(super) fn run(seed: u64, bug: Option<Bug>, furniture: &Arc<Furniture>) -> Report {
     let mut world = World::new(seed, bug, furniture);
     let violation = world.live().err();
@@ -208,7 +209,8 @@ impl World {
         (silent > 0).then(|| format!("{silent} writers wait for an answer"))
     }
 
-    /// Describes how the cluster has not converged yet after writes stopped; `None` if it has.
+    /// Describes what has not converged yet after writes stopped; `None` once the cluster has
+    /// converged.
     fn unsettled(&self) -> Option<String> {
         let desks = self.net.desks();
         let leads = |(_, desk): &&(u64, Desk)| {

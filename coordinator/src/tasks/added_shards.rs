@@ -1,4 +1,5 @@
-//! Adds the shards that were declared, or that `--shards` asks for.
+//! Adds shards until the cluster has the number that an operator has declared, or that `--shards`
+//! asks for.
 
 use std::time::Duration;
 
@@ -16,8 +17,8 @@ use crate::service::{
 /// The pause between attempts to read the current catalog.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// `configured` is the value of `--shards`, if it was given. It is declared once per term, so that
-/// an operator can cancel it.
+/// Adds shards whenever more are declared. `configured` is the value of `--shards`, if it was
+/// given. It is declared once per term, so that an operator can cancel it.
 #[tagma_macros::boxed]
 pub(super) async fn run(job: &Job, mut configured: Option<u16>) {
     loop {
@@ -38,7 +39,8 @@ pub(super) async fn run(job: &Job, mut configured: Option<u16>) {
     }
 }
 
-/// Warns if `--shards` differs from the cluster's number, once the catalog here is current.
+/// Warns if `--shards` differs from the cluster's number of shards, once this node's catalog is
+/// current.
 #[tagma_macros::boxed]
 pub(crate) async fn report_shard_count(context: Context, configured: u16, stop: CancellationToken) {
     let current = async {

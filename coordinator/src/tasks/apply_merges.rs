@@ -29,7 +29,8 @@ use crate::{
 /// Interval between checks for pending merges.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Shards whose rows are collected at the same time: each takes [`LANDING_BYTES`] of memory.
+/// The number of shards whose rows are collected concurrently: each takes up to [`LANDING_BYTES`]
+/// of memory.
 const SHARDS_AT_ONCE: usize = 16;
 
 /// The lower bound of the number of people per shard that a round tries to move.
@@ -39,7 +40,7 @@ const PEOPLE_MIN: usize = 64;
 /// stored rows of a shard, so a longer pause spreads that cost over more people.
 const SHARE: u32 = 40;
 
-/// Longest rest between two rounds.
+/// The longest pause between two rounds of moving rows.
 const REST_MAX: Duration = Duration::from_secs(30);
 
 #[tagma_macros::boxed]
@@ -81,8 +82,8 @@ fn next_people(people: usize, has_succeeded: bool) -> usize {
     people.clamp(PEOPLE_MIN, PEOPLE_PER_LANDING)
 }
 
-/// Commits one entry of an unmerge, or one of at most `people` for each shard with due merges.
-/// Returns whether anything was due.
+/// Commits one entry of a pending unmerge or, if there is none, one entry for each shard with due
+/// merges, which moves at most `people` people. Returns whether anything was due.
 async fn land_due(context: &Context, people: usize) -> Result<bool> {
     let catalog = context.catalog();
     let served = *context.served.watch().borrow();
@@ -125,7 +126,8 @@ async fn give_back(
         person,
         holder: unmerge.holder,
         origins: leavers.origins,
-        // Rows that arrive later stay with the holder, even if the two were merged again.
+        // Rows that arrive later stay with the person who holds them now, even if the two people
+        // were merged again.
         below: match is_all {
             true => RowSeq::end_of(served).0,
             false => rows.below,
@@ -162,7 +164,8 @@ fn due(catalog: &Catalog, served: LogIndex, people_max: usize) -> BTreeMap<Shard
     due
 }
 
-/// Commits one entry, with the rows of as many merged people as fit, or some rows of one.
+/// Commits one entry that moves the rows of as many merged people as fit, or some of the rows of
+/// one person.
 async fn land(
     context: &Context,
     catalog: &Catalog,

@@ -42,8 +42,9 @@ pub(super) async fn clean_up(job: &Job) {
     }
 }
 
-/// Runs until `stop`, and ends the process with code 1 once the cluster is fenced. A follower
-/// leaves the requests to a healthy leader, and resumes them when that one exits or is replaced.
+/// Runs until `stop`, and ends the process with code 1 once a recovery has fenced (replaced) the
+/// cluster. A follower leaves polling the store to a healthy leader, and resumes it when that
+/// leader exits or is replaced.
 pub(super) async fn exit_when_fenced(context: Context, stop: CancellationToken) {
     let cluster = &context.raft.settings().cluster_id;
     let fenced = async {

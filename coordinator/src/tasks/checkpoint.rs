@@ -1,5 +1,5 @@
-//! Publishes identity checkpoints when the map has grown, old journal entries wait for one, or
-//! erased people are to be purged.
+//! Publishes identity checkpoints when the identity map has grown, old journal entries or a repair
+//! wait for one, or erased people are to be purged.
 
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 //! An object is deleted only after it has been unreferenced for a whole window, so that reads that
 //! use an older catalog can finish. A new leader restarts the window. Nothing is deleted during a
 //! backup, which reads the objects that were referenced when it began. This job also closes
-//! abandoned backups. Queries never read the journal or identity checkpoints, which get a shorter
-//! window.
+//! abandoned backups. Queries never read the journal or the checkpoints of identities and keys,
+//! which get a shorter window.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -26,7 +26,7 @@ use crate::{
 /// continues from the newer manifest or checkpoint.
 const RECOVERY_PREFIXES: &[&str] = &["journal", "identity", "keys"];
 
-/// Upper bounds of the limits for [`RECOVERY_PREFIXES`].
+/// The longest interval and window of garbage collection under [`RECOVERY_PREFIXES`].
 const RECOVERY_LIMITS: CleanLimits = CleanLimits {
     interval: Duration::from_secs(60),
     window: Duration::from_secs(5 * 60),
@@ -35,7 +35,7 @@ const RECOVERY_LIMITS: CleanLimits = CleanLimits {
 /// The other prefixes that are cleaned here; shards clean up their own.
 const OTHER_PREFIXES: &[&str] = &["tag", "list", "delivery", "backup"];
 
-/// The job for the journal, and the checkpoints of identities and keys.
+/// The garbage collection job for the journal, and the checkpoints of identities and keys.
 pub(super) fn journal_job(limits: CleanLimits) -> LeaderJob {
     let limits = CleanLimits {
         interval: limits.interval.min(RECOVERY_LIMITS.interval),
@@ -44,7 +44,7 @@ pub(super) fn journal_job(limits: CleanLimits) -> LeaderJob {
     job("journal_cleanup", RECOVERY_PREFIXES, limits)
 }
 
-/// The job for all other objects.
+/// The garbage collection job for the objects under [`OTHER_PREFIXES`].
 pub(super) fn objects_job(limits: CleanLimits) -> LeaderJob {
     job("object_cleanup", OTHER_PREFIXES, limits)
 }

@@ -35,7 +35,7 @@ const TICK: Duration = Duration::from_millis(250);
 
 struct RunningJob {
     inputs: JobInputs,
-    /// `None` once it has been told to stop.
+    /// Stops the job when it is dropped; `None` once the job has been told to stop.
     stop: Option<DropGuard>,
     thread: JoinHandle<()>,
     started: i64,
@@ -46,13 +46,15 @@ struct Supervisor {
     context: Context,
     limits: Arc<OperatorLimits>,
     connect: fn(&Context) -> Connection,
-    /// Bound to the term. Building its routes is expensive, so the first connector creates it.
+    /// Creates jobs that are bound to the leader's term. Building its routes is expensive, so it is
+    /// `None` until the first connector starts.
     factory: Option<JobFactory>,
     jobs: BTreeMap<Name, RunningJob>,
     gauges: SampledGauges,
 }
 
-/// Also installs the factory for requests, which lives as long as the result.
+/// The leader's job that supervises the connectors. This also installs the [`JobFactory`] that
+/// requests use, which lives as long as the returned job.
 pub(super) fn job(
     context: &Context,
     environment: Environment,
@@ -132,7 +134,8 @@ impl Supervisor {
             if active.is_some_and(|one| JobInputs::of(one, catalog) == job.inputs) {
                 continue;
             }
-            // The change may correct an error, or interrupt a run that adds columns.
+            // Run again after a change of the definition, which may correct an error, or may have
+            // interrupted a run that adds columns.
             if job.stop.take().is_some()
                 && let Some(connector) = active
             {
@@ -201,7 +204,8 @@ fn is_failing(status: &ConnectorStatus) -> bool {
     )
 }
 
-/// Records a run that has just completed, so that the next leader keeps to the schedule.
+/// The record change for a scheduled run that has just completed, if any, so that the next leader
+/// keeps to the schedule.
 fn new_run(
     connector: &StoredConnector,
     status: &ConnectorStatus,

@@ -15,7 +15,7 @@ use crate::{
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Withdraws the engine from requests when the job ends.
+/// Makes the delivery engine unavailable to requests when it is dropped, at the end of the job.
 struct PublishedEngine(Arc<LeaderEngine>);
 
 impl Drop for PublishedEngine {

@@ -1,4 +1,4 @@
-//! Evicts cached journal objects that every follower has read.
+//! Evicts cached journal objects that the shards' holders and the identity map have all applied.
 
 use tagma_core::{LogIndex, catalog::Catalog};
 

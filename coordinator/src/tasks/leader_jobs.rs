@@ -1,4 +1,5 @@
-//! The list of the leader's jobs, with the reason for each exemption from a precondition.
+//! The list of the leader's jobs. A job waits for free disk space, and for a restored cluster's
+//! erasure replay; comments give the reason for each exemption.
 
 use std::time::Duration;
 
@@ -45,7 +46,7 @@ pub(crate) fn leader_jobs(
     let delivery = settings.delivery.clone();
     let environment = delivery.environment.clone();
     let essential = [
-        // Deletions wait for the archive, and it must never be far behind.
+        // Deletions of objects wait for the archive, which must never be far behind the log.
         LeaderJob::periodic("archive", SECOND, archive::advance).with_backoff(SECOND / 2, SECOND),
         // This job performs the erasure replay that other jobs wait for.
         LeaderJob::periodic("erasure_log", SECOND / 10, periodic::maintain_erasure_log),
@@ -55,7 +56,8 @@ pub(crate) fn leader_jobs(
         LeaderJob::new("reresolution", reresolve::run),
         LeaderJob::new("shared_identifiers", shared_values::run),
         LeaderJob::new("children", place_children::run),
-        // It only reads, and corruption can be the reason that the replay does not finish.
+        // Verification only reads, and corruption can be the reason that the erasure replay does
+        // not finish.
         LeaderJob::new("verification", move |job| verify::run(job, verify_interval))
             .with_backoff(verify::TICK, verify::TICK),
     ];
@@ -67,7 +69,7 @@ pub(crate) fn leader_jobs(
         LeaderJob::new("checkpoints", move |job| {
             checkpoint::run(job, checkpoints.clone(), limits)
         })
-        // Cancelling would unlock the map's directory while a thread still writes to it.
+        // Cancelling would unlock the identity map's directory while a thread still writes to it.
         .uninterrupted(),
         LeaderJob::new("orphaned_runs", orphans::run),
         LeaderJob::periodic("history_expiry", MINUTE, move |context| {
@@ -76,10 +78,11 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("dead_letter_expiry", letters.min(MINUTE), move |context| {
             periodic::expire_letters(context, letters)
         }),
-        // The journal is not truncated until it succeeds. Each failed attempt leaves manifests.
+        // The journal is not truncated until the shards are added. Each failed attempt leaves
+        // manifests, so the backoff is long.
         LeaderJob::new(added_shards::JOB, move |job| added_shards::run(job, shards))
             .with_backoff(SECOND, MINUTE),
-        // Privacy deadlines and access control still apply.
+        // Privacy deadlines and access control apply even while disk space is low.
         LeaderJob::new("purges", privacy::purge).with_backoff(SECOND / 5, SECOND),
         LeaderJob::periodic("refusals", SECOND, periodic::store_refusals),
         LeaderJob::new("refused_scores", privacy::remove_refused_scores)
@@ -87,7 +90,8 @@ pub(crate) fn leader_jobs(
         LeaderJob::periodic("outcome_labels", SECOND, |context| {
             context.store_outcome_labels().boxed()
         }),
-        // A purge needs these two, and the delivery engine also serves requests.
+        // A purge needs exports and deliveries to run, and the delivery engine also serves
+        // requests.
         LeaderJob::new("exports", snapshots::run),
         LeaderJob::new("deliveries", move |job| {
             deliveries::run(job, delivery.clone())
@@ -96,7 +100,7 @@ pub(crate) fn leader_jobs(
         connectors::job(context, environment, connect),
     ];
     let mut jobs = vec![
-        // It backs off per tag, so that one failure does not delay all tags.
+        // The scheduler backs off per tag, so that one failure does not delay all tags.
         LeaderJob::new("tag_scheduler", tag_scheduler::run)
             .with_backoff(tag_scheduler::TICK, tag_scheduler::TICK),
         LeaderJob::periodic("key_files", limits.interval.min(SECOND), |context| {

@@ -1,7 +1,9 @@
-//! Chooses the live tags of the next run. These are due: new and redefined ones, those whose clock
-//! must tick, and those whose inputs have newer versions or whose last run is too old.
+//! Chooses the live tags of the next run. These are due: new and redefined ones, those whose value
+//! of `now()` must advance, and those whose inputs have newer versions or whose last run is too
+//! old.
 //!
-//! Due tags and their live readers share one run, so that they share scans and change together.
+//! Due tags and the live tags that read them share one run, so that they share scans and change
+//! together.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,17 +24,17 @@ const BACKOFF: Backoff = Backoff::new(PAUSE_FIRST, Duration::from_secs(10 * 60))
 /// The failed run of one tag.
 #[derive(Debug)]
 struct Failed {
-    /// The last change of definitions before it. Any later one may have corrected the fault.
+    /// The last change of definitions before the run. Any later one may have corrected the fault.
     defined: LogIndex,
     again: Instant,
     failures: u32,
 }
 
-/// Keeps a broken tag from delaying the others: a failed run is halved until the tag is alone, and
-/// that tag is retried with a growing pause.
+/// Chooses the tags of live runs, and keeps a broken tag from delaying the others: the tags of a
+/// failed run are halved until the tag is alone, and it is retried with a growing pause.
 #[derive(Debug, Default)]
 pub(super) struct LivePlanner {
-    /// Parts of a failed run that are still to be tried.
+    /// The halves of a failed run's tags that are still to be tried.
     halves: Vec<BTreeSet<Name>>,
     failed: BTreeMap<Name, Failed>,
 }

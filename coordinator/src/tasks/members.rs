@@ -79,7 +79,7 @@ async fn step(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Removes one node that is outside the declared size, if one can go now.
+/// Removes one worker or coordinator beyond the cluster's declared size, if one can go now.
 async fn remove_surplus(
     context: &Context,
     catalog: &Catalog,

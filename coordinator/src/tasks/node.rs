@@ -107,7 +107,8 @@ async fn follow_events(context: Context, stop: CancellationToken) {
     stop.run_until_cancelled(check_events(&context)).await;
 }
 
-/// A step is never cancelled, so that the log's file is closed on return.
+/// Removes erased data from this node's Raft files, step by step. A step is never cancelled, so
+/// that the Raft log's file is closed on return.
 async fn scrub_raft_files(context: Context, stop: CancellationToken) {
     while stop.run_until_cancelled(sleep(SECOND / 10)).await.is_some() {
         if let Err(error) = log_purge::scrub_own_files(&context).await {
@@ -117,7 +118,8 @@ async fn scrub_raft_files(context: Context, stop: CancellationToken) {
     }
 }
 
-/// Saves the query counts of tags, which the leader holds in memory, and archives the last entries.
+/// At shutdown, the leader saves the query counts of tags, which it holds in memory, and archives
+/// the last log entries.
 async fn store_usage_at_shutdown(context: Context, stop: CancellationToken) {
     stop.cancelled().await;
     let term = context.raft.leadership().borrow().led_term();

@@ -1,4 +1,5 @@
-//! Closes tag runs whose coordinator is gone: an open job pins an index for as long as it is open.
+//! Closes tag runs whose coordinator is gone, because an open run keeps its log index readable, and
+//! so prevents garbage collection.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// Only the leader executes tag runs, so an open run that it does not know is orphaned.
+/// Fails the orphaned tag runs. Only the leader executes runs, so an open run that it does not know
+/// is orphaned.
 async fn close_orphans(raft: &RaftNode, runs: &ActiveRuns) -> Result<()> {
     for job in runs.orphans(&raft.catalog()) {
         let reason = message!(

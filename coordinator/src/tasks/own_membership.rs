@@ -22,7 +22,8 @@ use crate::{
 /// Interval between checks of the membership.
 const TICK: Duration = Duration::from_secs(2);
 
-/// The same for a pod, which must report its ordinal and stop being ready without delay.
+/// Interval between a pod's checks of its membership. It must report its ordinal, and stop being
+/// ready after a removal, without delay.
 const POD_TICK: Duration = Duration::from_millis(100);
 
 /// Time for a removed pod to finish the requests that it has accepted. It relays new ones.
@@ -31,7 +32,8 @@ const DRAIN_TIME: Duration = Duration::from_millis(500);
 /// Pause between a pod's requests to the other coordinators.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time without contact to a leader after which the others are asked. It exceeds an election.
+/// Time without contact to a leader after which the other coordinators are asked whether this one
+/// was removed. It is longer than an election takes.
 const SILENCE: Duration = Duration::from_secs(4);
 
 /// Runs until `stop`, or until this coordinator learns that it was removed, after which it rejects
@@ -143,7 +145,7 @@ async fn await_pod_removal(
     }
 }
 
-/// The leader's decision about this pod; `None`: no leader can be reached.
+/// The leader's decision about this pod's membership; `None`: no leader can be reached.
 async fn ask_cluster(
     context: &Context,
     own: &JoinApplication,

@@ -1,4 +1,4 @@
-//! The passes of the leader's jobs that keep no state.
+//! The leader's periodic jobs that keep no state. Each function is one pass of a job.
 
 use std::time::Duration;
 
@@ -31,14 +31,15 @@ pub(super) async fn maintain_erasure_log(context: &Context) -> Result<()> {
     replay_conflict(context).map_or(Ok(()), Err)
 }
 
-/// Stores and mirrors the refusals that their requests could not.
+/// Moves the refusals of purposes that only the Raft log has into objects, and updates the mirror's
+/// copy of the refusals.
 #[boxed]
 pub(super) async fn store_refusals(context: &Context) -> Result<()> {
     let stored = PurposeService::new(context.clone()).store_staged().await;
     archive::sync_mirror(context).await.and(stored)
 }
 
-/// Makes the indexes that are older than `kept` unreadable.
+/// Advances the floor, so that the log indexes that are older than `kept` become unreadable.
 #[boxed]
 pub(super) async fn advance_floor(context: &Context, kept: Duration) -> Result<()> {
     let catalog = context.catalog();
@@ -56,7 +57,7 @@ pub(super) async fn advance_floor(context: &Context, kept: Duration) -> Result<(
     Ok(())
 }
 
-/// Expires the dead letters that are older than `kept`, by the times in the log.
+/// Expires the dead letters that are older than `kept`, by the timestamps of the log entries.
 #[boxed]
 pub(super) async fn expire_letters(context: &Context, kept: Duration) -> Result<()> {
     let catalog = context.catalog();
@@ -73,7 +74,7 @@ pub(super) async fn expire_letters(context: &Context, kept: Duration) -> Result<
     Ok(())
 }
 
-/// Records the daily figures of segments and tags.
+/// Records the day's trend figures of segments and tags, if they are due.
 #[boxed]
 pub(super) async fn record_trends(context: &Context) -> Result<()> {
     if is_snapshot_due(&context.catalog(), &context.cluster()?.zone, now_micros()) {

@@ -1,7 +1,7 @@
 //! Moves child rows to their parents, after those have arrived, moved or been deleted (ADR 135).
 //!
-//! Owns when a parent table needs a round. The job stores no progress: the first round of a term,
-//! and the one after a failure, examine all children.
+//! Owns when a parent table needs a round: one search for its misplaced child rows. The job stores
+//! no progress: the first round of a term, and the one after a failure, examine all children.
 
 mod copies;
 mod round;
@@ -30,25 +30,27 @@ const REST_FACTOR: u32 = 3;
 const REST_MIN: Duration = Duration::from_millis(100);
 const REST_MAX: Duration = Duration::from_secs(30);
 
-/// The waiting rows of a parent's children.
+/// The numbers of rows without a parent in the child tables of one parent table.
 struct WaitingCounts {
-    /// The [`child_writes`] from before they were counted.
+    /// The result of [`child_writes`] from before the rows were counted.
     writes: ChildWrites,
     waiting: Vec<WaitingRows>,
 }
 
-/// What the catalog shows of the other changes to a parent's waiting rows.
+/// The row counts of a parent's child tables, and the last erasure. A change of either can change
+/// the numbers of rows that wait for a parent.
 #[derive(PartialEq, Eq)]
 struct ChildWrites {
     rows: Vec<RowCount>,
     last_erasure: LogIndex,
 }
 
-/// A parent's last round, if it succeeded.
+/// The last placement round of a parent table, if it succeeded.
 struct FinishedRound {
-    /// The parent's version before the round.
+    /// The state of the parent table before the round.
     version: ParentVersion,
-    /// The changes without placement hints that the round has covered.
+    /// The last changes that the round has covered among those, such as undos, that require all
+    /// child rows to be examined.
     reranking: Reranking,
     counts: Option<WaitingCounts>,
 }
@@ -81,8 +83,8 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// The child tables that can need a round, by parent. An empty one needs it once origins have been
-/// rewritten, because its first rows get their parents' locations from the key map.
+/// The child tables that can need a round, by parent. An empty one needs it once rows' `_origin`
+/// has been rewritten, because its first rows get their parents' locations from the key map.
 fn families(catalog: &Catalog) -> BTreeMap<&Name, Vec<RelatedTables<'_>>> {
     let mut families: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for tables in related_tables(catalog) {
@@ -110,7 +112,8 @@ fn has_changed(catalog: &Catalog, finished: &FinishedRounds) -> bool {
     })
 }
 
-/// Runs a round for each parent that needs one. Waiting rows are counted only for a request.
+/// Runs a round for each parent table that needs one. Rows without a parent are counted only while
+/// a request waits for the result.
 async fn place_all(
     context: &Context,
     placement: &ChildPlacement,

@@ -13,7 +13,7 @@ use crate::{error::Result, proposal::propose_accepted, service::Context};
 /// Interval between placement passes.
 const TICK: Duration = Duration::from_millis(200);
 
-/// Time that a new leader gives workers beyond their timeout, before it moves a shard.
+/// Time that a new leader gives workers beyond their heartbeat timeout, before it moves a shard.
 const GRACE: Duration = Duration::from_millis(500);
 
 /// The longest normal gap between two passes. A longer one means that this process was suspended
@@ -33,7 +33,7 @@ pub(super) fn observe_workers(context: &Context) {
     workers.lock().observe(&seen, Instant::now());
 }
 
-/// A new worker gets its first shards after `warmup`.
+/// Places shards in a loop. A new worker gets its first shards after `warmup`.
 #[tagma_macros::boxed]
 pub(super) async fn run(job: &Job, warmup: Duration) {
     let mut placer = Placer::default();

@@ -41,7 +41,8 @@ pub(super) async fn remove_refused_scores(job: &Job) {
     let mut removal = ScoreRemoval::default();
     let mut took = Duration::ZERO;
     loop {
-        // A stream of refusals is handled in batches.
+        // The pause grows with the duration of a pass, so that frequent refusals are handled in
+        // batches.
         let pause = (took * 10).clamp(SECOND / 2, 300 * SECOND);
         let work = async {
             let started = Instant::now();
@@ -53,7 +54,8 @@ pub(super) async fn remove_refused_scores(job: &Job) {
     }
 }
 
-/// Drops the tag versions of expired rows when a cutoff or the oldest readable index moves.
+/// Drops the tag versions that were computed from expired rows, whenever a table's retention cutoff
+/// or the oldest readable index moves.
 #[tagma_macros::boxed]
 pub(super) async fn expire_tag_versions(job: &Job) {
     let mut checked = None;
@@ -74,7 +76,7 @@ pub(super) async fn expire_tag_versions(job: &Job) {
 /// Erases inactive anonymous people.
 #[tagma_macros::boxed]
 pub(super) async fn expire_people(job: &Job) {
-    // The settings of the last search, and when they are due again.
+    // The expiry settings of the last search for inactive people, and when the next search is due.
     let mut next: Option<(AnonymousExpiry, Instant)> = None;
     loop {
         let work = async {
@@ -97,8 +99,9 @@ pub(super) async fn expire_people(job: &Job) {
     }
 }
 
-/// Advances the running time by the monotonic clock, and purges the tables that are due. Time that
-/// is lost in a failure or a change of the leader only makes the grace period longer.
+/// Advances the clock of the grace periods by the monotonic clock, and purges the tables whose
+/// grace period has ended. Time that is lost in a failure or a change of the leader only makes the
+/// grace period longer.
 #[tagma_macros::boxed]
 pub(super) async fn end_grace_periods(job: &Job) {
     let mut started = Instant::now();

@@ -29,7 +29,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const CATALOG_PAUSE_FACTOR: u32 = 200;
 const CATALOG_PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// Runs until `stop`.
+/// Reports this coordinator's metrics until `stop`.
 pub(crate) async fn report_metrics(context: Context, stop: CancellationToken) {
     metrics::register_counters();
     tokio::select! {
@@ -106,7 +106,8 @@ async fn sample_gauges(context: &Context) {
     }
 }
 
-/// Measuring the catalog encodes it, so a large one is sampled less often.
+/// Samples the catalog's size and number of loads. Measuring the size encodes the catalog, so a
+/// large one is sampled less often.
 async fn sample_catalog(context: &Context) {
     let mut gauges = SampledGauges::default();
     loop {
@@ -194,7 +195,7 @@ fn sample_tags(catalog: &Catalog, now: i64, gauges: &mut SampledGauges) {
 }
 
 fn sample_erasures(context: &Context, gauges: &mut SampledGauges) {
-    // The purge job reports the error.
+    // An error is ignored here, because the purge job reports it.
     if let Ok(status) = tagma_privacy::status(&NodeHost::new(context.clone())) {
         gauges.set(metrics::ERASURES_OPEN, status.open as f64);
         gauges.set(metrics::ERASURE_OVERDUE, status.overdue_by.as_secs_f64());

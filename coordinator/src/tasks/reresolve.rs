@@ -1,9 +1,10 @@
 //! Re-resolves existing people under the current identity rules, on request.
 //!
 //! Owns the order of the steps. Earlier merges and undos finish first, and then people get their
-//! missing digests. Then they are examined part by part, and one entry corrects those that differ
-//! from the rules. The catalog records that a re-resolution is running. A new leader starts from
-//! the beginning, and finds nothing to change in the parts that are done.
+//! missing digests (the hashed forms of their identifiers). Then they are examined part by part,
+//! and one entry corrects those that differ from the rules. The catalog records that a
+//! re-resolution is running. A new leader starts from the beginning, and finds nothing to change in
+//! the parts that are done.
 
 use std::sync::atomic::Ordering;
 
@@ -37,7 +38,7 @@ pub(super) async fn run(job: &Job) {
 /// Re-resolves all people whom the rules affect.
 ///
 /// # Errors
-/// NotLeader or Unavailable. Calling it again continues the work.
+/// Those of the workers, the sequencer and Raft. Calling it again continues the work.
 async fn carry_out(context: &Context) -> Result<()> {
     let Some(reresolution) = context.catalog().running_reresolution().copied() else {
         return Ok(());
@@ -78,8 +79,9 @@ async fn carry_out(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Attaches the digests of stored plain values, unless another person has them. Rows that arrive
-/// after the declaration of a hashed form bring their digests along, so one index is enough.
+/// Gives each person the digests of their plain identifier values, unless another person has them.
+/// Rows that arrive after the declaration of a hashed form bring their digests along, so a scan at
+/// one log index is enough.
 async fn add_digests(context: &Context, begun: LogIndex) -> Result<()> {
     let scan = HistoryScan::new(context, &context.catalog()).await?;
     if !scan.ground.has_hashed_forms() {
@@ -104,7 +106,8 @@ async fn add_digests(context: &Context, begun: LogIndex) -> Result<()> {
     Ok(())
 }
 
-/// Waits for undos, whose repair has read the identifiers of people and would miss new ones.
+/// Commits the `missing` digests once no undo is pending: an undo's repair has read the identifiers
+/// of people, and would miss new ones.
 async fn commit_digests(context: &Context, missing: MissingDigests, begun: LogIndex) -> Result<()> {
     let is_undoing = || !context.catalog().pending_undos.is_empty();
     loop {

@@ -59,8 +59,9 @@ struct JobOptions {
 }
 
 impl LeaderJob {
-    /// A job that waits for the erasure replay and for disk space. `run` is a loop that does its
-    /// work through [`Job::pass`]. It starts again in each term, and after a panic.
+    /// A job that waits for a restored cluster's erasure replay, and for disk space. `run` is a
+    /// loop that does its work through [`Job::pass`]. It starts again in each term, and after a
+    /// panic.
     pub(super) fn new<F>(name: &'static str, run: F) -> Self
     where
         F: Fn(&Job) -> BoxFuture<'_, ()> + Send + Sync + 'static,
@@ -92,14 +93,14 @@ impl LeaderJob {
         self
     }
 
-    /// Lets it run while disk space is low.
+    /// Lets the job run while disk space is low.
     pub(super) fn despite_low_disk(mut self) -> Self {
         self.options.awaits_disk_space = false;
         self
     }
 
-    /// Lets it run before a restored cluster has replayed its erasures, and while disk space is
-    /// low: the jobs that free space wait for that replay.
+    /// Lets the job run before a restored cluster has replayed its erasures, and while disk space
+    /// is low: the jobs that free space wait for that replay.
     pub(super) fn essential(mut self) -> Self {
         self.options.awaits_replay = false;
         self.despite_low_disk()
@@ -117,7 +118,7 @@ impl LeaderJob {
         self
     }
 
-    /// Runs until `stop`, or until Raft has stopped.
+    /// Runs the job in each term that this node leads, until `stop`, or until Raft has stopped.
     #[tagma_macros::boxed]
     pub(crate) async fn run(self, context: Context, stop: CancellationToken) {
         let mut leadership = context.raft.leadership();
@@ -163,7 +164,7 @@ impl LeaderJob {
 
 /// A job during one term.
 pub(super) struct Job {
-    /// Commits nothing outside `term`.
+    /// A context that is bound to `term`, and so can commit nothing in another term.
     pub(super) context: Context,
     pub(super) term: Term,
     options: JobOptions,
@@ -193,7 +194,8 @@ impl Job {
         self.record(work.await);
     }
 
-    /// As [`Job::pass`], once the catalog meets a condition. A retry does not wait for that.
+    /// As [`Job::pass`], once the catalog meets `is_due`. A retry after a failure does not wait for
+    /// that.
     #[tagma_macros::boxed]
     pub(super) async fn pass_when(&self, is_due: Condition<'_>, work: BoxFuture<'_, Result<()>>) {
         if self.failures.load(Relaxed) == 0 {
@@ -258,7 +260,8 @@ impl Job {
             at: now_micros(),
             kind: error.kind(),
             message,
-            // A job can repeat a message from before an erasure, so it keeps its original index.
+            // A repeated message may quote a person who was erased since, so it keeps the
+            // `last_erasure` of its first occurrence.
             last_erasure: repeated.map_or(last_erasure, |last| last.last_erasure),
         });
     }

@@ -1,4 +1,4 @@
-//! Splits the people whom a shared value linked before it was quarantined.
+//! Splits the people whom a shared identifier value linked before it was quarantined.
 //!
 //! A split is a re-resolution of the value's person, and unbinds the value. The identity map thus
 //! records what is left to do: a new leader examines all shared values, and skips the unbound ones.
@@ -15,7 +15,7 @@ use crate::{
     service::{Context, MergeWaiters, SplitProgress, change_people},
 };
 
-/// People whose rows are read for one entry.
+/// The maximum number of people whose rows are read for one log entry.
 const PEOPLE_PER_ENTRY: usize = 512;
 
 #[tagma_macros::boxed]
@@ -27,7 +27,7 @@ pub(super) async fn run(job: &Job) {
     }
 }
 
-/// Handles the values that were quarantined since [`Context::split_through`], and advances it.
+/// Splits the people of the values that were quarantined since [`SplitProgress`], and advances it.
 async fn split_pending(context: &Context) -> Result<()> {
     let (after, through) = (
         *SplitProgress::shared(context).0.borrow(),
@@ -57,7 +57,8 @@ async fn split_pending(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// The people who still have a value that was quarantined after `after`, up to `through`.
+/// The people who still have an identifier value that was quarantined after `after`, up to
+/// `through`.
 fn owners(context: &Context, after: LogIndex, through: LogIndex) -> Result<Vec<Concerned>> {
     let map = context.directory.snapshot();
     let shared = map.committed_sharing().shared_after(after);

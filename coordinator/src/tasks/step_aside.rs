@@ -1,4 +1,5 @@
-//! Checks this coordinator's store and disk, and steps aside while it is sick and another is not.
+//! Checks this coordinator's store and disk. While they fail (it is *sick*) and another coordinator
+//! is healthy, it *steps aside*: it gives up the leadership and relays its clients' requests.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use crate::{
 /// Age up to which the leader's report of its health is trusted.
 const REPORT_LIFETIME: Duration = Duration::from_secs(3);
 
-/// Never returns.
+/// Checks and reports this coordinator's health in a loop. Never returns.
 pub(super) async fn watch_health(context: Context) {
     let raft = &context.raft;
     let sickness = context.state::<Sickness>();
@@ -27,7 +28,8 @@ pub(super) async fn watch_health(context: Context) {
         let applied = *raft.applied().borrow();
         let committed = raft.committed();
         // If the store fails for all nodes, followers must stop reporting as healthy before the
-        // leader becomes sick. The leader notices the failure when it checks for its fence.
+        // leader becomes sick. The leader notices the failure when it polls the store for a
+        // recovery's fence.
         let is_leader = raft.leadership().borrow().is_leader;
         if !is_leader && healthy_leader(raft).is_none() {
             store.wake();
@@ -67,7 +69,8 @@ pub(super) async fn watch_health(context: Context) {
     }
 }
 
-/// `applied` and `committed` are the indexes at the previous check.
+/// Fails if disk space is low, or committed entries are not being applied. `applied` and
+/// `committed` are the indexes at the previous check.
 fn check_disk(context: &Context, applied: LogIndex, committed: LogIndex) -> Result<(), String> {
     context.room.check().map_err(|error| error.to_string())?;
     if applied < committed && *context.raft.applied().borrow() == applied {

@@ -1,8 +1,9 @@
 //! Starts every tag run that no user has requested: scheduled, live, stale and manual tags.
 //!
-//! Each [`Trigger`] chooses its tags from the catalog, so nothing is lost with a leader. Their
-//! turns are concurrent, so that a long refresh does not delay a live tag. A slow run continues
-//! beside its trigger's next turns. Manual tags need none of that: their SQL is generated.
+//! Each [`Trigger`] chooses its tags from the catalog, so nothing is lost when the leader changes.
+//! The triggers run concurrently, so that a long refresh does not delay a live tag, and a slow run
+//! does not keep its trigger from starting others. Only the manual trigger always waits for its
+//! runs, whose SQL is generated.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -40,21 +41,22 @@ use crate::{
 
 pub(super) const TICK: Duration = Duration::from_millis(50);
 
-/// The time between the turns of an idle trigger.
+/// The time between two checks for due tags by an idle trigger.
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 const MANUAL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Concurrent runs per trigger. Each has all tags that were due, and uses all of a worker's
-/// threads.
+/// The maximum concurrent runs per trigger. Each has all tags that were due, and uses all of a
+/// worker's threads.
 const CONCURRENT_RUNS: usize = 4;
 
 /// How long a trigger waits for its run. Tags that become due meanwhile share the next one.
 const SLOW_RUN: Duration = Duration::from_secs(5);
 
-/// After this time, the log reports that the tags of a slow run wait for each other.
+/// After this time, a warning is logged that the tags of a slow run wait for each other.
 const SHARED_RUN_WARNING: Duration = Duration::from_secs(10 * 60);
 
-/// How long a failure counts if no run succeeds: longer than any trigger's pause before a retry.
+/// How long a failed run keeps this job failing if no run succeeds: longer than any trigger's pause
+/// before a retry.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(11 * 60);
 
 /// A reason to run tags, with its state.
@@ -70,18 +72,18 @@ enum Trigger {
 struct SlowRun {
     job: JobId,
     task: AbortOnDropHandle<FinishedRun>,
-    /// When to warn of it; `None` if it has only one tag, or after the warning.
+    /// When to warn that the run is slow; `None` if it has only one tag, or after the warning.
     warn_at: Option<Instant>,
 }
 
 /// What a planner needs to know of a run.
 struct FinishedRun {
     tags: Vec<Name>,
-    /// `None` if it could not be opened.
+    /// The run's ID; `None` if the run could not be opened.
     job: Option<JobId>,
-    /// The catalog before it was opened.
+    /// The catalog before the run was opened.
     catalog: Arc<Catalog>,
-    /// The tags that it did not publish.
+    /// The tags that the run did not publish, or the error that failed the whole run.
     rejected: Result<BTreeSet<Name>>,
 }
 
@@ -193,7 +195,8 @@ impl TagRuns {
     async fn run_live(&self, planner: &mut LivePlanner, slow: &mut Vec<SlowRun>) -> Duration {
         use ErrorKind::{Conflict, NotLeader, Unavailable};
         for run in self.take_finished(slow).await {
-            // A cancellation counts as a failure here, which separates a runaway from other tags.
+            // Cancelling a slow run counts as a failure, so the planner separates a runaway tag
+            // from the others.
             if !matches!(run.error_kind(), Some(Unavailable | NotLeader)) {
                 run.report_to(planner);
             }
@@ -270,8 +273,9 @@ impl TagRuns {
         None
     }
 
-    /// Removes the runs that have ended. It waits for those whose job is closed, because their
-    /// tags would otherwise be due again before the planner knows of the failure.
+    /// Removes the runs that have ended from `slow`, and returns them. It waits for those that the
+    /// catalog has closed, because their tags would otherwise be due again before the planner knows
+    /// of the failure.
     async fn take_finished(&self, slow: &mut Vec<SlowRun>) -> Vec<FinishedRun> {
         let catalog = self.context.catalog();
         let mut finished = Vec::new();
@@ -342,7 +346,8 @@ impl TagRuns {
         Err(Error::new(*kind, message))
     }
 
-    /// A cancelled run, or a tag that is wrong or too large, is not a failure of the scheduler.
+    /// Records a trigger's failure. A cancelled run, or a tag that is wrong or too large, is not a
+    /// failure of the scheduler.
     fn note_failure(&self, trigger: &'static str, error: &Error) {
         use ErrorKind::{Conflict, Exhausted, Invalid, NotFound};
         if !matches!(error.kind(), Conflict | Exhausted | Invalid | NotFound) {

@@ -13,13 +13,15 @@ use crate::{
     service::{Context, archive},
 };
 
-/// How long a new leader waits for the store, before it relies on the last head that it has read.
+/// How long a new leader waits for the store, before it relies on the archive's [`Head`] that it
+/// read last.
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Runs until Raft has stopped. Ends the process with code 1 if it leads with an old log.
+/// Runs until Raft has stopped. Ends the process with code 1 if this node leads with a log that
+/// lacks archived entries.
 pub(super) async fn run(context: Context) {
     let mut head = context.raft.settings().archive_head;
     if let Some(head) = head {
@@ -87,7 +89,7 @@ async fn check_term(context: &Context, term: Term, head: &mut Head) {
         .await;
         let current = read.ok().and_then(Result::ok);
         *head = current.unwrap_or(*head);
-        // After the read, so that the head is not that of a later leader.
+        // Confirm the leadership after the read, so that the head is not that of a later leader.
         if raft.confirm_leadership().await.is_err() {
             sleep(RETRY_PAUSE).await;
             continue;
@@ -105,7 +107,8 @@ async fn check_term(context: &Context, term: Term, head: &mut Head) {
     }
 }
 
-/// Responds to liveness probes, and records the store's and the mirror's locations. Never returns.
+/// Responds to a recovery's liveness probes, and records the locations of the store and its mirror.
+/// Never returns.
 async fn show_presence(context: &Context) {
     let mut recorded = None;
     loop {

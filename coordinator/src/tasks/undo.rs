@@ -36,8 +36,8 @@ use crate::{
     service::{Context, MergeWaiters, UndoDamage, UndoProgress},
 };
 
-/// Shards that are repaired concurrently: a worker reads one batch while the leader builds the
-/// entry of another. More would only wait for the write barrier.
+/// The number of shards that are repaired concurrently: a worker reads one batch while the leader
+/// builds the entry of another. More would only wait for the write barrier.
 const CONCURRENT_SHARDS: usize = 2;
 
 #[tagma_macros::boxed]
@@ -50,7 +50,7 @@ pub(super) async fn run(job: &runner::Job) {
     }
 }
 
-/// Repairs the first pending load. After a failure, `begun` has the progress.
+/// Repairs identities for the first pending undo. After a failure, `begun` has the progress.
 async fn repair_next(context: &Context, begun: &mut Option<Look>) -> Result<()> {
     let first = context.catalog().pending_undos.get_min().copied();
     let Some((load, at)) = first else {
@@ -108,7 +108,8 @@ impl Look {
                 (table, catalog.table_at(table.as_str(), undone))
             }
         };
-        // A reference table's rows belong to no person, and a child's are no evidence of identity.
+        // Only rows that are evidence of identity need a repair. A reference table's rows belong to
+        // no person, and a child table's rows take their person from their parent.
         let is_evidence =
             schema.is_none_or(|schema| schema.kind.is_of_people() && schema.parent.is_none());
         let shards = catalog.shards.keys().copied().filter(|_| is_evidence);
@@ -124,7 +125,7 @@ impl Look {
     /// Continues until all people are repaired.
     ///
     /// # Errors
-    /// NotLeader or Unavailable. Calling it again continues the repair.
+    /// Those of the workers, the sequencer and Raft. Calling it again continues the repair.
     async fn settle(&mut self, context: &Context) -> Result<()> {
         let _waiting = MergeWaiters::shared(context).wait();
         self.others_have_landed(context).await;
@@ -155,8 +156,8 @@ impl Look {
         Ok(())
     }
 
-    /// After a failure no other shard starts. Running ones continue, because they may have an entry
-    /// in flight.
+    /// Repairs all shards, a few at a time. After a failure no other shard starts. Running ones
+    /// continue, because they may have an entry in flight.
     async fn repair_shards(&mut self, job: &Job<'_>) -> Result<()> {
         let mut shards = self.shards.iter_mut();
         let mut running = FuturesUnordered::new();
@@ -175,7 +176,8 @@ impl Look {
         }
     }
 
-    /// Runs after all shards, because a survivor may be in any of them.
+    /// Repairs the survivors of the people who were merged away before their repair. Runs after all
+    /// shards, because a survivor may be in any of them.
     async fn repair_survivors(&mut self, job: &Job<'_>) -> Result<()> {
         let mut merged: Vec<OneId> = Vec::new();
         for shard in &self.shards {
@@ -219,7 +221,7 @@ impl Look {
     }
 }
 
-/// The living people that these OneIDs now resolve to, ascending.
+/// The existing people that these OneIDs now resolve to, ascending.
 async fn survivors(context: &Context, merged: Vec<OneId>) -> Result<Vec<OneId>> {
     let catalog = context.catalog();
     context.directory.reached(catalog.applied).await?;

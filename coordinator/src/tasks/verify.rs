@@ -22,10 +22,11 @@ pub(super) const TICK: Duration = Duration::from_secs(5);
 const READ_TIME: Duration = Duration::from_millis(250);
 const REST_FACTOR: u32 = 19;
 
-/// The longest delay of a term's first scan.
+/// The longest delay before a new leader first scans the store.
 const FIRST_DELAY: Duration = Duration::from_secs(3600);
 
-/// How often known damage is checked again. A repair clears it immediately.
+/// How often objects that are known to be corrupt or missing are checked again. A repair clears
+/// their report immediately.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 struct Scan {

@@ -28,8 +28,8 @@ impl WorkerWarmup {
         }
     }
 
-    /// Removes new workers without shards from the live ones, unless no other worker can take
-    /// shards. A worker is new for `time`.
+    /// Removes new workers without shards from `seen.live`, unless no other worker can take shards.
+    /// A worker is new for `time`.
     pub(super) fn withhold(
         &self,
         catalog: &Catalog,

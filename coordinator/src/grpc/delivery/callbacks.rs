@@ -1,4 +1,5 @@
-//! CallbackService. Its callers are anonymous: the engine verifies a signature or a token.
+//! CallbackService. Its callers are anonymous: the delivery engine, or the connector that a
+//! callback is for, verifies a signature or a token.
 
 use tagma_channels::Callback;
 use tagma_delivery::channel::UnsubscribeScope;

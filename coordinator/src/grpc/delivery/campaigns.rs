@@ -66,8 +66,8 @@ pub(super) async fn save_campaign(
     let (saved, edit) = if request.dry_run {
         (None, engine.plan_campaign(&author, json).await?)
     } else {
-        // Stores the label first: the campaign's outcome rows must keep the sensitivity of inputs
-        // that this edit removes.
+        // Stores the sensitivity label first: the campaign's outcome rows must keep the sensitivity
+        // of inputs that this edit removes.
         context.store_outcome_labels().await?;
         let saved = engine.save_campaign_as(&author, context.creator(), json, request.revision);
         let (saved, edit) = saved.await?;

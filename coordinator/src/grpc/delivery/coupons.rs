@@ -21,7 +21,8 @@ served_by_leader! { CouponService;
     list_coupon_holders(pb::ListCouponHoldersRequest) => list_holders;
 }
 
-/// All senders share the pools, so a change would reach people outside a row scope.
+/// Rejects a change of coupon pools by a caller with a row scope. All senders share the pools, so
+/// the change would reach people outside that scope.
 fn authorize_change(context: &Context) -> Result<()> {
     if context.caller.row_scope().is_none() {
         return Ok(());

@@ -136,7 +136,8 @@ pub(super) async fn create_delivery(
     refuse_deprecated_in_delivery(context, &spec).await?;
     context.authorize_set(&engine, &spec)?;
     let mut warnings = Vec::new();
-    // A retry must return its delivery, whatever has changed since.
+    // A retry skips the checks: it must return the delivery that it created, whatever has changed
+    // since.
     if !engine.has_request(&author, &request.request_id) {
         warnings = enforce_launch_check(context, Launch::Delivery(&spec)).await?;
         // Errors are ignored here, because creating the delivery reports them.

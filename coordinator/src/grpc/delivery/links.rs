@@ -1,4 +1,4 @@
-//! LinkService. Its callers are anonymous: the link's token is their proof.
+//! LinkService, for tracked links. Its callers are anonymous: the link's token authorizes them.
 
 use tagma_proto::pb::delivery::v1::{self as pb, link_service_server::LinkService};
 use tonic::{Request, Response, Status};
@@ -17,7 +17,8 @@ impl LinkService for LeaderCalls {
         if let Ok(Some(url)) = resolve_link(context, &request.get_ref().token) {
             return Ok(Response::new(pb::ResolveLinkResponse { url }));
         }
-        // Only the leader knows that a link does not exist, and the parameters of a short one.
+        // Only the leader can confirm that a link does not exist, and knows the parameters of a
+        // short link.
         let here = |request: pb::ResolveLinkRequest| async move {
             context.in_touch().map_err(status)?;
             let engine = LeaderEngine::get(context)

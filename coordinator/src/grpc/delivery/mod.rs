@@ -1,4 +1,5 @@
-//! The services of `tagma.delivery.v1`. The leader serves every call, because it runs the engine.
+//! The services of `tagma.delivery.v1`. The leader serves their calls, because it runs the delivery
+//! engine. Only some tracked links are resolved on any coordinator.
 
 mod approvals;
 mod callbacks;

@@ -94,7 +94,8 @@ pub(super) async fn get_report(
     })
 }
 
-/// The ID of a delivery, or of a campaign's run, that the caller sees.
+/// The ID under which a delivery or a campaign's run is reported. Fails unless the caller may see
+/// it.
 async fn report_id(
     context: &Context,
     engine: &Engine,

@@ -48,7 +48,7 @@ pub(super) async fn complete_task(
     let viewer = context.delivery_access().await.task_viewer(&engine)?;
     let pb::CompleteTaskRequest { id, outcome, note } = request;
     let completed = engine.complete_task(&viewer, &id, &outcome, &note).await?;
-    // The outcome is already recorded, so an exhausted budget only hides the person.
+    // The outcome is already recorded, so an exhausted disclosure budget only hides the person.
     let is_shown = context.spend_people(&[completed.oneid]).await.is_ok();
     let mut task = task(completed, PhoneState::Completed);
     if !is_shown {

@@ -96,7 +96,7 @@ const FORMS: [(SqlInfo, i32); 15] = [
     ),
     (SqlInfo::SqlSupportedGroupBy, 0b11),
     (SqlInfo::SqlSupportedUnions, 0b11),
-    // In comparisons, EXISTS and IN; not ANY and ALL.
+    // Subqueries work in comparisons, EXISTS and IN, but not with ANY and ALL.
     (SqlInfo::SqlSupportedSubqueries, 0b111),
 ];
 

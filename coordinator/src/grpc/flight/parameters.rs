@@ -30,10 +30,10 @@ use tonic::Status;
 use super::super::convert::{invalid, status};
 use crate::service::{ParameterType, ScalarType};
 
-/// Starts a handle that has values. No text starts with it.
+/// The first byte of a handle that has parameter values. No UTF-8 text starts with it.
 const BOUND: u8 = 0xff;
 
-/// The size of a driver's messages, and of the values as text.
+/// The maximum size of the messages in which a driver sends parameters, and of the values as text.
 const PARAMETER_BYTES_MAX: usize = 1024 * 1024;
 
 /// The text of a prepared statement, and its parameters.

@@ -9,10 +9,11 @@ use parking_lot::Mutex;
 
 use crate::{error::Result, service::Caller};
 
-/// Maximum subjects that are remembered. Beyond it, the set is cleared and each is recorded again.
+/// The maximum (caller, subject) pairs that are remembered. Beyond it, the set is cleared and each
+/// is recorded again.
 const SUBJECTS_MAX: usize = 10_000;
 
-/// Rejections of unauthenticated requests that are recorded per [`WINDOW`].
+/// The maximum rejections of unauthenticated requests that are recorded per [`WINDOW`].
 const REJECTIONS_MAX: u32 = 100;
 
 const WINDOW: Duration = Duration::from_secs(60);
@@ -55,7 +56,7 @@ impl FirstRequests {
     }
 }
 
-/// Limits the records that clients without valid credentials can cause.
+/// Limits the audit records that clients without valid credentials can cause.
 #[derive(Default)]
 pub(super) struct RejectionLimit(Mutex<Window>);
 
@@ -67,7 +68,8 @@ struct Window {
 }
 
 impl RejectionLimit {
-    /// If this rejection is to be recorded, how many were omitted since the last one that was.
+    /// `None` if this rejection must not be recorded; otherwise the number of rejections omitted
+    /// since the last recorded one.
     pub(super) fn admit(&self, now: Instant) -> Option<u64> {
         let mut window = self.0.lock();
         if window.started.is_none_or(|started| now >= started + WINDOW) {

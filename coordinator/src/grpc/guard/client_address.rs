@@ -22,7 +22,8 @@ pub(in crate::grpc) fn connected_client(
 }
 
 /// The client's address. It is also put into the header that forwarding passes on, replacing
-/// whatever the client sent there. `relayed` is the header of a node that relayed the request.
+/// whatever the client sent there. `relayed` is the value of the `tagma-relayed` header, if another
+/// node has relayed the request.
 pub(super) fn client_address(
     request: &mut Parts,
     is_forwarded: bool,

@@ -1,4 +1,4 @@
-//! The tower layer that admits or rejects each request, and records it.
+//! The tower layer that admits or rejects each request, and writes its audit record.
 
 use std::{
     convert::Infallible,
@@ -78,7 +78,7 @@ struct Guarded<S> {
     inner: S,
 }
 
-/// The same routes behind the guard.
+/// Wraps `routes` in the guard, which authenticates, authorizes and audits each request.
 pub(in crate::grpc) fn guarded(
     routes: Routes,
     context: &Context,
@@ -167,7 +167,7 @@ where
     }
 }
 
-/// `None`: only denials are recorded.
+/// The audit log category of an RPC; `None` if only its denials are recorded.
 fn category(audit: Audit) -> Option<Category> {
     match audit {
         Audit::Unspecified | Audit::Denials => None,
@@ -180,7 +180,8 @@ fn category(audit: Audit) -> Option<Category> {
 }
 
 impl Guard {
-    /// The caller of a request, if it may make it. A rejection is recorded.
+    /// Authenticates a request, and returns its caller if they may make it. A rejection is recorded
+    /// in the audit log.
     async fn admit(&self, rule: Option<Rule>, request: &mut Parts) -> Result<Arc<Caller>> {
         let hides = request.headers.contains_key(HIDE_IDENTIFIERS);
         let Some(access) = &self.context.access else {
@@ -201,7 +202,8 @@ impl Guard {
         if is_internal && is_worker {
             return Ok(Arc::default());
         }
-        // The node that forwards a request has checked its audience.
+        // The node that forwards a request has already checked that a token issued for MCP is used
+        // only there.
         let accepts_mcp_token = is_forwarded
             || request.extensions.get::<McpRequest>().is_some()
             || (relayed.is_some() && request.headers.contains_key(RELAYED_MCP));
@@ -252,7 +254,8 @@ impl Guard {
     }
 
     /// Holds a request back until a restored cluster has repeated the erasures that followed its
-    /// backup. Calls that manage the cluster pass, because the replay needs workers.
+    /// backup. Calls that manage or repair the cluster, and those of workers, pass, because the
+    /// replay may need them.
     async fn await_replay(&self, rule: Option<Rule>) -> Result<()> {
         let action = rule.map_or("", |rule| rule.action());
         let is_exempt = action.starts_with("ClusterService/")

@@ -23,7 +23,8 @@ macro_rules! note_fields {
     )+};
 }
 
-/// Whether a request only takes consent or access away, so that it applies while the store is down.
+/// Whether a request only takes consent or access away. Such a request must take effect even while
+/// the object store, which holds the audit log, is down.
 pub(in crate::grpc) fn only_restricts(request: &dyn Any) -> bool {
     if let Some(update) = request.downcast_ref::<access::UpdateUserRequest>() {
         let disabling = access::UpdateUserRequest {

@@ -11,11 +11,11 @@ use tower::ServiceExt;
 
 use crate::service::Identity;
 
-/// The header that carries the mark between coordinators.
+/// The header that marks a request as the upload job's between coordinators.
 const HEADER: &str = "tagma-upload-job";
 
-/// What the job calls to write its rows, to undo them if it fails, and to compare them with the
-/// table.
+/// The RPCs that the job calls to write its rows, to undo them if it fails, and to compare them
+/// with the table.
 const ACTIONS: [&str; 15] = [
     "CatalogService/ListTables",
     "CatalogService/WidenColumn",
@@ -34,11 +34,11 @@ const ACTIONS: [&str; 15] = [
     "SqlService/Query",
 ];
 
-/// The request extension that carries the mark within a process.
+/// The request extension that marks a request as the upload job's within a process.
 #[derive(Clone, Copy)]
 struct UploadJob;
 
-/// The same in-process channel, with every request marked.
+/// The same in-process channel, with every request marked as the upload job's.
 pub(in crate::grpc) fn for_upload_job(channel: GrpcChannel) -> GrpcChannel {
     let mark = |mut request: Request<Body>| {
         request.extensions_mut().insert(UploadJob);

@@ -18,7 +18,7 @@ use crate::{
     write_memory::{Reservation, WriteMemory},
 };
 
-/// The request extension that owns the reservation.
+/// The request extension that holds a write's memory reservation, or the error that rejected it.
 pub(in crate::grpc) type WriteAdmission = Arc<OnceLock<Result<Reservation>>>;
 
 pub(super) struct WriteBody {
@@ -52,7 +52,8 @@ impl http_body::Body for WriteBody {
             let Some(Err(rejection)) = this.admission.get() else {
                 return Poll::Ready(frame.map(Ok));
             };
-            // A rejected body is read and discarded, because many resets would end the connection.
+            // A rejected body is read and discarded, because many HTTP/2 stream resets would end
+            // the connection.
             if frame.is_none() {
                 this.caller.skip_outcome();
                 return Poll::Ready(Some(Err(status(rejection.clone()))));

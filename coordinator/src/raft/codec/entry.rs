@@ -21,7 +21,7 @@ const BLANK: u8 = 0;
 const COMMAND: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
-/// Frames an entry.
+/// Encodes a log entry as a frame with a checksum.
 pub(crate) fn encode_entry(entry: &RaftEntry) -> Vec<u8> {
     match &entry.payload {
         EntryPayload::Blank => frame(entry, BLANK, &[]),

@@ -31,7 +31,7 @@ impl From<LogIdForm> for LogId {
     }
 }
 
-/// A vote.
+/// A Raft vote: the candidate that a node has voted for in a term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteForm {
     /// Term voted in.

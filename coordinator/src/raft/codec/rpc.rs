@@ -7,7 +7,7 @@ use super::{LogIdForm, VoteForm};
 /// A candidate's request for a vote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct VoteRequestForm {
-    /// The candidate.
+    /// The vote that is requested, which names the candidate and its term.
     pub(crate) vote: VoteForm,
     /// The last entry of the candidate's log.
     pub(crate) last: Option<LogIdForm>,
@@ -54,7 +54,7 @@ pub(crate) enum AppendReplyForm {
 /// A request to transfer the leadership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TransferForm {
-    /// The leader.
+    /// The current leader's vote, which identifies it and its term.
     pub(crate) from: VoteForm,
     /// The node that should take over.
     pub(crate) to: u64,

@@ -90,8 +90,8 @@ fn read_header(file: &File) -> io::Result<Option<[u8; HEADER_LENGTH]>> {
     }
 }
 
-/// The god byte with its two-phase flag cleared, if both slots are intact and the secondary is
-/// newer than the primary. `None` if the byte needs no change.
+/// The header's flag byte ("god byte") with its two-phase flag cleared, if both slots are intact
+/// and the secondary is newer than the primary. `None` if the byte needs no change.
 fn undecided(header: &[u8; HEADER_LENGTH]) -> Option<u8> {
     let god_byte = header[GOD_BYTE];
     if !header.starts_with(&MAGIC) || god_byte & TWO_PHASE == 0 {

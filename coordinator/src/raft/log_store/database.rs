@@ -28,7 +28,7 @@ const CACHE_BYTES: usize = 32 * 1024 * 1024;
 /// The approximate size of a batch of entries when the whole log is verified or copied.
 const VERIFIED_BYTES: usize = 4 * 1024 * 1024;
 
-/// The change to the entries that is written in the same transaction as the record.
+/// The change to the log's entries that is written in the same transaction as its [`Record`].
 pub(super) enum Change {
     /// The entries are unchanged: only the record is written.
     Record,
@@ -38,7 +38,7 @@ pub(super) enum Change {
     Remove(Range<u64>),
 }
 
-/// The open file.
+/// The open redb file of the Raft log.
 pub(super) struct Database {
     path: PathBuf,
     redb: Redb,
@@ -238,7 +238,7 @@ fn create_staged(path: &Path, initial: &Record) -> Result<PathBuf> {
     Ok(staged)
 }
 
-/// Opens and verifies every page.
+/// Opens the redb file, and verifies the checksum of every page.
 fn open_checked(path: &Path) -> Result<Redb> {
     let mut builder = Builder::new();
     builder

@@ -1,8 +1,8 @@
 //! Raft's state on disk: the log, the vote, the commit index and snapshots.
 //!
-//! The only folder of the coordinator that writes files. One redb file holds the log entries and
-//! one metadata record; each snapshot is a separate file. Corrupt data is never skipped: it causes
-//! an error that names the file.
+//! The only part of `raft` that writes files. One redb file holds the log entries and one metadata
+//! record; each snapshot is a separate file. Corrupt data is never skipped: it causes an error that
+//! names the file.
 //!
 //! Durability: each write is one transaction with two-phase commit, durable before it returns. With
 //! one phase, redb could fall back to the previous transaction after a crash if the last one is

@@ -3,7 +3,7 @@
 //! Owns the rule that an empty directory has no node ID. A node that has lost its log has also lost
 //! its vote. If it voted again in the same term, two leaders could be elected.
 //!
-//! The file `seat` is a sealed [`NodeIdentity`]; it is replaced as a whole.
+//! The file `seat` is an encoded [`NodeIdentity`] with a checksum; it is replaced as a whole.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use super::{LogStore, files};
 use crate::raft::codec::{seal, unseal};
 use crate::raft::error::{Error, Result};
 
-/// Name of the file.
+/// The name of the file that holds the node identity.
 const FILE: &str = "seat";
 
 /// The log's directory. A log without an identity file is from a version that had no such file.
@@ -44,7 +44,8 @@ impl NodeIdentity {
     /// ID in the settings, or 0 for none.
     ///
     /// # Errors
-    /// `Foreign` if the directory belongs to another coordinator or cluster; `Unreadable`, `Io`.
+    /// `Foreign` if the directory belongs to another coordinator or cluster; `Unreadable`, `Io`,
+    /// and those of opening the log of an older version.
     pub fn open(folder: &Path, cluster_id: &str, configured: u64) -> Result<Self> {
         let path = folder.join(FILE);
         if !path.exists() {

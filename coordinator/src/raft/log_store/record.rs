@@ -1,4 +1,5 @@
-//! The log's metadata record: the owning node, the vote, and the first and last index.
+//! The log's metadata record: the owning node, the vote, the commit index, and the first and last
+//! index.
 //!
 //! The record and the entries change in one transaction, so that lost entries are detected.
 
@@ -60,12 +61,12 @@ impl Record {
         self.committed.map(Into::into)
     }
 
-    /// The last entry removed from the front.
+    /// The last entry that was purged from the front of the log.
     pub(super) fn purged(&self) -> Option<LogId> {
         self.purged.map(Into::into)
     }
 
-    /// The last entry; the last removed one where the log is empty.
+    /// The last entry of the log; the last purged one if the log is empty.
     pub(super) fn last(&self) -> Option<LogId> {
         self.last.map(Into::into)
     }

@@ -26,7 +26,7 @@ pub(crate) struct SnapshotHeader {
     last: Option<LogIdForm>,
     membership_at: Option<LogIdForm>,
     membership: MembershipForm,
-    /// First entry of the term of the last entry.
+    /// The index of the first entry in the term of the snapshot's last entry.
     pub(crate) term_start: LogIndex,
 }
 
@@ -52,7 +52,7 @@ impl SnapshotHeader {
     }
 }
 
-/// A verified snapshot.
+/// An encoded snapshot whose checksum has been verified.
 #[derive(Debug, Clone)]
 pub(crate) struct SnapshotImage {
     bytes: Bytes,
@@ -62,7 +62,7 @@ pub(crate) struct SnapshotImage {
 }
 
 impl SnapshotImage {
-    /// Encodes a catalog.
+    /// Encodes a catalog and its header as a snapshot.
     pub(crate) fn encode(header: &SnapshotHeader, catalog: &Catalog) -> codec::Result<Self> {
         let head = catalog::codec::encode(header);
         let length = u32::try_from(head.len())

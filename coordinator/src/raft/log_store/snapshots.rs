@@ -16,7 +16,7 @@ use crate::raft::types::LogId;
 
 const EXTENSION: &str = "snapshot";
 
-/// Handle on the folder; clones share it.
+/// A handle on the snapshot directory; clones share it.
 #[derive(Clone)]
 pub(crate) struct Snapshots {
     shared: Arc<Shared>,
@@ -59,7 +59,8 @@ impl Snapshots {
     /// The newest snapshot, verified.
     ///
     /// # Errors
-    /// Corrupt, naming the file, if it fails verification; Invalid if it is another cluster's.
+    /// Corrupt, naming the file, if it fails verification; Incompatible for a newer format; Invalid
+    /// if it is another cluster's; Unavailable if it cannot be read.
     pub(crate) async fn newest(&self) -> Result<Option<SnapshotImage>> {
         let shared = self.shared.clone();
         blocking(move || shared.newest()).await

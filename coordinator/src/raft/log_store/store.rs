@@ -1,4 +1,4 @@
-//! The log of one node: its file, and the record kept in memory.
+//! The Raft log of one node: its file, and its metadata [`Record`], which is also kept in memory.
 //!
 //! Owns the order of writes. Blocking work runs on the blocking pool, so that disk I/O never blocks
 //! a thread of the Raft runtime.
@@ -30,7 +30,7 @@ pub(crate) struct LogStore {
 struct Shared {
     /// Locked exclusively only to replace the file.
     database: RwLock<Database>,
-    /// The record that readers see; replaced after each write.
+    /// The metadata record that readers see; replaced after each write.
     record: Mutex<Record>,
     /// Held while a write is under way.
     writing: Mutex<()>,
@@ -41,7 +41,7 @@ impl LogStore {
     ///
     /// # Errors
     /// `Foreign` if the log belongs to another node or cluster; an error of kind `Corrupt` if it is
-    /// corrupt.
+    /// corrupt; `Io` or `Log` if the file is in use or not accessible.
     pub(crate) fn open(folder: &Path, cluster_id: &str, node_id: u64) -> Result<Self> {
         files::create_folder(folder)?;
         let initial = Record::new(cluster_id, node_id);
@@ -156,7 +156,8 @@ impl LogStore {
         .await
     }
 
-    /// Entries of `range` that are present, at most about `bytes` bytes, at least one.
+    /// The entries of `range` that are present, up to and including the one that exceeds `bytes` in
+    /// total.
     pub(crate) async fn read(&self, range: Range<u64>, bytes: usize) -> Result<Vec<RaftEntry>> {
         let shared = self.shared.clone();
         blocking(move || shared.database.read().entries(range, bytes)).await

@@ -1,4 +1,4 @@
-//! openraft's own suite over our log store and state machine.
+//! Runs openraft's storage test suite on the log store and the state machine.
 
 use std::sync::Arc;
 

@@ -32,7 +32,7 @@ use crate::raft::types::{Peer, Snapshot, TypeConfig, Vote};
 /// a dead node.
 const APPEND_TIME: Duration = Duration::from_secs(5);
 
-/// Bytes of one part of a snapshot.
+/// The maximum bytes of a snapshot in one message.
 const PART_BYTES: usize = 1024 * 1024;
 
 type RpcResult<T> = Result<T, RPCError<TypeConfig>>;
@@ -97,7 +97,7 @@ impl<T: Transport> RaftNetworkFactory<TypeConfig> for Callers<T> {
     }
 }
 
-/// Calls one node.
+/// Makes Raft's calls to one other node.
 pub(crate) struct Caller<T> {
     cluster_id: String,
     from: u64,

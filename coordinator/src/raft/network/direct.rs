@@ -11,7 +11,7 @@ use tonic::Status;
 use super::receiver::Receiver;
 use super::transport::{Route, Transport};
 
-/// The nodes of a test.
+/// Connects the nodes of a test, and records which of them are partitioned.
 #[derive(Clone, Default)]
 pub(crate) struct Switch {
     nodes: Arc<Mutex<BTreeMap<u64, Receiver>>>,
@@ -57,7 +57,7 @@ impl Switch {
     }
 }
 
-/// Calls from one node.
+/// The in-process transport for the calls that one node makes.
 #[derive(Clone)]
 pub(crate) struct Direct {
     from: u64,

@@ -21,7 +21,7 @@ const KEEP_ALIVE_TIME: Duration = Duration::from_secs(2);
 
 type Client = RaftServiceClient;
 
-/// Shared connections.
+/// The gRPC transport; clones share its connections.
 #[derive(Clone)]
 pub(crate) struct GrpcTransport {
     connector: Connector,

@@ -13,7 +13,8 @@ pub struct Introduction {
     pub feature_level: u32,
     /// The random number that identifies its data directory; 0 if not reported.
     pub incarnation: u64,
-    /// Its files hold no bytes of entries up to this index; see [`crate::raft::RaftNode::scrub`].
+    /// Its Raft files hold no bytes of entries up to this index; see
+    /// [`crate::raft::RaftNode::scrub`].
     pub scrubbed: LogIndex,
 }
 
@@ -21,7 +22,7 @@ pub struct Introduction {
 #[derive(Debug, Default)]
 pub(crate) struct PeerStatus {
     nodes: Mutex<BTreeMap<u64, Introduction>>,
-    /// Includes this node.
+    /// The health that each node reported last, this node included.
     health: Mutex<BTreeMap<u64, NodeHealth>>,
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct PeersOver<T> {
 }
 
 impl<T: Transport> PeersOver<T> {
-    /// Calls from `node_id` within `cluster_id`.
+    /// Creates a client for the calls that node `node_id` of `cluster_id` makes.
     pub(crate) fn new(cluster_id: &str, node_id: u64, transport: T) -> Self {
         Self {
             cluster_id: cluster_id.into(),

@@ -205,7 +205,7 @@ async fn collect(
     }
 }
 
-/// The only error of a receiving node: its consensus has stopped.
+/// Converts the only error of a receiving node, that Raft has stopped, to `UNAVAILABLE`.
 fn stopped(error: RaftError<TypeConfig, Infallible>) -> Status {
     Status::unavailable(chain(&error))
 }

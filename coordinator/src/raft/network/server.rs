@@ -10,10 +10,10 @@ use super::receiver::Receiver;
 /// The service to add to the coordinator's server.
 pub type RaftServer = RaftServiceServer;
 
-/// Implementation of the service.
+/// Implements the gRPC `RaftService` by calling this node's receiver.
 pub struct RaftCalls(Receiver);
 
-/// The service of one node.
+/// Builds the Raft gRPC service of one node.
 pub(crate) fn server(receiver: Receiver) -> RaftServer {
     RaftServiceServer::new(RaftCalls(receiver))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)

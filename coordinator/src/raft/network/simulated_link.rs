@@ -10,7 +10,7 @@ use super::receiver::Receiver;
 use super::transport::{Route, Transport};
 use crate::simulation::Net;
 
-/// Calls from one node.
+/// The simulated transport for the calls that one node makes.
 #[derive(Clone)]
 pub(crate) struct Line {
     from: u64,
@@ -18,7 +18,7 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    /// Calls from node `from`.
+    /// Creates the transport of node `from`.
     pub(crate) fn new(from: u64, net: Net) -> Self {
         Self { from, net }
     }

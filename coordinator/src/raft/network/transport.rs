@@ -9,7 +9,7 @@ use tonic::Status;
 /// One of the separate connections to a node. Traffic on one does not delay the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
-    /// Votes and entries.
+    /// Votes, entries, leadership transfers and requests for a read index.
     Log,
     /// Heartbeats: a queue of entries must not delay them.
     Heartbeat,
@@ -24,7 +24,7 @@ pub(crate) struct Route {
     pub(crate) node: u64,
     /// Its address.
     pub(crate) address: String,
-    /// The connection.
+    /// Which of the connections to the node is used.
     pub(crate) lane: Lane,
 }
 

@@ -12,8 +12,8 @@ use crate::raft::log_store::{LogStore, SnapshotHeader, SnapshotImage, Snapshots}
 use crate::raft::settings::RaftSettings;
 use crate::raft::types::{Membership, Peer, SnapshotMeta, StoredMembership, Vote, log_id};
 
-/// Stores `settings.beginning`, if set, as a snapshot, unless the node has a log. The caller checks
-/// that the node has no snapshot yet.
+/// Stores the restored catalog `settings.beginning`, if set, as a snapshot, unless the node has a
+/// log. The caller checks that the node has no snapshot yet.
 ///
 /// # Errors
 /// `Settings` if the member list is invalid. After a file error, the next start tries again.

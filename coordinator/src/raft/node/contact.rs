@@ -14,7 +14,7 @@ impl RaftNode {
     pub fn leader_silence(&self) -> Option<Duration> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
-        // Every request checks this, and `voter_ids` would build a set.
+        // Every request calls this function, so it avoids `voter_ids`, which would build a set.
         let configs = metrics.membership_config.get_joint_config();
         let mut voters = configs.iter().flatten();
         let first = voters.next();

@@ -15,12 +15,12 @@ use crate::raft::error::{Error, Result};
 use crate::raft::log_store::{LogStore, NodeIdentity, Snapshots};
 use crate::raft::types::RaftEntry;
 
-/// The size after which a read of a running node's log stops.
+/// The bytes after which one read of a running node's log stops.
 const READ_BYTES_MAX: usize = 32 << 20;
 
 impl RaftNode {
     /// The entries that follow `after`, up to `through`. It omits those that a snapshot has
-    /// replaced, and the last ones of a very long range.
+    /// replaced, and stops after [`READ_BYTES_MAX`].
     pub(crate) async fn entries(
         &self,
         after: LogIndex,

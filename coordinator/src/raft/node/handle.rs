@@ -35,13 +35,14 @@ pub struct RaftNode {
     pub(super) term: Option<Term>,
 }
 
-/// What the clones share.
+/// The state that the clones of a [`RaftNode`] share.
 pub(super) struct Inner {
     pub(super) settings: RaftSettings,
     pub(super) raft: Raft,
     pub(super) published: Arc<Published>,
     pub(super) leadership: watch::Receiver<Leadership>,
-    /// The last term in which this node may act as the leader; `None`: it needs no approval.
+    /// The last term in which this node may act as the leader, because its log was compared with
+    /// the archive; `None`: it needs no such approval.
     pub(super) approved: watch::Sender<Option<Term>>,
     pub(super) peers: Box<dyn Peers>,
     pub(super) heard: Arc<LeaderContact>,
@@ -51,7 +52,7 @@ pub(super) struct Inner {
     pub(super) silences: Arc<UnreachablePeers>,
     /// Why this node was removed from the cluster; set when it learns of the removal.
     pub(super) retired: OnceLock<String>,
-    /// Released when the node stops, so that the file can be opened again.
+    /// The Raft log. It is released when the node stops, so that its file can be opened again.
     pub(super) log: Mutex<Option<LogStore>>,
     pub(super) runtime: RaftRuntime,
 }
@@ -110,12 +111,12 @@ impl RaftNode {
         }
     }
 
-    /// The catalog as of the last published entry.
+    /// The catalog as of the last entry that this node has applied.
     pub fn catalog(&self) -> Arc<Catalog> {
         self.inner.published.catalog()
     }
 
-    /// The applied index. The catalog is never older.
+    /// Watches the applied index. The catalog is never older than it.
     pub fn applied(&self) -> watch::Receiver<LogIndex> {
         self.inner.published.applied()
     }
@@ -135,7 +136,7 @@ impl RaftNode {
         server(self.receiver())
     }
 
-    /// The settings it was started with.
+    /// The settings that this node was started with.
     pub fn settings(&self) -> &RaftSettings {
         &self.inner.settings
     }
@@ -171,7 +172,8 @@ impl RaftNode {
         *self.inner.own.lock()
     }
 
-    /// Reports from now on that the files are scrubbed up to `through`.
+    /// Reports to the leader from now on that this node's files hold no bytes of entries up to
+    /// `through`.
     pub(super) fn note_scrubbed(&self, through: LogIndex) {
         self.inner.own.lock().scrubbed = through;
     }
@@ -208,7 +210,7 @@ impl RaftNode {
 
     /// Marks this node as removed from the cluster. `reason` is a message for the operator.
     pub fn retire(&self, reason: String) {
-        // The first reason is as good as a later one.
+        // If a reason is already set, it is kept.
         let _known = self.inner.retired.set(reason);
     }
 

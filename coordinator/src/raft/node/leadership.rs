@@ -23,14 +23,14 @@ pub struct Leadership {
     pub is_leader: bool,
     /// The first entry of `term`, once it has been applied here. A leader acts on the catalog only
     /// from then on: before, entries of earlier terms may still be missing. On the leader it is
-    /// also `None` until the term is approved.
+    /// also `None` until its log has been compared with the archive in this term.
     pub first_index_of_term: Option<LogIndex>,
     /// Why the consensus has stopped, if it has: the process should end.
     pub stopped: Option<String>,
 }
 
 impl Leadership {
-    /// The term in which this node leads, once it has applied all entries of earlier terms.
+    /// The term in which this node leads, once it may act as the leader: see `first_index_of_term`.
     pub fn led_term(&self) -> Option<Term> {
         (self.is_leader && self.first_index_of_term.is_some()).then_some(self.term)
     }

@@ -71,19 +71,19 @@ pub enum ProposeError {
          cluster finalize`"
     )]
     LevelHeld {
-        /// The level of the entry.
+        /// The feature level that the entry requires.
         needed: u32,
     },
     /// The consensus has stopped.
     #[error("consensus has stopped: {reason}")]
     Stopped {
-        /// Why.
+        /// The failure that stopped it.
         reason: String,
     },
     /// The entry may or may not be, or become, part of the log.
     #[error("the outcome is unknown: {reason}")]
     Unknown {
-        /// What happened.
+        /// What kept the outcome from being known.
         reason: String,
     },
 }
@@ -199,7 +199,7 @@ impl RaftNode {
     /// any other work for the command.
     ///
     /// # Errors
-    /// `Level`.
+    /// `Level`, or `LevelHeld` if an upgrade has not been finalized.
     pub fn check_level(&self, command: &Command) -> Result<(), ProposeError> {
         let needed = command.level();
         if needed <= self.catalog().level {
@@ -217,13 +217,14 @@ impl RaftNode {
     /// still leads in that very term. The same holds for the term of [`RaftNode::bound_to`].
     ///
     /// # Errors
-    /// `TooLarge`, `Level`, `Busy`, `Stopped`: nothing was queued.
+    /// `TooLarge`, `Level`, `LevelHeld`, `Busy`, `Stopped`: nothing was queued.
     pub async fn submit(
         &self,
         entry: &Entry,
         bound_to: Option<Term>,
     ) -> Result<Submitted, ProposeError> {
-        // If the two terms differ, the older one is over.
+        // If the argument and this handle name different terms, the older one has ended, so binding
+        // to it rejects the proposal.
         let bound_to = bound_to.into_iter().chain(self.term).min();
         self.check_level(&entry.command)?;
         let command = EntryBytes::encode(entry);
@@ -235,7 +236,8 @@ impl RaftNode {
         timeout_at(deadline, self.await_approval())
             .await
             .map_err(|_| ProposeError::Busy)?;
-        // The node may have been elected since, without having noticed.
+        // The node may have been elected in a new term since the wait, so the proposal is bound to
+        // the approved term.
         let required_term = bound_to.or(*self.approved().borrow());
         let (responder, result) = ProgressResponder::complete_only();
         let mut request = self.raft().write(command).responder(responder);

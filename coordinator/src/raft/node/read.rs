@@ -19,7 +19,7 @@ impl RaftNode {
     /// node that was paused cannot serve stale data.
     ///
     /// # Errors
-    /// `NotLeader` if no leader is known, `NoQuorum` if none was confirmed in time.
+    /// `NotLeader` if no leader is known, `NoQuorum` if none was confirmed in time, `Stopped`.
     pub async fn read_index(&self) -> Result<LogIndex> {
         if known_bug("bug.reads_without_quorum") {
             return Ok(*self.applied().borrow());
@@ -43,7 +43,8 @@ impl RaftNode {
         Ok(index)
     }
 
-    /// As [`Self::read_index`], but only on the leader, and also in a term that is not approved.
+    /// As [`Self::read_index`], but only on the leader, and without waiting for the comparison of
+    /// its log with the archive.
     pub(crate) async fn confirm_leadership(&self) -> Result<()> {
         let confirmed = async { self.reach(self.own_read_index().await?).await };
         let time = self.settings().propose_timeout;

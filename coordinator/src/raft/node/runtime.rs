@@ -12,7 +12,7 @@ const WORKERS: usize = 2;
 /// How long shutdown waits for disk writes in progress.
 const LAST_WRITES: Duration = Duration::from_secs(10);
 
-/// A running runtime. It ends when this is dropped, without waiting.
+/// Raft's tokio runtime. Dropping this shuts it down without waiting for its tasks.
 pub(super) struct RaftRuntime {
     handle: Handle,
     runtime: Mutex<Option<Runtime>>,

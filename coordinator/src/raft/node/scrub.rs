@@ -10,7 +10,7 @@ use super::handle::RaftNode;
 use crate::raft::error::{Error, Result};
 
 impl RaftNode {
-    /// The index up to which this process has scrubbed its files.
+    /// The log index up to which this process has removed all bytes of entries from its files.
     pub fn scrubbed(&self) -> LogIndex {
         self.introduction().scrubbed
     }

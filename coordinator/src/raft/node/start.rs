@@ -29,7 +29,7 @@ impl RaftNode {
     /// [`RaftNode::service`]. The cluster forms when any member calls [`RaftNode::bootstrap`].
     ///
     /// # Errors
-    /// `Settings`; `Damaged`, `Unreadable`, `Foreign`, `Log`, `Io` for what is on the disk.
+    /// `Settings`, `Stopped`; `Damaged`, `Unreadable`, `Foreign`, `Log`, `Io` for the files.
     pub async fn start(settings: RaftSettings) -> Result<Self> {
         let transport = GrpcTransport::new(settings.connector.clone());
         Self::start_over(settings, transport).await
@@ -161,7 +161,7 @@ async fn open(settings: &RaftSettings, runtime: &RaftRuntime) -> Result<(LogStor
     on(runtime, opening).await?
 }
 
-/// Runs a future on the runtime of the consensus.
+/// Runs a future on Raft's dedicated runtime.
 async fn on<F>(runtime: &RaftRuntime, work: F) -> Result<F::Output>
 where
     F: Future + Send + 'static,

@@ -2,7 +2,7 @@
 //!
 //! Raft assumes that a disk is never rolled back. So a node does not stand for election while its
 //! log is shorter than the archive, and a leader reads and proposes nothing until its term is
-//! approved.
+//! *approved*: its log was found to contain the end of the archive.
 
 use openraft::async_runtime::WatchReceiver;
 use tagma_core::{LogIndex, Term};

@@ -1,4 +1,4 @@
-//! Nodes alone and in clusters of three, over direct calls.
+//! Tests of Raft nodes, alone and in clusters, mostly over in-process calls.
 
 mod alone;
 mod beginning;

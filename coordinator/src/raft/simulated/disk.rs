@@ -78,7 +78,7 @@ impl Disk {
         shared.files.noted = shared.files.committed;
     }
 
-    /// The frame of an entry, if it is there.
+    /// The encoded log entry at `index`, if the disk has it.
     pub(crate) fn frame(&self, index: u64) -> Option<Vec<u8>> {
         self.shared.lock().files.entries.get(&index).cloned()
     }
@@ -120,7 +120,7 @@ pub(crate) fn read_frame(frame: &[u8]) -> (Term, Option<Entry>) {
     (Term(entry.log_id.leader_id.term), content)
 }
 
-/// openraft's log over a disk.
+/// Implements openraft's log storage on a simulated disk.
 #[derive(Clone)]
 pub(crate) struct Log {
     disk: Disk,

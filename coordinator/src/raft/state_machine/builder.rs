@@ -10,7 +10,7 @@ use crate::raft::blocking::run_blocking;
 use crate::raft::log_store::{SnapshotHeader, SnapshotImage, Snapshots};
 use crate::raft::types::{Snapshot, TypeConfig};
 
-/// A view of the state at one position.
+/// Builds a snapshot from the catalog as it was at one log index.
 pub(crate) struct Builder {
     catalog: Catalog,
     header: SnapshotHeader,

@@ -1,7 +1,7 @@
 //! The ordered feed of applied entries.
 //!
 //! A subscriber first subscribes, then reads the catalog, then skips every event at or below the
-//! catalog's position. After [`FeedEvent::Missed`] it does the last two again.
+//! catalog's log index. After [`FeedEvent::Missed`] it repeats the last two steps.
 
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ pub enum FeedEvent {
     Missed,
 }
 
-/// A subscription.
+/// A subscription to the entries that this node applies.
 #[derive(Debug)]
 pub struct Feed {
     receiver: broadcast::Receiver<FeedEvent>,

@@ -21,7 +21,7 @@ use crate::raft::types::{
     EntryBytes, LogId, RaftEntry, Reply, Snapshot, SnapshotMeta, StoredMembership, TypeConfig,
 };
 
-/// The live state of one node.
+/// The state machine of one node: its catalog and membership as of the last applied entry.
 pub(crate) struct StateMachine {
     catalog: Catalog,
     last: Option<LogId>,
@@ -31,7 +31,7 @@ pub(crate) struct StateMachine {
     published: Arc<Published>,
 }
 
-/// Entries applied and not yet published.
+/// Entries that are applied but not yet visible to readers, and the replies to their proposers.
 #[derive(Default)]
 struct Batch {
     entries: Vec<AppliedEntry>,

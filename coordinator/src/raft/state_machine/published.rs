@@ -9,18 +9,19 @@ use tokio::sync::{broadcast, watch};
 
 use super::feed::{AppliedEntry, CAPACITY, Feed, FeedEvent};
 
-/// How far this node has applied.
+/// The position in the log up to which this node has applied entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Position {
-    /// The last entry.
+    /// The index of the last applied entry.
     pub(crate) index: LogIndex,
     /// Its term.
     pub(crate) term: Term,
-    /// The first entry of that term.
+    /// The index of the first entry in `term`.
     pub(crate) term_start: LogIndex,
 }
 
-/// The catalog for readers. Order of publication: catalog, feed, position, proposers.
+/// The state machine's results for readers. An entry appears in the catalog, then in the feed, then
+/// in the position; its proposer gets the outcome last.
 pub(crate) struct Published {
     catalog: ArcSwap<Catalog>,
     feed: broadcast::Sender<FeedEvent>,

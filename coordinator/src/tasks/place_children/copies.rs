@@ -25,7 +25,7 @@ use crate::{
     service::{COPY_PRODUCER, Context, IngestService},
 };
 
-/// The rows that are read from the shards, and held in memory, together.
+/// The maximum number of rows that are read from the shards, and held in memory, together.
 const SCAN_ROWS: usize = 262_144;
 
 /// The limits of one write.
@@ -35,7 +35,7 @@ const REQUEST_BYTES: usize = BATCH_BYTES / 2;
 /// How long a write waits for the workers to flush earlier rows.
 const BACKPRESSURE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A half-open range of the `_seq` of one load.
+/// A half-open range of `_seq` numbers whose rows belong to one load.
 #[derive(Clone, Copy)]
 struct LoadRange {
     start: i64,
@@ -48,7 +48,7 @@ struct ScannedRow {
     seq: i64,
     batch: usize,
     row: usize,
-    /// The average size of a row in its batch.
+    /// The average size in bytes of a row in this row's record batch.
     bytes: usize,
 }
 
@@ -69,7 +69,8 @@ pub(super) async fn copy_rows(
     due: &RowSet,
 ) -> Result<LogIndex> {
     context.room.check()?;
-    // This fences a write of an earlier round whose outcome is unknown.
+    // Opening the producer starts a new epoch, which rejects any write of an earlier round that is
+    // still in flight.
     let name = COPY_PRODUCER.to_owned();
     let opened = propose_accepted(&context.raft, Command::OpenProducer { name }, None).await?;
     let Outcome::Producer {
@@ -134,7 +135,7 @@ fn parts(rows: &RowSet) -> Vec<RowSet> {
     parts.take_while(|part| !part.is_empty()).collect()
 }
 
-/// The rows of a table's loads, ascending.
+/// The ranges of `_seq` numbers of a table's loads, ascending.
 fn load_ranges(catalog: &Catalog, table: &TableSchema) -> Vec<LoadRange> {
     let mut ranges = Vec::new();
     for (load, info) in catalog.loads_of(&table.name) {

@@ -1,4 +1,5 @@
-//! One round for a parent table: which children to examine, and which of them must move.
+//! One round of placing the child rows of a parent table: which rows to examine, and which of them
+//! must move.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -28,9 +29,10 @@ const SERVED_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Round<'a> {
     pub(super) context: &'a Context,
     pub(super) parent: &'a Name,
-    /// What the previous round has covered; `None` if there was none, or it failed.
+    /// The last changes that the previous round has covered among those, such as undos, that
+    /// require all child rows to be examined; `None` if there was no round, or it failed.
     pub(super) covered: Option<Reranking>,
-    /// Whether to examine all waiting rows, so that their counts are complete.
+    /// Whether to examine all rows that wait for a parent, so that their counts are complete.
     pub(super) counts_waiting: bool,
 }
 
@@ -42,9 +44,8 @@ struct KeyChanges {
 }
 
 impl Round<'_> {
-    /// Runs the round. Returns the changes without hints that it covered, and the counts of waiting
-    /// rows among those that it examined.
-    /// those that it examined.
+    /// Runs the round. Returns the value of `covered` for the next round, and the counts of the
+    /// examined rows that have no parent.
     #[tagma_macros::boxed]
     pub(super) async fn run(&self) -> Result<(Reranking, Vec<WaitingRows>)> {
         let mut changes = self.take_changes().await?;
@@ -107,7 +108,8 @@ impl Round<'_> {
         }
     }
 
-    /// Gives the key map the origins that an identity repair or a re-resolution has rewritten.
+    /// Updates the parent's key map with each `_origin` that an identity repair or a re-resolution
+    /// has rewritten.
     async fn refresh_places(&self, changes: &KeyChanges) -> Result<()> {
         let sequencer = &self.context.sequencer;
         let after = changes.places_through;
@@ -135,7 +137,8 @@ impl Round<'_> {
             .await
     }
 
-    /// The stored `oneid`s of the children that may have to move; `None`: any.
+    /// The `oneid` values under which the child rows that may have to move are stored; `None`: all
+    /// child rows must be examined.
     async fn owners(
         &self,
         catalog: &Arc<Catalog>,
@@ -149,7 +152,8 @@ impl Round<'_> {
         blocking(move || Ok(hinted_owners(hints, &catalog, &map))).await
     }
 
-    /// Moves the children of `owners` that are not with their parent. Returns those that wait.
+    /// Moves the rows of `child` that are stored under `owners` (`None`: under any person) and are
+    /// not with their parent. Returns the counts of rows without a parent, if there are any.
     async fn place(
         &self,
         catalog: &Catalog,
@@ -218,7 +222,8 @@ fn hinted_owners(hints: PlacementHints, catalog: &Catalog, map: &IdentityMap) ->
         let Some(person) = OneId::from_i64(owner).filter(|_| is_new) else {
             continue;
         };
-        // An erasure removes the person's merges from the map.
+        // An erasure removes the person's merges from the identity map, so the survivors are
+        // unknown.
         if map.is_erased(person) {
             return None;
         }

@@ -62,7 +62,8 @@ impl Leader {
     }
 }
 
-/// A job that is due every second, and its number of passes. `script` gets that number, from 1.
+/// A job that is due every second, and a counter of its passes. `script` gets the number of the
+/// pass, from 1.
 fn scripted(name: &'static str, script: fn(u64) -> Result<()>) -> (LeaderJob, Arc<AtomicU64>) {
     let passes = Arc::new(AtomicU64::new(0));
     let counter = passes.clone();

@@ -30,13 +30,14 @@ use crate::{
 /// The longest wait for a log entry while all remaining people have pending merges.
 const MERGE_WAIT: Duration = Duration::from_secs(1);
 
-/// The longest read after which a barrier is raised: half of the barrier's timeout, because the
-/// worker may have to read all rows again.
+/// The longest read of rows after which the write barrier is still raised: half of the barrier's
+/// timeout, because the worker may have to read all rows again.
 const READING_MAX: Duration = Duration::from_secs(5);
 
 /// Repairs people in batches, whose size follows the bytes and the time of the last read.
 pub(super) struct RepairBatches {
-    /// Whether only the hidden columns are read. People whose rows must move are then skipped.
+    /// Whether only the rows' internal columns, such as `_origin`, are read. People whose rows must
+    /// move are then skipped.
     hidden_only: bool,
     /// The maximum number of people in the next batch.
     size: usize,
@@ -56,9 +57,9 @@ pub(super) struct RepairOutcome {
 /// The rows of people of one shard at an index.
 struct BatchRows {
     index: LogIndex,
-    /// Ascending. `tables` may also have rows of other people.
+    /// The people of the batch, ascending. `tables` may also have rows of other people.
     people: Vec<OneId>,
-    /// (table, Arrow IPC stream).
+    /// Each table's name, and its rows as an Arrow IPC stream.
     tables: Vec<(String, Bytes)>,
     /// Whether `tables` has only the rows that were added after an earlier read.
     only_added: bool,
@@ -92,7 +93,8 @@ impl RepairBatches {
     /// Repairs `people`, who must be alive and in ascending order, one entry at a time.
     ///
     /// # Errors
-    /// NotLeader, Unavailable, Timeout. The last entry may have been committed nevertheless.
+    /// Those of the workers, the sequencer and Raft. The last entry may have been committed
+    /// nevertheless.
     pub(super) async fn repair(
         &mut self,
         job: &Job<'_>,
@@ -182,7 +184,8 @@ impl RepairBatches {
         Ok(Some(rows))
     }
 
-    /// Brings rows up to the barrier's index, for those of their people who are still ready.
+    /// Brings `rows` up to the write barrier's `index`, for those of their people who still pass
+    /// [`is_ready`].
     async fn update(
         &self,
         context: &Context,
@@ -201,7 +204,7 @@ impl RepairBatches {
             return Ok(fresh);
         }
         if fresh.bytes() > BATCH_BYTES {
-            // Together they might exceed the size of a message.
+            // The earlier and the added rows together might exceed the size of a message.
             return self.collect(context, index, fresh.people, None).await;
         }
         rows.tables.append(&mut fresh.tables);
@@ -228,7 +231,8 @@ impl RepairBatches {
             people,
             origins: Vec::new(),
             tables: Vec::new(),
-            // Most of the time goes into opening every run, however few rows are read.
+            // A large limit, because most of the time goes into opening every run file, however few
+            // rows are read.
             bytes_max: LANDING_BYTES,
             hidden_only: self.hidden_only,
             distinct_only: self.hidden_only,

@@ -26,9 +26,11 @@ pub(super) struct ShardRepair {
     shard: ShardId,
     /// The start of the next page.
     position: Position,
-    /// The people before this position are repaired. From here to `position`, some are waiting.
+    /// The people before this position are repaired. From here to `position`, some are still in
+    /// `waiting`.
     finished: Position,
-    /// People whose rows must move. Reading whole rows is expensive, so they wait for more.
+    /// People whose rows must move. Reading whole rows is expensive, so they are collected into
+    /// large batches.
     waiting: BTreeSet<OneId>,
     in_place: RepairBatches,
     moving: RepairBatches,
@@ -52,7 +54,7 @@ impl ShardRepair {
     /// Continues to the end of the shard.
     ///
     /// # Errors
-    /// NotLeader, Unavailable: it can be run again.
+    /// Those of the workers, the sequencer and Raft. Calling it again continues the repair.
     pub(super) async fn run(&mut self, job: &Job<'_>) -> Result<()> {
         let mut found = find(job, self.shard, self.position).await?;
         while self.position != Position::End {
@@ -85,7 +87,8 @@ impl ShardRepair {
         }
     }
 
-    /// Repairs the people of the page that ends at `next`, or lets them wait.
+    /// Repairs the people of the page that ends at `next`. Those whose rows must move are added to
+    /// `waiting`, which is repaired once it is large or the shard ends.
     async fn repair_page(&mut self, job: &Job<'_>, page: Unsettled, next: Position) -> Result<()> {
         self.merged.extend(page.merged);
         let outcome = self.in_place.repair(job, page.people).await?;
@@ -103,7 +106,8 @@ impl ShardRepair {
         Ok(())
     }
 
-    /// After a failure, it is unknown who was repaired. The workers find the others again.
+    /// Returns to the last `finished` position. After a failure, it is unknown who was repaired, so
+    /// the workers search again for the people who still need it.
     fn rewind(&mut self) {
         self.position = self.finished;
         self.waiting.clear();
@@ -126,7 +130,7 @@ async fn find(job: &Job<'_>, shard: ShardId, position: Position) -> Result<Unset
     let found = router.find_unsettled(&catalog, catalog.applied, (shard, &page));
     let mut found = found.await?;
     job.context.directory.reached(catalog.applied).await?;
-    // Keeps those who were merged. The others were removed by an earlier attempt.
+    // Keeps only the people who were merged. The others were removed by an earlier attempt.
     let map = job.context.directory.snapshot();
     found.merged.retain(|one| map.forest().root(*one) != *one);
     Ok(found)

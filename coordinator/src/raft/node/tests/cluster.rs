@@ -1,4 +1,5 @@
-//! Three nodes: bootstrap in any order, a leader dies, hand-over, bound proposals.
+//! Tests of three nodes: bootstrap in any order, a leader's death, leadership transfer, and
+//! proposals that are bound to a term.
 
 use std::time::Duration;
 
@@ -63,7 +64,8 @@ async fn a_leader_that_stops_hands_over() {
     assert_eq!(producers(&cluster.nodes[&second].catalog()), names("p", 3));
 }
 
-/// Otherwise it would return with a newer term, and depose a healthy leader.
+/// A partitioned follower must not raise its term: it would return with the newer term, and depose
+/// a healthy leader.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_is_cut_off_begins_no_term() {
     let cluster = Cluster::started().await;

@@ -143,7 +143,7 @@ pub(super) async fn propose(node: &RaftNode, entry: &Entry, term: Option<Term>) 
     }
 }
 
-/// Waits for a value.
+/// Waits until the watched value satisfies `is`, and returns it.
 pub(super) async fn until<T: Clone>(
     values: &mut watch::Receiver<T>,
     is: impl FnMut(&T) -> bool,
@@ -161,7 +161,7 @@ pub(super) fn entry(command: Command) -> Entry {
     }
 }
 
-/// The first entry of a cluster.
+/// The entry that creates a cluster.
 pub(super) fn create() -> Entry {
     let create = CreateCluster {
         cluster_id: "test".into(),
@@ -178,7 +178,7 @@ pub(super) fn open_producer(name: impl Into<String>) -> Entry {
     entry(Command::OpenProducer { name: name.into() })
 }
 
-/// Names of producers, in the order of their numbers.
+/// The names of the catalog's producers, in the order of their IDs.
 pub(super) fn producers(catalog: &Catalog) -> Vec<String> {
     let names = catalog
         .producers
@@ -189,7 +189,7 @@ pub(super) fn producers(catalog: &Catalog) -> Vec<String> {
         .collect()
 }
 
-/// Proposes `create` and then producers of these names; gives back the last index.
+/// Creates the cluster, and opens a producer for each name. Returns the last log index.
 pub(super) async fn fill(node: &RaftNode, names: impl IntoIterator<Item = String>) -> LogIndex {
     let mut applied = propose(node, &create(), None).await;
     for name in names {
