@@ -7,8 +7,10 @@
 //!
 //! ```text
 //! prepared write ─▶ queue ─▶ batch ─▶ resolve ─▶ put (≤ 4) ─▶ propose in order ─▶ ack
-//!                             └ closes at 8 MiB, 1,000 requests, 50 ms, or when none is under way
 //! ```
+//!
+//! A batch closes when it is full (as at 8 MiB, 1,000 requests or 65,536 rows), after 50 ms (250 ms
+//! with a bucket), or as soon as no entry is in flight.
 //!
 //! `tagma_journal` builds entries and knows nothing of the queue; this module orders those entries
 //! and commits them.

@@ -5,8 +5,8 @@
 //! requests for that table are parked, so its result is still valid at the end. Other tables are
 //! unaffected.
 //!
-//! A write to a child table also needs its parent's key map, which must then record the person of
-//! each row (ADR 135).
+//! A write to a child table also needs its parent's key map, which must then record where each
+//! parent row is stored: its origin OneID and its time (ADR 135).
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -390,8 +390,8 @@ impl TermLoop<'_> {
         }
         let catalog = self.sequencer.raft.catalog();
         self.keys.maps.retain_valid(&catalog);
-        // Drop a parent's key map if it does not record the person of each row. That happens only
-        // when the table has just got its first child, so no write is in flight.
+        // Drop a parent's key map if it does not record where its rows are stored. That happens
+        // only when the table has just got its first child, so no write is in flight.
         let tables = catalog.tables.values().filter_map(|table| table.current());
         for parent in tables.filter_map(keyed_parent) {
             if self.keys.maps.places_through(parent).is_none() {
