@@ -13,7 +13,7 @@ use crate::service::Service;
 use crate::shard::Status;
 use crate::tasks::Supervisor;
 
-/// Free disk space below which no query can spill.
+/// With less free space than this in the spill directory, the disk counts as full.
 const FREE_BYTES_MIN: u64 = 16 << 20;
 
 /// Checks the store and the disk once per second. Never returns.
@@ -59,8 +59,8 @@ impl HealthCheck {
     /// Checks that the worker serves every shard that is assigned to it.
     ///
     /// # Errors
-    /// It is not registered or has no contact with a leader, or a shard is not served yet or is
-    /// stalled, or it is sick and has lost its shards.
+    /// An essential task has panicked; the worker is not registered or has no contact with a
+    /// leader; it is unhealthy and has lost its shards; or a shard is not served yet or is stalled.
     pub fn readiness(&self) -> Result<(), String> {
         self.liveness()?;
         let answer = Arc::clone(&self.answers.borrow());

@@ -42,7 +42,7 @@ pub enum Error {
     /// The operating system cannot start a thread.
     #[error("threads cannot be started")]
     Threads(#[from] io::Error),
-    /// SQL cannot be set up: the spill folder cannot be used.
+    /// SQL cannot be set up, because the spill directory cannot be used.
     #[error("SQL cannot be set up")]
     Sql(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
@@ -57,7 +57,7 @@ impl Error {
     }
 }
 
-/// A worker.
+/// The entry point for starting a worker.
 pub struct Worker;
 
 /// A running worker.

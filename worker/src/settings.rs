@@ -12,9 +12,10 @@ use crate::shard::UpkeepLimits;
 pub struct Settings {
     /// Stable name: the same name is the same worker after a restart.
     pub name: String,
-    /// Where coordinators reach it, `http://host:port`.
+    /// The address at which coordinators reach the worker, as `http://host:port`.
     pub address: String,
-    /// Name of the cluster that the store belongs to; `None`: that of the coordinators.
+    /// Name of the cluster that the store belongs to, which must match that of the coordinators;
+    /// `None`: it is not checked.
     pub store_cluster: Option<String>,
     /// Its failure domain, such as a rack or a data centre; empty if not set.
     pub zone: String,
@@ -25,23 +26,24 @@ pub struct Settings {
     /// The SQL runtime of another role in this process. If set, the worker shares its memory, disk
     /// and time limits, and ignores the next four settings.
     pub shared_sql: Option<SqlRuntime>,
-    /// Folder for queries that do not fit into memory.
+    /// The directory to which queries spill data that does not fit into memory.
     pub spill_dir: PathBuf,
     /// The maximum size of the spill directory.
     pub spill_bytes: u64,
     /// The memory limit for all SQL queries together.
     pub sql_memory_bytes: usize,
-    /// How long one query may run.
+    /// The time limit of one SQL query.
     pub sql_time: Duration,
-    /// Bytes of tag sections held in memory, and as many of live tags.
+    /// The cache size in bytes for stored tag sections. Live tags get the same amount again.
     pub tag_cache_bytes: usize,
-    /// Verified blocks of 64 KiB of runs held in memory.
+    /// The number of verified 64 KiB blocks of runs that are cached in memory.
     pub cached_blocks: usize,
     /// Bytes of static lists held in memory.
     pub list_cache_bytes: usize,
     /// Bytes that all compactions together may use.
     pub compaction_memory_bytes: usize,
-    /// Threads that evaluate segments, and as many more that only count.
+    /// The number of threads that evaluate segments. A second pool of this size serves only counts
+    /// and lookups.
     pub exec_threads: usize,
     /// Threads that run SQL.
     pub sql_threads: usize,

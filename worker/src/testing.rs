@@ -100,7 +100,7 @@ pub(crate) fn ids(shard: ShardId, ordinals: impl Iterator<Item = u32>) -> ArrayR
     ))
 }
 
-/// The stream of rows with these columns; their numbers in the entry start at `first_row`.
+/// An Arrow IPC stream of rows with these columns, numbered in their entry from `first_row`.
 pub(crate) fn stream(first_row: i64, mut columns: Vec<(&str, ArrayRef)>) -> Vec<u8> {
     let rows = columns[0].1.len();
     let numbers = first_row..first_row + rows as i64;
@@ -112,7 +112,7 @@ pub(crate) fn stream(first_row: i64, mut columns: Vec<(&str, ArrayRef)>) -> Vec<
     writer.into_inner().expect("finished")
 }
 
-/// The stream of orders whose rows in the entry start at `first_row`.
+/// An Arrow IPC stream of orders, numbered in their entry from `first_row`.
 pub(crate) fn order_stream(shard: ShardId, first_row: i64, orders: &[Order]) -> Vec<u8> {
     let times = orders.iter().map(|order| order.1);
     let times = TimestampMicrosecondArray::from_iter_values(times).with_timezone("UTC");
@@ -127,7 +127,7 @@ pub(crate) fn order_stream(shard: ShardId, first_row: i64, orders: &[Order]) -> 
     stream(first_row, columns)
 }
 
-/// The stream of identifiers: ordinal, type, value.
+/// An Arrow IPC stream of identifiers, which are given as (ordinal, type, value).
 pub(crate) fn identity_stream(shard: ShardId, first_row: i64, of: &[(u32, &str, &str)]) -> Vec<u8> {
     let types = StringArray::from_iter_values(of.iter().map(|id| id.1));
     let values = StringArray::from_iter_values(of.iter().map(|id| id.2));
@@ -139,7 +139,7 @@ pub(crate) fn identity_stream(shard: ShardId, first_row: i64, of: &[(u32, &str, 
     stream(first_row, columns)
 }
 
-/// The stream of dead letters with these source row numbers.
+/// An Arrow IPC stream of dead letters with these source row numbers.
 pub(crate) fn dead_letter_stream(first_row: i64, source_rows: &[u64]) -> Vec<u8> {
     let texts = || -> ArrayRef {
         Arc::new(StringArray::from_iter_values(
@@ -159,7 +159,8 @@ pub(crate) fn dead_letter_stream(first_row: i64, source_rows: &[u64]) -> Vec<u8>
     stream(first_row, columns)
 }
 
-/// An entry that creates `count` people and brings rows.
+/// A journal entry that creates `count` people from ordinal `first`, and adds orders and
+/// identifiers.
 pub(crate) fn entry(
     shard: ShardId,
     index: u64,
@@ -200,9 +201,9 @@ struct Known {
     lent: BTreeSet<ShardId>,
     /// The number of other workers that can take over shards.
     takers: u32,
-    /// The declared table; `None` for [`orders`].
+    /// The first declared table; `None` for [`orders`].
     declared: Option<TableSchema>,
-    /// Further tables.
+    /// The other declared tables.
     others: Vec<TableSchema>,
     /// The [`StoredTable::generation`] of all tables.
     generation: LogIndex,

@@ -37,7 +37,7 @@ struct World {
     directory: tempfile::TempDir,
 }
 
-/// (ordinal, time, event, amount) of a history in two entries; person 3 orders nothing.
+/// The orders of two entries, as (ordinal, time, event, amount). Person 3 has none.
 const FIRST: [Order; 4] = [
     (0, 10, "pay", 5),
     (1, 20, "pay", 7),
@@ -185,7 +185,7 @@ fn read(index: u64, predicates: Vec<Predicate>, manifest: &str) -> Read {
     }
 }
 
-/// Runs both tags at an index and publishes them.
+/// Runs the tags `total` and `last` at an index, publishes them, and returns the manifest's key.
 async fn published(world: &World, worker: &WorkerHandle, index: u64) -> String {
     let tags = vec![
         tag("total", TagKind::Int, TOTAL),

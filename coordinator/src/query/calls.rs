@@ -17,7 +17,7 @@ use crate::{
     lists::HeldPeople,
 };
 
-/// The parameters that all queries to a worker share.
+/// The parameters of a request that evaluates a plan over some shards of one worker.
 #[derive(Debug, Clone)]
 pub(crate) struct ShardRead {
     /// The cluster's name.
@@ -35,11 +35,11 @@ pub(crate) struct ShardRead {
 /// A worker's counts over its shards.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct CountAnswer {
-    /// People alive.
+    /// The number of living people.
     pub(crate) population: u64,
-    /// The cumulative count of each predicate.
+    /// For each predicate of the plan, the number of people who match it and all earlier ones.
     pub(crate) counts: Vec<u64>,
-    /// Values that no shard of the worker knows.
+    /// Warnings about values in the plan that none of the worker's shards has.
     pub(crate) warnings: Vec<Warning>,
 }
 
@@ -48,11 +48,11 @@ pub(crate) struct CountAnswer {
 pub(crate) struct TallyAnswer {
     /// The counts.
     pub(crate) tally: Tally,
-    /// Values that no shard of the worker knows.
+    /// Warnings about values in the plan that none of the worker's shards has.
     pub(crate) warnings: Vec<Warning>,
 }
 
-/// A request for the members in one shard.
+/// A request for a segment's members in one shard.
 #[derive(Debug, Clone)]
 pub(crate) struct MembersCall {
     pub(crate) read: ShardRead,
@@ -60,9 +60,9 @@ pub(crate) struct MembersCall {
     pub(crate) with_slots: Vec<u32>,
     /// Identifier types to return.
     pub(crate) identifiers: Vec<String>,
-    /// If not empty, people without an identifier that ends with it may be omitted.
+    /// If this is not empty, the worker may omit people who have no identifier that ends with it.
     pub(crate) identifier_suffix: String,
-    /// Whether parts may be packed, which only `people_of` reads.
+    /// Whether the worker may send OneIDs in the packed encoding, which only `people_of` decodes.
     pub(crate) packed: bool,
     /// Only people after this OneID.
     pub(crate) after: Option<OneId>,
@@ -74,13 +74,13 @@ pub(crate) struct PersonAnswer {
     pub(crate) alive: bool,
     /// Whether the person matches each predicate.
     pub(crate) holds: Vec<bool>,
-    /// The person's value for each tag slot.
+    /// The person's value for each tag slot, as text.
     pub(crate) values: Vec<String>,
     /// The result of each row subquery of the plan.
     pub(crate) row_values: Vec<String>,
 }
 
-/// Which sets of a query contain one person.
+/// One person's membership in each set (predicate) of a plan, and their tag values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PersonSets {
     /// Whether the person is alive at the index; if not, nothing else is known.
@@ -89,7 +89,8 @@ pub(crate) struct PersonSets {
     pub(crate) holds: Vec<Result<bool, String>>,
     /// The value of each tag slot as text, if values were requested.
     pub(crate) values: Vec<Option<String>>,
-    /// By tag slot, the strings of each set whose text cannot be split at `;`.
+    /// (tag slot, elements) for each value of a set tag whose text form cannot be split at `;`,
+    /// because an element is empty or contains one.
     pub(crate) ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
@@ -104,22 +105,22 @@ pub(crate) struct Recent {
     pub(crate) limit: u32,
     /// Only rows that are older than this.
     pub(crate) before: Option<tagma_sql::person_rows::RowPosition>,
-    /// Whether the expired rows in the trash count too.
+    /// Whether to include expired rows that can still be restored from the trash.
     pub(crate) includes_trash: bool,
 }
 
 /// One row of a person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct RecentRow {
-    /// Its declared time, UTC microseconds.
+    /// The value of the table's time column, in UTC microseconds; `None` if it has none.
     pub(crate) at: Option<i64>,
-    /// Its arrival number; `None` from a worker of an older version.
+    /// Its `_seq`, which gives the order of arrival; `None` from a worker of an older version.
     pub(crate) sequence: Option<i64>,
     /// (column, value as text); null columns are omitted.
     pub(crate) values: Vec<(String, String)>,
 }
 
-/// A tag run over one shard.
+/// A request to run tags over one shard.
 #[derive(Debug, Clone)]
 pub(crate) struct RunTagsCall {
     pub(crate) cluster_id: String,
@@ -131,7 +132,7 @@ pub(crate) struct RunTagsCall {
     pub(crate) spec: Bytes,
     /// The manifest key of each published tag of the spec.
     pub(crate) tag_manifests: Vec<String>,
-    /// Feature level of the log, which selects the format of the sections.
+    /// The cluster's feature level, which selects the format of the tag sections.
     pub(crate) feature_level: u32,
 }
 
@@ -146,12 +147,12 @@ pub(crate) struct Leavers {
     pub(crate) origins: Vec<OneId>,
     /// Only rows of these tables; empty: all tables.
     pub(crate) tables: Vec<String>,
-    /// Bytes of rows at which to stop; 0: the maximum size of a batch.
+    /// The size limit of the result in bytes; 0: the maximum size of a batch.
     pub(crate) bytes_max: usize,
     /// For declared tables, return only the hidden columns, such as each row's person and
     /// identifiers.
     pub(crate) hidden_only: bool,
-    /// With `hidden_only`: one row is enough of those with the same person, origin and identifiers.
+    /// With `hidden_only`: whether rows may be deduplicated by person, origin and identifiers.
     pub(crate) distinct_only: bool,
     /// An index at which the caller has these rows already; see [`CollectedRows::only_added`].
     pub(crate) known_at: Option<LogIndex>,
@@ -204,7 +205,7 @@ pub(crate) struct Letters {
     pub(crate) source: String,
     /// Only those whose reason contains this text, ignoring case; empty: any reason.
     pub(crate) reason: String,
-    /// Those that arrived after this `_seq`.
+    /// Only those that arrived after this `_seq`.
     pub(crate) after: i64,
     /// The maximum number to return, earliest first.
     pub(crate) limit: usize,
@@ -244,19 +245,21 @@ pub(crate) struct SqlPartCall {
     pub(crate) removed: LogIndex,
     /// `tagma_core::job::SqlQuestion`, encoded.
     pub(crate) question: Bytes,
-    /// The manifest key of each published tag of the query; empty if the part does not read it.
+    /// The manifest key of each published tag of the query; empty for a tag that this part does not
+    /// read.
     pub(crate) tag_manifests: Vec<String>,
     /// The part to compute.
     pub(crate) part: PartRef,
 }
 
-/// A step in the purge of a shard.
+/// A request for one step in the purge of a shard.
 #[derive(Debug, Clone)]
 pub(crate) struct PurgeCall {
     pub(crate) cluster_id: String,
-    /// The people erased up to this index are removed, and all rows that are not in effect at it.
+    /// The purge removes the people erased up to this index, and the rows that had been undone or
+    /// had moved away by then.
     pub(crate) through: LogIndex,
-    /// The single rows erased up to this index are removed.
+    /// The purge removes the individual rows that were erased up to this index.
     pub(crate) rows_through: LogIndex,
     /// Whether to delete the replaced objects instead of rewriting runs.
     pub(crate) delete_objects: bool,
@@ -272,7 +275,8 @@ pub(crate) struct ExchangeTransport {
 /// Arrow IPC streams of members, in OneID order.
 pub(crate) type MemberParts = BoxStream<'static, Result<Bytes>>;
 
-/// Arrow IPC streams of one shard's rows.
+/// The rows that one shard returns, as Arrow IPC streams. A model scan uses this type for the
+/// pieces of its encoded result.
 pub(crate) type SqlRows = BoxStream<'static, Result<Bytes>>;
 
 /// An encoded request for rows of one shard.
@@ -295,7 +299,7 @@ pub(crate) trait ShardCalls: Send + Sync {
     async fn count(&self, address: &str, read: ShardRead) -> Result<CountAnswer>;
     /// Counts by value over several shards.
     async fn tally(&self, address: &str, read: ShardRead, spec: &TallySpec) -> Result<TallyAnswer>;
-    /// Members of one shard.
+    /// Streams a segment's members in one shard.
     async fn members(&self, address: &str, call: MembersCall) -> Result<MemberParts>;
     /// Evaluates the plan for one person.
     async fn person(&self, address: &str, read: ShardRead, oneid: OneId) -> Result<PersonAnswer>;
@@ -317,8 +321,9 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         recent: &Recent,
     ) -> Result<Vec<Vec<RecentRow>>>;
-    /// The values of each of a person's lines, followed by its `_seq`. `None` if SQL must read
-    /// them: they are too many, a value cannot be computed, or the worker is an older version.
+    /// The values of each of a person's lines of a business event, followed by the line's `_seq`.
+    /// `None` if SQL must read the lines instead: they are too many or too large, a value cannot be
+    /// computed, or the worker is an older version.
     async fn person_lines(
         &self,
         address: &str,
@@ -346,7 +351,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         call: SqlPartCall,
     ) -> Result<SqlRows>;
-    /// The result of a scan over one shard.
+    /// Streams the result of a key scan, or of a scan of parent or child rows, over one shard.
     async fn scan_keys(
         &self,
         address: &str,
@@ -355,7 +360,7 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         scan: EncodedScan,
     ) -> Result<SqlRows>;
-    /// The result of a model's encoded scan over one shard, in parts to be joined.
+    /// Streams the encoded result of a model's scan over one shard, in pieces to be concatenated.
     async fn scan_for_model(
         &self,
         address: &str,
@@ -371,7 +376,8 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         call: &PurgeCall,
     ) -> Result<PurgeProgress>;
-    /// A tag run: the pack's key, and `tagma_core::job::ShardJobResult`, encoded.
+    /// Runs tags over one shard. Returns the key of the first pack, and an encoded
+    /// `tagma_core::job::ShardJobResult`.
     async fn run_tags(&self, address: &str, call: RunTagsCall) -> Result<(String, Bytes)>;
     /// The dead letters of one shard as an Arrow IPC stream, and whether there are more.
     async fn dead_letters(
@@ -391,7 +397,8 @@ pub(crate) trait ShardCalls: Send + Sync {
         shard: (ShardId, ShardEpoch),
         undone: &UndoneLoad,
     ) -> Result<Unsettled>;
-    /// Collects the rows of people who leave the shard, for as many people as fit into one batch.
+    /// Collects the rows of the people in `leavers`, for as many of them as fit into its size
+    /// limit.
     async fn collect_rows(
         &self,
         address: &str,

@@ -24,10 +24,10 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{Router, calls::SqlPartCall};
 use crate::error::Error;
 
-/// Shards that compute one part concurrently.
+/// The maximum number of shards that compute one part of a query concurrently.
 const SHARDS_AHEAD: usize = 8;
 
-/// Input rows from which a join, window or aggregation runs on the workers.
+/// The minimum number of input rows for which a join, window or aggregation runs on the workers.
 const EXCHANGE_ROWS_MIN: usize = 50_000;
 
 /// The shards as the source of rows for one query.
@@ -43,11 +43,12 @@ pub(crate) struct ShardRows {
     context: CallContext,
     /// (tag, manifest key), in the order of the query's published tags.
     tags: Arc<[(String, String)]>,
-    /// Set while a worker may run another version, and so plan the SQL differently.
+    /// What is needed to compute a rejected part from table scans. It is set while a worker may run
+    /// another version, and so plan the SQL differently.
     fallback: Option<Arc<(ScanFallback, SqlQuestion)>>,
     /// The only shard to read; `None`: all.
     shard: Option<ShardId>,
-    /// Whether a tag's batches from different shards may be interleaved.
+    /// Whether the batches of a global tag's SQL may be returned in any order of shards.
     interleaves: bool,
     children: ChildRows,
 }
@@ -81,12 +82,14 @@ impl ShardRows {
         self.shard = Some(shard);
     }
 
-    /// Returns the batches of a tag as they arrive, so that no shard waits for those before it.
+    /// Makes the batches of a global tag's SQL be returned as they arrive, so that no shard waits
+    /// for those before it.
     pub(crate) fn interleave_shards(&mut self) {
         self.interleaves = true;
     }
 
-    /// Lets each shard join child rows with their parents, because all are stored with them.
+    /// Lets each shard join child rows with their parents locally. Every child row must be in its
+    /// parent's shard.
     pub(crate) fn join_children_locally(&mut self) {
         self.children = ChildRows::WithParents;
     }
@@ -243,9 +246,10 @@ impl Gather for ShardRows {
     }
 }
 
-/// How many shards are read before any is opened ahead. Most cursors stop in the first shard of a
-/// full scan, and each open shard holds its row groups. A few shards are all opened at the start,
-/// because an open shard does not need its index to stay readable.
+/// How many shards (0 or 1) are read before any is opened ahead. Most SQL cursors stop in the first
+/// shard of a full scan, and each open shard holds its row groups in memory. Up to `SHARDS_AHEAD`
+/// shards are all opened at the start, because an open shard no longer needs the query's log index
+/// to stay readable.
 fn opened_alone(is_full_scan: bool, shards: usize) -> usize {
     usize::from(is_full_scan && shards > SHARDS_AHEAD)
 }

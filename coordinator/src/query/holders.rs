@@ -101,7 +101,8 @@ impl Holders {
         self.raft.catalog().shards.get(&shard)?.owner
     }
 
-    /// Returns when the current owner of a shard has stepped aside.
+    /// Waits until the shard's current owner is unhealthy and is losing its shards to other
+    /// workers, and returns the error for that.
     pub(super) async fn owner_steps_aside(&self, shard: ShardId) -> Error {
         let owner = self.owner_id(shard);
         while !owner.is_some_and(|owner| self.served.is_aside(owner)) {

@@ -17,7 +17,7 @@ pub(crate) fn people_of(part: &[u8]) -> Result<Vec<OneId>> {
     member_oneids(part).map_err(|error| Error::wrap(ErrorKind::Internal, &error))
 }
 
-/// The first `limit` members. No part is requested after the last of them.
+/// Truncates a member stream to its first `limit` members, and requests no part after that.
 pub(crate) fn first_members(parts: MemberParts, limit: u64) -> MemberParts {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let first = stream::try_unfold((parts, limit), |(mut parts, left)| async move {

@@ -11,7 +11,7 @@ use tagma_core::{
 use super::calls::ShardRead;
 use crate::lists::HeldPeople;
 
-/// A plan with more tags may have to load them for seconds.
+/// The maximum number of tags in a plan that counts as cheap. Loading more can take seconds.
 pub(super) const CHEAP_TAGS_MAX: usize = 64;
 
 /// A bound query at an index.

@@ -47,8 +47,8 @@ use crate::{
 /// The timeout of a query, including the failover of a shard.
 const DEADLINE: Duration = Duration::from_secs(15);
 
-/// Additional time for a count that is expensive or reads live tags. It stays within the 30 s that
-/// workers allow.
+/// Additional time for a count or a tally that is expensive or reads live tags. For a count, the
+/// total stays within the 30 s that workers allow.
 const EXPENSIVE_TIME: Duration = Duration::from_secs(10);
 
 /// An expensive query is hedged this long before its deadline, if its worker still sends
@@ -70,8 +70,8 @@ const HEDGE_AFTER: Duration = Duration::from_secs(1);
 /// unreachable worker takes less time.
 const UNDER_WAY: Duration = Duration::from_secs(3);
 
-/// How many owners of a shard may be lost during one run. There is a limit because the run itself
-/// may be crashing them.
+/// The maximum number of retries after a shard's worker is lost during a tag run or a model scan.
+/// There is a limit because the work itself may be crashing the workers.
 const LOST_OWNERS_MAX: u32 = 3;
 
 /// Routes calls to the workers that hold the shards.
@@ -160,8 +160,8 @@ impl Router {
         Ok(answered)
     }
 
-    /// The response of the group's worker or, if hedging is faster, the responses of other holders
-    /// that together cover the same shards.
+    /// The response of `group.worker` or, if hedging is faster, the responses of other holders that
+    /// together cover the same shards.
     async fn ask_group<T, F, R>(
         &self,
         question: &Question,
@@ -190,7 +190,8 @@ impl Router {
         within(attempts.deadline, hedged(HEDGE_AFTER, first, others)).await
     }
 
-    /// Waits while a live worker is computing an expensive query, until [`LAST_HEDGE`].
+    /// Delays the hedge while a live worker is computing an expensive query, at most until
+    /// [`LAST_HEDGE`] before the deadline.
     async fn delay_hedge(&self, is_working: &AtomicBool, attempts: &Attempts, worker: NodeId) {
         while is_working.load(Relaxed)
             && Instant::now() + LAST_HEDGE < attempts.deadline
@@ -231,7 +232,7 @@ impl Router {
         ask(address).await
     }
 
-    /// One person's membership.
+    /// Evaluates the plan's predicates, tags and row subqueries for one person.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -299,8 +300,8 @@ impl Router {
         .await
     }
 
-    /// Collects the rows at `index` of people who leave their shard: for as many people, counted
-    /// from the first, as fit into one batch.
+    /// Collects the rows at `index` of the people in `leavers`: for as many of them, counted from
+    /// the first, as fit into its size limit.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -447,7 +448,7 @@ pub(crate) fn tally_time(spec: &TallySpec) -> Duration {
     DEADLINE + TIME_PER_TAG * (spec.tags.len() + scored) as u32
 }
 
-/// The only group of a call about one shard.
+/// The one worker that was chosen for a call about a single shard.
 fn only(mut groups: Vec<Group>, shard: ShardId) -> Result<Group> {
     groups.pop().ok_or_else(|| no_worker_error(&[shard]))
 }

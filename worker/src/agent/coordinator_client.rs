@@ -17,7 +17,8 @@ use tagma_core::{ErrorKind, LogIndex, NodeId, ShardEpoch, ShardId};
 pub struct StoredTable {
     /// Its newest definition.
     pub schema: TableSchema,
-    /// The index at which the previous table with its name was dropped, or 0.
+    /// Distinguishes tables that have had the same name: the index at which the previous one was
+    /// dropped or moved to the trash, or 0.
     pub generation: LogIndex,
 }
 
@@ -41,9 +42,9 @@ impl CoordinatorError {
 /// A worker's registration request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Announcement {
-    /// Stable name.
+    /// The worker's name, which stays the same across restarts.
     pub name: String,
-    /// Where coordinators reach it.
+    /// The address at which coordinators reach the worker.
     pub address: String,
     /// Its failure domain, such as a rack or a data centre; empty if not set.
     pub zone: String,
@@ -71,7 +72,7 @@ pub struct Beat {
     pub cluster_id: String,
     /// The worker's node ID.
     pub node: NodeId,
-    /// Where coordinators reach it.
+    /// The address at which coordinators reach the worker.
     pub address: String,
     /// The shards that it serves, ascending.
     pub shards: Vec<ShardProgress>,
@@ -79,9 +80,11 @@ pub struct Beat {
     pub is_leaving: bool,
     /// The result of its health checks.
     pub health: tagma_store::NodeHealth,
-    /// The last [`BeatAnswer::purge`] that has reached its disk cache; `None`: it has no cache.
+    /// The last [`BeatAnswer::purge`] whose deleted objects the worker has removed from its disk
+    /// cache; `None`: it has no disk cache.
     pub cache_purged: Option<LogIndex>,
-    /// Whether a removal is reported by [`BeatAnswer::is_removed`] instead of an error.
+    /// Whether the worker's removal from the cluster is reported by [`BeatAnswer::is_removed`]
+    /// instead of an error.
     pub auto_join: bool,
 }
 
@@ -90,7 +93,7 @@ pub struct Beat {
 pub struct ShardProgress {
     /// The shard.
     pub shard: ShardId,
-    /// The newest epoch of it that the worker knows.
+    /// The shard's newest epoch that the worker knows.
     pub epoch: ShardEpoch,
     /// The newest index at which the shard can serve reads.
     pub applied: LogIndex,
@@ -107,9 +110,9 @@ pub struct ShardProgress {
 pub struct BeatAnswer {
     /// The shards that the worker owns.
     pub owned: Vec<OwnedShard>,
-    /// The shards that it serves as a replica, without writing their files.
+    /// The shards that the worker serves as a replica, without writing their files.
     pub replicas: Vec<OwnedShard>,
-    /// The number of other workers that can take over its shards.
+    /// The number of other workers that can take over this worker's shards.
     pub takers: u32,
     /// The index of the catalog that this response is based on.
     pub applied: LogIndex,
@@ -123,21 +126,22 @@ pub struct BeatAnswer {
     pub leader_silence: Option<Duration>,
     /// Whether the worker's node ID was removed: it holds nothing and must register again.
     pub is_removed: bool,
-    /// The index that owned shards should flush, so that the journal can be truncated; 0: none.
+    /// The index up to which owned shards should be flushed, so that the journal can be truncated;
+    /// 0: none.
     pub flush_through: LogIndex,
-    /// The index since which no other worker has been assigned an owned shard; 0: one has a
-    /// replica, or the coordinator does not report it.
+    /// The index since which no other worker has been assigned any shard in `owned`; 0: one of them
+    /// has a replica, or the coordinator does not report it.
     pub sole_holder_since: LogIndex,
-    /// The entry that followed the last purge's deletion of objects, or 0.
+    /// The index of the log entry that followed the last purge's deletion of objects, or 0.
     pub purge: LogIndex,
 }
 
 /// A worker's role for a shard that it holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It alone writes the shard's files.
+    /// The worker serves reads, and is the only one that writes the shard's files.
     Owner,
-    /// It serves reads from the files that the owner has written.
+    /// The worker serves reads, and never writes the shard's files.
     Replica,
 }
 
@@ -190,22 +194,22 @@ pub struct TailFrom {
     pub cluster_id: String,
     /// The shard.
     pub shard: ShardId,
-    /// The owner's epoch.
+    /// The shard's newest epoch that the worker knows.
     pub epoch: ShardEpoch,
-    /// The last index that the shard has.
+    /// The last index that the shard has applied. The tail starts after it.
     pub after: LogIndex,
 }
 
 /// One message of a journal tail.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TailMessage {
-    /// Entries with rows for the shard, ascending.
+    /// The journal entries that have a section for the shard, ascending by index.
     pub entries: Vec<TailEntry>,
     /// The shard has now received all of its entries up to this index.
     pub through: LogIndex,
 }
 
-/// A shard's part of a data entry.
+/// A shard's part of a journal entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TailEntry {
     /// The entry's index.
@@ -248,7 +252,8 @@ pub trait CoordinatorClient: Send + Sync + 'static {
     /// Conflict if the epoch or the base has changed; Timeout if the outcome is unknown.
     async fn commit_manifest(&self, commit: ManifestCommit) -> Result<LogIndex, CoordinatorError>;
 
-    /// Waits until a recovery would need no object that the committed manifests have dropped.
+    /// Waits until the archive of the log is recent enough that a recovery from it needs no object
+    /// that the committed manifests have dropped.
     ///
     /// # Errors
     /// Unavailable if the leader cannot write the archive.

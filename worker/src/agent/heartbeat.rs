@@ -22,17 +22,18 @@ use super::owned::Owned;
 use super::register::register;
 use crate::shard::Shard;
 
-/// New entries are reported between regular heartbeats, at most this often per interval. A read
-/// after a write would otherwise wait for the next one.
+/// Newly applied entries trigger extra heartbeats, at most this many per interval. A read after a
+/// write would otherwise wait for the next regular heartbeat.
 const EARLY_REPORTS: u32 = 5;
 
-/// An index at which the recently counted live tags are computed. Heartbeats report no later one,
-/// so that default reads find them ready.
+/// An index to which the recently counted live tags were updated ahead of requests. Until it
+/// expires, heartbeats do not advance beyond it, so that reads at the served index find the tags up
+/// to date.
 #[derive(Debug, Clone, Copy)]
 pub struct PreparedIndex {
     /// The index.
     pub index: LogIndex,
-    /// When the index stops limiting heartbeats, which bounds the lag of default reads.
+    /// When the index stops limiting heartbeats, which bounds the lag of the served index.
     pub expires: Instant,
 }
 
@@ -42,15 +43,16 @@ pub struct Heartbeats {
     pub home: Arc<dyn CoordinatorClient>,
     /// This worker's registration. The node ID changes when it registers again after a removal.
     pub registration: Mutex<Registration>,
-    /// The request with which it registers.
+    /// The worker's registration request, for registering again.
     pub announcement: Announcement,
     /// The interval of heartbeats to each coordinator.
     pub interval: Duration,
-    /// Its shards.
+    /// The shards that the worker holds.
     pub owned: Arc<Owned>,
     /// The last contact with a live leader.
     pub contact: Arc<Contact>,
-    /// The current prepared index. A change triggers a heartbeat immediately.
+    /// The index to which the recently counted live tags were last updated (see [`PreparedIndex`]).
+    /// A new one triggers a heartbeat immediately.
     pub prepared: watch::Receiver<Option<PreparedIndex>>,
     /// The result of the health checks.
     pub health: watch::Receiver<NodeHealth>,
@@ -90,7 +92,8 @@ impl Heartbeats {
     }
 
     /// Registers as a new worker whenever a coordinator reports that this one was removed. The
-    /// cluster rejects the registration for as long as the worker is outside the declared size.
+    /// cluster rejects the registration while the worker's pod ordinal is beyond the declared
+    /// number of workers.
     async fn rejoin_after_removals(self: Arc<Self>, stop: CancellationToken) {
         let mut answers = self.answers.subscribe();
         loop {
@@ -130,7 +133,8 @@ impl Heartbeats {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut silent, mut reported) = (false, LogIndex::ZERO);
         let mut prepared = self.prepared.clone();
-        // The lowest index in the last report, unless a later one must wait to be reported.
+        // The lowest index in the last heartbeat. Applying a later one triggers an extra heartbeat,
+        // except while a `PreparedIndex` limits the reports (`None`).
         let mut lowest = None;
         let mut next_early = tokio::time::Instant::now();
         loop {
@@ -141,8 +145,8 @@ impl Heartbeats {
             };
             tokio::select! {
                 () = stop.cancelled() => return,
-                // The next prepared index is due in one interval, so skip the regular heartbeat
-                // before it.
+                // The next `PreparedIndex` is due in one interval and triggers its own heartbeat,
+                // so skip the regular one before it.
                 Ok(()) = prepared.changed() => ticks.reset_after(self.interval * 2),
                 _ = ticks.tick() => {}
                 Some(()) = progressed, if !silent => {
@@ -208,8 +212,8 @@ async fn applied_beyond(shards: &[Arc<Shard>], index: LogIndex) -> Option<()> {
     (!shards.is_empty()).then_some(())
 }
 
-/// Lowers the indexes of `shards` to the prepared one, but not below one that was already
-/// `reported`. Returns the highest index that is reported now.
+/// Lowers the applied indexes of `shards` to `prepared`, unless it has expired, but not below the
+/// index that was already `reported`. Returns the highest index reported so far.
 fn limit_progress(
     shards: &mut [ShardProgress],
     prepared: Option<PreparedIndex>,

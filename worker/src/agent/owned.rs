@@ -25,7 +25,7 @@ pub enum Slot {
         /// Cancelled when the shard is no longer assigned to this worker.
         closed: CancellationToken,
     },
-    /// It serves requests.
+    /// The shard is open and serves requests.
     Open(Arc<Shard>),
 }
 
@@ -94,7 +94,7 @@ impl Owned {
     }
 
     /// Closes the shards that `answer` no longer assigns under a compatible epoch. Returns the
-    /// shards to open, each with a token that cancels the attempt.
+    /// shards to open, each with a token that is cancelled if its assignment ends.
     pub fn follow(&self, answer: &BeatAnswer) -> Vec<(OwnedShard, CancellationToken)> {
         self.takers.store(answer.takers, Ordering::Relaxed);
         let mut slots = self.slots.lock();
@@ -165,7 +165,7 @@ impl Owned {
         }
     }
 
-    /// Closes everything.
+    /// Closes all shards, including those that are being opened.
     pub fn close_all(&self) {
         for slot in std::mem::take(&mut *self.slots.lock()).values() {
             slot.close();

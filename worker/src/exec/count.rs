@@ -23,7 +23,7 @@ pub struct Counts {
 /// Counts over all targets, which share one plan.
 ///
 /// # Errors
-/// See [`super::Error`]; the first in order of shards and chunks.
+/// See [`super::Error`]. Of several errors, that of the first shard and chunk is returned.
 pub async fn count(pool: &Pool, targets: &[Arc<Target>]) -> Result<Counts> {
     let mut answer = Counts::default();
     let Some(first) = targets.first() else {

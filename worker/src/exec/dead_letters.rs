@@ -36,12 +36,12 @@ const BYTES_MAX: usize = 16 << 20;
 /// A filter for dead letters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Letters {
-    /// The target table; empty for any.
+    /// Only dead letters for this table; empty for any.
     pub table: String,
-    /// The source; empty for any.
+    /// Only dead letters from this source; empty for any.
     pub source: String,
-    /// Text that the reason must contain, ignoring case; empty for any. It is a stored message, and
-    /// if that has an ID, the reason must have the same one.
+    /// Text that the reason must contain, ignoring case; empty for any. It is parsed as a stored
+    /// `Message`: if it has a message ID, the reason must have the same ID.
     pub reason: String,
     /// Only dead letters that arrived after this `_seq`.
     pub after: i64,
@@ -128,7 +128,7 @@ pub struct FoundLetters {
     /// Arrow IPC stream of `_seq, table_name, source, source_row, reason, original` in order of
     /// arrival; empty where there are none.
     pub rows: Vec<u8>,
-    /// Whether there are later ones.
+    /// Whether more matching dead letters follow.
     pub more: bool,
 }
 

@@ -55,7 +55,8 @@ pub enum Error {
     /// This shard's part of a global SQL query failed.
     #[error("the shard cannot execute the SQL")]
     Everybody(#[from] global::Error),
-    /// The coordinator plans the SQL differently. Another holder or coordinator may match.
+    /// The coordinator is an older version that plans the SQL differently. A retry with another
+    /// holder or coordinator may succeed.
     #[error("the coordinator runs an older version of Tagma: retry, or upgrade the coordinators")]
     OlderCoordinator,
     /// The worker does not know a time zone.
@@ -67,7 +68,7 @@ pub enum Error {
     /// The result cannot be encoded as Arrow.
     #[error("the result cannot be encoded")]
     Arrow(#[from] arrow::error::ArrowError),
-    /// Values of a tag are not of its kind.
+    /// A tag's values do not have the tag's kind.
     #[error("the values of a tag cannot be encoded")]
     Values(#[from] tagma_sql::tables::PeopleError),
     /// A model does not fit the tables.

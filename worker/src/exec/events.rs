@@ -15,10 +15,11 @@ use super::tally::Tallied;
 use super::units::Target;
 use super::unknown::unknown_values;
 
-/// Aggregates the rows of the people in the targets' one set, and of guests if `spec` counts them.
+/// Aggregates the rows of the people who match the plan's one predicate, and those of guests if
+/// `spec` counts them.
 ///
 /// # Errors
-/// See [`super::Error`]; the first in order of shards and chunks.
+/// See [`super::Error`]. Of several errors, that of the first shard and chunk is returned.
 pub async fn tally_events(
     pool: &Pool,
     threads: &SqlThreads,
@@ -32,7 +33,7 @@ pub async fn tally_events(
         ..spec.rows.clone()
     };
     let mut parts = parts(threads, &plan, targets.len());
-    // Each part loads the reference tables, so there is only one part per thread.
+    // Each part of a shard loads the reference tables, so use one part per thread instead of two.
     if plan
         .sources
         .iter()

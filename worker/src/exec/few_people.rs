@@ -13,13 +13,13 @@ use tagma_sql::columns::numbers;
 
 use super::snapshot::Snapshot;
 
-/// The maximum bits of the filter: 128 KiB, which fit into the second-level cache.
+/// The maximum number of bits in `FewPeople::marks`: 128 KiB, which fit into the L2 cache.
 const MARKS: usize = 1 << 20;
 
 /// People of one shard by OneID.
 #[derive(Debug)]
 pub(super) struct FewPeople {
-    /// Ascending.
+    /// The OneIDs, ascending.
     people: Vec<i64>,
     /// A bitmap indexed by the low bits of a OneID, which rejects most OneIDs without a search.
     marks: Vec<u64>,
@@ -68,8 +68,9 @@ impl FewPeople {
         repeats.flat_map(|same| repeat_n(self.people.binary_search(&same[0]).ok(), same.len()))
     }
 
-    /// A snapshot that is valid only for these people's rows. It keeps only their departures,
-    /// usually none, which saves a search among all of the shard's departures for each row.
+    /// A snapshot that is valid only for these people's rows. Of the records of rows that moved
+    /// away (`departed`), it keeps only theirs, usually none. That saves a search among all of the
+    /// shard's records for each row.
     pub(super) fn narrow(&self, snapshot: &Snapshot) -> Snapshot {
         let mut narrowed = snapshot.clone();
         if !snapshot.state.departed.is_empty() {

@@ -12,7 +12,7 @@ use super::error::Result;
 use super::run_tags::{Computed, Error, JobOf};
 use super::snapshot::Snapshot;
 
-/// The section of a tag, from the rows that the leader has stored for this shard.
+/// Builds a global tag's section from the values that the leader has stored for this shard.
 ///
 /// # Errors
 /// See [`super::Error`]. The values are validated like those that the shard computes itself.

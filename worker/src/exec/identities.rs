@@ -31,7 +31,7 @@ const COLUMNS: [&str; 7] = [
     "source_row",
 ];
 
-/// A row of the table.
+/// A row of the table `identities`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Identifier {
     pub(super) oneid: i64,
@@ -67,7 +67,7 @@ pub async fn identifiers(
 }
 
 /// The people of a shard who have, or once had, an identifier that ends with `suffix`. It reads
-/// only two columns, and leaves it to [`IdentityReader`] which rows are in effect.
+/// only two columns and does not check which rows are in effect; [`IdentityReader`] does that.
 ///
 /// # Errors
 /// As [`identifiers`].
@@ -190,8 +190,8 @@ fn advance_to(people: &mut &[i64], oneid: i64) -> bool {
     false
 }
 
-/// The identifiers that are still bound, of rows that are ordered by person and then newest first
-/// within a type. The newest row of an identifier decides.
+/// The identifiers that are still bound, as the newest row of each one says. `rows` must be ordered
+/// by person, then by type, then newest first.
 fn current(rows: Vec<Identifier>) -> Vec<Identifier> {
     let mut newest: Vec<Identifier> = Vec::with_capacity(rows.len());
     for row in rows {

@@ -1,5 +1,5 @@
-//! The values of people for whom a run computes none: the zero of a count or a sum, or with
-//! `on_missing: keep_last` the value of the last published version.
+//! Fills in values for the people for whom a tag run computes none: the zero of a count or a sum,
+//! or with `on_missing: keep_last` the value of the last published version.
 
 use tagma_core::Value;
 use tagma_core::schema::{Name, OnMissing, TagDefinition, TagKind};
@@ -13,11 +13,11 @@ use super::run_tags::{Computed, Error, JobOf};
 use super::snapshot::Snapshot;
 use crate::tags::Tags;
 
-/// The new values, and [`TagDefinition::filled_value`] for all other living people, if the tag is
-/// of kind text. The sections of other kinds are built with it.
+/// Adds [`TagDefinition::filled_value`] to the new values for all other living people, if the tag
+/// is of kind text. For other kinds, the section was already built with that value.
 ///
 /// # Errors
-/// The value does not fit the tag.
+/// If the filled value does not fit the tag.
 pub(super) async fn fill_zeros(
     threads: &SqlThreads,
     snapshot: &Snapshot,

@@ -1,8 +1,8 @@
 //! Members of a segment in OneID order, with tags and identifiers, in batches.
 //!
-//! Owns the columns of a batch: `oneid` Int64, a column per tag, a list of text per identifier
-//! type, latest first. Many OneIDs alone can also be sent packed. The next batch is computed while
-//! the previous one is sent.
+//! Owns the columns of a batch: `oneid` Int64, a column per tag, and a list of strings per
+//! identifier type, newest first. OneIDs without other columns can also be sent in a packed
+//! encoding. The next batch is computed while the previous one is sent.
 
 mod oneids;
 
@@ -45,27 +45,28 @@ const PLAIN_BATCH_PEOPLE: usize = 32_768;
 /// A batch ends once its values of text and set tags have this size.
 const BATCH_BYTES: usize = 8 << 20;
 
-/// The values of such tags that are read between two checks of that size.
+/// The number of values of text and set tags that are read between two checks of `BATCH_BYTES`.
 const SLICE_VALUES: usize = 256;
 
 /// Up to this many members of a shard, only the pages with their identifiers are read.
 const FEW_MEMBERS: u64 = 4_096;
 
-/// More than the IPC framing of a batch of OneIDs, including its validity bitmap.
+/// Spare capacity for encoding a batch, which exceeds the IPC framing and validity bitmap of a
+/// batch of OneIDs.
 const FRAMING_BYTES: usize = PACKED_BATCH_PEOPLE / 4;
 
 /// Which members to list, and which columns to include for each.
 #[derive(Debug, Clone, Default)]
 pub struct MembersOf {
-    /// Slots of the plan's tags.
+    /// The slots of the plan's tags whose values are included.
     pub slots: Vec<usize>,
-    /// Identifier types.
+    /// The identifier types whose values are included.
     pub identifiers: Vec<String>,
-    /// If not empty, people without an identifier that ends with it may be omitted.
+    /// If this is not empty, people who have no identifier that ends with it may be omitted.
     pub identifier_suffix: String,
     /// Only people after this one.
     pub after: Option<OneId>,
-    /// Whether batches without tags and identifiers may be packed.
+    /// Whether batches without tags and identifiers may use the packed encoding of OneIDs.
     pub packed: bool,
 }
 
@@ -89,7 +90,7 @@ struct Sending {
     sets: VecDeque<OrdinalSet>,
     /// The lowest ordinal that was not sent.
     next: u32,
-    /// The people below `next` who did not fit the last batch.
+    /// The people below `next` who did not fit into the previous batch.
     deferred: Vec<u32>,
     /// The number of people whose tags are read at a time.
     slice_people: usize,
@@ -101,7 +102,7 @@ struct Sending {
 /// Evaluates the plan's one predicate over one shard, then sends its members, at least one batch.
 ///
 /// # Errors
-/// See [`Error`]: those of the evaluation come before the first batch.
+/// See [`Error`]. Errors of the evaluation are returned before the first batch.
 pub async fn members(
     pool: Arc<Pool>,
     threads: Arc<SqlThreads>,
@@ -205,7 +206,7 @@ fn tag_readers(target: &Target, slots: &[usize]) -> Result<TagReaders> {
     slots.iter().map(reader).collect()
 }
 
-/// A reader for the people of `sets` from ordinal `first` on.
+/// Opens a reader of identifiers for the people of `sets` from ordinal `first` on.
 async fn open_identities(
     snapshot: &Snapshot,
     blocks: &BlockReader,
@@ -304,7 +305,7 @@ fn encoded(batch: &RecordBatch) -> Result<Bytes> {
     Ok(Bytes::from(writer.into_inner()?))
 }
 
-/// The tags of as many of the first `ordinals` as fit a batch.
+/// The tag columns for as many leading `ordinals` as fit into a batch.
 fn fitting_columns(
     tags: &TagReaders,
     schema: &Schema,
@@ -343,7 +344,7 @@ fn tag_columns(tags: &TagReaders, schema: &Schema, ordinals: &[u32]) -> Result<V
     columns.collect()
 }
 
-/// One column per type, and the reader for the next batch.
+/// One list column per identifier type, and the reader for the next batch.
 async fn identifier_columns(
     mut reader: IdentityReader,
     types: Arc<[String]>,

@@ -30,8 +30,8 @@ use super::sql_part::PartStream;
 /// The size of the messages in which a result is returned.
 const PART_BYTES: usize = 1 << 20;
 
-/// Streams the encoded result of `scan`, in parts to be joined. `groups` are the people of
-/// [`Scan::groups`]. Dropping the stream ends the work.
+/// Streams the encoded result of `scan`, in pieces to be concatenated. `groups` are the treated
+/// people and the control group of [`Scan::groups`]. Dropping the stream ends the work.
 pub fn scan_for_model(
     threads: &SqlThreads,
     snapshot: Snapshot,
@@ -94,7 +94,7 @@ async fn run(
     let alive = snapshot.state.people.at(snapshot.index)?;
     let shard = ShardAt {
         shard: snapshot.shard,
-        // No input reads the clock.
+        // The model's input queries never call `now()`.
         as_of: AsOf(0),
         tables: Vec::new(),
         people: Arc::new(EnginePeople::new(alive.clone(), Vec::new())),
@@ -145,8 +145,9 @@ async fn run(
     Ok(scanner.finish()?)
 }
 
-/// The tables of one input, each with the value of its rank column before which it is read. The
-/// inputs of a derived table get the values of the sources of their names.
+/// The tables that one input query of a model reads, each with its limit: the value of its rank
+/// column before which rows are read. The stored tables behind a derived table get the limits of
+/// the `sources` with their names.
 fn source_tables(
     snapshot: &Snapshot,
     sources: &[(TableSchema, Option<i64>)],
@@ -160,7 +161,7 @@ fn source_tables(
     let mut tables = Vec::with_capacity(sources.len());
     for (schema, before) in sources {
         let mut schema = schema.clone();
-        // The scope may have changed since the model was trained.
+        // The table's key scope may have changed since the model was trained.
         schema.change_stored(&|stored| stored.key_scope = None);
         let mut at = snapshot.table(Arc::new(schema), zone)?;
         keep_undone_rows(&mut at);
@@ -192,7 +193,8 @@ fn cells(column: &ArrayRef) -> Result<Cells<'_>, ArrowError> {
         DataType::Utf8 => return Ok(Cells::Texts(column.as_string::<i32>().iter().collect())),
         DataType::Decimal128(..) => {
             let unscaled = column.as_primitive::<Decimal128Type>().values();
-            // Converting 64 bits is much faster. With a test per value, the compiler does both.
+            // Converting from 64 bits is much faster. With a range check per value, the compiled
+            // code would perform both conversions.
             if unscaled.iter().all(|wide| i64::try_from(*wide).is_ok()) {
                 unscaled.iter().map(|wide| *wide as i64 as f64).collect()
             } else {

@@ -36,8 +36,8 @@ const PEOPLE_AT_FIRST: usize = 256;
 /// The maximum number of people whose rows are read between two checks of the size limit.
 const PEOPLE_AT_A_TIME: usize = 4_096;
 
-/// The most combinations per person that [`DistinctRows`] remembers. Further ones are not
-/// deduplicated.
+/// The maximum number of combinations of origin and identifiers that [`DistinctRows`] remembers per
+/// person. Rows with further ones are not deduplicated.
 const COMBINATIONS_MAX: usize = 64;
 
 /// A person whose rows move.
@@ -67,7 +67,7 @@ pub struct Collect {
     pub known_at: Option<LogIndex>,
 }
 
-/// Rows that move.
+/// The rows that [`collect_rows`] has collected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Moving {
     /// How many of the requested people, counted from the first, have all their rows in the result.
@@ -77,8 +77,8 @@ pub struct Moving {
     pub below: Option<i64>,
     /// Whether these are only the rows added after [`Collect::known_at`]; none was removed since.
     pub only_added: bool,
-    /// (table, Arrow IPC stream): `oneid`, `_seq`, `_origin` (never null), `_ids`, the columns. A
-    /// table comes once for each schema that its rows have.
+    /// (table, Arrow IPC stream) with `oneid`, `_seq`, `_origin` (never null), `_ids` and the
+    /// table's own columns. A table appears once for each schema that its rows have.
     pub tables: Vec<(Name, Vec<u8>)>,
 }
 
@@ -170,7 +170,7 @@ fn rows_after(batch: &RecordBatch, index: LogIndex) -> Result<RecordBatch, Arrow
     filter_record_batch(batch, &later)
 }
 
-/// A table by name.
+/// A table's name and state.
 type Named<'a> = (&'a Name, &'a Arc<TableState>);
 
 /// The selected rows, each batch with the name of its table.
@@ -185,7 +185,7 @@ struct Choice<'a> {
     distinct: Option<DistinctRows>,
     /// Whether any of the leavers is limited to some origins.
     by_origin: bool,
-    /// Only rows that were not yet there at this index.
+    /// If set, only the rows that arrived or moved in after this index are selected.
     added_after: Option<LogIndex>,
 }
 
@@ -282,7 +282,7 @@ impl Choice<'_> {
         self.hidden_only && !BUILT_IN.contains(&table.as_str())
     }
 
-    /// Adds the rows of a batch that move. It has only the wanted columns.
+    /// Adds the rows of `batch` that move to `to`. The batch has only the wanted columns.
     fn choose(
         &mut self,
         name: &Name,
@@ -344,7 +344,8 @@ impl DistinctRows {
         Self(vec![Vec::new(); people])
     }
 
-    /// The rows that repeat no earlier one, of a batch that is laid out as [`Moving`] says.
+    /// The rows of `batch` whose combination of person, origin and `_ids` is new, or cannot be
+    /// compared. The batch has the columns that [`Moving`] describes.
     fn new_rows(
         &mut self,
         people: &FewPeople,

@@ -1,7 +1,8 @@
 //! Writes the sections of a job and shard into pack objects, as they are computed.
 //!
-//! Owns the keys and the layout of packs. A section's ID is its tag's position in the job; the
-//! moments of live tags follow after the last position.
+//! Owns the keys and the layout of packs. A section's ID is its tag's position in the job. The
+//! sections with the row times (`moments`) of live tags of first or last values follow after the
+//! last position.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ pub(super) struct PackWriter<'a> {
     pack_bytes: usize,
     tag_bytes_max: usize,
     open: Option<OpenPack>,
-    /// By position in the job.
+    /// The location and statistics of each added tag, by its position in the job.
     results: BTreeMap<usize, TagSectionResult>,
     /// The key of the first stored pack; empty: there is none yet.
     first_key: String,
@@ -102,7 +103,8 @@ impl<'a> PackWriter<'a> {
         Ok(())
     }
 
-    /// Where the added tags at `positions` can be read from the store.
+    /// The locations in the store of the added tags at `positions`. It first stores the open pack,
+    /// so that they can be read.
     ///
     /// # Errors
     /// If the object store fails.

@@ -20,7 +20,7 @@ pub struct PersonSets {
     pub holds: Vec<Result<bool, String>>,
     /// The value of each tag slot as text, if values were requested.
     pub values: Vec<Option<String>>,
-    /// By tag slot, the strings of each set whose text cannot be split at `;`.
+    /// (tag slot, elements) for each value of a set tag whose text form cannot be split at `;`.
     pub ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
@@ -80,7 +80,8 @@ pub fn person_sets(
     Ok(answer)
 }
 
-/// The strings of a set whose text cannot be split at `;`.
+/// The elements of a set value, if one is empty or contains `;`, so that its text form cannot be
+/// split again.
 fn ambiguous_set(value: Value) -> Option<Vec<String>> {
     let is_ambiguous = |one: &String| one.is_empty() || one.contains(';');
     match value {

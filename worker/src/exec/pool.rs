@@ -59,11 +59,11 @@ impl Pool {
         self.threads.len()
     }
 
-    /// Runs every piece, and returns the results in the same order. If the future is dropped, the
-    /// pieces that have not started are skipped.
+    /// Runs all `pieces` of work on the pool, and returns their results in the same order. If the
+    /// future is dropped, the pieces that have not started are skipped.
     ///
     /// # Errors
-    /// [`BrokenOff`] where a piece panicked.
+    /// [`BrokenOff`] if a piece panicked.
     pub async fn run<T, F>(&self, pieces: Vec<F>) -> Result<Vec<T>, BrokenOff>
     where
         T: Send + 'static,
@@ -85,10 +85,10 @@ impl Pool {
         Ok(results)
     }
 
-    /// Computes one piece.
+    /// Runs one piece of work on the pool.
     ///
     /// # Errors
-    /// [`BrokenOff`] where it panicked.
+    /// [`BrokenOff`] if it panicked.
     pub async fn run_one<T, F>(&self, piece: F) -> Result<T, BrokenOff>
     where
         T: Send + 'static,

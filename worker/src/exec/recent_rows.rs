@@ -26,7 +26,8 @@ use super::snapshot::Snapshot;
 /// A person with more rows than this in one section is scanned instead of read into memory.
 const SECTION_ROWS_MAX: usize = 2_048;
 
-/// Tasks that share the sections of a table, and the sections that each reads concurrently.
+/// The maximum number of tasks that read a table's sections, and the number of sections that each
+/// task reads concurrently.
 const TASKS: usize = 4;
 const CONCURRENT_SECTIONS: usize = 4;
 
@@ -41,7 +42,7 @@ pub struct Recent {
     pub limit: usize,
     /// Only rows that are older than this.
     pub before: Option<RowPosition>,
-    /// Whether the expired rows in the trash count too.
+    /// Whether to include expired rows that can still be restored from the trash.
     pub includes_trash: bool,
 }
 
@@ -105,9 +106,9 @@ pub async fn person_lines(
     Ok(threads.run(lines).await??)
 }
 
-/// The table with the person's stored rows in place of its runs. `None` if there are too many
-/// rows, a page index is missing or a read fails: the scan of the runs then handles the rows or
-/// reports the error.
+/// The table with the person's stored rows in place of its runs. `None` if the table needs the
+/// rows' identifiers, there are too many rows, a page index is missing or a read fails: the scan of
+/// the runs then handles the rows or reports the error.
 async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Option<TableAt> {
     if table.needs_identifiers() {
         return None;
@@ -128,7 +129,7 @@ async fn in_memory(blocks: &BlockReader, table: &TableAt, person: OneId) -> Opti
     // Waking a thread takes as long as reading a few sections.
     let share = files.len().div_ceil(TASKS).max(CONCURRENT_SECTIONS);
     let mut tasks = Vec::new();
-    // This task reads the last share itself.
+    // This task reads the remaining sections itself.
     while files.len() > share {
         let own = files.drain(..share).collect();
         let read = stored_rows(own, Arc::clone(&shared), oneid);
@@ -225,7 +226,8 @@ async fn many_rows(
     Box::new(reader.build().ok()?).try_collect().await.ok()
 }
 
-/// The columns of a person's rows that need not be read, which saves decompressing a page of each.
+/// The columns of a person's rows that are constant or not needed, built without reading them. That
+/// saves decompressing a page of each.
 fn known_columns<'t>(
     section: &SectionMeta,
     table: &'t TableAt,
@@ -235,7 +237,7 @@ fn known_columns<'t>(
     let [oneid, _seq, from, origin, _identifiers] = HIDDEN_COLUMNS;
     let mut known: Vec<(&str, ArrayRef)> =
         vec![(oneid, Arc::new(Int64Array::from_value(person, rows)))];
-    // `_origin` only decides which rows have left.
+    // `_origin` is only needed to decide which rows have moved to another person.
     for (name, is_null) in [
         (from, section.from.is_none()),
         (origin, table.departed.is_empty()),

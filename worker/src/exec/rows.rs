@@ -21,15 +21,16 @@ use super::tally::Tallied;
 use super::units::{Target, spread};
 use super::unknown::unknown_values;
 
-/// Typical memory of one part of a shard while its rows are read, and for each subquery in it.
+/// The typical memory of one part of a shard while its rows are read, and the additional memory per
+/// subquery.
 const PART_BYTES: usize = 6 << 20;
 const QUERY_BYTES: usize = 1 << 20;
 
 /// The result of a row subquery for one person.
 pub type Answered = Result<Value, EvalError>;
 
-/// Finds the target's people who match each leaf with a row subquery. With `keys`, it also bins
-/// people by their keys, for counting. `shards` is the number of targets that are read
+/// Finds the target's people who match each leaf condition that has a row subquery. With `keys`, it
+/// also bins people by that key, for a histogram. `shards` is the number of targets that are read
 /// concurrently. Dropping the future ends the work.
 ///
 /// # Errors
@@ -87,9 +88,9 @@ async fn fill_among(
     Ok(found.await??)
 }
 
-/// Into how many parts each of `shards` is divided, so that all threads have work. There are two
-/// parts per thread, because the people who came first usually have the most rows, unless they
-/// would use more than a quarter of the SQL memory.
+/// Into how many parts each shard is divided when `shards` of them are read, so that all threads
+/// have work. With fewer shards than threads, there are two parts per thread, because the oldest
+/// people usually have the most rows. The parts may use at most a quarter of the SQL memory.
 pub(super) fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 {
     if shards >= threads.threads() {
         return 1;
@@ -99,7 +100,8 @@ pub(super) fn parts(threads: &SqlThreads, plan: &RowPlan, shards: usize) -> u32 
     (affordable.min(2 * threads.threads()) / shards.max(1)).max(1) as u32
 }
 
-/// Counts the people of the targets' one set by their paths: see [`KeyCuts::paths`].
+/// Counts the people who match the plan's one predicate by their paths of events: see
+/// [`KeyCuts::paths`].
 ///
 /// # Errors
 /// See [`super::Error`].
@@ -121,7 +123,7 @@ pub async fn count_paths(
     Ok(Tallied { tally, warnings })
 }
 
-/// The people of the target's one set.
+/// The living people in the target's row scope who match the plan's one predicate.
 pub(super) async fn audience(pool: &Pool, target: &Arc<Target>) -> Result<AliveView> {
     let snapshot = target.snapshot();
     let people = snapshot.state.people.at(snapshot.index)?;

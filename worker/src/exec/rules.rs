@@ -1,5 +1,6 @@
-//! Tags of rules: conditions in the segment language, of which the first that holds gives the
-//! value. A lookalike tag has one such condition, whose people get their scores.
+//! Computes rule tags. A rule is a condition in the segment language, and the first that holds
+//! gives the value. A lookalike tag has one such condition, and the people who match it get their
+//! scores.
 
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use super::rows::fill;
 use super::run_tags::{self, Computed};
 use super::snapshot::Snapshot;
 
-/// Computes a tag of rules over one shard; `sections` are those of the tags that they read.
+/// Computes a rule tag over one shard. `sections` are those of the tags that its conditions read.
 ///
 /// # Errors
 /// See [`Error`].
@@ -74,13 +75,14 @@ fn score(view: &ShardView, model: &Model, format: SectionFormat) -> Result<Compu
 
 /// The first rule that holds for each person.
 struct Matches {
-    /// By chunk: the people of all rules but the last, which usually takes everyone else.
+    /// By chunk: the people who match a rule before the last. The last rule usually matches
+    /// everyone else.
     earlier: Vec<ChunkSet>,
-    /// By ordinal: the number of the rule, for those people.
+    /// By ordinal: the position of the first matching rule, for the people in `earlier`.
     numbers: Vec<u16>,
-    /// By chunk: the people of the last rule.
+    /// By chunk: the people who match only the last rule.
     last: Vec<ChunkSet>,
-    /// By rule: whether it is the first for anyone.
+    /// By rule: whether it is the first match of any person.
     is_used: Vec<bool>,
     /// The number of people for whom several rules hold.
     overlapping: u64,
@@ -151,13 +153,14 @@ impl Matches {
         Ok(matches)
     }
 
-    /// The section with `values`, one for each rule.
+    /// Encodes the section in which each person has the value of their first rule. `values` has one
+    /// for each rule.
     fn encode(
         self,
         values: &[&Value],
         mut builder: SectionBuilder,
     ) -> Result<EncodedSection, section::Error> {
-        // The last rule gets the first code, which costs nothing to write.
+        // The last rule's value gets the first dictionary code, which costs nothing to write.
         let mut raws = vec![0; values.len()];
         for rule in (0..values.len()).rev().filter(|rule| self.is_used[*rule]) {
             match builder.raw_of(values[rule]) {

@@ -273,7 +273,8 @@ fn only(people: &Arc<FewPeople>, columns: &SchemaDescriptor) -> RowFilter {
     RowFilter::new(vec![Box::new(ArrowPredicateFn::new(oneid, theirs))])
 }
 
-/// The row groups that have these rows of the section, and the rows within them.
+/// The Parquet row groups that contain `rows` of the section, and the selection of those rows
+/// within them.
 pub(super) fn groups_with(
     parquet: &ParquetMetaData,
     rows: &Range<usize>,
@@ -295,7 +296,8 @@ pub(super) fn groups_with(
     (groups, (!rows.is_empty()).then(selection))
 }
 
-/// The row groups that may hold wanted people, and their rows in such pages; `None`: all rows.
+/// The row groups that may hold wanted people, and a selection of the pages in them that may;
+/// `None` selects all their rows.
 fn pages(footer: &ArrowReaderMetadata, wanted: Wanted<'_>) -> (Vec<usize>, Option<RowSelection>) {
     let (parquet, mut columns) = (footer.metadata(), footer.parquet_schema().columns().iter());
     let column = columns.position(|column| column.name() == "oneid");

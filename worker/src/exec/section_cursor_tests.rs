@@ -12,7 +12,7 @@ use tagma_store::Store;
 use super::*;
 use crate::testing::orders;
 
-/// Two row groups, each of several pages.
+/// Enough people for two row groups, each of several pages.
 const PEOPLE: i64 = 200_000;
 
 /// A run of orders, given in the order of their people.

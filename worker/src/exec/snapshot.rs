@@ -20,8 +20,9 @@ use super::live::{CachedSections, live_sections};
 use crate::shard::ShardState;
 use crate::tags::{Access, ReadKind, Tags};
 
-/// A plan with more tags maps their sections: together they may not fit into memory, and they would
-/// evict the sections that counts use.
+/// The maximum number of tags whose sections a plan loads into the cache. With more, they are
+/// memory-mapped: together they may not fit into memory, and they would evict the sections that
+/// counts use.
 const LOADED_TAGS_MAX: usize = 64;
 
 /// Why a table cannot be read.
@@ -30,7 +31,7 @@ pub enum TableError {
     /// The worker does not know the table's time zone.
     #[error("unknown time zone")]
     Zone(#[from] TimeError),
-    /// It was deleted after the index that is read.
+    /// The table was deleted after the index that is read.
     #[error(
         "table `{table}` was deleted at index {at}: use a later index, and run the tags that read \
          it again"
@@ -50,7 +51,7 @@ impl TableError {
     }
 }
 
-/// What a version key names.
+/// The tag version that a request names: a stored section, or a live tag that must be updated.
 enum Version {
     Stored(Option<Arc<TagSection>>),
     Live,
@@ -71,7 +72,7 @@ impl Snapshot {
     /// The sections of `slots`; `manifests[slot]` is empty for a tag that was never published.
     ///
     /// # Errors
-    /// `Request` if the two slices differ in length, `Tag` if a version cannot be read.
+    /// `Request` if the two slices differ in length; otherwise as [`Self::section`].
     pub async fn sections(
         &self,
         tags: &Tags,
@@ -82,8 +83,8 @@ impl Snapshot {
             .await
     }
 
-    /// Like [`Self::sections`], with a given access to stored sections and kind of read of live
-    /// ones.
+    /// Like [`Self::sections`]. `access` says how stored sections are opened, and `kind` which
+    /// values of live tags are needed.
     ///
     /// # Errors
     /// As [`Self::sections`].
@@ -123,7 +124,7 @@ impl Snapshot {
             }
         }
         if !live.is_empty() {
-            // Together, so that they share the rows of the changed people.
+            // Live tags are updated together, so that they share the rows of the changed people.
             let named = |slot: &usize| (&slots[*slot].name, manifests[*slot].as_str());
             let wanted: Vec<_> = live.iter().map(named).collect();
             let updated = live_sections(self, tags, &wanted, kind).await?;
@@ -161,7 +162,7 @@ impl Snapshot {
         Ok(Version::Stored(section.await?))
     }
 
-    /// A table as the snapshot has it; `default` is the zone of one that names none.
+    /// A table as the snapshot has it. `default` is the time zone to use if it declares none.
     ///
     /// # Errors
     /// The zone is unknown, or the table was deleted after the index of the snapshot.
@@ -251,7 +252,7 @@ impl Snapshot {
         })
     }
 
-    /// A table's rows in memory that came with the entries after one index and up to another.
+    /// A table's unflushed rows from the log entries after `after` and up to `through`.
     pub(super) fn hot_batches<'a>(
         &'a self,
         table: &Name,

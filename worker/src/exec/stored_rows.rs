@@ -68,7 +68,8 @@ pub(super) fn there(
     }
 }
 
-/// The named columns alone. Rows that were written before a column existed do not have it.
+/// Projects `batch` to those of `names` that it has. Rows that were written before a column existed
+/// lack it.
 pub(super) fn project(batch: &RecordBatch, names: &[&str]) -> Result<RecordBatch, ArrowError> {
     let fields = batch.schema_ref().fields();
     let places = names.iter().filter_map(|name| Some(fields.find(name)?.0));

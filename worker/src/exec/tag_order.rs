@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use tagma_core::schema::Name;
 
-/// Positions of `names` in stages: a tag is in the first stage after those of the tags that it
-/// reads. `reads` has those names for each tag; its own name means its last published version.
+/// Divides the positions of `names` into stages: a tag is in the first stage after those of the
+/// tags that it reads. `reads` has the names that each tag reads; its own name means its last
+/// published version.
 ///
 /// # Errors
 /// The tags of a dependency cycle, with the first one repeated at the end.
@@ -52,7 +53,8 @@ fn circle(left: &[usize], waits_for: impl Fn(usize, usize) -> bool) -> std::vec:
 mod tests {
     use super::*;
 
-    /// Tags as `name: names that it reads`.
+    /// Orders tags that are given as (name, names that it reads). Returns the stages, or a cycle,
+    /// as text.
     fn ordered(tags: &[(&str, &[&str])]) -> Result<String, String> {
         let names: Vec<Name> = tags
             .iter()

@@ -30,9 +30,10 @@ pub struct Tallied {
 struct Query {
     spec: TallySpec,
     tallier: Tallier,
-    /// Per tag of the spec; empty unless the first set is all living people.
+    /// For each tag of the spec, the grouping under which its [`Baseline`] is cached. Empty unless
+    /// the first set is all living people.
     groupings: Vec<Option<Arc<HashedGrouping>>>,
-    /// Per shard and entry of `groupings`.
+    /// The cached baseline counts, by shard and then by position in `groupings`.
     baselines: BTreeMap<ShardId, Vec<Option<Arc<Baseline>>>>,
 }
 
@@ -40,7 +41,7 @@ struct Query {
 /// the whole population. `manifests` are those of the plan's tags.
 ///
 /// # Errors
-/// See [`Error`]; the first in order of shards and chunks.
+/// See [`Error`]. Of several errors, that of the first shard and chunk is returned.
 pub async fn tally(
     pool: &Pool,
     tags: &Arc<Tags>,
@@ -125,7 +126,7 @@ impl Query {
         self.baselines.get(&shard).map_or(&[], Vec::as_slice)
     }
 
-    /// Adds up the units of one shard, and keeps the baselines that were counted.
+    /// Adds up the counts of one shard's units of work, and caches the newly counted baselines.
     fn finish(&self, tags: &Tags, target: &Target, units: Vec<Counts>) -> Result<Tally> {
         let mut units = units.into_iter();
         let Some(mut counts) = units.next() else {

@@ -54,8 +54,8 @@ pub struct UndoneLoad {
 /// One page of the people who may need repair.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Unsettled {
-    /// Living people whose remaining rows and identifiers are no longer all linked, or who have an
-    /// identifier that the load attached. Ascending.
+    /// Living people whose remaining rows and identifiers may no longer all be linked, or who have
+    /// an identifier that the load attached. Ascending.
     pub people: Vec<OneId>,
     /// People who are no longer alive. If they were merged, the survivor must be examined.
     pub merged: Vec<OneId>,
@@ -102,7 +102,8 @@ pub async fn unsettled(
         seen.look(snapshot, blocks, (IDENTITIES, &**identities))
             .await?;
     }
-    // Other rows rarely name such an identifier, and the leader reads these people's rows anyway.
+    // Such a person is reported without reading their other rows: those rarely name an identifier
+    // from the load, and the leader reads them anyway.
     found.people = seen.take(|person| person.has_identifier_from(undone));
     for (name, table) in &snapshot.state.tables {
         if ![IDENTITIES, MERGES].contains(&name.as_str()) {
@@ -116,7 +117,7 @@ pub async fn unsettled(
     Ok(found)
 }
 
-/// The number of people that one call examines, in a shard with so many rows and people.
+/// The number of people that one call examines, given the shard's numbers of rows and people.
 fn page_size(rows: u64, people: u64) -> usize {
     let fitting = ROWS * people / rows.max(1);
     let fitting = usize::try_from(fitting).unwrap_or(usize::MAX);
@@ -141,7 +142,7 @@ async fn had_rows(
     let table = snapshot.state.tables.get(wanted.table.as_str());
     let table = table.cloned().unwrap_or_default();
     let before = LogIndex(undone.at.0.saturating_sub(1));
-    // A deletion covers every row of the table, also those of streams.
+    // If the undo is the deletion of the table, it covers every row, also those of streams.
     let is_deletion = snapshot.state.deleted.hidden_at(&wanted.table) == undone.at;
     let choose = |batch: RecordBatch| -> Result<Vec<i64>, ArrowError> {
         let batch = there(&snapshot.state, &wanted.table, batch, before)?;
@@ -231,7 +232,7 @@ impl Person {
         *known = told.max(*known);
     }
 
-    /// Whether a row of the load attached one of its identifiers.
+    /// Whether a row of the load attached an identifier that is still bound to the person.
     fn has_identifier_from(&self, load: &RetractedLoad) -> bool {
         let mut identifiers = self.identifiers.values();
         identifiers.any(|(seq, is_its)| *is_its && load.has(*seq))

@@ -1,6 +1,6 @@
 //! Units of work: chunk ranges of shards, spread over the pool.
 //!
-//! Owns their size and that a shard's program is compiled once, by the first unit that needs it.
+//! Owns their size, and compiles a shard's program once, in the first unit that needs it.
 
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -49,7 +49,7 @@ impl Target {
         }
     }
 
-    /// Sets the people who match the leaves with row subqueries.
+    /// Sets the people who match the leaf conditions that have row subqueries.
     pub fn with_rows(self, rows: RowLeaves) -> Self {
         let rows = Arc::new(rows);
         Self { rows, ..self }
@@ -76,7 +76,7 @@ impl Target {
         self.row_scope.clone()
     }
 
-    /// The leaves with row subqueries, and the people who match them.
+    /// The leaf conditions that have row subqueries, and the people who match them.
     pub fn rows(&self) -> &Arc<RowLeaves> {
         &self.rows
     }
@@ -86,7 +86,7 @@ impl Target {
         &self.snapshot
     }
 
-    /// The sections by slot.
+    /// The sections of the plan's tags, by slot.
     pub fn sections(&self) -> &Sections {
         &self.sections
     }
@@ -96,8 +96,8 @@ impl Target {
         &self.plan
     }
 
-    /// The view that the people of a lookup share. Single people are evaluated from the predicates
-    /// as they are, so none of them is compiled.
+    /// The view of the shard that the people of a lookup share. A single person is evaluated
+    /// directly from the predicates, so none of them is compiled.
     pub(super) fn person_view(&self) -> Result<&ShardView> {
         if let Some(view) = self.person_view.get() {
             return Ok(view);
@@ -139,7 +139,8 @@ impl Target {
     }
 }
 
-/// Evaluates every target in units; the results by target, then by chunks, ascending.
+/// Evaluates every target in units of work on the pool. The results are ordered by target, then by
+/// chunk.
 ///
 /// # Errors
 /// The error of the first unit that fails.
@@ -173,7 +174,7 @@ where
     let (mut units, mut owners) = (Vec::new(), Vec::new());
     for (owner, target) in targets.iter().enumerate() {
         let end = chunks(target);
-        // Ends with the shard's last unit.
+        // The span ends with the shard's last unit of work.
         let span = Arc::new(shard_span("shard.evaluate", target.snapshot.shard));
         for start in (0..end).step_by(size as usize) {
             let (target, evaluate) = (Arc::clone(target), evaluate.clone());

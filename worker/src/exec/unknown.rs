@@ -15,7 +15,7 @@ use super::units::Target;
 
 type Named = BTreeSet<(usize, String)>;
 
-/// The warnings, sorted.
+/// A warning for each value in the plan that none of the targets has, sorted.
 pub(super) fn unknown_values(targets: &[Arc<Target>]) -> Result<Vec<Warning>> {
     let Some(first) = targets.first() else {
         return Ok(Vec::new());

@@ -70,7 +70,7 @@ impl Connections {
             .collect()
     }
 
-    /// The channel with this number; `None` if that node is no longer a coordinator.
+    /// The channel to the coordinator with this number; `None` if it is no longer a coordinator.
     pub(super) fn channel(&self, number: usize) -> Option<GrpcChannel> {
         let known = self.known.lock();
         known.lines.get(&number).map(|line| line.channel.clone())

@@ -36,7 +36,8 @@ pub(super) fn invalid(message: impl Into<String>) -> Status {
     })
 }
 
-/// The cluster and the index that every request names.
+/// Builds the fields that reads share: the cluster, the index, the index of the last erasure or
+/// expiry, and the deadline.
 pub(super) fn address(
     (cluster_id, log_index): (String, u64),
     removed_log_index: u64,
@@ -120,7 +121,7 @@ pub(super) fn sets(person: PersonSets) -> pb::PersonSets {
     }
 }
 
-/// The newest rows of a table.
+/// Converts a person's newest rows of one table to the wire type.
 pub(super) fn recent_rows(rows: Vec<RecentRow>) -> pb::RecentRows {
     let rows = rows.into_iter().map(|row| {
         let values = row
@@ -155,7 +156,7 @@ pub(super) fn part_of(request: pb::SqlPartRequest) -> Result<PartOf, Status> {
             query: request.query,
             number: request.part,
             checksum: request.checksum,
-            // Only the coordinator needs these fields; a single shard ignores them.
+            // Only the coordinator uses the next three fields; a single shard ignores them.
             of_people: true,
             is_full_scan: false,
             reads_tags: BTreeSet::new(),

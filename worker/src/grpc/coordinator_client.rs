@@ -32,7 +32,8 @@ use crate::agent::{
 
 /// The timeout of a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The timeout of a call that writes a log entry. After it, the outcome is unknown.
+/// The timeout of a call that writes a log entry or syncs the archive. After it, the outcome is
+/// unknown.
 const ENTRY_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for listing the declared tables, or for starting a tail.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);

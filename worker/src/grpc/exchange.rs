@@ -20,7 +20,8 @@ use crate::service::{
     ExchangeServer, GatherError, GatheredRows, PartReader, Peers, ShardLocation, from_ipc,
 };
 
-/// The exchange of the worker at `address`, which reaches other workers through `connector`.
+/// The distributed SQL service of the worker at `address`, which reaches other workers through
+/// `connector`.
 pub fn exchange_service(
     worker: &WorkerHandle,
     address: &str,
@@ -48,7 +49,8 @@ pub fn exchange_service(
 #[derive(Debug)]
 struct ShardParts {
     shards: Peers,
-    /// Opening a local shard takes locks that lookups need, so it must not wait for a SQL thread.
+    /// The I/O runtime on which shards are opened. Opening a local shard takes locks that lookups
+    /// need, so it must not wait for a SQL thread.
     runtime: Handle,
 }
 

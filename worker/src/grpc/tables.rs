@@ -50,7 +50,7 @@ pub(super) fn schema(table: pb::Table) -> Result<TableSchema, String> {
         derivation: None,
         next_file: None,
     };
-    // An array table has no stored rows.
+    // A child table that is derived from an array column of its parent has no stored rows.
     if let Some(parent) = table.parent.filter(|parent| parent.array.is_empty()) {
         let key = parent.columns.iter().map(|column| name(column));
         schema.parent = Some(Parent {

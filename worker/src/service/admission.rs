@@ -15,14 +15,15 @@ use crate::agent::Slot;
 use crate::exec::Snapshot;
 use crate::shard::{Shard, Status};
 
-/// The fields that every request has.
+/// The fields that reads and tag runs share: the cluster, the indexes and the deadline.
 #[derive(Debug, Clone)]
 pub struct Address {
     /// Name of the cluster.
     pub cluster_id: String,
     /// The index to read at.
     pub index: LogIndex,
-    /// The last entry that changed the results at every index, which the shard must have applied.
+    /// The index of the last erasure or expiry of rows. These change the results at every index, so
+    /// the shard must have applied it.
     pub removed: LogIndex,
     /// The request's deadline.
     pub deadline: Instant,
@@ -91,7 +92,7 @@ fn is_near(own: ShardEpoch, asked: ShardEpoch) -> bool {
     own.0.abs_diff(asked.0) <= 1
 }
 
-/// Waits until the shard has applied the index and the last removal.
+/// Waits until the shard has applied the requested index and the last erasure or expiry.
 async fn reach(shard: &Shard, address: &Address) -> Result<()> {
     let index = address.index.max(address.removed);
     if shard.state().applied >= index {

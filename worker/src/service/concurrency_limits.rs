@@ -15,11 +15,12 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 /// Role of this node in metrics.
 const ROLE: &str = "worker";
 
-/// Row collections and tag runs read many runs at once, with buffers that no pool accounts for.
-/// Each may work on one shard per this amount of compaction memory, which follows the budget.
+/// Row collections and tag runs read many runs concurrently, with buffers that no memory pool
+/// accounts for. Each kind may therefore work on one shard per this amount of compaction memory,
+/// which scales with the worker's memory.
 const SHARD_SCAN_BYTES: usize = 48 * 1024 * 1024;
 
-/// The run that has the spare permit gets this many times less memory for its sections.
+/// A tag run that uses the spare permit gets its share of memory and threads divided by this.
 const SPARE_MEMORY_DIVISOR: usize = 4;
 
 /// The admission control for each class of requests.
@@ -28,7 +29,7 @@ pub struct Gates {
     pub(super) counts: Gate,
     /// Counts by value, and member lists until their stream starts.
     pub(super) insights: Gate,
-    /// Requests of either class that scan all people's rows. They already hold that class's permit.
+    /// Counts and insights that scan all people's rows. They hold their own class's permit too.
     pub(super) rows: Gate,
     /// Permits to collect the rows that move out of one shard.
     pub(super) collections: Semaphore,
@@ -55,8 +56,9 @@ impl Gates {
     }
 }
 
-/// Limits the shards whose tags are computed concurrently. One run can have as many permits as
-/// there are regular ones, so a run that never ends leaves one for all others.
+/// Limits the number of shards whose tags are computed concurrently. One tag run can hold as many
+/// permits as there are regular ones, and there is one spare, so a run that never ends leaves a
+/// permit for all others.
 pub(super) struct TagRunPermits {
     shards: usize,
     regular: Semaphore,
@@ -64,7 +66,7 @@ pub(super) struct TagRunPermits {
     by_run: Mutex<BTreeMap<JobId, Weak<Semaphore>>>,
 }
 
-/// Lets a run compute one shard.
+/// A permit for a tag run to compute one shard.
 pub(super) struct TagRunPermit<'a> {
     /// Into how many shares the worker's SQL threads and memory are divided for this shard.
     pub(super) shares: usize,

@@ -13,10 +13,10 @@ use super::admission::Address;
 use super::error::{Error, Result};
 use crate::exec::{self, JobOf, Pack};
 
-/// A tag run over one shard.
+/// A request to run tags over one shard.
 #[derive(Debug, Clone)]
 pub struct RunTags {
-    /// Cluster, the job's index, deadline.
+    /// The cluster, the index at which the tags are computed, and the deadline.
     pub address: Address,
     /// The shard.
     pub shard: (ShardId, ShardEpoch),
@@ -28,7 +28,7 @@ pub struct RunTags {
     pub spec: Bytes,
     /// The manifest key of each published tag in the spec; empty if it was never published.
     pub tag_manifests: Vec<String>,
-    /// Feature level of the log, which selects the format of the sections.
+    /// The cluster's feature level, which selects the format of the tag sections.
     pub feature_level: u32,
 }
 
@@ -44,7 +44,7 @@ impl Service {
                 "each published tag must have exactly one manifest",
             ));
         }
-        // Replicas run no job.
+        // Only owners run tags, so replicas get no share of the threads and memory.
         let owned = self
             .owned
             .open()

@@ -21,7 +21,7 @@ impl HeldPeople {
     /// Replaces each reference to a list in `sets` with the list's people.
     ///
     /// # Errors
-    /// [`Error::PeopleMissing`].
+    /// [`Error::PeopleMissing`] if a list is not cached.
     pub(super) fn put_into(&self, mut sets: Vec<Predicate>) -> Result<Vec<Predicate>> {
         while let Some(name) = sets.iter().find_map(Predicate::held).map(str::to_owned) {
             let people = self.0.get(&name).ok_or(Error::PeopleMissing)?;

@@ -40,9 +40,9 @@ pub struct Service {
     pub cluster_id: Arc<OnceLock<String>>,
     /// The last contact with a live leader.
     pub contact: Arc<Contact>,
-    /// The shards.
+    /// The shards that this worker holds.
     pub owned: Arc<Owned>,
-    /// Tag versions.
+    /// The cache of tag versions.
     pub tags: Arc<Tags>,
     /// Cached lists of people that queries refer to.
     pub people: Arc<HeldPeople>,

@@ -1,4 +1,4 @@
-//! Decodes plans, and keeps the last few: lookups send the same one in every call of a period.
+//! Decodes plans and caches the last few, because successive lookups usually send the same one.
 
 use std::sync::Arc;
 
@@ -29,8 +29,8 @@ impl PlanCache {
         }
     }
 
-    /// The plan, with the people of the lists that it names. Such a plan is not cached, because
-    /// lists have their own memory limit.
+    /// Decodes a plan, and inserts the people of the lists that it names. A plan that names a list
+    /// is not cached, because lists have their own memory limit.
     pub(crate) fn decode(&self, encoded: &[u8], lists: &HeldPeople) -> Result<Arc<ShardPlan>> {
         if let Some(plan) = self.plans.get(encoded) {
             return Ok(plan);
@@ -51,7 +51,8 @@ impl PlanCache {
         Ok(plan)
     }
 
-    /// The plan of a person's lines, which is the same for every person.
+    /// Decodes the plan that reads a person's lines of a business event. It is the same for every
+    /// person.
     pub(crate) fn decode_lines(&self, encoded: &[u8]) -> Result<Arc<LinePlan>, codec::Error> {
         if let Some(plan) = self.line_plans.get(encoded) {
             return Ok(plan);
@@ -62,7 +63,8 @@ impl PlanCache {
         Ok(plan)
     }
 
-    /// Drops all plans, whose literals may be a person's values.
+    /// Drops all plans. A purge needs this, because their literals may be an erased person's
+    /// values.
     pub(super) fn clear(&self) {
         self.plans.clear();
         self.line_plans.clear();

@@ -38,7 +38,7 @@ impl Service {
         })
     }
 
-    /// Cleans the caches at the end of each purge. Only owners get its requests, but replicas and
+    /// Cleans the caches at the end of each purge. Not every worker gets a purge's requests, but
     /// former holders of a shard have served queries too.
     pub(crate) async fn follow_purges(
         self: Arc<Self>,

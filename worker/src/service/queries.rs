@@ -32,7 +32,7 @@ const PEOPLE_AT_ONCE: usize = 32;
 /// another one would cost about as much.
 const INLINE_VALUES_MAX: usize = 512;
 
-/// A plan over shards.
+/// A request to evaluate a plan over some shards.
 #[derive(Debug, Clone)]
 pub struct Read {
     /// Cluster, index, deadline.
@@ -107,7 +107,7 @@ impl Service {
         Ok(exec::members(pool, threads, shard, target, of).await?)
     }
 
-    /// The people of one shard who are in a row scope, which is the plan's one predicate.
+    /// The people of one shard who match the plan's one predicate, such as a row scope.
     pub(super) async fn ordinals(&self, read: Read) -> Result<OrdinalSet> {
         let target = only(self.targets(&read, ReadKind::Scan).await?)?;
         self.row_scope(&read, target).await
@@ -121,7 +121,8 @@ impl Service {
             parts.await?.iter().for_each(|part| people.or(part));
             Ok(people)
         };
-        // An evaluation error quotes values, which the scope's holder may not be allowed to see.
+        // An evaluation error quotes values, which a caller with a row scope may not be allowed to
+        // see.
         evaluated.await.map_err(|error: Error| match error.kind() {
             ErrorKind::Invalid => {
                 Error::Request("your row scope cannot be evaluated: ask an admin to correct it")
@@ -281,12 +282,13 @@ impl Service {
         }
         let snapshot = self.admit(&address, shard).await?;
         let blocks = self.threads.sql().reader().clone();
-        // One person's identity rows are a profile's point read, which must not wait for merges.
+        // A read of one person's identity rows is for a profile, and must not wait for merges.
         let is_built_in = |table: &String| [IDENTITIES, MERGES].contains(&table.as_str());
         let is_point_read = collect.leavers.len() == 1
             && !collect.tables.is_empty()
             && collect.tables.iter().all(is_built_in);
-        // Nor must a read behind a write barrier, of which the cluster has one at a time.
+        // A read with `known_at` needs no permit either: it runs behind a write barrier, of which
+        // the cluster has one at a time.
         let _permit = if is_point_read || collect.known_at.is_some() {
             None
         } else {
@@ -337,7 +339,7 @@ impl Service {
         Ok(self.threads.run(found).await.map_err(exec::Error::from)??)
     }
 
-    /// The targets, limited to the plan's row scope and ready to be evaluated.
+    /// Limits the targets to the plan's row scope, and evaluates their row subqueries.
     async fn answered(
         &self,
         read: &Read,

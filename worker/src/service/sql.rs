@@ -1,4 +1,4 @@
-//! Parts of global SQL queries, and scans of keys and for models.
+//! Parts of global SQL queries, and the scans of keys, of parent and child rows, and for models.
 
 use tagma_core::catalog::codec;
 use tagma_core::job::SqlRowScope;
@@ -42,7 +42,7 @@ impl Service {
         Ok(exec::scan_related(&self.threads, &snapshot, scan).await?)
     }
 
-    /// What a model needs from one shard. `scan` is an encoded [`Scan`].
+    /// Streams the result of a model's scan over one shard. `scan` is an encoded [`Scan`].
     ///
     /// # Errors
     /// See [`Error`].
@@ -75,7 +75,7 @@ impl Service {
         self.ordinals(read).await
     }
 
-    /// The rows of one part over one shard; see [`exec::sql_part`].
+    /// The rows of one part of a global SQL query over one shard; see [`exec::sql_part`].
     ///
     /// # Errors
     /// See [`Error`].

@@ -1,4 +1,4 @@
-//! Defers compaction, repartitioning and splits while a bulk load lasts.
+//! Defers compaction, repartitioning and the splitting off of superseded rows during a bulk load.
 //!
 //! Owns how long they are deferred. Purges and the removal of rows are never deferred.
 
@@ -11,14 +11,15 @@ use super::superseded::WriteLoad;
 /// After this many flushes, a load that never pauses is compacted anyway.
 const DEFERRED_FLUSHES_MAX: u32 = 8;
 
-/// The flushes of a bulk load that maintenance has not caught up with.
+/// Counts the flushes of a bulk load whose deferred maintenance is still to be done.
 #[derive(Debug, Default)]
 pub struct BulkLoad {
     flushes: u32,
 }
 
 impl BulkLoad {
-    /// Records a flush. One that was due by age ends the load.
+    /// Records a flush. One that was triggered by the rows' age, not their size, ends the bulk
+    /// load.
     pub fn record_flush(&mut self, load: WriteLoad, limits: &UpkeepLimits) {
         self.flushes = if load == WriteLoad::Heavy && limits.adapts_to_bulk_loads() {
             self.flushes.saturating_add(1)
@@ -27,13 +28,13 @@ impl BulkLoad {
         };
     }
 
-    /// Records that no deferred work is left. Until then an overdue shard defers nothing, so that
-    /// every table gets its turn between flushes.
+    /// Records that no deferred work is left. Until then, a shard that has reached
+    /// `DEFERRED_FLUSHES_MAX` defers nothing, so that every table gets its turn between flushes.
     pub fn record_catch_up(&mut self) {
         self.flushes = 0;
     }
 
-    /// Whether the work should wait at `now`.
+    /// Whether compaction, repartitioning and splitting should be deferred at `now`.
     pub fn defers(&self, shard: &Shard, now: Instant) -> bool {
         let is_recent = |at: Instant| now.saturating_duration_since(at) < BULK_PAUSE;
         (1..DEFERRED_FLUSHES_MAX).contains(&self.flushes)

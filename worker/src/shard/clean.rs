@@ -28,7 +28,7 @@ const UNUSED_GRACE: Duration = Duration::from_secs(60);
 pub struct Dead {
     since: BTreeMap<String, Instant>,
     listed: Option<Instant>,
-    /// Those that may be deleted before the window ends.
+    /// The replaced objects that may be deleted before the read window ends.
     pub(super) replaced: ReplacedObjects,
 }
 
@@ -99,7 +99,8 @@ pub async fn clean(upkeep: &mut Maintenance, now: Instant) -> Result<usize> {
 /// As [`clean`].
 pub(super) async fn delete_purged(upkeep: &mut Maintenance) -> Result<bool> {
     let answer = Arc::clone(&upkeep.owned.borrow());
-    // An older response may lack a backup that has an older manifest.
+    // A heartbeat response from before the last commit may not show a backup that uses an older
+    // manifest.
     if answer.keep_objects || answer.applied < upkeep.base_since {
         return Ok(false);
     }

@@ -62,8 +62,8 @@ pub(super) async fn commit(upkeep: &mut Maintenance, manifest: ManifestRef) -> R
     }
 }
 
-/// The next heartbeat response whose catalog includes the base. An older one would show an earlier
-/// manifest.
+/// The next heartbeat response whose catalog includes the commit of the base manifest. An older
+/// response would show an earlier manifest.
 async fn next_answer(
     answers: &mut watch::Receiver<Arc<BeatAnswer>>,
     base_since: LogIndex,

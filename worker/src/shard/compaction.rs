@@ -10,7 +10,7 @@
 //!
 //! No output is larger than the maximum run size. A run that is too large to be merged with
 //! another of its size does not count towards its level's limit. Superseded runs are merged only
-//! with each other (ADR 131), and link runs only by `retention`.
+//! with each other (ADR 131), and runs with the identity links of expired rows only by `retention`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -34,8 +34,8 @@ use super::rewrite::{POINTS, delete_on_error, keys, replace_runs};
 /// merge reduces the number of candidates and compaction terminates.
 const FINAL_LEVEL: u8 = u8::MAX;
 
-/// The superseded rows that one compaction merges at most, because the shard's next flush waits for
-/// it: 256 dumps of a chunk.
+/// The maximum number of superseded rows that one compaction merges, because the shard's next flush
+/// waits for it. It equals 256 rows for each person of a chunk.
 const HISTORY_ROWS_MAX: u64 = 1 << 24;
 
 /// Runs to merge.
@@ -55,8 +55,8 @@ pub(super) struct Output<'a> {
     pub(super) superseded_at: Option<LogIndex>,
 }
 
-/// Merges all full levels of one table, in every partition, and returns whether it merged any. It
-/// stops early if a flush becomes due while it waits for memory.
+/// Merges all full levels of one table, in every partition, or else one table's superseded runs.
+/// Returns whether it merged any. It stops early if a flush becomes due while it waits for memory.
 ///
 /// # Errors
 /// See [`Error`]. After any error but `Lost`, the shard is unchanged.
@@ -162,7 +162,8 @@ pub(super) async fn on_blocking_thread<T: Send + 'static>(
     joined.map_err(|source| Error::Panicked { shard, source })?
 }
 
-/// The full levels of the first table that has one, or else the merges of one table's history.
+/// The merges of the first table that has a full level, or else those of one table's superseded
+/// runs.
 fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
     // The margin lets an output be slightly larger than its inputs without being split.
     let input_bytes = (limits.run_bytes - limits.run_bytes / 8) as u64;
@@ -173,7 +174,8 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
         let mut levels: BTreeMap<(Option<Partition>, u8), Vec<&RunMeta>> = BTreeMap::new();
         let runs = table.runs.iter().filter(can_be_merged);
         for run in runs.filter(|run| run.superseded_at.is_none()) {
-            // The months of a converted table are merged.
+            // If a table is no longer partitioned after a conversion, its months are merged
+            // together.
             let by_month = has_months(&table.schema);
             let group = (run.partition.filter(|_| by_month), run.level);
             levels.entry(group).or_default().push(run);
@@ -191,7 +193,7 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
     });
     let history = manifest.tables.iter().map(|table| {
         let hidden = manifest.hidden_rows(&table.schema.name);
-        // A run whose rows may have come back waits for the next split.
+        // A superseded run whose rows may be in effect again waits for the next split.
         let runs = table.runs.iter().filter(can_be_merged).filter(|run| {
             is_superseded(
                 &table.schema,
@@ -209,8 +211,9 @@ fn choose(manifest: &ShardManifest, limits: &UpkeepLimits) -> Vec<Merge> {
         .unwrap_or_default()
 }
 
-/// Each superseded run has its own copy of every unchanged value, so a chunk keeps few of them: a
-/// run is merged with all newer ones once these have as many rows, as in a binary counter.
+/// The due merges of superseded runs. Each such run has its own copy of every unchanged value, so a
+/// chunk keeps few of them: a run is merged with all newer ones once these have as many rows, as in
+/// a binary counter.
 fn history_merges(schema: &TableSchema, mut runs: Vec<&RunMeta>, max_bytes: u64) -> Vec<Merge> {
     let chunk = |run: &RunMeta| run.chunks().filter(|(first, last)| first == last);
     runs.sort_by_key(|run| (chunk(run), Reverse(run.superseded_at)));
@@ -237,7 +240,7 @@ fn history_merges(schema: &TableSchema, mut runs: Vec<&RunMeta>, max_bytes: u64)
     merges
 }
 
-/// How many of the newest runs of a chunk are due to be merged.
+/// How many of a chunk's newest superseded runs are due to be merged.
 fn due_history(newest_first: &[&RunMeta], max_bytes: u64) -> usize {
     let mut newer_rows = 0;
     let mut bytes = 0;

@@ -12,8 +12,8 @@ const COPIES: usize = 3;
 /// Bytes per permit.
 const PERMIT_BYTES: usize = 64 * 1024;
 
-/// Processor cores for each shard that is purged at a time. All shards of a purge start together,
-/// and would otherwise leave no core for queries.
+/// One shard is purged at a time per this many processor cores. All shards of a purge start
+/// together, and would otherwise leave no core for queries.
 const CORES_PER_PURGE: usize = 4;
 
 /// Limits the total size of the runs that are being merged or rewritten. Clones share the limit.

@@ -14,18 +14,19 @@ use tagma_core::journal::DeletionStep;
 use tagma_core::schema::{HIDDEN_COLUMNS, Name};
 use tagma_sql::columns::{numbers, texts};
 
-/// The indexes of the last deletion steps for one name; 0 if there was none.
+/// The deletion history of one table name. An index is 0 if that step never happened.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Steps {
     hidden: LogIndex,
     dropped: LogIndex,
-    /// The tables that have left this name, oldest first.
+    /// The moves of tables away from this name, to the trash or back, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     moves: Vec<TableMove>,
-    /// The generation after the last move, unless a table was dropped since.
+    /// The generation of the table with this name after the last move; `None` if there was no move,
+    /// or a table was dropped since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     generation: Option<LogIndex>,
-    /// Whether the table has moved to this name after `hidden`.
+    /// Whether the table that has this name was moved to it after the index `hidden`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_moved_in: bool,
 }
@@ -35,7 +36,7 @@ struct Steps {
 struct TableMove {
     at: LogIndex,
     to: Name,
-    /// The last drop under the old name before the move.
+    /// The index of the last drop of a table with the old name before the move.
     dropped: LogIndex,
 }
 
@@ -50,7 +51,7 @@ impl DeletedTables {
         self.0.is_empty()
     }
 
-    /// Records a step of the entry at `index`.
+    /// Records the step in a table's deletion that the entry at `index` performs.
     pub fn record(&mut self, index: LogIndex, step: DeletionStep) {
         match step {
             DeletionStep::Hide(table) => {
@@ -96,13 +97,14 @@ impl DeletedTables {
         steps.map(|steps| steps.hidden).unwrap_or_default()
     }
 
-    /// The generation of the table that has this name now.
+    /// The generation of the table that has this name now, which distinguishes it from earlier
+    /// tables with that name.
     pub fn generation(&self, table: &str) -> LogIndex {
         let steps = self.0.get(table);
         steps.map_or(LogIndex::ZERO, |at| at.generation.unwrap_or(at.dropped))
     }
 
-    /// The current name of the table that had this one at an index; `None` if it was dropped.
+    /// The current name of the table that was named `table` at `index`; `None` if it was dropped.
     pub fn current_name<'a>(&'a self, table: &'a str, index: LogIndex) -> Option<&'a str> {
         let Some(steps) = self.0.get(table) else {
             return Some(table);
@@ -119,7 +121,8 @@ impl DeletedTables {
         Name::new(self.current_name(table.as_str(), index)?).ok()
     }
 
-    /// The table of rows that arrive under a name. A merge may have read them before it moved.
+    /// The table in which to store rows that arrive for `table`. A merge may have read them before
+    /// the table was moved to the trash or back, which renames it.
     pub fn destination(&self, table: Name, rows: &[RecordBatch]) -> Name {
         let [_, seq, ..] = HIDDEN_COLUMNS;
         let first = rows.iter().find_map(|batch| {

@@ -64,7 +64,7 @@ pub enum Error {
         /// The shard that it names.
         shard: ShardId,
     },
-    /// The people of a manifest cannot be read.
+    /// The set of people in a manifest cannot be decoded.
     #[error("the people of a shard cannot be read")]
     People(#[from] tagma_engine::alive::Error),
     /// The object store failed.
@@ -102,7 +102,7 @@ pub enum Error {
         /// The column.
         column: String,
     },
-    /// The shard is another worker's now, or this one's under a newer epoch.
+    /// The shard now belongs to another worker, or to this one under a newer epoch.
     #[error("shard {shard} is no longer owned under epoch {epoch}")]
     Lost {
         /// The shard.

@@ -92,7 +92,7 @@ pub async fn flush(upkeep: &mut Maintenance) -> Result<()> {
     Ok(())
 }
 
-/// The rows in memory by table.
+/// The unflushed rows by table, in parts of about the maximum run size at most.
 async fn hot_parts(upkeep: &Maintenance, state: &ShardState) -> Result<Vec<Part>> {
     let mut parts = Vec::new();
     for (name, table) in &state.tables {

@@ -26,9 +26,9 @@ use super::unflushed_limit::UnflushedLimit;
 /// Whether a shard is applying the journal.
 #[derive(Debug, Clone)]
 pub enum Status {
-    /// It follows the journal.
+    /// The shard applies new journal entries.
     Running,
-    /// It is stalled at its applied index, up to which it can still be read.
+    /// The shard is stalled at its applied index, up to which it can still be read.
     Stopped(Arc<Error>),
 }
 
@@ -77,7 +77,7 @@ impl Shard {
         }
     }
 
-    /// Its number.
+    /// The shard's ID.
     pub fn id(&self) -> ShardId {
         self.id
     }
@@ -132,7 +132,7 @@ impl Shard {
         *self.writing.lock()
     }
 
-    /// When it last applied an entry that had something for it.
+    /// When the shard last applied a journal entry that had a section for it.
     pub(super) fn last_applied(&self) -> Option<Instant> {
         *self.last_applied.lock()
     }
@@ -213,7 +213,7 @@ impl Shard {
         status.error.clone().map_or(Ok(false), Err)
     }
 
-    /// The state of its purge that is not stored.
+    /// The progress of the shard's purge that is kept only in memory.
     pub(super) fn purge_status(&self) -> MutexGuard<'_, PurgeStatus> {
         self.purge.lock()
     }

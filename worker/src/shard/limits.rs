@@ -35,37 +35,41 @@ const BULK_BYTES: usize = 3 * FLUSH_BYTES;
 /// Time without an entry after which a bulk load counts as finished.
 pub(super) const BULK_PAUSE: Duration = Duration::from_secs(2);
 
-/// The compaction level of a flushed run of `rows` rows. A bulk run is not merged with small ones.
+/// The compaction level of a flushed run of `rows` rows: 1 for the large runs of a bulk load, so
+/// that they are not merged with small ones, and otherwise 0.
 pub(super) fn flush_level(rows: usize) -> u8 {
     u8::from(rows >= 2 * FLUSH_ROWS)
 }
 
-/// What a shard holds in memory.
+/// The size and age of a shard's unflushed rows.
 struct Unflushed {
     /// The unflushed rows of the table that has the most.
     rows: usize,
     bytes: usize,
-    /// Time since the first entry.
+    /// The time since the oldest unflushed entry was applied.
     age: Duration,
-    /// Time since the last entry.
+    /// The time since the newest entry was applied.
     pause: Duration,
 }
 
 /// The thresholds of shard maintenance.
 #[derive(Debug, Clone)]
 pub struct UpkeepLimits {
-    /// A flush is due when one table has this many rows in memory; at least 1.
+    /// A flush is due when one table has this many rows in memory, or later during a bulk load; at
+    /// least 1.
     pub rows: usize,
-    /// A flush is due when all tables together have this many bytes in memory; at least 1.
+    /// A flush is due when all tables together have this many bytes in memory, or later during a
+    /// bulk load; at least 1.
     pub bytes: usize,
     /// A flush is due when the oldest entry in memory has this age; above 0.
     pub age: Duration,
-    /// An event table with at least this many rows in the shard is flushed by month. A table with
-    /// table-wide keys needs a quarter as many.
+    /// An event table that has a time column is flushed by month once it has this many rows in the
+    /// shard. A table with table-wide keys needs a quarter as many.
     pub partition_rows: u64,
     /// The number of rows from which an event type gets its own section in a run.
     pub section_rows: usize,
-    /// Runs that a level may hold, at least 1; with one more they are merged.
+    /// The number of runs that a compaction level may hold, at least 1. With one more, they are
+    /// merged.
     pub runs_per_level: usize,
     /// Maximum size of a run, from 1 to [`RUN_BYTES_MAX`].
     pub run_bytes: usize,
@@ -135,7 +139,8 @@ impl UpkeepLimits {
         if state.unflushed == 0 {
             return state.applied.0 - state.flushed.0 >= IDLE_ENTRIES;
         }
-        // Outcomes are written in the background, so their memory matters more than a compaction.
+        // Delivery outcomes are written in the background, so freeing their memory matters more
+        // than saving a compaction.
         let tables = state.tables.iter();
         let mut outcomes = tables.filter(|(name, _)| name.as_str().starts_with(OUTCOMES_TABLE));
         if outcomes.any(|(_, table)| table.hot_rows() >= self.rows.min(OUTCOME_ROWS)) {
@@ -162,13 +167,14 @@ impl UpkeepLimits {
             && !self.awaits_bulk_run(unflushed, memory_bytes)
     }
 
-    /// Whether maintenance may wait during a bulk load. Thresholds below the defaults are exact.
+    /// Whether maintenance may be deferred during a bulk load. It is not if the row or byte
+    /// threshold was set below its default.
     pub(super) fn adapts_to_bulk_loads(&self) -> bool {
         self.rows >= FLUSH_ROWS && self.bytes >= FLUSH_BYTES
     }
 
-    /// Whether rows arrive so fast that they fill a bulk run before they are too old. Writing that
-    /// run saves the compaction of several small ones.
+    /// Whether rows arrive so fast that they reach the thresholds of a bulk load before the age
+    /// limit. Writing one large run then saves the compaction of several small ones.
     fn awaits_bulk_run(&self, unflushed: &Unflushed, memory_bytes: usize) -> bool {
         let by_rows = unflushed.rows as f64 / BULK_ROWS as f64;
         let filled = by_rows.max(unflushed.bytes as f64 / BULK_BYTES.min(memory_bytes) as f64);
@@ -193,7 +199,8 @@ mod tests {
             age: Duration::from_secs(age),
             pause: Duration::from_secs(pause),
         };
-        // Rows, MiB, seconds since the first and the last entry, MiB of memory; whether it is due.
+        // Rows, MiB, seconds since the first and the last entry, the memory threshold in MiB, and
+        // whether a flush is due.
         let cases = [
             (FLUSH_ROWS - 1, 63, 29, 9, 999, false),
             (1, 0, 30, 0, 999, true),

@@ -34,7 +34,7 @@ pub struct Maintenance {
     pub epoch: ShardEpoch,
     /// The store of the shard's objects.
     pub store: Store,
-    /// Reads its runs.
+    /// The reader of the shard's runs.
     pub blocks: BlockReader,
     /// The coordinators.
     pub home: Arc<dyn CoordinatorClient>,
@@ -60,7 +60,8 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
-    /// Whether a flush, even without rows, would let the coordinators truncate an old entry.
+    /// Whether a flush, even without rows, would let the coordinators truncate a journal entry that
+    /// is due for deletion.
     pub fn pins_overdue_journal(&self) -> bool {
         let (due, state) = (self.owned.borrow().flush_through, self.shard.state());
         state.flushed < due && due <= state.applied
@@ -90,7 +91,8 @@ impl Maintenance {
         }
     }
 
-    /// Stores `next` and commits it as the shard's manifest. `points` are the crash points to pass.
+    /// Stores `next` and commits it as the shard's manifest. `points` names the crash points before
+    /// the manifest is stored, before the commit, and after it.
     ///
     /// # Errors
     /// See [`super::Error`]. The old manifest is then still current, or the shard has been lost.

@@ -45,7 +45,7 @@ pub struct ShardManifest {
     pub flushed: LogIndex,
     /// The number of ordinals assigned.
     pub ordinals: Ordinal,
-    /// Tables with rows, by name.
+    /// The tables that have had rows flushed, sorted by name.
     pub tables: Vec<TableManifest>,
     /// The objects that this and later manifests no longer use, oldest first. Cleanup deletes them
     /// once no reader of an older manifest is left.
@@ -70,7 +70,7 @@ pub struct ShardManifest {
     /// Rows that are replaced or outranked, and deletion markers, by table.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hidden: BTreeMap<Name, HiddenRows>,
-    /// People and rows that exist at no index.
+    /// The erased people and rows, which exist at no index.
     #[serde(default, skip_serializing_if = "nothing_erased")]
     pub erased: Arc<Erased>,
     /// What purges have removed from its runs.
@@ -112,7 +112,7 @@ pub struct TableManifest {
     pub runs: Vec<RunMeta>,
 }
 
-/// An object that was replaced.
+/// A run or a manifest that the shard no longer uses, and that awaits deletion.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Garbage {
     /// Its key.
@@ -203,8 +203,8 @@ impl Checkpoint {
         Ok(Self { manifest, people })
     }
 
-    /// Encodes a manifest that follows this one, `key`, without the runs in the object `lost`.
-    /// Returns its key and its content.
+    /// Encodes a successor of this manifest, whose key is `key`, without the runs in the object
+    /// `lost`. Returns the successor's key and content.
     pub fn encode_without(
         mut self,
         key: &str,
@@ -229,8 +229,8 @@ impl Checkpoint {
         manifest_key(manifest.shard, manifest.epoch, manifest.flushed, nonce)
     }
 
-    /// The state of another shard that has followed the same journal and never had a person. Also
-    /// returns the objects that must be copied for it, each with the key of its copy.
+    /// The checkpoint of another shard that has followed the same journal and never had a person.
+    /// Also returns the objects that must be copied for it, each with the key of its copy.
     pub fn without_people(
         self,
         shard: ShardId,
@@ -300,7 +300,7 @@ impl Checkpoint {
 }
 
 impl ShardManifest {
-    /// The hidden rows of a table.
+    /// The rows of a table that are replaced, outranked or expired, and its deletion markers.
     pub fn hidden_rows(&self, table: &Name) -> HiddenRows {
         self.hidden.get(table).cloned().unwrap_or_default()
     }

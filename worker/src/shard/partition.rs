@@ -1,4 +1,5 @@
-//! Rows by calendar month, for large tables of events and those with table-wide keys (ADR 133).
+//! Partitions rows by calendar month, for large event tables and tables with table-wide keys (ADR
+//! 133).
 //!
 //! Owns when a table is partitioned and the month of a row (UTC). Rows without a time share the
 //! partition `None`. Under table-wide keys, so do the rows of months that are too small for a run.
@@ -15,21 +16,24 @@ use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::time::MICROS_PER_DAY;
 use tagma_sql::run::Partition;
 
-/// An event table with at least this many rows in a shard is flushed by month.
+/// The default number of rows in a shard from which an event table that has a time column is
+/// flushed by month.
 pub(super) const PARTITION_ROWS: u64 = 1_000_000;
 
-/// A table with table-wide keys is partitioned from the threshold divided by this. By default, that
-/// includes the first flush of a large load, which would otherwise be written twice.
+/// A table with table-wide keys is partitioned from `partition_rows` divided by this. By default,
+/// that includes the first flush of a large load, which would otherwise be written twice.
 const KEYED_DIVISOR: u64 = 4;
 
-/// A month of such a table gets a run if it has the threshold's rows divided by this.
+/// Under table-wide keys, a month gets its own run if it has at least `partition_rows` divided by
+/// this many rows.
 const MONTH_DIVISOR: u64 = 1_024;
 
-/// The most months of such a table that are written at a time.
+/// The maximum number of months that get their own run in one write, under table-wide keys.
 const MONTHS_MAX: usize = 128;
 
-/// Whether a table keeps the runs of different months apart. Other tables combine the versions of
-/// a row when they are read, so a query cannot skip a month.
+/// Whether a table can keep the runs of different months apart: it has a time column, and is an
+/// event table or has table-wide keys. In other tables, reads combine the versions of a row, so a
+/// query cannot skip a month.
 pub(super) fn has_months(schema: &TableSchema) -> bool {
     (schema.kind == TableKind::Events || schema.has_table_keys()) && schema.time.is_some()
 }

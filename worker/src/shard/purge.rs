@@ -145,7 +145,8 @@ async fn purge_runs(
     Ok(())
 }
 
-/// Checks runs and rewrites those that need it, until a flush is due. Returns whether none is left.
+/// Checks runs and rewrites those that need it, until a flush is due. Returns whether all runs are
+/// done.
 async fn rewrite_runs(
     upkeep: &Maintenance,
     checked: &mut CheckedRuns,

@@ -1,4 +1,4 @@
-//! What the coordinator has requested of a shard's purge, and how far that is on this worker.
+//! The step of a purge that the coordinator has requested for a shard, and its progress here.
 //!
 //! The request is soft state: the coordinator repeats it until it is done.
 
@@ -12,15 +12,17 @@ use tagma_sql::run::RunMeta;
 
 use super::state::ShardState;
 
-/// How long a query that reads a replaced run can delay a purge. It fails afterwards.
+/// How long a query that reads a replaced run can delay a purge. After that, the run is deleted and
+/// the query may fail.
 const READER_GRACE: Duration = Duration::from_secs(60);
 
 /// What a purge removes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PurgeTarget {
-    /// The people erased up to this index, and all rows that are no longer in effect at it.
+    /// The purge removes the people erased up to this index, and the rows that had been undone or
+    /// had moved away by then.
     pub through: LogIndex,
-    /// The single rows erased up to this index, which is not lower.
+    /// The purge removes the individual rows erased up to this index, which is at least `through`.
     pub rows_through: LogIndex,
 }
 
@@ -31,7 +33,7 @@ pub struct PurgeRecord {
     pub done: PurgeTarget,
     /// The `through` of the purge that last committed a manifest.
     pub started: LogIndex,
-    /// Size of the runs that this purge has written.
+    /// The total size of the runs that the purge in `started` has written.
     pub bytes: u64,
 }
 
@@ -44,7 +46,7 @@ pub struct PurgeRequest {
     pub delete_objects: bool,
 }
 
-/// The state of a purge that is not stored.
+/// The progress of a purge that is kept only in memory.
 #[derive(Debug, Default)]
 pub(super) struct PurgeStatus {
     pub(super) request: Option<PurgeRequest>,
@@ -60,7 +62,7 @@ pub(super) struct PurgeStatus {
 struct RetiredRun {
     run: Weak<RunMeta>,
     at: Instant,
-    /// What had been purged from it.
+    /// What purges had already removed from the run when it was replaced.
     purged: PurgeTarget,
 }
 

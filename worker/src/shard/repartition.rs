@@ -19,7 +19,8 @@ use super::manifest::TableManifest;
 use super::partition;
 use super::rewrite::{POINTS, delete_on_error, keys, replace_runs};
 
-/// Runs without a month are repartitioned once they have one current row in this many.
+/// Runs without a month are repartitioned once they hold at least one in this many of the table's
+/// rows that are not superseded.
 const SHARE_DIVISOR: u64 = 32;
 
 /// The most runs that one step merges, with a buffer for each section.
@@ -32,7 +33,7 @@ const DECODED_FACTOR: u64 = 4;
 #[derive(Debug, Default)]
 pub struct RepartitionProgress(BTreeSet<String>);
 
-/// Takes one step for the first table that is due, and returns whether there was one.
+/// Repartitions some runs of the first table that is due, and returns whether it took such a step.
 ///
 /// # Errors
 /// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
@@ -71,7 +72,7 @@ pub async fn repartition(
     Ok(true)
 }
 
-/// The inputs of the table's next step; none if it is not due.
+/// The runs that the table's next repartitioning step reads; empty if none is due.
 fn due_runs(
     table: &TableManifest,
     progress: &RepartitionProgress,
@@ -105,7 +106,8 @@ fn due_runs(
 
 /// Stores the rows of `runs` by month, as a series of flushes would, and adds the keys to `put`.
 /// Returns `None`, and stores nothing, if no month is large enough among the first rows. Every step
-/// therefore moves rows into a month, and never just cuts up what a compaction would merge again.
+/// therefore moves rows into a month, and never just splits runs that a compaction would merge
+/// again.
 async fn write_months(
     upkeep: &Maintenance,
     schema: &TableSchema,

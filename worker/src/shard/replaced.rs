@@ -28,10 +28,12 @@ pub(super) struct ManifestChange<'a> {
     pub(super) committed: LogIndex,
 }
 
-/// The objects that one owner has written.
+/// The objects that one owner has written, tracked so that it can delete those it has replaced
+/// early.
 #[derive(Debug, Default)]
 pub(super) struct ReplacedObjects {
-    /// Objects in use, each with an index before its first manifest.
+    /// The objects in use, each with an index that precedes the commit of the first manifest that
+    /// lists it.
     written: BTreeMap<String, LogIndex>,
     replaced: BTreeMap<String, ReplacedObject>,
 }
@@ -83,7 +85,8 @@ impl ReplacedObjects {
         let since = answer.sole_holder_since;
         let mut due = Vec::new();
         for (key, object) in &mut self.replaced {
-            // An older response may lack a backup or a replica that has the old manifest.
+            // An older heartbeat response may not show a backup or a replica that uses the old
+            // manifest.
             let is_current = answer.applied >= object.replaced;
             let is_private = since > LogIndex::ZERO && since <= object.written;
             let is_read = object.readers.iter().any(|run| run.strong_count() > 0);

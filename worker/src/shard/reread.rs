@@ -33,7 +33,7 @@ impl Letters {
         self.rows.get(next).is_some_and(|(start, _)| *start <= seq)
     }
 
-    /// Whether any `_seq` in `first..=last` may be among them.
+    /// Whether any `_seq` in `first..=last` may be among these dead letters.
     fn overlaps(&self, first: i64, last: i64) -> bool {
         let start = self.rows.first().map_or(i64::MAX, |(start, _)| *start);
         let end = self.rows.last().map_or(i64::MIN, |(_, end)| *end);
@@ -82,7 +82,8 @@ impl Reread {
         self.select(batch, index, LogIndex(u64::MAX))
     }
 
-    /// The versions that were written up to `last_arrival`, and not replayed up to `index`.
+    /// The versions of dead letters in `batch` that were written up to `last_arrival`, and not
+    /// replayed up to `index`.
     fn select(
         &self,
         batch: RecordBatch,

@@ -1,7 +1,8 @@
 //! Removes the values of expired rows from a shard's runs (ADR 104).
 //!
-//! Owns when that happens: once per table for each removal that its cutoff announces, in steps
-//! between which the shard can flush. No result depends on it, because scans omit those rows.
+//! Owns when that happens: once per table each time that its cutoff requests a removal, in steps
+//! between which the shard can flush. No result depends on it, because scans omit those rows. The
+//! identity links of expired rows are kept, in separate link runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,33 +24,36 @@ use super::maintenance::Maintenance;
 use super::manifest::{ShardManifest, TableManifest};
 use super::rewrite::{POINTS, delete_on_error, keys, largest_bytes, replace_runs, rewrite};
 
-/// The most runs that one step rewrites. Their links are merged, with a buffer for each section.
+/// The maximum number of runs that one step rewrites. The identity links of their expired rows are
+/// merged, with a buffer for each section.
 const STEP_RUNS_MAX: usize = 32;
 
-/// The `links_removal` of link runs that a removal has written before its last step.
+/// The `RunMeta::links_removal` of the runs of identity links that a removal writes before its last
+/// step.
 const UNFINISHED: i64 = 0;
 
-/// The removals that this owner has started.
+/// The progress of the removals of expired rows that this owner has started.
 #[derive(Debug, Default)]
 pub struct RemovalProgress {
     tables: BTreeMap<Name, TableRemoval>,
-    /// The last cutoff for which dead letters were removed.
+    /// The log index of the last cutoff for which expired dead letters were removed.
     letters: LogIndex,
 }
 
 #[derive(Debug, Default)]
 struct TableRemoval {
-    /// [`RowCutoff::removal_us`].
+    /// The [`RowCutoff::removal_us`] that identifies this removal.
     removal_us: i64,
     is_finished: bool,
-    /// The keys of the runs that it has written.
+    /// The keys of the runs that this removal has written.
     written: BTreeSet<String>,
     /// The removal's plan, with the flushed index at which it was made.
     plan: Option<(LogIndex, ExpiredRemoval)>,
 }
 
-/// The dead letters of `batch` that have not expired for good under their table's maximum age.
-/// They stay visible during the grace period, so that an erasure and a person's export find them.
+/// The dead letters of `batch` that have not expired permanently under their table's maximum age.
+/// Expired ones stay visible during the grace period, so that an erasure and a person's export find
+/// them.
 ///
 /// # Errors
 /// `SchemaError` if `_seq` or `table_name` is missing.
@@ -69,7 +73,7 @@ pub fn unexpired_letters(
     filter_record_batch(&batch, &BooleanArray::from(Vec::from_iter(stays)))
 }
 
-/// Takes one step of a removal that is due, and returns whether there was one.
+/// Takes one step of a due removal of expired rows or dead letters, and returns whether it did.
 ///
 /// # Errors
 /// See [`super::Error`]. After any error but `Lost`, the shard is unchanged.
@@ -80,7 +84,8 @@ pub async fn remove_expired(
     let manifest = &upkeep.checkpoint.manifest;
     for table in &manifest.tables {
         let hidden = manifest.hidden.get(&table.schema.name);
-        // The manifest learns of a new time column a little later than the cutoff.
+        // Skip a table whose cutoff names a new time column that the manifest's schema does not
+        // have yet.
         let cutoff = hidden.and_then(HiddenRows::cutoff);
         let cutoff = cutoff.map(|cutoff| cutoff.removable());
         let Some(cutoff) = cutoff.filter(|cutoff| cutoff.column == table.schema.time) else {
@@ -120,7 +125,8 @@ impl TableRemoval {
         runs_where(table, is_due)
     }
 
-    /// Rewrites the first of the runs `due`. The last step also merges the table's link runs.
+    /// Rewrites as many leading runs of `due` as fit into one step. The last step also merges the
+    /// table's runs of identity links.
     async fn step(
         &mut self,
         upkeep: &mut Maintenance,
@@ -166,7 +172,8 @@ impl TableRemoval {
         Ok(true)
     }
 
-    /// The plan of the previous step, unless `due` has rows that it has not seen.
+    /// The removal's plan. That of the previous step is reused, unless `due` has rows that were
+    /// flushed after it was made.
     async fn plan(
         &mut self,
         upkeep: &Maintenance,
@@ -223,7 +230,8 @@ async fn rewrite_all(
     Ok(new)
 }
 
-/// Stores the links of `runs`, and adds the keys to `put`.
+/// Stores the identity links of the expired rows in `runs` as new runs, and adds their keys to
+/// `put`.
 async fn write_links(
     upkeep: &Maintenance,
     plan: &ExpiredRemoval,
@@ -270,7 +278,7 @@ async fn commit(
     Ok(())
 }
 
-/// Removes expired dead letters if a cutoff has moved after the entry `done`.
+/// Removes expired dead letters if a table's cutoff has changed after the log index `done`.
 async fn remove_letters(upkeep: &mut Maintenance, done: &mut LogIndex) -> Result<bool> {
     let manifest = &upkeep.checkpoint.manifest;
     let (mut moved, mut end) = (LogIndex::ZERO, 0);

@@ -83,7 +83,7 @@ impl Schemas {
         }
     }
 
-    /// The schema that was fetched last.
+    /// The table's most recently fetched schema, if any.
     pub(super) fn known(&self, table: &Name, generation: LogIndex) -> Option<TableSchema> {
         self.known.lock().get(&(table.clone(), generation)).cloned()
     }

@@ -26,11 +26,11 @@ use super::state::HotRows;
 
 const ROW: &str = "_row";
 
-/// Bytes per row of `_seq` and `_from`, which are allocated beside the stream.
+/// Bytes per row of `_seq` and `_from`, which are allocated in addition to the Arrow IPC stream.
 const ADDED_ROW_BYTES: usize = 16;
 
 /// Estimated bytes of a column's array, buffer handles and field, whatever its length. In a batch
-/// of a few rows, these take more memory than the stream.
+/// of a few rows, these take more memory than the Arrow IPC stream.
 const COLUMN_OVERHEAD_BYTES: usize = 320;
 
 /// The changes that one journal entry makes to a shard.
@@ -50,7 +50,7 @@ pub struct Section {
     pub deletion: Option<DeletionStep>,
     /// Rows that are deleted, replaced or outranked.
     pub row_changes: Vec<RowChange>,
-    /// People and rows that no longer exist at any index.
+    /// The erased people and rows, which no longer exist at any index.
     pub erased: Option<ErasedData>,
 }
 
@@ -88,7 +88,7 @@ pub enum Error {
     /// The section creates people in another shard.
     #[error("it creates people in a different shard ({found})")]
     Shard {
-        /// The shard named.
+        /// The shard that the section names.
         found: ShardId,
     },
 }
@@ -290,7 +290,8 @@ fn whole_numbers<'a>(batch: &'a RecordBatch, name: &str) -> Result<&'a Int64Arra
     }
 }
 
-/// Rows belong to people of the shard or to guests, wait for a parent, or have no owner (0).
+/// Checks that each row belongs to a person of the shard or to a guest, waits for its parent row,
+/// or has no person (OneID 0).
 fn check_owner(shard: ShardId, oneid: &Int64Array) -> Result<(), String> {
     let of_shard = |raw: i64| OneId::from_i64(raw).is_some_and(|id| id.shard() == shard);
     let has_no_person = |raw: i64| Owners::Waiting.includes(raw) || Owners::Guests.includes(raw);

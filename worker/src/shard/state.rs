@@ -23,7 +23,7 @@ use super::purge_status::PurgeRecord;
 use super::reread::Reread;
 use super::section::Section;
 
-/// Rows that one entry brought to one table, with their hidden columns.
+/// The unflushed rows that one journal entry added to one table, with their hidden columns.
 #[derive(Debug, Clone)]
 pub struct HotRows {
     /// The entry's log index.
@@ -32,7 +32,7 @@ pub struct HotRows {
     pub batches: Vec<RecordBatch>,
     /// The number of rows.
     pub rows: usize,
-    /// Estimated bytes of memory: the stream that they came in, and what decoding added.
+    /// Estimated bytes of memory: the Arrow IPC stream that they came in, and what decoding added.
     pub bytes: usize,
 }
 
@@ -64,7 +64,7 @@ pub struct ShardState {
     pub deleted: Arc<DeletedTables>,
     /// Rows that are replaced or outranked, and deletion markers, by table.
     pub hidden: Arc<BTreeMap<Name, HiddenRows>>,
-    /// People and rows that exist at no index.
+    /// The erased people and rows, which exist at no index.
     pub erased: Arc<Erased>,
     /// What purges have removed from its runs.
     pub purge: PurgeRecord,
@@ -87,7 +87,7 @@ pub enum OutOfStep {
         /// The shard's next ordinal.
         expected: Ordinal,
     },
-    /// More people than ordinals.
+    /// The entry creates more people than the shard has ordinals for.
     #[error("it creates more people than the shard has ordinals")]
     Full,
     /// The entry restores a person who never existed.
@@ -330,12 +330,13 @@ impl ShardState {
         }
         next.people.fold(manifest.cleared);
         next.flushed = manifest.flushed;
-        // The later entries may have nothing for this shard. The next flush is then merely early.
+        // The entries after the manifest are assumed to have changed this shard. If they have not,
+        // the next flush is merely early.
         next.unflushed = u64::from(self.applied > manifest.flushed);
         next.with_purge(manifest.purge)
     }
 
-    /// The state after its runs were replaced by those of a manifest with this record.
+    /// The state with the purge record of a manifest whose runs it has switched to.
     pub(super) fn with_purge(mut self, purge: PurgeRecord) -> Self {
         if purge.done != self.purge.done {
             Arc::make_mut(&mut self.erased).mark_purged(purge.done.through);

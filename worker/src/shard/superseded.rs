@@ -1,4 +1,4 @@
-//! Splits a table's runs into current and superseded ones, which queries skip (ADR 79).
+//! Splits a table's runs into current ones, and superseded ones that queries skip (ADR 79).
 //!
 //! Owns when a table is checked and when a split is worth its cost. No row is dropped. Superseded
 //! runs are not inputs of later splits, unless their rows may have come back. Under table-wide
@@ -26,10 +26,11 @@ use crate::metrics;
 /// A partition is checked when its current runs have grown by one part in this many.
 const GROWTH_DIVISOR: u64 = 5;
 
-/// A split must move aside one row in this many.
+/// A split is worthwhile only if at least one row in this many is superseded.
 const GAIN_DIVISOR: u64 = 10;
 
-/// A split must also move aside the flush threshold's rows divided by this: 1,024 by default.
+/// A split also needs as many superseded rows as the flush row threshold divided by this: 1,024 by
+/// default.
 const FLUSH_ROWS_DIVISOR: u64 = 256;
 
 /// How fast rows arrive at a shard.
@@ -41,18 +42,18 @@ pub enum WriteLoad {
     Heavy,
 }
 
-/// The last check of each table. A new owner checks every table once.
+/// When each table was last checked for superseded rows. A new owner checks every table once.
 #[derive(Debug, Default)]
 pub struct SplitProgress(BTreeMap<Name, LastCheck>);
 
 #[derive(Debug, Default)]
 struct LastCheck {
     contents: Contents,
-    /// The rows in the current runs of each partition afterwards.
+    /// The number of rows in each partition's current runs after its last check.
     rows: BTreeMap<Option<Partition>, u64>,
-    /// The rows of all shards that were outranked since every partition was checked.
+    /// The number of rows, in all shards, that changed rank since every partition was last checked.
     outranked: u64,
-    /// The index up to which they are counted.
+    /// The index up to which `outranked` is counted.
     counted_through: LogIndex,
 }
 
@@ -60,7 +61,7 @@ struct LastCheck {
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Contents {
     generation: LogIndex,
-    /// The `_seq` below which a dump has replaced its rows.
+    /// The `_seq` below which a replacing load has replaced the table's rows.
     replaced_before: i64,
     ranking_rule: String,
     has_table_keys: bool,
@@ -74,7 +75,7 @@ struct SplitInput {
 
 impl LastCheck {
     /// Makes every partition due if rows may be superseded in one that has not grown: after a
-    /// conversion or a replacing dump, or because table-wide keys were deleted or changed month.
+    /// conversion or a replacing load, or because table-wide keys were deleted or changed month.
     fn update(&mut self, manifest: &ShardManifest, table: &TableManifest, load: WriteLoad) {
         let name = &table.schema.name;
         let hidden = manifest.hidden_rows(name);
@@ -117,7 +118,7 @@ pub async fn adopt_conversions(upkeep: &mut Maintenance) -> bool {
                 || table.schema.has_table_keys() != declared.has_table_keys())
             && declared.covers(&table.schema)
         {
-            // The next manifest stores it.
+            // The next manifest that is committed stores the new schema.
             table.schema = declared;
             has_converted = true;
         }
@@ -227,8 +228,8 @@ async fn is_worth_splitting(upkeep: &Maintenance, table: &TableAt, rows: u64) ->
     Ok(on_blocking_thread(upkeep, count).await? >= least.max(1))
 }
 
-/// Splits the partitions of one table under one manifest; whether it split any. It stops early if
-/// a flush becomes due while it waits for memory.
+/// Splits the `due` partitions of one table in one commit, and returns whether it split any. It
+/// stops early if a flush becomes due while it waits for memory.
 async fn split(
     upkeep: &mut Maintenance,
     due: Vec<SplitInput>,
@@ -266,7 +267,7 @@ async fn split(
     Ok(true)
 }
 
-/// Writes one part after the other, so that only one run is in memory.
+/// Writes the current rows and then the superseded ones, so that only one run is in memory.
 async fn write_parts(
     upkeep: &Maintenance,
     input: &SplitInput,

@@ -124,7 +124,7 @@ impl World {
         )
     }
 
-    /// The rows of a run, by merging it alone and reading the Parquet of the result.
+    /// Reads the rows of a run, by compacting it alone and decoding the Parquet of the result.
     async fn read(&self, run: &Arc<tagma_sql::run::RunMeta>) -> Vec<RecordBatch> {
         let options = RunOptions {
             key: "x".to_owned(),
@@ -294,7 +294,8 @@ async fn what_was_replaced_and_what_an_earlier_epoch_has_left_go_after_the_read_
         .map(|g| g.key.clone())
         .collect();
     replaced.sort_unstable();
-    // As many manifests as runs: each flush but the first has replaced one, and so has the merge.
+    // Six runs and six manifests: each flush but the first has replaced a manifest, and so has the
+    // compaction.
     assert_eq!(replaced.len(), 12);
     let all = async || -> Vec<String> {
         let listed = world.store.list("shard/00001").await.expect("listed");

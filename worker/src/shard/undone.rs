@@ -1,7 +1,7 @@
 //! Removes the rows of undone loads from a shard's runs.
 //!
-//! This happens once no index before the undo is readable. The rows of the built-in tables about
-//! people stay, since they hold the values of identifiers that other rows may refer to.
+//! This happens once no index before the undo is readable. The rows of the built-in identity tables
+//! stay, since they hold the values of identifiers that other rows may refer to.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The baseline counts of tag sections, kept so that an insight only has to count its audience.
+//! Caches each tag section's counts by value over all people (its baseline), so that an insight
+//! only has to count its audience.
 //!
 //! A [`Baseline`] depends only on an immutable section and a grouping, so it never goes stale.
 
@@ -9,7 +10,7 @@ use tagma_core::insight::Grouping;
 use tagma_engine::aggregate::Baseline;
 use tagma_engine::section::TagSection;
 
-/// The memory of an entry besides its counts and cuts.
+/// The memory of a cache entry besides its counts and bin boundaries.
 const ENTRY_BYTES: usize = 512;
 
 /// A grouping with its hash, shared by the shards of a request.
@@ -20,7 +21,7 @@ pub(crate) struct HashedGrouping {
 }
 
 impl HashedGrouping {
-    /// `None` for a grouping that counts nothing.
+    /// Hashes `grouping`; `None` for `Grouping::Bounds`, which counts nothing.
     pub(crate) fn new(grouping: &Grouping) -> Option<Arc<Self>> {
         let mix = |hash: u64, cut: &i64| {
             (hash.rotate_left(23) ^ cut.cast_unsigned()).wrapping_mul(0x9e37_79b9_7f4a_7c15)
@@ -42,7 +43,7 @@ struct Entry {
     baseline: Arc<Baseline>,
 }
 
-/// Baselines by the address of their section and the hash of their grouping.
+/// Baseline counts by the memory address of their section and the hash of their grouping.
 pub(crate) struct Baselines(WeightedCache<(usize, u64), Arc<Entry>>);
 
 impl Baselines {

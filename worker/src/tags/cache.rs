@@ -29,16 +29,17 @@ const MANIFEST_BYTES: usize = 64 * 1024 * 1024;
 /// Maximum size of the baseline cache, which is otherwise a sixteenth of the section cache.
 const BASELINE_BYTES: usize = 64 * 1024 * 1024;
 
-/// Manifests that are loaded concurrently.
+/// The number of locks for loading manifests, which is the most that are loaded concurrently.
 const MANIFEST_LOCKS: usize = 64;
 
-/// Sections that are loaded concurrently.
+/// The number of locks for loading sections, which is the most that are loaded concurrently.
 const SECTION_LOCKS: usize = 1_024;
 
-/// Concurrent downloads for lookups and wide queries. Each takes memory and a connection.
+/// The maximum number of concurrent downloads for lookups and queries with many tags. Each takes
+/// memory and a connection.
 const DOWNLOADS_MAX: usize = 32;
 
-/// A section's pack, and its offset there.
+/// The object key of a section's pack, and the section's offset in it.
 pub(super) type SectionKey = (String, u64);
 
 /// How a section is opened if it is not in the section cache.
@@ -46,7 +47,7 @@ pub(super) type SectionKey = (String, u64);
 pub(crate) enum Access {
     /// It is read whole into the cache.
     Loaded,
-    /// It is mapped if the store allows that, and otherwise loaded.
+    /// It is memory-mapped if the store allows that, and otherwise read whole into the cache.
     Mapped,
 }
 
@@ -108,14 +109,16 @@ impl Error {
     }
 }
 
-/// Sections and manifests of tag versions.
+/// The worker's caches of tag versions: their manifests, sections, baseline counts and live values.
 pub struct Tags {
     store: Store,
     manifests: WeightedCache<String, Arc<Manifest>>,
-    /// By the checksum of a key. The tags of a request share manifests, which are decoded once.
+    /// Locks for loading manifests, chosen by the checksum of the key. The tags of a request share
+    /// manifests, which are decoded once.
     manifest_locks: [Mutex<()>; MANIFEST_LOCKS],
     sections: WeightedCache<SectionKey, Arc<TagSection>>,
-    /// By the checksum of a section. A query waits for a load in progress instead of repeating it.
+    /// Locks for loading sections, chosen by their checksum. A query waits for a load in progress
+    /// instead of repeating it.
     section_locks: Vec<Mutex<()>>,
     mapped: MappedSections,
     downloads: Semaphore,
@@ -125,7 +128,8 @@ pub struct Tags {
 }
 
 impl Tags {
-    /// Holds at most `bytes` bytes of sections, and as many of live tags, which `threads` compute.
+    /// A cache of at most `bytes` of stored sections, and as much again of live tags, which are
+    /// computed on `threads`.
     pub fn new(store: Store, bytes: usize, threads: Arc<SqlThreads>) -> Self {
         Self {
             mapped: MappedSections::new(store.clone(), bytes / 8),
@@ -192,7 +196,8 @@ impl Tags {
         self.mapped.clear();
     }
 
-    /// Drops all values of tags. Queries load them again.
+    /// Drops all cached manifests, sections, baseline counts and live tags. Queries load them
+    /// again.
     pub(crate) fn clear(&self) {
         self.live.clear();
         self.baselines.clear();
@@ -207,8 +212,8 @@ impl Tags {
         self.sections.weight()
     }
 
-    /// For each manifest key and tag, that section if it is ready without I/O. Always `None` for a
-    /// live tag.
+    /// For each manifest key and tag, the section in `shard` if it is available without I/O. Always
+    /// `None` for a live tag.
     pub(crate) fn cached<'a>(
         &self,
         wanted: impl Iterator<Item = (&'a String, &'a Name)>,
@@ -248,8 +253,9 @@ impl Tags {
         &self.baselines
     }
 
-    /// The tags that a live version reads; `None`: its values at `index` are the published ones.
-    /// That includes the index of its run, at which the leader checks a draft.
+    /// The tags that a live version reads. `None` if the published values apply at `index`: the
+    /// version is not live, or `index` is not after that of its run, at which the leader checks a
+    /// draft.
     ///
     /// # Errors
     /// As [`Self::section`].
@@ -278,7 +284,7 @@ impl Tags {
         recipe.ok_or_else(|| missing(key, tag))
     }
 
-    /// The cached outlines of the tag runs in progress.
+    /// The cache of what the SQL tags of the runs in progress read.
     pub(crate) fn outlines(&self) -> &OutlineCache {
         &self.outlines
     }

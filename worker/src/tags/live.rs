@@ -21,10 +21,12 @@ use tokio::sync::Semaphore;
 
 use crate::exec::SqlThreads;
 
-/// The number of states that are kept of the last updates. They share most of their memory.
+/// The number of `LiveState`s that are kept from a tag's latest updates. They share most of their
+/// memory.
 const RECENT_STATES: usize = 6;
 
-/// The number of states that are kept seconds apart, so that a slow request has one to start from.
+/// The number of older `LiveState`s that are kept, seconds apart, so that a slow request has one to
+/// start from.
 const CHECKPOINTS: usize = 3;
 
 /// A tag that was not read for this long is dropped.
@@ -33,7 +35,7 @@ const IDLE_MAX: Duration = Duration::from_secs(60 * 60);
 /// The idle time after which a version that another one has replaced is dropped.
 const REPLACED_IDLE_MAX: Duration = Duration::from_secs(60);
 
-/// For this long after a count, its tags are updated before an index is served.
+/// For this long after a count, its live tags are updated before heartbeats report a new index.
 const COUNTED_IDLE_MAX: Duration = Duration::from_secs(10);
 
 /// For this long after an eviction, no tag is loaded in the background.
@@ -49,7 +51,8 @@ pub(crate) enum ReadKind<'a> {
     Lookup(&'a [OneId]),
     /// All values.
     Scan,
-    /// All values, for a count, which takes less time than an update.
+    /// All people's values, for a count. A count is faster than an update, so its tags are then
+    /// updated ahead of requests.
     Count,
 }
 
@@ -57,7 +60,8 @@ pub(crate) enum ReadKind<'a> {
 #[derive(Debug, Clone)]
 pub(crate) struct LiveState {
     pub(crate) index: LogIndex,
-    /// The erasures and expiries up to here are reflected. They also change earlier indexes.
+    /// The values reflect the erasures and expiries up to this index, which may be after `index`,
+    /// because those also change earlier indexes.
     pub(crate) applied: LogIndex,
     /// No person at `index` has this ordinal or a higher one.
     pub(crate) ordinals: Ordinal,
@@ -78,7 +82,7 @@ pub(crate) struct LiveKey {
 pub(crate) struct LastRead {
     index: LogIndex,
     time: Instant,
-    /// The last read of all values.
+    /// The time of the last read of all people's values.
     scan: Option<Instant>,
     count: Option<Instant>,
 }
@@ -105,7 +109,7 @@ impl LastRead {
 pub(crate) struct LiveTag {
     pub(crate) key: LiveKey,
     pub(crate) recipe: LiveRecipe,
-    /// The tables that it reads itself, each once. They can be derived.
+    /// The tables that the tag reads directly, each once. They may be derived tables.
     pub(crate) tables: Vec<Arc<TableSchema>>,
     /// The stored tables that it reads, also through live inputs. Set before its first state.
     pub(crate) all_tables: OnceLock<Arc<[Name]>>,
@@ -122,11 +126,12 @@ pub(crate) struct LiveTag {
 
 #[derive(Debug)]
 struct States {
-    /// Oldest first.
+    /// The states of the latest updates, oldest first.
     recent: VecDeque<LiveState>,
     checkpoints: VecDeque<LiveState>,
     last_read: LastRead,
-    /// Whether the tag was run since that read, so that the next one will name another version.
+    /// Whether the tag was run after `last_read`, so that the next request will name a newer
+    /// version.
     has_later_run: bool,
 }
 
@@ -136,7 +141,8 @@ impl States {
     }
 }
 
-/// The recipe of a live version. One below feature level 6 has no inputs and reads no clock.
+/// How a live version is computed; `None` if the version is not live. One that was published below
+/// feature level 6 reads no other tags and does not call `now()`.
 pub(super) fn recipe_of(entry: &TagManifestEntry) -> Option<LiveRecipe> {
     if let Some(recipe) = &entry.recipe {
         return Some(LiveRecipe::clone(recipe));
@@ -173,7 +179,8 @@ fn tables_of(recipe: &LiveRecipe) -> (Vec<Arc<TableSchema>>, TableColumns) {
 
 impl LiveTag {
     fn new(key: LiveKey, mut recipe: LiveRecipe, last_read: LastRead) -> Self {
-        // A scope may have changed since the run. Ranking rows per person is right under both.
+        // A table's key scope may have changed since the run. Ranking rows per person is correct
+        // under both scopes.
         let rules = recipe.rules.iter_mut();
         let sources = rules.flat_map(|rules| &mut rules.conditions.rows.sources);
         for table in sources
@@ -273,7 +280,8 @@ impl LiveTag {
         (last.scan, last.count) = (last.scan.max(read.scan), last.count.max(read.count));
     }
 
-    /// Drops its states, and returns the memory that was counted for them. Its plan stays.
+    /// Drops the tag's values, and returns the memory that was counted for them. Its SQL plan
+    /// stays.
     fn evict(&self) -> usize {
         let states = &mut *self.states.lock();
         states.recent.clear();
@@ -348,7 +356,8 @@ impl LiveTags {
             .sum()
     }
 
-    /// Keeps the last states of `tags` for longer, and counts their memory, which may evict tags.
+    /// Keeps the newest state of each of `tags` as a checkpoint, and recounts their memory. Evicts
+    /// tags if the total exceeds the limit.
     pub(crate) fn checkpoint(&self, tags: &[Arc<LiveTag>]) {
         for tag in tags {
             tag.checkpoint();
@@ -360,8 +369,8 @@ impl LiveTags {
         }
         *self.evicted.lock() = Some(Instant::now());
         self.warn_of_full_cache();
-        // Evict by last scan, since lookups need no state. On a tie, a tag is evicted before its
-        // inputs: its key contains theirs, so it is longer.
+        // Evict by the time of the last scan, since lookups need no state. On a tie, a tag is
+        // evicted before its inputs: its version key contains theirs, so it is longer.
         let mut all = self.all();
         all.sort_by_cached_key(|tag| (tag.last_read().scan, Reverse(tag.key.version.len())));
         for tag in all {
@@ -372,7 +381,8 @@ impl LiveTags {
         }
     }
 
-    /// The memory for tags that no request waits for. A quarter is left for states to grow.
+    /// The free memory for loading tags in the background; 0 shortly after an eviction. A quarter
+    /// of the limit is left for states to grow.
     pub(crate) fn spare_bytes(&self) -> usize {
         let evicted = *self.evicted.lock();
         if evicted.is_some_and(|at| at.elapsed() < LOAD_PAUSE) {
@@ -453,7 +463,7 @@ impl LiveTags {
 
     /// Drops everything of a shard that this worker no longer holds.
     pub(crate) fn close(&self, shard: ShardId) {
-        // Freed after the lock is released.
+        // The tags are freed at the end of the function, after the lock is released.
         let _tags = self.tags.lock().remove(&shard);
         self.rows.lock().remove(&shard);
         self.bulk_updates.lock().remove(&shard);

@@ -1,7 +1,9 @@
-//! Sections that are mapped from a local store or the disk cache, for lookups and wide queries.
+//! Memory-maps tag sections from a local store or the disk cache, for lookups and queries with many
+//! tags.
 //!
-//! A profile reads one value of every tag. A mapped section costs its directory and the pages that
-//! are read, each verified by its own checksum, instead of a full copy in the section cache.
+//! A profile reads one value of every tag. A mapped section costs its directory of chunks and the
+//! pages that are read, each verified by its own checksum, instead of a full copy in the section
+//! cache.
 
 #![allow(unsafe_code, reason = "file mapping")]
 
@@ -21,10 +23,12 @@ use tokio::sync::Semaphore;
 
 use super::cache::SectionKey;
 
-/// A smaller section is read whole: that costs no more than one page of each part.
+/// The minimum size of a mapped section. Reading a smaller one whole costs no more than reading one
+/// page of each of its parts.
 const MAPPED_BYTES_MIN: u64 = 128 * 1024;
 
-/// Well below the kernel's default limit of 65,530 mappings per process.
+/// The maximum number of cached mappings, well below the kernel's default limit of 65,530 per
+/// process.
 const MAPPINGS_MAX: usize = 16_384;
 
 /// The memory of one chunk's parsed directory entry and verification state.
@@ -36,7 +40,7 @@ const STRING_BYTES: usize = 16;
 /// A mapping keeps the disk space of a deleted pack, so all are dropped after this time.
 const LIFETIME: Duration = Duration::from_secs(300);
 
-/// Sections that are opened concurrently.
+/// The maximum number of sections that are opened concurrently.
 const OPENING_MAX: usize = 8;
 
 /// The mapped sections of a worker.
@@ -52,7 +56,8 @@ struct Cache {
 }
 
 impl MappedSections {
-    /// Maps from the files of `store`, with about `bytes` of memory for parsed directories.
+    /// Maps sections from the files of `store`, with about `bytes` of memory for their parsed chunk
+    /// directories and dictionaries.
     pub(super) fn new(store: Store, bytes: usize) -> Self {
         Self {
             store,
@@ -132,7 +137,7 @@ impl MappedSections {
 /// The local file that has a section.
 enum Source {
     Pack(PathBuf),
-    /// With the section's position in the file of the disk cache.
+    /// An extent of the disk cache, and the section's position in its file.
     Cached(Arc<Extent>, u64),
 }
 
@@ -160,7 +165,8 @@ impl Source {
                     mapping,
                     _extent: extent,
                 });
-                // A corrupt copy can be downloaded again now, and would fail a query later.
+                // Verify now, when a corrupt copy can still be downloaded again. Later it would
+                // fail a query.
                 (crc32c::crc32c(&bytes) == at.crc32c).then_some(bytes)
             }
         }

@@ -21,7 +21,8 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(600);
 /// unreachable worker. Also the timeout for listing the bucket.
 const ISOLATION_MAX: Duration = Duration::from_secs(30);
 
-/// Reports in `purged` the last purge of which nothing is left in the cache of `store`.
+/// Keeps removing deleted objects from the disk cache of `store`, and reports in `purged` the last
+/// purge of which nothing is left there.
 pub(crate) async fn sweep_disk_cache(
     store: Store,
     tags: Arc<Tags>,

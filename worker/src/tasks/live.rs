@@ -22,14 +22,16 @@ const PAUSE: Duration = Duration::from_secs(2);
 /// After a slow update, as during a bulk load, the pause is this many times its duration.
 const PAUSE_FACTOR: u32 = 3;
 
-/// A shard is being loaded while its rows in memory change by [`LOAD_BYTES`] in this interval.
+/// A shard counts as being loaded while its unflushed rows change by at least [`LOAD_BYTES`] in
+/// this interval.
 const LOAD_INTERVAL: Duration = Duration::from_millis(250);
 const LOAD_BYTES: usize = 256 << 10;
 
-/// A prepared index is reported for at most this many heartbeat intervals after it was the newest.
+/// A [`PreparedIndex`] limits heartbeats for at most this many heartbeat intervals, counted from
+/// the start of its update.
 const PREPARED_INTERVALS: u32 = 3;
 
-/// How long a shard is awaited that has not yet applied an index that another one has.
+/// How long an update waits for a shard to apply an index that another shard has applied.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Updates the tags of one shard in the background. Runs until it is dropped.
@@ -37,7 +39,8 @@ pub(super) async fn update_live_tags(tags: &Tags, shard: &Shard) -> Infallible {
     let mut pause = PAUSE;
     loop {
         tokio::time::sleep(pause.saturating_sub(LOAD_INTERVAL)).await;
-        // Halfway through an export, repeated rows have another order and count as changes.
+        // Wait for a load to end: halfway through it, the rows that it repeats are in another order
+        // and count as changes.
         let _elapsed = timeout(PAUSE, wait_for_end_of_load(shard)).await;
         let _permit = tags.live().background.acquire().await;
         let start = Instant::now();
@@ -86,7 +89,8 @@ pub async fn prepare_counts(
     }
 }
 
-/// Returns the index of the update; `None`: no live tag was recently counted.
+/// Updates the recently counted live tags of `shards` to one index, and returns that index; `None`
+/// if there are no such tags.
 async fn update_counted(tags: &Tags, shards: &[Arc<Shard>]) -> Option<LogIndex> {
     // The highest, so that a lagging shard does not hold back the reports of the others.
     let index = shards.iter().map(|shard| shard.state().applied).max()?;

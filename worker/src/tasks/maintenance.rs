@@ -1,5 +1,5 @@
 //! The maintenance loop of an owned shard: flushes, updates live tags, compacts, deletes garbage,
-//! purges, removes expired rows and splits off superseded ones.
+//! purges, removes expired and undone rows, repartitions, and splits off superseded rows.
 //!
 //! Owns the order and the timing of these steps, but not what they do.
 

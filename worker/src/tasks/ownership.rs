@@ -35,7 +35,7 @@ pub struct Ownership {
     pub cluster_id: String,
     /// The object store.
     pub store: Store,
-    /// Reads runs.
+    /// The reader of the shards' runs.
     pub blocks: BlockReader,
     /// Declared tables.
     pub schemas: Arc<Schemas>,
@@ -45,7 +45,7 @@ pub struct Ownership {
     pub limits: UpkeepLimits,
     /// Memory that the compactions of all shards share.
     pub compaction_memory: CompactionMemory,
-    /// The shards.
+    /// The shards that this worker holds.
     pub owned: Arc<Owned>,
     /// The newest heartbeat response.
     pub answers: watch::Receiver<Arc<BeatAnswer>>,
@@ -134,7 +134,7 @@ impl Ownership {
         while !shard.closed().is_cancelled() && answers.has_changed().is_ok() {
             let answer = Arc::clone(&answers.borrow_and_update());
             let Some((role, held)) = answer.shard(shard.id()) else {
-                // It is being closed.
+                // The shard is no longer assigned, and is being closed.
                 return;
             };
             let known = standing.take_if(|known| known.manifest == held.manifest);

@@ -11,7 +11,8 @@ use tokio_util::sync::CancellationToken;
 use crate::agent::BeatAnswer;
 use crate::tags::Tags;
 
-/// A new worker gets its shards one by one. After this time, the listed versions may be outdated.
+/// How long preloading continues, because a new worker gets its shards one by one. After that, the
+/// listed versions may be outdated.
 const LIFETIME: Duration = Duration::from_secs(600);
 
 /// Loads the sections of `used`, which are tags with manifest keys, for each shard as soon as it is

@@ -1,4 +1,4 @@
-//! Reads over enough people for several chunks, pages and batches, against the rows themselves.
+//! Tests reads over enough people for several chunks, pages and batches, against the loaded rows.
 
 use tagma_core::insight::{GroupTally, Grouping, TallySpec};
 use tagma_core::journal::{ErasedData, SectionParts, encode_section};
@@ -213,7 +213,7 @@ async fn a_point_read_verifies_its_own_pages_and_reads_no_others() {
     let pack = worker.service().run_tags(run).await.expect("runs");
     let kinds = [TagKind::Int, TagKind::Category];
     let manifest = world.publish(&pack, &kinds).await;
-    // A code has four bytes, so this is in the page of person 40,000.
+    // Each value takes four bytes, so the flipped bit is in the page of person 40,000.
     let path = world.directory.path().join("objects").join(&pack.key);
     let mut bytes = std::fs::read(&path).expect("the pack");
     bytes[pack.result.tags[0].section.offset as usize + 160_000] ^= 1;

@@ -1,4 +1,4 @@
-//! A run gives the same sections and errors however its tags are grouped.
+//! A tag run gives the same sections and errors whether or not its tags share scans.
 
 use tagma_core::error::chain;
 use tagma_engine::section::SectionFormat;

@@ -1,4 +1,4 @@
-//! Streams members, for as long as the reader needs.
+//! Streams a segment's members from the workers, with no deadline for the whole stream.
 //!
 //! If a worker's stream fails, it is resumed on a holder of the same shard, after the last person
 //! received.
@@ -29,7 +29,7 @@ struct Reading {
     parts: Option<MemberParts>,
     /// The last part received.
     last: Option<Bytes>,
-    /// The number of streams that have failed since the last part.
+    /// The number of streams that have failed since the last part was received.
     breaks: u32,
 }
 
@@ -66,7 +66,8 @@ impl Router {
         self.members_of_all_shards(question, call)
     }
 
-    /// As [`Router::members`] without tags and identifiers, but workers may pack the parts.
+    /// As [`Router::members`] without tags and identifiers, but workers may use the packed encoding
+    /// of OneIDs.
     pub(crate) fn packed_members(&self, question: Question, after: Option<OneId>) -> MemberParts {
         let call = MembersCall {
             read: question.to(Vec::new()),
@@ -129,7 +130,7 @@ impl Reading {
         }
     }
 
-    /// All parts; an error is the last item.
+    /// The shard's member stream, which ends after an error that cannot be retried.
     fn stream(self) -> MemberParts {
         let parts = stream::unfold(Some(self), |reading| async move {
             let mut reading = reading?;

@@ -8,10 +8,11 @@ use super::{LOST_OWNERS_MAX, Router};
 use crate::error::{Error, Result};
 
 impl Router {
-    /// Runs an encoded scan on every shard, or on `only` one, and returns the encoded results.
+    /// Runs an encoded scan on every shard, or on `only` if it is set. Returns each shard's encoded
+    /// result.
     ///
     /// # Errors
-    /// The workers' own; Unavailable if a shard has no holder, or loses several during the scan;
+    /// The workers' errors; Unavailable if a shard has no holder, or loses several during the scan;
     /// Exhausted if the scan exceeds its time limit.
     #[tagma_macros::boxed]
     pub(crate) async fn scan_for_model(

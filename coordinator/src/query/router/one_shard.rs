@@ -21,10 +21,12 @@ use crate::{
 };
 
 impl Router {
-    /// The rows of one shard for global SQL; an error is the stream's only item.
+    /// Streams one shard's rows for a part of a global SQL query. If the call cannot be started,
+    /// its error is the stream's only item.
     #[tagma_macros::boxed]
     pub(in crate::query) async fn sql_part(self, shard: ShardId, call: SqlPartCall) -> SqlRows {
-        // The worker opens every section before it responds.
+        // The worker opens the section of every tag before it responds, so many tags need more
+        // time.
         let tags = call
             .tag_manifests
             .iter()
@@ -41,7 +43,8 @@ impl Router {
             .unwrap_or_else(|error| stream::iter([Err(error)]).boxed())
     }
 
-    /// The values and the `_seq` of each of a person's lines; `None` if SQL must read them.
+    /// The values and the `_seq` of each of a person's lines of a business event; `None` if SQL
+    /// must read the lines instead.
     ///
     /// # Errors
     /// As [`Router::count`].
@@ -77,7 +80,8 @@ impl Router {
             .await
     }
 
-    /// A call with extra time is hedged like an expensive query.
+    /// Like `ask`, with `extra_time` added to the deadline. If that is not zero, the call is hedged
+    /// late, like an expensive query.
     async fn ask_with_extra_time<T, F, R>(
         &self,
         shard: ShardId,

@@ -25,10 +25,10 @@ use crate::{
 /// Maximum number of people in a batch.
 const BATCH_PEOPLE_MAX: usize = 256;
 
-/// A batch that has grown and is still smaller than this waits for another turn of the runtime.
+/// A batch that is still growing stays open while it has fewer people than this.
 const BATCH_PEOPLE_WANTED: usize = 16;
 
-/// Maximum number of turns for which a batch is open.
+/// How often at most the first read of a batch yields to the runtime so that others can join.
 const TURNS_MAX: usize = 4;
 
 type PeopleResults = Vec<(OneId, PersonSets)>;
@@ -36,9 +36,10 @@ type PeopleResults = Vec<(OneId, PersonSets)>;
 /// What the reads of a batch have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct BatchKey {
-    /// The address of the shared [`Question`], which the first read borrows until the batch closes.
+    /// The memory address of the shared [`Question`], which the first read borrows until the batch
+    /// closes.
     question: usize,
-    /// The owner of their shards, so that a slow worker delays only its own people.
+    /// The owner of the people's shards, so that a slow worker delays only its own people.
     worker: Option<NodeId>,
     with_values: bool,
 }
@@ -73,7 +74,7 @@ enum Role<'a> {
 impl Router {
     /// Evaluates the sets of a plan for each of `people`, with one call per worker. With
     /// `with_values`, it also returns their values of the plan's tags. Their shards must exist.
-    /// Concurrent reads of one person each share a call if they share `question`.
+    /// Concurrent single-person reads share a call if they borrow the same `question`.
     ///
     /// # Errors
     /// As [`Router::count`]. A set that cannot be evaluated for a person is not an error.
@@ -117,7 +118,7 @@ impl Router {
         Ok(found.await?.into_iter().flatten().collect())
     }
 
-    /// One attempt, which is hedged like any other. `None` if it fails.
+    /// Reads `people` in one hedged attempt, without retries. `None` if it fails.
     #[tagma_macros::boxed]
     async fn people_once(
         &self,
@@ -168,8 +169,9 @@ fn people_in(read: &ShardRead, people: &[OneId]) -> Vec<OneId> {
 }
 
 impl PeopleBatches {
-    /// The person's result from a batch, which `send` reads. `None`: the caller must read the
-    /// person by itself, because no other read has joined or the batch has failed.
+    /// Reads `person` as part of a batch, for which `send` calls the worker. `None`: the caller
+    /// must read the person by itself, because no other read has joined, or the batch has failed or
+    /// was cancelled.
     async fn read<F, R>(&self, key: BatchKey, person: OneId, send: F) -> Option<PersonSets>
     where
         F: FnOnce(Vec<OneId>) -> R,
@@ -276,7 +278,7 @@ mod tests {
     }
 
     impl Worker {
-        /// The value from a batch, or `alone`.
+        /// The person's value from a batch, or the text `alone` if no batch has returned it.
         async fn value(&self, key: BatchKey, ordinal: u32) -> String {
             let person = OneId::new(ShardId::new(1).expect("a shard"), ordinal);
             let send = |people: Vec<OneId>| std::future::ready(self.respond(&people));
@@ -285,7 +287,8 @@ mod tests {
             value.unwrap_or_else(|| "alone".to_owned())
         }
 
-        /// The results are in another order than the people, as those of several workers are.
+        /// Returns the results in reverse order, because those of several workers are unordered
+        /// too. `None` if the batch includes `BROKEN`.
         fn respond(&self, people: &[OneId]) -> Option<PeopleResults> {
             self.calls.lock().push(people.len());
             let results = people.iter().rev().map(|person| {

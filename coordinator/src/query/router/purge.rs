@@ -8,9 +8,9 @@ use super::{DEADLINE, Router, within};
 use crate::{error::Result, query::calls::PurgeCall};
 
 impl Router {
-    /// Requests a step of a purge from a shard's owner, and returns its progress. A rewrite is done
-    /// once the replicas have switched too. One that is not serving the shard opens the newest
-    /// manifest when it returns.
+    /// Requests a step of a purge from a shard's owner, and returns its progress. The step that
+    /// rewrites runs is done only once the serving replicas have switched to the new runs too. Any
+    /// other replica opens the newest manifest when it comes back.
     ///
     /// # Errors
     /// Unavailable if the shard has no owner, and those of the workers.

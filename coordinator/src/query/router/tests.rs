@@ -96,7 +96,7 @@ impl Workers {
     }
 }
 
-/// Five people of a shard.
+/// The five people that every fake shard has.
 fn everybody(shard: ShardId) -> Vec<OneId> {
     (0..5).map(|ordinal| OneId::new(shard, ordinal)).collect()
 }
@@ -298,7 +298,7 @@ impl ShardCalls for Workers {
     }
 }
 
-/// Two shards: `a` owns the first, `b` the second, and each is the other's replica.
+/// Two shards: worker `a` owns the first, `b` the second, and each replicates the other's shard.
 struct World {
     node: Alone,
     router: Router,

@@ -21,30 +21,32 @@ use crate::tags::{LastRead, LiveKey, LiveTag, ReadKind, Tags};
 /// An update is a bulk update if a tag is more than this many rows behind.
 const BULK_ROWS: usize = 4_096;
 
-/// How long a bulk update waits for requests of other tags, which a page sends in parallel.
+/// How long a bulk update waits for requests for other tags, which a console page sends in
+/// parallel, so that one update serves them all.
 const BULK_DELAY: Duration = Duration::from_millis(10);
 
 /// How long a bulk update waits for another one on its shard, which may be for other tags: this
-/// much per new row of its own, and at least `BULK_WAIT_MIN`.
+/// much for each row that it is behind, and at least `BULK_WAIT_MIN`.
 const BULK_WAIT_PER_ROW: Duration = Duration::from_micros(50);
 const BULK_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// What waits for an update, which determines how long a bulk update may be delayed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Caller {
-    /// A request for all values. It shares its update with concurrent ones.
+    /// A request for all people's values. It shares its bulk update with concurrent requests.
     Scan,
-    /// A request for a few people. It waits at most [`BULK_WAIT_MIN`] for other tags.
+    /// A request for a few people. It waits at most [`BULK_WAIT_MIN`] for another bulk update.
     Lookup,
     /// An update ahead of requests. A delay would hold back the served index.
     Background,
 }
 
-/// The values at the snapshot's index of tags with their version keys. A lookup loads no tag:
-/// unless all are in memory and can be updated, it computes only its own people.
+/// The sections of the `wanted` live tags, given with their version keys, at the snapshot's index.
+/// A lookup loads no tag into memory: unless all are there already and can be updated, it computes
+/// only its own people.
 ///
 /// # Errors
-/// That of the first tag that cannot be computed.
+/// The error of the first tag that cannot be computed.
 #[tagma_macros::boxed]
 pub(in crate::exec) async fn live_sections(
     snapshot: &Snapshot,
@@ -56,7 +58,7 @@ pub(in crate::exec) async fn live_sections(
     let ReadKind::Lookup(people) = kind else {
         return computed_sections(snapshot, tags, wanted, read, Caller::Scan, None).await;
     };
-    // The update can fail because of another person.
+    // The update can fail on another person's rows. The lookup then computes only its own people.
     if are_loaded(snapshot, tags, wanted, read)
         && let Ok(found) =
             computed_sections(snapshot, tags, wanted, read, Caller::Lookup, None).await
@@ -82,7 +84,7 @@ fn are_loaded(snapshot: &Snapshot, tags: &Tags, wanted: &[(&Name, &str)], read: 
     wanted.iter().map(key).all(is_loaded)
 }
 
-/// Updates the tags, or computes the values of `only` some people.
+/// Updates the `wanted` tags or, if `only` is set, computes just those people's values.
 async fn computed_sections(
     snapshot: &Snapshot,
     tags: &Tags,
@@ -105,7 +107,7 @@ async fn computed_sections(
     Ok(inputs.iter().map(section).collect())
 }
 
-/// Those of `people` who were ever in the snapshot's shard, ascending.
+/// The ordinals of those of `people` who were ever in the snapshot's shard, ascending.
 fn ordinals(snapshot: &Snapshot, people: &[OneId]) -> Vec<Ordinal> {
     let own = people.iter().filter(|one| one.shard() == snapshot.shard);
     let mut ordinals = Vec::from_iter(own.map(|one| one.ordinal()));
@@ -115,8 +117,8 @@ fn ordinals(snapshot: &Snapshot, people: &[OneId]) -> Vec<Ordinal> {
     ordinals
 }
 
-/// Brings the live tags that are in use in a shard to its newest index, so that few people are left
-/// for a request. Also drops the cached rows of runs that were replaced.
+/// Updates the live tags that are in use in a shard to its newest index, so that a request has few
+/// people left to compute. Also drops the cached rows of runs that were replaced.
 pub async fn keep_up_live(tags: &Tags, shard: &Shard) {
     let state = shard.state();
     let runs = state.tables.values().flat_map(|table| &table.runs);
@@ -170,7 +172,8 @@ pub(crate) async fn update_live_at(
     }
 }
 
-/// The results of the schedule's own steps come first, and so do their errors.
+/// Runs the updates in `schedule`. A bulk update may append the steps of other requests, whose
+/// results and errors come after those of the schedule's own steps.
 async fn run(
     snapshot: &Snapshot,
     tags: &Tags,
@@ -215,8 +218,8 @@ async fn run(
     Ok(updated)
 }
 
-/// Waits for the shard's other bulk updates, and a scan briefly for concurrent requests if there
-/// is none. `None`: the wait has timed out.
+/// Takes the shard's lock for bulk updates; `None` if the wait times out. If the lock is free, a
+/// scan pauses briefly so that concurrent requests can share its update.
 async fn lock_bulk_update(
     snapshot: &Snapshot,
     tags: &Tags,
@@ -238,15 +241,15 @@ async fn lock_bulk_update(
     timeout(wait, lock.lock_owned()).await.ok()
 }
 
-/// The maximum number of rows by which a step is behind; `None`: it is no bulk update.
+/// The maximum number of rows by which a step is behind; `None` if this is not a bulk update.
 fn bulk_rows(snapshot: &Snapshot, schedule: &Schedule<'_>) -> Option<usize> {
     let behind = schedule.steps.iter().map(|step| new_rows(snapshot, step));
     let rows = behind.max()?;
     (schedule.only.is_none() && rows > BULK_ROWS).then_some(rows)
 }
 
-/// The number of a step's rows that are newer than its state, apart from those that are stored in
-/// one section with older ones.
+/// The number of rows in a step's tables that are newer than its starting state. Rows that are
+/// stored in one section with older ones are not counted.
 fn new_rows(snapshot: &Snapshot, step: &Step) -> usize {
     let Some(start) = step.start.as_ref().filter(|_| step.current.is_none()) else {
         return 0;

@@ -1,4 +1,4 @@
-//! The values of live tags that a request gets from states in memory, without I/O or evaluation.
+//! Serves live tags from the `LiveState`s in memory, without I/O or evaluation.
 //!
 //! A state at another index is exact for every person who has not changed in between.
 
@@ -21,11 +21,12 @@ pub(in crate::exec) struct CachedSections<'a> {
     snapshot: &'a Snapshot,
     tags: &'a Tags,
     kind: ReadKind<'a>,
-    /// Most tags have the same tables, and states at the same indexes.
+    /// The searches for changed people made so far. Most tags can reuse one, because they have the
+    /// same tables and states at the same indexes.
     changes: Vec<Changes>,
 }
 
-/// The result of [`changed_in_memory`].
+/// The arguments and the result of one call of [`changed_in_memory`].
 struct Changes {
     tables: Arc<[Name]>,
     indexes: Range<LogIndex>,
@@ -63,7 +64,8 @@ impl<'a> CachedSections<'a> {
         }
     }
 
-    /// The nearest state, if none of `people` has changed between its index and the snapshot's.
+    /// The values of the nearest `LiveState`, if none of `people` has changed between its index and
+    /// the snapshot's.
     fn unchanged(&mut self, live: &LiveTag, people: &[OneId]) -> Option<Arc<TagSection>> {
         let snapshot = self.snapshot;
         let nearest = live.nearest(snapshot.index, snapshot.state.applied)?;
@@ -73,8 +75,9 @@ impl<'a> CachedSections<'a> {
         (!has_changed).then_some(nearest.values)
     }
 
-    /// A new state from those before and after the index, if no person has changed on both sides.
-    /// In a cluster, the served index is usually one at which another worker has updated its tags.
+    /// Builds the values at the snapshot's index from the `LiveState`s before and after it, if few
+    /// people changed before the index and none of them again after it. This is common in a
+    /// cluster, where the served index is usually one at which another worker has updated its tags.
     fn interpolated(&mut self, live: &LiveTag) -> Option<Arc<TagSection>> {
         let (snapshot, state) = (self.snapshot, &self.snapshot.state);
         let [before, after] = live.around(snapshot.index, state.applied)?;

@@ -1,6 +1,7 @@
 //! The people whose value of a live tag may differ between two indexes.
 //!
-//! The set is the same in both directions, so a state can also be brought to an earlier index.
+//! The set is the same in both directions, so a tag's values can also be updated to an earlier
+//! index.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,12 +23,12 @@ use crate::tags::LiveState;
 /// If more than one person in this many has changed, a scan for all people is cheaper.
 const PEOPLE_SHARE: usize = 8;
 
-/// When repeated rows can be detected, this factor raises the limit on the number of changed
-/// people.
+/// If loads that only repeat rows can be detected (see `repeats`), the limit on the number of
+/// changed people is multiplied by this.
 const COMPARED_FACTOR: usize = 2;
 
-/// Rows are compared only if more than one person in this many has new ones. Exports repeat rows
-/// in bulk, and the few rows of a stream have usually changed.
+/// New rows are compared with old ones only if more than one person in this many has some. Exports
+/// of a source repeat rows in bulk, whereas the few rows of a stream have usually changed.
 const COMPARED_SHARE: usize = 256;
 
 /// Up to this many changed people are always computed individually, however small the shard is.
@@ -46,7 +47,8 @@ pub(super) fn last_removal(snapshot: &Snapshot) -> LogIndex {
 }
 
 /// The people who have changed after one index and up to another, ascending, for a tag that reads
-/// `tables`. Expiries and erasures are ignored. `None`: they are many, or may be found in runs.
+/// `tables`. Expiries and erasures are ignored. `None` if they are many or cannot be determined
+/// from the unflushed rows, as after a flush, an undo or a change of a reference table.
 pub(super) fn changed_in_memory(
     snapshot: &Snapshot,
     tables: &[Name],
@@ -83,7 +85,8 @@ pub(super) fn changed_in_memory(
             let oneids = hot_oneids(batch).iter();
             // No tag reads the rows of guests, or those that wait for their parent.
             for oneid in oneids.filter(|oneid| Owners::People.includes(**oneid)) {
-                // A row of a reference table has no person, and may change any.
+                // A row of a reference table has no person and may change anyone's value, so return
+                // `None`.
                 people.push(OneId::from_i64(*oneid)?.ordinal());
             }
         }
@@ -127,7 +130,7 @@ pub(super) struct ChangeFinder<'a> {
     cache: &'a RowCache,
     steps: &'a [Step],
     limit: usize,
-    /// `None`: any person may have changed.
+    /// The changed people that each search has found; `None`: any person may have changed.
     by_table: BTreeMap<TableSearch, Option<Vec<Ordinal>>>,
 }
 
@@ -150,7 +153,8 @@ impl<'a> ChangeFinder<'a> {
     ) -> Result<Option<Vec<Ordinal>>> {
         let (state, index) = (&*self.snapshot.state, self.snapshot.index);
         let (after, through) = (start.index.min(index), start.index.max(index));
-        // Expired rows have no history, and the other history ends at the floor.
+        // Expiries cannot be traced to people, and other changes are recorded only from the floor
+        // on.
         let has_expired = |table: &Arc<TableSchema>| {
             let cutoff = state.hidden.get(&table.name).and_then(|one| one.cutoff());
             cutoff.is_some_and(|cutoff| cutoff.index > start.applied)

@@ -22,18 +22,19 @@ use crate::exec::run_tags::{self, compute, parse};
 use crate::exec::snapshot::Snapshot;
 use crate::exec::{Result, SqlThreads};
 
-/// These sections stay in memory, so every cluster can use the newest format.
+/// The format of computed live sections. They are never stored, so the newest format can be used at
+/// every feature level.
 const FORMAT: SectionFormat = SectionFormat::Compact;
 
-/// The values of the people who have one, ascending.
+/// (ordinal, value) for the people who have a value, ascending by ordinal.
 type Values = Vec<(Ordinal, Value)>;
 
-/// One tag at the index of a snapshot.
+/// The evaluation of one live tag at the index of a snapshot.
 pub(super) struct Computation<'a> {
     pub(super) threads: &'a SqlThreads,
     pub(super) snapshot: &'a Snapshot,
     pub(super) step: &'a Step,
-    /// The results of the earlier steps.
+    /// The sections that the earlier steps have computed, which this tag may read.
     pub(super) values: &'a [Option<Arc<TagSection>>],
 }
 
@@ -128,7 +129,7 @@ impl Computation<'_> {
         if !plan.rows.queries.is_empty() {
             results = subqueries_of_people(self.threads.sql(), &shard, &plan.rows, people).await?;
         }
-        // `holds` needs only the program's sections.
+        // `Evaluator::holds` needs only the program's tag sections, so no predicate is compiled.
         let program = Program::compile_steps(&[], &plan.tags, &self.sections(rules))?;
         let view = ShardView {
             shard: snapshot.shard,
@@ -156,7 +157,7 @@ impl Computation<'_> {
         Ok(Some(values))
     }
 
-    /// The section of all people, computed as in a run.
+    /// Computes the section of all people, as a tag run does.
     pub(super) async fn all_people(&self) -> Result<Arc<TagSection>> {
         let (snapshot, tag) = (self.snapshot, &self.step.tag);
         let (name, recipe, population) = (&tag.key.tag, &tag.recipe, snapshot.state.ordinals);

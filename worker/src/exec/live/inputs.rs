@@ -20,7 +20,7 @@ use crate::tags::{LastRead, LiveKey, LiveState, LiveTag, Tags};
 /// Where the values of a tag come from.
 #[derive(Clone)]
 pub(super) enum Input {
-    /// The step with this number.
+    /// The result of the [`Step`] at this position in the schedule.
     Live(usize),
     /// A section as it was published; `None`: there is none.
     Stored(Option<Arc<TagSection>>),
@@ -42,19 +42,20 @@ pub(super) struct Step {
     pub(super) inputs: BTreeMap<Name, Input>,
     /// The stored tables that it reads: itself, through derived tables or through live inputs.
     pub(super) tables: Vec<Arc<TableSchema>>,
-    /// Whether it or a live input may have a value for a person without rows.
+    /// Whether the tag or one of its live inputs may have a value for a person without rows.
     pub(super) reads_people: bool,
     /// Whether it or a live input may order the rows of different tables by their arrival.
     pub(super) interleaves_tables: bool,
-    /// Whether its run read the versions of its inputs that it has now.
+    /// Whether its published values were computed from the input versions that it has now.
     is_base_valid: bool,
     /// Its values, if they are already known at the index.
     pub(super) current: Option<Arc<TagSection>>,
-    /// A state to update; `None`: its inputs have changed since it was published.
+    /// The state to update from; `None` if none is in memory and the published values cannot be
+    /// used, so that the tag is computed from scratch.
     pub(super) start: Option<LiveState>,
-    /// Whether it does not start from a state in memory.
+    /// Whether the update brings the tag into memory, where it has no state yet.
     pub(super) is_loaded: bool,
-    /// The published values, if people without a new value keep those.
+    /// With `on_missing: keep_last`, the published values, which people without a new value keep.
     pub(super) fallback: Option<Arc<TagSection>>,
 }
 
@@ -72,13 +73,14 @@ impl Step {
 
 type Versions = BTreeMap<Name, InputVersion>;
 
-/// Collects the steps for one snapshot.
+/// Collects the updates of live tags ([`Step`]s) for one snapshot, in dependency order.
 pub(super) struct Schedule<'a> {
     tags: &'a Tags,
     snapshot: &'a Snapshot,
-    /// The only people to compute, ascending. The tags are then neither loaded nor kept.
+    /// If set, the only people to compute, ascending. The tags are then neither loaded into memory
+    /// nor kept there.
     pub(super) only: Option<Vec<Ordinal>>,
-    /// Each step follows those that it reads.
+    /// The updates. Each comes after those of the tags that it reads.
     pub(super) steps: Vec<Step>,
 }
 
@@ -107,7 +109,7 @@ impl<'a> Schedule<'a> {
         starts.map(|start| start.values.stored_bytes()).sum()
     }
 
-    /// Adds a tag by the text of its [`VersionKey`]. It and its inputs count as `read`.
+    /// Adds a tag by the text of its [`VersionKey`], and records `read` on it and its live inputs.
     pub(super) async fn add(&mut self, tag: &Name, version: &str, read: LastRead) -> Result<Input> {
         let VersionKey { manifest, inputs } = VersionKey::parse(version);
         let mut search = Search {
@@ -131,7 +133,7 @@ impl<'a> Schedule<'a> {
                 continue;
             }
             let before = self.steps.len();
-            // The tag's own request reports an error.
+            // An error is ignored here, because the request for that tag reports it.
             let added = self.add(&live.key.tag, &live.key.version, read).await;
             let own = &self.steps[..own_steps];
             let fits = |new: &Step| {
@@ -143,7 +145,8 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// A version, and the versions of its transitive inputs.
+    /// Finds the source of a tag version's values, adding steps if it is live. Also returns the
+    /// versions of its transitive inputs.
     fn resolve<'s>(
         &'s mut self,
         tag: &'s Name,
@@ -185,8 +188,9 @@ impl<'a> Schedule<'a> {
             manifest: manifest.to_owned(),
             inputs: direct.clone(),
         };
-        // The newest publication among the inputs that its own run did not compute. A live input
-        // from another run was read with the earlier versions of its inputs, even of this run's.
+        // `newest` is the latest publication among the inputs that this tag's run did not compute.
+        // It includes their transitive inputs, even those of this run, because the run read a live
+        // input from another run with the earlier versions of that one's inputs.
         let (mut newest, mut are_bases_valid) = (LogIndex::ZERO, true);
         for (name, own) in &direct {
             let (input, transitive) = self.resolve(name, &own.manifest, search).await?;
@@ -280,7 +284,7 @@ impl<'a> Schedule<'a> {
         Ok(step)
     }
 
-    /// The values of the run. A shard that had no people then has no section.
+    /// The values that the tag's run published; empty for a shard that had no people then.
     async fn published(&self, tag: &LiveTag, version: &VersionKey) -> Result<Arc<TagSection>> {
         let LiveKey { tag: name, .. } = &tag.key;
         let stored = self.tags.section(&version.manifest, name, tag.key.shard);
@@ -288,7 +292,7 @@ impl<'a> Schedule<'a> {
     }
 }
 
-/// The tables whose rows `tables` consist of, each once.
+/// The stored tables among `tables` and those that the derived ones read, each once.
 fn stored_tables(tables: &[Arc<TableSchema>]) -> Vec<Arc<TableSchema>> {
     let mut stored = tables.to_vec();
     stored.retain(|table| table.derivation.is_none());

@@ -48,7 +48,8 @@ pub(super) struct RowComparison<'a> {
     table: &'a Arc<TableSchema>,
     after: LogIndex,
     through: LogIndex,
-    /// No row with a lower `_seq` has arrived in between, and few have changed their rank.
+    /// The `_seq` from which rows are compared. No earlier row has arrived between the two indexes,
+    /// and few have changed their rank.
     pub(super) first_seq: i64,
     columns: Vec<Column>,
 }
@@ -57,7 +58,7 @@ pub(super) struct RowComparison<'a> {
 struct ComparedRows {
     /// For each compared column, its array in each batch.
     columns: Vec<Vec<ArrayRef>>,
-    /// Ascending.
+    /// The rows, ascending by OneID and then by `_seq`.
     entries: Vec<RowEntry>,
 }
 
@@ -67,7 +68,7 @@ struct RowEntry {
     seq: i64,
     batch: u32,
     row: u32,
-    /// Whether it can equal another row.
+    /// Whether the row can count as equal to another; see `RowComparison::rows_at`.
     is_comparable: bool,
 }
 
@@ -75,14 +76,15 @@ struct RowEntry {
 #[derive(Default)]
 struct RowPairs {
     oneids: Vec<i64>,
-    /// Batches and rows.
+    /// The (batch, row) position of each pair's row at the earlier index.
     old: Vec<(usize, usize)>,
     new: Vec<(usize, usize)>,
 }
 
 impl<'a> RowComparison<'a> {
-    /// A comparison for all `steps`, between indexes that have the same replaced rows. `None`: no
-    /// row can be a repeat, or a load was undone, which may change rows of any age.
+    /// A comparison for all `steps`, between indexes that have the same replaced rows. `None` if no
+    /// row can be a repeat, a load was undone (which may change rows of any age), or a step ranks
+    /// rows differently.
     pub(super) fn new(
         snapshot: &'a Snapshot,
         steps: &[Step],
@@ -160,7 +162,8 @@ impl<'a> RowComparison<'a> {
         from.is_some_and(|from| from > self.after.0.cast_signed())
     }
 
-    /// The compared rows of `stored` that a scan at `index` would go on to rank per person.
+    /// The compared rows of `stored` that are visible at `index`, before the versions of a key are
+    /// ranked per person.
     ///
     /// A row equals no other if its effect depends on more than its values: it has moved in, is a
     /// deletion or has expired. Neither does a row with a column of another type.
@@ -202,8 +205,8 @@ impl<'a> RowComparison<'a> {
         Ok(rows)
     }
 
-    /// Adds each compared column of `batch`, and returns whether all have the declared type. One
-    /// that is missing or has another type is null.
+    /// Appends each compared column of `batch` to `columns`, and returns whether all that exist
+    /// have the declared type. A column that is missing or has another type is added as nulls.
     fn add_arrays(&self, batch: &RecordBatch, columns: &mut [Vec<ArrayRef>]) -> bool {
         let mut has_types = true;
         for (column, arrays) in self.columns.iter().zip(columns) {
@@ -218,7 +221,8 @@ impl<'a> RowComparison<'a> {
 }
 
 impl ComparedRows {
-    /// Those of `people` (ascending) who do not have equal rows in both, in the same order.
+    /// Those of `people` (ascending) whose rows differ between `self` and `new`, in values or in
+    /// order.
     fn differing_people(&self, new: &Self, people: &[i64]) -> Result<Vec<i64>, ArrowError> {
         let mut differing = Vec::new();
         let mut pairs = RowPairs::default();

@@ -16,7 +16,8 @@ use crate::exec::Result;
 use crate::exec::few_people::FewPeople;
 use crate::exec::snapshot::Snapshot;
 
-/// The number of selections that are kept. Tags of one table usually need the same people.
+/// The maximum number of cached `Selection`s, each with one table's rows for some people. Tags of
+/// one table usually need the same people.
 const SELECTIONS_MAX: usize = 8;
 
 /// Reads rows for the tags of one update.
@@ -25,7 +26,7 @@ pub(super) struct RowReader<'a> {
     runtime: &'a SqlRuntime,
     cache: &'a RowCache,
     steps: &'a [Step],
-    /// Oldest first.
+    /// The cached rows by table and people, oldest first.
     selections: Vec<Selection>,
 }
 
@@ -33,7 +34,7 @@ pub(super) struct RowReader<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Wanted<'a> {
     pub(super) table: &'a Arc<TableSchema>,
-    /// The zone of a table that names none.
+    /// The time zone to use if the table declares none.
     pub(super) zone: Zone,
     pub(super) people: &'a [Ordinal],
 }
@@ -42,11 +43,12 @@ struct Selection {
     declared: Arc<TableSchema>,
     people: Vec<Ordinal>,
     oneids: FewPeople,
-    /// All runs, and the people's rows in memory. A derived table has them in its inputs.
+    /// The table with all its runs and these people's unflushed rows. A derived table has both in
+    /// its inputs.
     table: TableAt,
-    /// The columns that were read, and the rows; `None` inside: they are too many.
+    /// The columns that were read, and the people's rows, which are `None` if they are too many.
     read: Option<(BTreeSet<String>, Option<TableAt>)>,
-    /// The same rows as SQL in a zone sees them.
+    /// A time zone, and the rows of `read` as SQL in that zone sees them.
     exposed: Option<(Zone, Vec<RecordBatch>)>,
 }
 
@@ -66,7 +68,7 @@ impl<'a> RowReader<'a> {
         }
     }
 
-    /// The table with the types that the wanted rows have. It reads no run.
+    /// The table with column types that are wide enough for the wanted rows. No run is read.
     pub(super) fn table(&mut self, wanted: Wanted<'_>) -> Result<&TableAt> {
         let number = self.select(wanted)?;
         Ok(&self.selections[number].table)
@@ -83,7 +85,7 @@ impl<'a> RowReader<'a> {
         Ok(read.and_then(|(_, rows)| rows.clone()))
     }
 
-    /// Those of the same rows that are in effect, as SQL in `zone` sees them.
+    /// The wanted rows that are in effect, as SQL in `zone` sees them; `None`: they are too many.
     pub(super) async fn exposed(
         &mut self,
         wanted: Wanted<'_>,
@@ -162,7 +164,7 @@ impl<'a> RowReader<'a> {
     }
 }
 
-/// Gives a stored table its rows in memory: those of `people`, or all of a reference table.
+/// Adds the unflushed rows to a stored table: those of `people`, or all of a reference table.
 fn add_hot_rows(snapshot: &Snapshot, table: &mut TableAt, people: &FewPeople) -> Result<()> {
     let schema = Arc::clone(&table.schema);
     for batch in snapshot.hot_batches(&schema.name, LogIndex::ZERO, snapshot.index) {
@@ -224,8 +226,8 @@ fn likely_columns(step: &Step, table: &TableSchema) -> Vec<String> {
     words.filter(is_column).map(str::to_owned).collect()
 }
 
-/// The OneIDs of a shard's batch in memory, which has the hidden columns first. A stream leaves
-/// thousands of small batches, for which a search by name takes longer than reading the column.
+/// The OneIDs of an unflushed batch, which has the hidden columns first. Streaming ingestion leaves
+/// thousands of small batches, for which finding the column by name takes longer than reading it.
 pub(super) fn hot_oneids(batch: &RecordBatch) -> &[i64] {
     debug_assert_eq!(batch.schema_ref().field(0).name(), HIDDEN_COLUMNS[0]);
     batch.column(0).as_primitive::<Int64Type>().values()

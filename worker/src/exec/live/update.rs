@@ -26,8 +26,8 @@ pub(super) struct Updated {
     pub(super) errors: Vec<(Name, Error)>,
 }
 
-/// Computes and keeps the values of each step, or computes those of `only` some people and keeps
-/// nothing. To be run on `threads`.
+/// Computes each step's values and keeps them in memory. If `only` is set, it computes just those
+/// people and keeps nothing. To be run on `threads`.
 pub(super) async fn update(
     threads: Arc<SqlThreads>,
     cache: Arc<RowCache>,
@@ -106,7 +106,8 @@ impl Updater<'_> {
         Ok(values)
     }
 
-    /// A section, and the people whose values in it must be computed; `None`: all people.
+    /// The section to update, and the people whose values in it must be computed; `None` if the tag
+    /// must be computed for all people.
     async fn starting_point(
         &mut self,
         step: &Step,
@@ -115,7 +116,7 @@ impl Updater<'_> {
             return Ok(Some((empty_section(&step.tag)?, people.to_vec())));
         }
         let (index, applied) = (self.snapshot.index, self.snapshot.state.applied);
-        // Another update may have come closer in the meantime.
+        // Another update may have stored a closer state in the meantime.
         let starts = step.tag.nearest(index, applied).into_iter();
         let starts = starts.chain(step.start.clone());
         let Some(start) = starts.min_by_key(|start| start.index.0.abs_diff(index.0)) else {
@@ -170,7 +171,7 @@ impl Updater<'_> {
     }
 }
 
-/// A section stores an empty set as no value.
+/// Whether `value` counts as a value. A section stores an empty set as no value.
 fn is_present(value: &Value) -> bool {
     !matches!(value, Value::Set(strings) if strings.is_empty())
 }

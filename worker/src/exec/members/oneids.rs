@@ -1,4 +1,4 @@
-//! The OneIDs of members alone, for a client that accepts packed batches.
+//! Streams only the OneIDs of a segment's members, for a client that accepts packed batches.
 //!
 //! The members of a shard are listed by chunk, in two bytes each, which is how they are sent.
 
@@ -19,7 +19,8 @@ use crate::exec::pool::Pool;
 use crate::exec::units::{Target, spread};
 use crate::shard::Shard;
 
-/// A packed batch ends after the chunk with which it has the size in bytes of a plain one.
+/// A packed batch ends after the chunk with which it reaches this many people, at which it has as
+/// many bytes as an unpacked one.
 pub(super) const PACKED_BATCH_PEOPLE: usize = 4 * PLAIN_BATCH_PEOPLE;
 
 /// OneIDs are packed if at least one in so many people of the shard is a member. For fewer, a

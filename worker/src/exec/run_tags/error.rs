@@ -41,9 +41,9 @@ pub enum Error {
     Rule {
         /// The tag.
         tag: Name,
-        /// Which of its rules, from 1.
+        /// The rule's number, starting at 1.
         rule: u16,
-        /// Why.
+        /// The evaluation error.
         #[source]
         source: Box<tagma_engine::eval::Error>,
     },
@@ -53,7 +53,7 @@ pub enum Error {
         /// The tags.
         circle: String,
     },
-    /// The plan that ran reads other tags than the plan that was checked.
+    /// The executed SQL reads a tag that its outline did not list, or a table that the job lacks.
     #[error("tag `{tag}` reads tags that were not loaded")]
     NotLoaded {
         /// The tag.
@@ -64,7 +64,7 @@ pub enum Error {
     Given {
         /// The tag.
         tag: Name,
-        /// Why.
+        /// The decoding error.
         #[source]
         source: arrow::error::ArrowError,
     },

@@ -20,7 +20,7 @@ use crate::tags::Tags;
 /// A section that this run has computed.
 pub(super) enum NewSection {
     InMemory(Arc<TagSection>),
-    /// It is read from its pack when it is needed.
+    /// The section is in a stored pack, from which it is read when it is needed.
     Stored(Box<TagSectionResult>),
 }
 
@@ -30,12 +30,13 @@ pub(super) struct Inputs<'a> {
     pub(super) tags: &'a Tags,
     pub(super) snapshot: &'a Snapshot,
     pub(super) job: &'a JobOf,
-    /// The tags of earlier stages that other tags read.
+    /// The sections that earlier stages have computed for the tags that other tags read.
     pub(super) new: BTreeMap<Name, NewSection>,
 }
 
 impl Inputs<'_> {
-    /// The columns of `people` for `reader`, with the sections of those in `read`.
+    /// The tag columns of the table `people` as the tag `reader` sees it. Only those in `read` get
+    /// their sections.
     pub(super) async fn columns(
         &self,
         reader: &Name,

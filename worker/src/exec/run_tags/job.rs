@@ -12,7 +12,7 @@ use tagma_sql::tag_run::SectionTarget;
 use super::error::Error;
 use crate::exec::snapshot::Snapshot;
 
-/// A job, for one shard.
+/// One shard's part of a tag run.
 #[derive(Debug, Clone)]
 pub struct JobOf {
     /// The job's ID.
@@ -27,7 +27,8 @@ pub struct JobOf {
     pub manifests: Vec<String>,
     /// The format in which sections are written.
     pub format: SectionFormat,
-    /// The number of this worker's shards that run the job in parallel and share its resources.
+    /// Into how many shares the worker's SQL threads and memory are divided, of which this shard
+    /// gets one. It is usually the number of shards that run the job in parallel.
     pub local_shards: usize,
 }
 
@@ -47,7 +48,7 @@ impl JobOf {
     }
 }
 
-/// What a job has stored of a shard, in one or more packs.
+/// The result of a tag run over one shard, which is stored in one or more packs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pack {
     /// The key of the first pack.
@@ -63,11 +64,11 @@ pub struct Pack {
 pub(in crate::exec) struct Computed {
     pub(in crate::exec) section: EncodedSection,
     pub(in crate::exec) rules: Option<RuleStats>,
-    /// Of a live tag: the base of its incremental updates.
+    /// For a live tag below the feature level of `LiveRecipe`s: how it is updated incrementally.
     pub(in crate::exec) live: Option<LiveBase>,
-    /// Of a live tag of first or last values: the times of those values.
+    /// For a live tag of first or last values: the times of the rows that gave those values.
     pub(in crate::exec) moments: Option<EncodedSection>,
-    /// The deciles of this shard; empty until the values are final.
+    /// The deciles of the tag's values in this shard; empty until the values are final.
     pub(in crate::exec) deciles: Vec<Value>,
 }
 

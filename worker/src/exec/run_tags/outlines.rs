@@ -1,4 +1,5 @@
-//! Outlines the SQL tags of a job once for all shards that run it concurrently on this worker.
+//! Determines what each SQL tag of a job reads (its `TagOutline`), once for all shards that run the
+//! job concurrently on this worker.
 
 use std::sync::{Arc, Weak};
 
@@ -12,11 +13,11 @@ use tokio::sync::OnceCell;
 use super::error::Error;
 use crate::exec::error::Result;
 
-/// The jobs in progress. An entry lives as long as a shard holds it.
+/// The `TagOutline`s of the jobs in progress. An entry lives as long as a shard holds it.
 #[derive(Default)]
 pub(crate) struct OutlineCache(Mutex<Vec<Weak<JobOutlines>>>);
 
-/// The outlines of one job, which depend on nothing but its spec.
+/// What each SQL tag of one job reads, which depends only on the job's spec.
 pub(super) struct JobOutlines {
     job: Arc<TagJobSpec>,
     outlines: OnceCell<Vec<TagOutline>>,

@@ -12,8 +12,8 @@ use super::outlines::JobOutlines;
 use crate::exec::error::Result;
 use crate::exec::tag_order::in_stages;
 
-/// A group is split to use more threads only if each part keeps this many tags, because every part
-/// scans the table again.
+/// A group of tags that share a scan is split to use more threads only if each part keeps this many
+/// tags, because every part scans the table again.
 const PARALLEL_PART_TAGS_MIN: usize = 8;
 
 /// Where the values of a tag come from.
@@ -22,7 +22,8 @@ pub(super) enum Method<'j> {
         spec: TagSpec,
         /// Whether the SQL may name `people`.
         reads_people: bool,
-        /// Tags share a scan only if they also have the same `now()`; `None` is the job's.
+        /// If set, the tag can share a scan with tags that have the same value here: the scan's
+        /// key, and the tag's `now()`, which is `None` for that of the job.
         scan: Option<(ScanKey, Option<i64>)>,
     },
     Rules(&'j RulePlan),
@@ -35,7 +36,7 @@ pub(super) struct RunPlan<'j> {
     pub(super) methods: Vec<Method<'j>>,
     /// The names of the tags that each tag reads.
     pub(super) reads: Vec<BTreeSet<String>>,
-    /// Each stage reads only tags of earlier stages.
+    /// The tags in stages. A tag reads other tags of the job only from earlier stages.
     pub(super) stages: Vec<Vec<usize>>,
 }
 
@@ -86,8 +87,8 @@ impl<'j> RunPlan<'j> {
         })
     }
 
-    /// Groups the tags of a stage: several that share a scan, at most `tags_max`, or a single one.
-    /// Large groups are split until there is work for `threads`.
+    /// Divides the tags of a stage into groups: up to `tags_max` tags that share a scan, or a
+    /// single tag. Large groups are split until there is work for `threads`.
     pub(super) fn groups(
         &self,
         stage: &[usize],
@@ -115,7 +116,7 @@ impl<'j> RunPlan<'j> {
     }
 }
 
-/// `tags` in at most `parts` groups of about equal size.
+/// Splits `tags` into at most `parts` groups of about equal size.
 pub(super) fn split(tags: &[usize], parts: usize) -> Vec<Vec<usize>> {
     let size = tags.len().div_ceil(parts.max(1)).max(1);
     tags.chunks(size).map(<[usize]>::to_vec).collect()

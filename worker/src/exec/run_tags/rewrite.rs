@@ -20,7 +20,8 @@ use crate::exec::error::{self, Result};
 use crate::exec::packs::PackWriter;
 use crate::exec::snapshot::Snapshot;
 
-/// Carries out the rewrites of a job, which has one for each of its tags.
+/// Copies the stored section of each of the job's tags without the erased people and those that its
+/// `SectionRewrite` lists.
 ///
 /// # Errors
 /// Errors from the object store; Corrupt for a section that cannot be read.

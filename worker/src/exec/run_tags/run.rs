@@ -1,7 +1,8 @@
 //! Runs the stages of a job over one shard, and stores each tag as soon as it is computed.
 //!
-//! Memory is bounded by the sections of the groups in progress and one pack. The worker's shards
-//! divide its SQL threads and a budget of the size of its SQL memory among them.
+//! Tags that share a scan are computed together as a group. Memory is bounded by the sections of
+//! the groups in progress and one pack. The worker's shards divide its SQL threads among them, and
+//! a budget for sections that is as large as its SQL memory.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -44,7 +45,8 @@ const SCAN_TAGS_MAX: usize = 1_024;
 /// reads what the job has computed for it, not what was published before.
 ///
 /// # Errors
-/// See [`crate::exec::Error`]; no manifest names what was stored until then.
+/// See [`crate::exec::Error`]. After an error, no manifest refers to the packs that were already
+/// stored.
 pub async fn run_tags(
     threads: &SqlThreads,
     store: &Store,
@@ -87,9 +89,10 @@ struct ShardRun<'a> {
     threads: &'a SqlThreads,
     tables: Vec<TableAt>,
     plan: &'a RunPlan<'a>,
-    /// The number of groups that are computed in parallel.
+    /// The maximum number of tag groups that are computed in parallel. A group is a single tag, or
+    /// several that share a scan.
     parallelism: usize,
-    /// The memory for the sections of one group.
+    /// The memory for the sections of one group of tags.
     scan_bytes: usize,
     inputs: Inputs<'a>,
     /// The size of the new sections that are kept in memory for later stages.
@@ -98,7 +101,7 @@ struct ShardRun<'a> {
 
 enum GroupOutcome {
     Done(Vec<(usize, Computed)>),
-    /// The shared scan has failed: these groups replace it.
+    /// The shared scan has failed, and its tags are retried in these smaller groups.
     Retry(Vec<Vec<usize>>),
 }
 
@@ -144,8 +147,9 @@ impl ShardRun<'_> {
         Ok(())
     }
 
-    /// A scan has as many tags as can have full chunk buffers in half of its memory. Tags that keep
-    /// their last values grow after the scan, so their groups allow for a value for every person.
+    /// Groups the tags of a stage into shared scans, each with as many tags as can have full chunk
+    /// buffers in half of `scan_bytes`. Tags with `on_missing: keep_last` grow after the scan, so
+    /// their groups allow for a value for every person.
     fn groups(&self, stage: &[usize]) -> VecDeque<Vec<usize>> {
         let people = self.inputs.snapshot.state.ordinals.max(1) as usize;
         let tags = &self.inputs.job.spec.tags;
@@ -233,7 +237,8 @@ impl ShardRun<'_> {
         })
     }
 
-    /// Adds zeros, the values that `on_missing` keeps, and the shard's deciles.
+    /// Adds the zeros of people without rows, the values that `on_missing` keeps, and the shard's
+    /// deciles.
     async fn complete(&self, position: usize, computed: Computed) -> Result<Computed> {
         let Inputs {
             tags,
@@ -260,7 +265,7 @@ impl ShardRun<'_> {
     }
 }
 
-/// Applies the outcome filter of `filtered` wherever `table` reads that table.
+/// Applies the filter on delivery outcomes of `filtered` wherever `table` reads that table.
 fn filter_outcomes(table: &mut TableAt, filtered: &TableSchema) {
     let stored = table.schema.stored_tables();
     if stored.iter().all(|own| own.name != filtered.name) {

@@ -49,8 +49,8 @@ impl SqlRunner<'_> {
         Ok(computed)
     }
 
-    /// The query stops by itself at its time limit, but may be slow to notice. This timeout makes
-    /// sure that the caller does not wait for that.
+    /// Computes one tag within the SQL time limit. The query stops by itself at that limit, but may
+    /// be slow to notice, so a timeout keeps the caller from waiting longer.
     async fn compute_in_time(
         &self,
         spec: TagSpec,
@@ -66,7 +66,8 @@ impl SqlRunner<'_> {
         }
     }
 
-    /// The sections of tags that share a scan, or the number of groups in which to retry them.
+    /// Computes the sections of tags that share a scan. On failure, returns the number of smaller
+    /// groups in which to retry them.
     pub(super) async fn together(
         &self,
         specs: Vec<TagSpec>,

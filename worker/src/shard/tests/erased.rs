@@ -45,7 +45,7 @@ struct History {
     replica: Arc<Shard>,
     models: BTreeMap<u64, Model>,
     now: Model,
-    /// Aliases, and whom they were merged into. No survivor is merged away.
+    /// The survivor of each alias. No survivor is merged into another person.
     aliases: BTreeMap<u32, u32>,
     erased: BTreeSet<u32>,
     index: u64,
@@ -100,7 +100,7 @@ fn request(through: u64, delete_objects: bool) -> PurgeRequest {
     }
 }
 
-/// Requests a step and lets the owner work once. Returns whether the step is done.
+/// Requests a step of a purge and lets the owner work once. Returns whether the step is done.
 async fn step(owner: &mut Maintenance, request: PurgeRequest) -> bool {
     owner.shard.request_purge(request).expect("no failure");
     let checked = &mut CheckedRuns::default();
@@ -148,7 +148,8 @@ impl History {
         }
     }
 
-    /// Rows for some living people, and one that arrives too late for each erased person.
+    /// Appends an order for each of `people`, and one for each erased person, which the shard must
+    /// drop.
     async fn load(&mut self, people: &[u32]) {
         let index = self.index + STEP;
         let mut rows = Vec::new();

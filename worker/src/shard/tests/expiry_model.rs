@@ -9,7 +9,7 @@ use tagma_core::schema::TableKind;
 pub(super) struct StoredRow {
     pub(super) seq: i64,
     pub(super) person: u32,
-    /// Whether a merge has brought it to `person`.
+    /// Whether a merge has moved the row to `person`.
     pub(super) has_moved: bool,
     pub(super) time: Option<i64>,
     pub(super) key: Option<i64>,
@@ -17,10 +17,10 @@ pub(super) struct StoredRow {
     pub(super) is_deletion: bool,
 }
 
-/// Numbers of stored rows.
+/// The numbers of stored rows that must remain after the removal, by kind.
 #[derive(Debug)]
 pub(super) struct Remainder {
-    /// Those that have not expired.
+    /// The rows that have not expired.
     pub(super) rows: u64,
     pub(super) tombstones: u64,
     pub(super) links: u64,
@@ -35,7 +35,8 @@ impl StoredRow {
         }
     }
 
-    /// Whether `other` would take effect without it. A deletion without a version resets its key.
+    /// Whether this row keeps `other` from taking effect. A deletion without a version resets its
+    /// key.
     fn hides(&self, other: &Self) -> bool {
         let is_reset = self.is_deletion && self.version.is_none();
         (self.person, self.key) == (other.person, other.key)
@@ -43,7 +44,8 @@ impl StoredRow {
     }
 }
 
-/// Rows expire by a time below `before`, or without a time by a `_seq` below `arrived_before`.
+/// What must remain of `stored`. A row expires if its time is below `before` or, without a time, if
+/// its `_seq` is below `arrived_before`.
 pub(super) fn remainder(
     stored: &[StoredRow],
     kind: TableKind,
@@ -76,7 +78,7 @@ pub(super) fn remainder(
     Remainder {
         rows: rows.len() as u64,
         tombstones,
-        // Of equal links that can no longer be undone, the first and the last stay.
+        // Of equal identity links whose loads can no longer be undone, the first and the last stay.
         links: recent + old.values().map(|equal| *equal.min(&2)).sum::<u64>(),
     }
 }

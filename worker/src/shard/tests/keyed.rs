@@ -24,7 +24,7 @@ const WHATS: [&str; 3] = ["pay", "refund", "gift"];
 const PEOPLE: u32 = 24;
 const LAST: u64 = 100;
 
-/// `orders` of a kind with the key `what` and the version `paid_at`.
+/// `orders` as a table of `kind`, keyed by `what` with the version `paid_at`.
 fn keyed(kind: TableKind) -> TableSchema {
     let mut table = orders();
     table.kind = kind;
@@ -121,7 +121,7 @@ impl Sql {
 
 const SUMS: &str = "SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid";
 
-/// A row: index, row, person, version, key, amount.
+/// A loaded row: (log index, row number in the entry, ordinal, version, key, amount).
 type Came = (u64, i64, u32, i64, &'static str, i64);
 
 /// Appends an entry of random rows at each of `indexes`. The one at 10 also creates the people.

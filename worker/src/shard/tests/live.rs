@@ -45,7 +45,7 @@ struct Case {
     /// The results of a run at each index, computed while that was the newest one.
     expected: BTreeMap<u64, BTreeMap<Name, Values>>,
     spoil: fn(&mut LiveRecipe),
-    /// Chooses the lookups.
+    /// The random generator that chooses the lookups.
     random: StdRng,
 }
 
@@ -106,13 +106,15 @@ impl Case {
         values.filter(|(_, value)| !value.is_null()).collect()
     }
 
-    /// Reads some tags in one request, so that tags are at different indexes afterwards.
+    /// Reads about `share` of the tags in one request, so that tags are at different indexes
+    /// afterwards. Returns the first difference from a run's values.
     async fn difference(&mut self, index: u64, share: f64) -> Option<String> {
         let slots = some_tags(&self.catalog, &mut self.history.random, share);
         self.difference_in(&slots, index, ReadKind::Scan).await
     }
 
-    /// Looks up a few tags of two people, who may be the same, dead or unknown.
+    /// Looks up a few tags of two people, who may be the same, no longer alive or unknown. Returns
+    /// the first difference from a run's values.
     async fn lookup_difference(&mut self, index: u64) -> Option<String> {
         let slots = some_tags(&self.catalog, &mut self.random, 0.2);
         let end = self.history.people.len() as u32 + 1;
@@ -158,7 +160,8 @@ impl Case {
                 self.history.export().await;
             }
             if self.history.random.random_bool(0.2) {
-                // A tick. The tags that are not run keep their `now()`, and get newer inputs.
+                // Advance the clock by a day. The tags that are not run keep their `now()`, and get
+                // newer inputs.
                 self.history.now += DAY;
                 self.run(0.4).await;
             }

@@ -5,7 +5,7 @@ use rand::{Rng, SeedableRng};
 
 use super::*;
 
-/// Appends an entry with one new person and `rows` orders that do not compress; its index.
+/// Appends an entry with one new person and `rows` incompressible orders, and returns its index.
 fn append_orders(world: &World, person: u32, rows: usize) -> u64 {
     let mut random = StdRng::seed_from_u64(person.into());
     let orders = (0..rows).map(|_| order(person, random.random_range(0..1 << 30), random.random()));
@@ -72,7 +72,7 @@ async fn replaying_a_backlog_waits_for_flushes_at_the_memory_limit() {
     let world = World::new();
     let mut upkeep = world.open(1).await;
     let shard = Arc::clone(&upkeep.shard);
-    // Less than one entry, so the shard takes one entry per flush.
+    // The limit is less than one entry, so the shard applies one entry per flush.
     shard.unflushed_limit().update(8 * 1024, LogIndex::ZERO);
     let indexes: Vec<u64> = (0..5)
         .map(|person| append_orders(&world, person, 1_000))

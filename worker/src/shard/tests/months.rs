@@ -17,7 +17,7 @@ use crate::testing::{ids, order_stream, stream};
 /// The distance between entries, which leaves indexes for the commits of manifests.
 const STEP: u64 = 50;
 
-/// A threshold at which the tables of these tests are partitioned.
+/// A value of `partition_rows` at which the tables of these tests are partitioned.
 const SMALL: u64 = 16;
 
 const ALL: &str = "SELECT oneid, sum(amount) AS value FROM orders GROUP BY oneid";
@@ -35,7 +35,8 @@ fn table(scope: KeyScope) -> TableSchema {
     }
 }
 
-/// Order `number` in the first days of a month of 1970. Its amount is one bit of any sum.
+/// Order `number` in the first days of a month of 1970. Its amount is `1 << number`, so a sum shows
+/// which orders it includes.
 fn placed(month: i64, number: i64) -> Order {
     let day = (month - 1) * 31 + number % 3;
     (0, day * MICROS_PER_DAY, "pay", 1 << number)
@@ -91,7 +92,7 @@ impl Shop {
         self.world.catch_up(&self.upkeep.shard, self.index).await;
     }
 
-    /// Adds `rows`, after which exactly the rows `outranked` are. Returns the entry's index.
+    /// Adds `rows`, and marks exactly the rows `outranked` as outranked. Returns the entry's index.
     async fn load(&mut self, rows: &[Order], outranked: &[i64]) -> u64 {
         let change = RowChange {
             outranked: RowSet::of(outranked),
@@ -153,7 +154,8 @@ impl Shop {
         runs
     }
 
-    /// The current rows by month of the year; 0 stands for the runs without a month.
+    /// The number of current rows by month of the year; month 0 stands for the runs without a
+    /// month.
     fn months(&self) -> Vec<(u8, u64)> {
         let mut months = BTreeMap::<u8, u64>::new();
         for run in self.current_runs() {
@@ -275,7 +277,8 @@ async fn unpartitioned_runs_of_an_older_version_are_repartitioned_once() {
 
 #[tokio::test]
 async fn scattered_times_share_one_run_that_is_not_rewritten() {
-    // A month needs two rows, and the table 512.
+    // With this threshold, a month needs 2 rows for its own run, and the table 512 to be
+    // partitioned.
     let mut shop = Shop::new(2_048).await;
     let yearly = |number: i64| -> Order { (0, number * 366 * MICROS_PER_DAY, "pay", -number) };
     let mut rows = quarter();
@@ -304,7 +307,7 @@ async fn orders_without_a_time_count_only_in_queries_without_a_window() {
 #[tokio::test]
 async fn a_run_without_times_is_not_rewritten_even_if_it_does_not_fit_into_memory() {
     let mut shop = Shop::new(SMALL).await;
-    // More rows than a merge returns at a time.
+    // More rows than a `RunMerger` returns at a time.
     shop.load_undated(9_000).await;
     flush(&mut shop.upkeep).await.expect("flushes");
     let runs = shop.current_runs();

@@ -244,7 +244,7 @@ async fn only_added_rows_are_collected_unless_some_were_removed() {
 #[tokio::test]
 async fn a_person_with_more_rows_than_fit_moves_in_portions() {
     const LOSER: u32 = 4;
-    /// The flush in between commits an entry too.
+    /// The index at which the remaining rows move. The flush in between commits an entry too.
     const REST: u64 = LANDING + 5;
     let world = World::new();
     history(&world.home);

@@ -18,7 +18,7 @@ use crate::testing::order_stream;
 const SURVIVOR: u32 = 0;
 const LOSER: u32 = 4;
 
-/// Index of each step.
+/// The log index of each step of the scenario.
 const MERGED: u64 = 70;
 const TOLD_OF_LOSER: u64 = 75;
 const PARTED: u64 = 80;

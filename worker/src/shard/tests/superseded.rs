@@ -1,5 +1,5 @@
-//! Superseded runs and the removal of expired rows change no result at any index, and queries do
-//! not read what they move aside.
+//! Splitting off superseded runs and removing expired rows change no result at any index, and
+//! queries do not read the superseded rows.
 
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
 use rand::rngs::StdRng;
@@ -43,7 +43,8 @@ fn table(kind: TableKind) -> TableSchema {
     table
 }
 
-/// A shard that is maintained, and one that keeps the same entries in memory.
+/// Two copies of a shard: one is flushed, compacted and split, and the other keeps the same entries
+/// in memory.
 struct Twins {
     world: World,
     upkeep: Maintenance,
@@ -213,7 +214,7 @@ fn random_rows(
     (tail_entry(index, &parts), stored)
 }
 
-/// Hides exactly the rows of the entries before `end`, as replaced or as outranked.
+/// An entry that hides exactly the rows of the entries before `end`, as replaced or as outranked.
 fn hiding(random: &mut StdRng, index: u64, end: u64) -> TailEntry {
     let (replaced, outranked) = if random.random_bool(0.5) {
         (end, 0)
@@ -281,7 +282,8 @@ async fn a_split_table_equals_an_unsplit_one_through_conversion_undo_unmerge_and
             }
             let schema = table(kind);
             let unsplit = sql.ask(&twins.unsplit, &schema, index, FINGERPRINT).await;
-            // Before maintenance, runs that an undo has outdated are still marked as superseded.
+            // Before maintenance, runs whose rows an undo has brought back are still marked as
+            // superseded.
             let found = sql.ask(&twins.upkeep.shard, &schema, index, FINGERPRINT);
             assert_eq!(found.await, unsplit, "seed {seed}, step {step}");
             expected.push((index, schema, unsplit));
@@ -342,7 +344,7 @@ struct Dump {
 }
 
 impl Twins {
-    /// Loads the points of members, and returns the index of the entry.
+    /// Loads each member's loyalty points as an amount, and returns the index of the entry.
     async fn load_points(&mut self, points: &BTreeMap<u32, i64>) -> u64 {
         let rows = points
             .iter()
@@ -513,7 +515,7 @@ async fn removing_expired_rows_changes_no_result_at_any_index() {
     for seed in 0..9 {
         let kind = [TableKind::Events, TableKind::Keyed, TableKind::Attributes][seed as usize % 3];
         let mut schema = table(kind);
-        // An expired row then often outranks an unexpired one.
+        // With the amount as the version, an expired row often outranks an unexpired one.
         schema.version = schema.version.map(|_| name("amount"));
         let (mut twins, mut random) = (Twins::new(PEOPLE).await, StdRng::seed_from_u64(seed));
         twins.world.home.declare(schema.clone());
@@ -554,7 +556,7 @@ async fn removing_expired_rows_changes_no_result_at_any_index() {
         assert_eq!(left.tombstones > 0, kind != TableKind::Events, "{left:?}");
         assert!(left.links > 0 && runs.rows() < stored, "{left:?}");
         if kind == TableKind::Events {
-            // Links move with their person, and stay expired there.
+            // The identity links of expired rows move with their person, and stay expired there.
             twins.merge_or_unmerge(1, true).await;
             twins.merge_or_unmerge(2, false).await;
             twins.maintain().await;

@@ -165,8 +165,9 @@ async fn people_are_unsettled_whom_only_the_load_made_or_joined() {
     assert_eq!(rest.people, [person(4)]);
 }
 
-/// A load at 20 between other rows, undone at 30. It attaches x to 0, which a later row names too,
-/// and has the first of the rows that name both b and c.
+/// Appends a load at index 20 between other rows, and undoes it at 30. The load attaches identifier
+/// x to person 0, which a later row names too, and has the first of the rows that name both b and
+/// c.
 async fn load_between_other_rows(world: &World) -> Maintenance {
     let before = [(0, "a"), (0, "a"), (1, "b"), (1, "c")];
     let later = [(0, "ax"), (1, "bc"), (0, "a"), (1, "bc"), (3, "a")];
@@ -191,7 +192,8 @@ async fn a_person_with_an_identifier_from_the_load_is_left_to_the_leader() {
     assert_eq!(look(&world, &upkeep.shard, 0).await.people, [person(0)]);
 }
 
-/// Person and `_ids` of the rows of `orders` that a distinct collection returns, sorted.
+/// The person and `_ids` of the rows of `orders` that `collect_rows` returns with `distinct_only`,
+/// sorted.
 async fn distinct_orders(world: &World, shard: &Shard) -> Vec<(i64, Vec<u8>)> {
     let snapshot = Snapshot {
         shard: shard.id(),

@@ -16,12 +16,14 @@ use super::super::*;
 use crate::exec::{Collect, Leaver, Moving, Snapshot, collect_rows};
 use crate::testing::{order_stream, stream};
 
-/// The distance between entries. Flushes and compactions commit entries too.
+/// The distance between the log indexes of entries, which leaves indexes for the commits of
+/// manifests.
 pub(super) const APART: u64 = 200;
 pub(super) const DAY: i64 = 86_400_000_000;
 const EVENTS: [&str; 3] = ["pay", "refund", "gift"];
 
-/// The columns of `orders` in tables of every kind. Rows of `claims` are outranked and replaced.
+/// A table of every kind, each with the columns of `orders`. Rows of `claims` are outranked and
+/// replaced.
 pub(super) fn tables() -> Vec<TableSchema> {
     let kinds = [
         ("orders", TableKind::Events),
@@ -47,7 +49,7 @@ pub(super) struct History {
     pub(super) world: World,
     pub(super) upkeep: Maintenance,
     pub(super) random: StdRng,
-    /// The newest entry.
+    /// The index of the newest entry.
     pub(super) index: u64,
     /// The last microsecond of the current day.
     pub(super) now: i64,
@@ -127,7 +129,7 @@ impl History {
         (!alive.is_empty()).then(|| alive[self.random.random_range(0..alive.len())])
     }
 
-    /// New people, and rows of some tables, with deletions and outranked rows.
+    /// Appends new people and rows of some tables, with deletions and outranked rows.
     pub(super) async fn rows(&mut self) {
         let first = self.people.len() as u32;
         let count = self.random.random_range(1..if first == 0 { 12 } else { 4 });
@@ -168,7 +170,7 @@ impl History {
         self.append(&parts).await;
     }
 
-    /// Repeats the last export of `claims`, with a new row and a few changes.
+    /// Loads the rows of the last export of `claims` again, with a new row and a few changes.
     pub(super) async fn export(&mut self) {
         let Some(buyer) = self.any_person() else {
             return;
@@ -206,7 +208,8 @@ impl History {
         seqs
     }
 
-    /// Many rows have the same time. Some are late, and some are from tomorrow.
+    /// The columns of `rows` random rows. Many have the same time; some are late, and some are from
+    /// tomorrow.
     fn columns(&mut self, kind: TableKind, rows: i64) -> Vec<(&'static str, ArrayRef)> {
         let (mut oneids, mut times) = (Vec::new(), Vec::new());
         let (mut events, mut amounts) = (Vec::new(), Vec::new());
@@ -242,7 +245,7 @@ impl History {
         moving.expect("collected")
     }
 
-    /// Moves a person's rows to another one: all, or a first portion.
+    /// Merges a random person into another, moving all their rows or only the earliest.
     async fn merge(&mut self) {
         let (Some(loser), Some(survivor)) = (self.any_person(), self.any_person()) else {
             return;
@@ -297,7 +300,7 @@ impl History {
         self.entry(entry).await;
     }
 
-    /// Retracts the first rows of an earlier entry.
+    /// Undoes the first rows of a random earlier entry.
     async fn undo(&mut self) {
         let of = self.random.random_range(1..=self.index / APART) * APART;
         let retraction = Retraction {

@@ -5,7 +5,7 @@ use tagma_core::catalog::CreatedPeople;
 use super::*;
 use crate::testing::Order;
 
-/// The rows of six people, by their number among them.
+/// The rows of six people, who are numbered from 0 to 5.
 const FIRST_EXPORT: [Order; 12] = [
     (0, 0, "pay", 10),
     (0, 0, "refund", 20),

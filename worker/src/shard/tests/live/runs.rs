@@ -22,7 +22,7 @@ use crate::testing::{name, shard_id};
 /// The only tag that is not live.
 pub(super) const STORED: &str = "stored";
 
-/// The tag that is published as below feature level 6.
+/// The tag that is published in the format used below feature level 6.
 const OLD_FORMAT: &str = "old_format";
 
 const TAGS: &str = "
@@ -81,7 +81,7 @@ kind: category
 sql: SELECT oneid, stage || '/' || coalesce(card_level, '-') AS value FROM people
 ";
 
-/// The tags that each tag reads.
+/// The tags that `tag` reads directly.
 fn inputs(tag: &Name) -> BTreeSet<Name> {
     let names: &[&str] = match tag.as_str() {
         "stage" => &["days_idle", "spend", STORED],
@@ -163,7 +163,7 @@ impl Catalog {
         versions.rfind(|version| version.since <= index)
     }
 
-    /// What a request at `index` sends for a tag.
+    /// The version key that a request at `index` sends for a tag.
     pub(super) fn key(&self, tag: &Name, index: u64) -> String {
         let Some(own) = self.version(tag, index) else {
             return String::new();
@@ -214,8 +214,8 @@ impl Catalog {
         }
     }
 
-    /// A run of all live tags at `index` with the `now()` of their versions, which reads no live
-    /// value from outside.
+    /// A run of all live tags at `index` with the `now()` of their versions, which gives the
+    /// expected values. It reads other versions only as they were published.
     pub(super) fn reference_job(&self, index: u64) -> JobOf {
         let live = self.tags.iter().filter(|tag| tag.name.as_str() != STORED);
         let version = |tag: &TagDefinition| self.version(&tag.name, index).expect("published");
