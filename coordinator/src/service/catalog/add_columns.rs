@@ -24,7 +24,7 @@ use crate::{
 /// Attempts per call while other clients change definitions.
 const ATTEMPTS: u32 = 8;
 
-/// The rule by which a table gets columns.
+/// A function that returns a table's schema with new columns added.
 type Extension = fn(&TableSchema, &[NewColumn]) -> std::result::Result<TableSchema, AddColumnError>;
 
 impl CatalogService {
@@ -32,7 +32,7 @@ impl CatalogService {
     /// has them.
     ///
     /// # Errors
-    /// NotFound; Invalid if the columns cannot be added; those of the sequencer.
+    /// NotFound; Invalid if the columns cannot be added; any error of the sequencer.
     pub(crate) async fn add_columns(
         &self,
         table: &Name,
@@ -46,10 +46,11 @@ impl CatalogService {
         self.add_columns_by(table, columns, extension).await
     }
 
-    /// Gives a column at least `scale` decimal places. Returns the table, and warnings about tags.
+    /// Gives a column at least `scale` decimal places. Returns the table, and warnings about the
+    /// tags that now have fewer decimal places than the column.
     ///
     /// # Errors
-    /// NotFound; Invalid if the column cannot be widened; those of the sequencer.
+    /// NotFound; Invalid if the column cannot be widened; any error of the sequencer.
     pub(crate) async fn widen_column(
         &self,
         table: &Name,
@@ -78,7 +79,8 @@ impl CatalogService {
         ))
     }
 
-    /// Widens the columns that are too narrow for the single rows of a write.
+    /// Widens the columns that have too few decimal places for the text values in `write.rows`. The
+    /// write's Arrow rows are not examined.
     ///
     /// # Errors
     /// Those of the sequencer.
@@ -118,7 +120,7 @@ impl CatalogService {
         Ok(())
     }
 
-    /// As [`CatalogService::add_columns`], under another rule.
+    /// As [`CatalogService::add_columns`], but `extension` computes the new schema.
     pub(in crate::service) async fn add_columns_by(
         &self,
         table: &Name,
@@ -136,7 +138,8 @@ impl CatalogService {
         self.change_table(table, &add, "the new columns").await
     }
 
-    /// Applies an idempotent `change`, which errors call `subject`.
+    /// Applies an idempotent `change` to a table's schema, and retries after a conflict. `subject`
+    /// names the change in error messages.
     async fn change_table(
         &self,
         table: &Name,
@@ -155,7 +158,7 @@ impl CatalogService {
             if extended == current.schema {
                 return Ok((current, catalog.applied));
             }
-            // After a success, the next attempt finds nothing to add.
+            // After a success, the next attempt finds the schema unchanged and returns it.
             match self.extend(&catalog, extended, subject).await {
                 Err(error) if error.kind() != ErrorKind::Conflict => return Err(error),
                 _ => {}
@@ -194,7 +197,8 @@ impl CatalogService {
         defined.map(drop)
     }
 
-    /// Rejects a new column that would replace an outer query's column in a tag's subquery.
+    /// Rejects a new column if a name in a tag's subquery would refer to it, instead of to a column
+    /// of the outer query.
     pub(super) async fn check_no_capture(
         &self,
         catalog: &Catalog,
@@ -228,23 +232,24 @@ impl CatalogService {
     }
 }
 
-/// Gives children what they inherit from their parents, and guests their shards.
+/// Completes the tables of `documents` with [`Catalog::inherit`]. If one has a parent or keeps
+/// guests, also ties the documents to the current definitions.
 pub(super) fn inherit(catalog: &Catalog, documents: &mut ApplyDocuments) {
     catalog.inherit(documents);
     let mut tables = documents.tables.iter();
     if tables.any(|table| table.parent.is_some() || table.guests.is_some()) {
-        // A concurrent change could otherwise leave a child with what its parent had before.
+        // A concurrent change could otherwise leave a child table with its parent's old settings.
         documents.planned.get_or_insert(catalog.defined);
     }
 }
 
-/// Completes the tables of `documents` as the catalog will, so that tags and segments in the same
-/// documents can read added columns.
+/// Gives the tables of `documents` the columns that were added to the stored tables, as the catalog
+/// will, so that tags and segments in the same documents can read those columns.
 pub(super) fn keep_added_columns(catalog: &Catalog, documents: &mut ApplyDocuments) {
     for table in &mut documents.tables {
         if let Some(current) = catalog.table_at(table.name.as_str(), catalog.applied) {
             table.keep_columns_of(current);
-            // A connector may have added it.
+            // A connector may have added the `_clear` column.
             if table.kind == TableKind::Attributes && table.column(CLEAR_COLUMN).is_none() {
                 table.columns.extend(current.column(CLEAR_COLUMN).cloned());
             }

@@ -9,8 +9,9 @@ use tagma_load::events::MP_UNIONID;
 
 use crate::service::Context;
 
-/// Sets `keep_ids` where a stored column is an added identifier, and returns a warning for each
-/// such column that is new. The tables must have all their columns.
+/// Sets `keep_ids` on each table in which a stored column becomes, or has become, an identifier.
+/// Returns a warning for each column that becomes one now. The tables of `documents` must already
+/// have the columns that were added to the stored ones.
 pub(super) async fn stage_added_identifiers(
     context: &Context,
     catalog: &Catalog,
@@ -21,7 +22,8 @@ pub(super) async fn stage_added_identifiers(
         let Some(current) = catalog.table_at(table.name.as_str(), catalog.applied) else {
             continue;
         };
-        // An SDK adds this one, so a document that was valid before must stay valid.
+        // SDK events add this identifier automatically, so a document that omits it must stay
+        // valid.
         let from_sdk = current
             .identifiers
             .iter()

@@ -27,7 +27,7 @@ use crate::{
     service::{approval::rules::Approvals, authz::View},
 };
 
-/// How often a change is checked again because other definitions changed in the meantime.
+/// The maximum number of attempts to apply a change while other clients change definitions.
 const ATTEMPTS: u32 = 8;
 
 /// A valid change that the caller has the permissions for.
@@ -84,8 +84,8 @@ impl CatalogService {
         latest.is_some_and(|latest| latest.begun == index)
     }
 
-    /// The identifier types whose rules the `changes` at `index` leave unapplied to existing
-    /// people. A hashed form has no rules of its own.
+    /// The identifier types that `changes`, committed at `index`, changed without re-resolving the
+    /// existing people. Hashed forms are omitted, since they have no rules of their own.
     pub(crate) fn unapplied_rules<'c>(
         &self,
         index: LogIndex,
@@ -122,7 +122,8 @@ impl CatalogService {
         Ok((index, changes, checked.warnings))
     }
 
-    /// Reads, authorizes and validates a change. Boxed, because it contains the SQL planner.
+    /// Parses, authorizes and validates a change. The future is boxed, because it contains the SQL
+    /// planner's.
     pub(super) fn check_change(
         &self,
         drafts: Drafts,
@@ -141,11 +142,11 @@ impl CatalogService {
             Purpose::Apply => context.room.check()?,
         }
         if documents.tags.iter().any(|tag| tag.live) {
-            // The level decides which tags can be live, and a new cluster is still raising it.
+            // The feature level decides which tags can be live; a new cluster is still raising it.
             context.reaches(LIVE_TAGS_LEVEL).await;
         }
         if documents.level() >= RELATED_TABLES_LEVEL {
-            // The level decides which rule for refunds an event gets.
+            // The feature level decides which rule for refunds a business event gets.
             context.reaches(RELATED_TABLES_LEVEL).await;
         }
         let view = context.view().await;

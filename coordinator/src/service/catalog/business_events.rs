@@ -45,8 +45,8 @@ impl CatalogService {
         Ok(self.apply(drafts, request).await?.0)
     }
 
-    /// Adds a deletion to the documents, and checks that all events and metrics will be valid.
-    /// Returns warnings.
+    /// Adds `deleted` to the documents' removals, and checks that all business events and metrics
+    /// will be valid. Returns warnings.
     #[tagma_macros::boxed]
     pub(super) async fn stage_events(
         &self,
@@ -87,7 +87,8 @@ impl CatalogService {
         Ok(edited_file_warnings(view.visible(), documents))
     }
 
-    /// Rejects an event whose views exceed the limits of SQL, because every reader would fail.
+    /// Rejects a business event whose SQL views exceed the size limits of SQL, because every query
+    /// of them would fail.
     async fn check_view_sizes(
         &self,
         view: &View,
@@ -95,7 +96,7 @@ impl CatalogService {
         zone: &str,
     ) -> Result<()> {
         for (name, sql) in largest_views(view.visible(), documents, zone) {
-            // The parser needs the stack of these threads.
+            // The SQL parser needs the large stack of the SQL threads.
             let check = async move { guard::check_text(&sql) };
             let checked = self.context.sql.run(check).await;
             let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
@@ -112,7 +113,7 @@ impl CatalogService {
         Ok(())
     }
 
-    /// Rejects the deletion of an event that a saved SQL query reads.
+    /// Rejects the deletion of a business event that a saved SQL query reads.
     async fn check_saved_queries(&self, view: &View, documents: &ApplyDocuments) -> Result<()> {
         let mut events = Vec::from_iter(&documents.removed);
         events.retain(|one| one.kind == DefinitionKind::BusinessEvent);
@@ -129,7 +130,7 @@ impl CatalogService {
             let Some(sql) = saved.sql().map(str::to_owned) else {
                 continue;
             };
-            // The parser needs the stack of these threads.
+            // The SQL parser needs the large stack of the SQL threads.
             let read = self
                 .context
                 .sql
@@ -172,8 +173,8 @@ impl CatalogService {
         Err(Error::new(ErrorKind::Conflict, message))
     }
 
-    /// Checks the readers that lineage knows. Saved views, deliveries and row scopes are checked
-    /// later, as for any change.
+    /// Rejects the deletion of a definition that is unknown, or that has readers in the lineage
+    /// graph. Saved views, deliveries and row scopes are checked later, as for any change.
     async fn check_unused(&self, view: &View, deleted: &DefinitionRef) -> Result<()> {
         let kind = deleted.kind.document();
         let name = &deleted.name;
@@ -208,7 +209,8 @@ fn in_use(deleted: &DefinitionRef, readers: &str) -> Message {
     )
 }
 
-/// What would be wrong with events, metrics and the saved views of metrics after the documents.
+/// The problems that business events, metrics and saved views of metrics would have once the
+/// documents are applied.
 fn event_problems(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> Vec<Message> {
     let rest = catalog.without(&documents.removed);
     let after = StagedCatalog::new(&rest, documents, zone);
@@ -260,7 +262,8 @@ fn event_problems(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> 
     problems
 }
 
-/// For each event of the documents, the query that repeats its conditions most often.
+/// For each business event of the documents, the SQL of its largest view: that of its occurrences,
+/// which repeats its conditions most often.
 fn largest_views(catalog: &Catalog, documents: &ApplyDocuments, zone: &str) -> Vec<(Name, String)> {
     let rest = catalog.without(&documents.removed);
     let after = StagedCatalog::new(&rest, documents, zone);

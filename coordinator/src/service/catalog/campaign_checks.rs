@@ -148,7 +148,7 @@ async fn check_rights(context: &Context, spec: &CampaignSpec) -> Result<()> {
         if catalog.tag_called(&tag, catalog.applied).is_none() {
             continue;
         }
-        // Only a plan can run on a follower.
+        // Only the leader has the engine. A follower gets here only for a plan, and skips this.
         let engine = match LeaderEngine::get(context).await {
             Err(error) if error.kind() == ErrorKind::NotLeader => continue,
             other => other?,
@@ -160,8 +160,8 @@ async fn check_rights(context: &Context, spec: &CampaignSpec) -> Result<()> {
     Ok(())
 }
 
-/// Makes the campaigns that a request has edited use their new documents before it returns. After a
-/// failure, each does so in its next turn.
+/// Makes edited campaigns use their new documents before the request returns. If that fails, each
+/// campaign switches when the engine next processes it.
 pub(super) async fn adopt_edits(context: &Context) {
     let adopted = match LeaderEngine::get(context).await {
         Ok(engine) => engine.adopt_edits().await.map_err(Error::from),

@@ -36,19 +36,20 @@ use crate::{
 pub(crate) struct DeclaredTable {
     /// Its schema.
     pub(crate) schema: TableSchema,
-    /// See [`Catalog::with_raised_levels`].
+    /// The schema with the higher sensitivities that tags give its columns; see
+    /// [`Catalog::with_raised_levels`].
     pub(crate) raised: TableSchema,
     /// The type that each column was first declared with.
     pub(crate) first_types: BTreeMap<Name, ColumnType>,
-    /// See [`Catalog::added_identifiers`].
+    /// The (type, column) of each identifier that the table has gained since its creation.
     pub(crate) added_identifiers: Vec<(Name, Name)>,
-    /// Whether it or its parent keeps guests.
+    /// Whether the table or its parent table keeps the rows of guests.
     pub(crate) has_guests: bool,
     /// The total number of rows that it has received.
     pub(crate) rows: u64,
-    /// See [`Catalog::table_generation`].
+    /// Distinguishes tables that had the same name; see [`Catalog::table_generation`].
     pub(crate) generation: LogIndex,
-    /// See [`Catalog::last_replacement`].
+    /// The last replacement of the table's rows; see [`Catalog::last_replacement`].
     pub(crate) replacement: Option<(LogIndex, tagma_core::catalog::Replacement)>,
 }
 
@@ -91,11 +92,12 @@ impl CatalogService {
         Self { context }
     }
 
-    /// Tables as they are now, by name. `for_writing`: with the columns that the caller may not
-    /// read.
+    /// The current tables, sorted by name. With `for_writing`, they include the columns that the
+    /// caller may not read.
     ///
     /// # Errors
-    /// Unavailable without recent contact with a leader.
+    /// Unavailable without recent contact with a leader; PermissionDenied for `for_writing` without
+    /// the `load` permission.
     pub(crate) async fn tables(&self, for_writing: bool) -> Result<Vec<DeclaredTable>> {
         self.context.in_touch()?;
         let catalog = if for_writing {
@@ -127,7 +129,8 @@ impl CatalogService {
         let catalog = self.context.catalog();
         let mut deletions = Vec::new();
         for table in catalog.trash.values() {
-            // A shard that is behind flushes its rows under either name.
+            // A lagging shard may flush a trashed table under its old name or its name in the
+            // trash.
             let mut deletion = table.as_deletion();
             deletion.undone.index = LogIndex(table.index.0.saturating_sub(1));
             if table.restored.is_none() {
@@ -190,7 +193,8 @@ impl CatalogService {
     /// Removes a saved segment.
     ///
     /// # Errors
-    /// NotFound, Conflict if another segment uses it, and those of proposing.
+    /// NotFound; PermissionDenied; Conflict if the segment is in use; any error of the Raft
+    /// proposal.
     pub(crate) async fn delete_segment(
         &self,
         name: &str,
@@ -207,8 +211,8 @@ impl CatalogService {
         Ok(deleted.map_err(|error| view.redacted(error))?.index)
     }
 
-    /// Checks what depends on other definitions: the names and types in segments, and the SQL of
-    /// tags. Returns warnings.
+    /// Checks the parts of `documents` that depend on other definitions, such as the names and
+    /// types in segments and the SQL of tags. Returns warnings.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
@@ -329,7 +333,8 @@ impl CatalogService {
     }
 }
 
-/// The error for the `problems` of definitions. A single one has its own ID at the top.
+/// The Invalid error that lists `problems`. If there is only one, the error has that problem's own
+/// diagnostic ID instead of `in_definition`.
 pub(super) fn rejection(problems: &[Message]) -> Error {
     let mut message = Message::join(problems, "\n");
     if message.diagnostic.id == "in_definition" {

@@ -1,5 +1,5 @@
-//! Channel and campaign documents in `plan` and `apply`, which change records instead of
-//! definitions.
+//! The documents in `plan` and `apply` that change catalog records instead of definitions: channels
+//! and campaigns, and through other modules connectors, exports, messages and slots.
 //!
 //! Only a document that changes something needs `manage_channels` or `deliver`, so that one
 //! repository can hold all documents.
@@ -38,7 +38,7 @@ use crate::{
     },
 };
 
-/// The keys that a plan compares.
+/// The keys of channel and campaign documents that a plan compares.
 const KEYS: [&str; 21] = [
     "title",
     "kind",
@@ -63,17 +63,18 @@ const KEYS: [&str; 21] = [
     "steps",
 ];
 
-/// The channels and campaigns of a request, each valid on its own.
+/// A request's documents that are stored as catalog records. They are not yet checked against the
+/// catalog.
 #[derive(Debug, Default)]
 pub(super) struct DeliveryDocuments {
     pub(super) channels: Vec<ChannelDocument>,
-    /// Each with its JSON.
+    /// Each campaign with the JSON of its document.
     pub(super) campaigns: Vec<(CampaignSpec, String)>,
     pub(super) connectors: Vec<OpaqueDocument>,
     pub(super) exports: Vec<ExportDefinition>,
     pub(super) messages: Vec<OpaqueDocument>,
     pub(super) slots: Vec<SlotDocument>,
-    /// Staged by [`super::policy`].
+    /// The tag policies, which [`super::policy`] turns into record changes.
     pub(super) policies: Vec<TagPolicy>,
 }
 
@@ -85,8 +86,8 @@ impl DeliveryDocuments {
             && self.slots.is_empty()
     }
 
-    /// Adds the changes of records to `documents`, which must already name what pruning removes.
-    /// `catalog` is the caller's. Returns warnings.
+    /// Adds the record changes for these documents to `documents`, which must already name what
+    /// pruning removes. `catalog` is the part that the caller may see. Returns warnings.
     ///
     /// # Errors
     /// PermissionDenied; Invalid for an unknown name; Conflict if something in use would change.
@@ -99,7 +100,7 @@ impl DeliveryDocuments {
     ) -> Result<Vec<tagma_core::Message>> {
         context.refuse_pruning_delivered(&documents.removed).await?;
         if !self.connectors.is_empty() {
-            // The level decides which are allowed, and a new cluster is still raising it.
+            // The feature level decides which connectors are allowed; a new cluster is raising it.
             context.reaches(tagma_core::catalog::FEATURE_LEVEL).await;
         }
         let mut warnings = connector::stage(context, &self.connectors, documents, prunes)?;
@@ -204,8 +205,8 @@ impl DeliveryDocuments {
     }
 }
 
-/// Warns about an undefined `address` or `staff`. It is not an error, because a later load can
-/// create its table.
+/// Warns if a channel's `address` or `staff` names a tag or column that does not exist. It is not
+/// an error, because a later load can create the table.
 fn address_warnings(
     channel: &ChannelDocument,
     catalog: &Catalog,
@@ -234,7 +235,7 @@ fn address_warnings(
     missing.map(warning).collect()
 }
 
-/// A change that makes the catalog report a document as unchanged.
+/// A record change without effect, which makes the catalog report a document as unchanged.
 pub(super) fn unchanged(key: String) -> RecordChange {
     RecordChange {
         key,
@@ -246,7 +247,8 @@ pub(super) fn unchanged(key: String) -> RecordChange {
     }
 }
 
-/// Adds the keys that differ to the planned changes of channels and campaigns.
+/// Adds the keys that differ to the planned changes of channels, campaigns, connectors, exports,
+/// slots and messages.
 ///
 /// # Errors
 /// Corrupt if a record cannot be read.
@@ -289,7 +291,7 @@ pub(super) fn add_key_changes(before: &Catalog, preview: &mut Preview) -> Result
     Ok(())
 }
 
-/// The keys of a stored document, and its `origin`.
+/// The keys and values of a stored channel or campaign document, plus its `origin`.
 fn document_keys(catalog: &Catalog, kind: &str, name: &str) -> Result<Map<String, Json>> {
     let found = if kind == "channel" {
         let mut channels = channel::list(catalog.records.iter())?.into_iter();

@@ -18,15 +18,15 @@ use crate::{
     service::authz::{TileAccess, View},
 };
 
-/// How long `at_least` waits.
+/// How long a request waits for this node to apply [`DocumentQuery::at_least`].
 const AT_LEAST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Which documents to return.
 #[derive(Debug, Clone)]
 pub(crate) struct DocumentQuery {
-    /// `None`: all kinds.
+    /// The kind of the documents; `None`: all kinds.
     pub(crate) kind: Option<DefinitionKind>,
-    /// Of `kind`; empty: all names.
+    /// The names of the documents; empty: all names.
     pub(crate) names: Vec<Name>,
     pub(crate) metadata_only: bool,
     pub(crate) at_least: Option<LogIndex>,
@@ -36,7 +36,7 @@ pub(crate) struct DocumentQuery {
 #[derive(Debug, Clone)]
 pub(crate) struct StoredDocument {
     pub(crate) definition: DefinitionRef,
-    /// `None` if only metadata was requested.
+    /// The document; `None` if only metadata was requested.
     pub(crate) content: Option<Node>,
     pub(crate) last_change: LastChange,
     pub(crate) readers: Vec<DefinitionRef>,

@@ -47,13 +47,13 @@ pub(crate) struct Drafts {
     pub(crate) keep_identifiers: bool,
     /// The version of the definitions that the change was planned against; `None`: any.
     pub(crate) planned: Option<LogIndex>,
-    /// Whether tags, segments and templates that the documents omit are deleted.
+    /// Whether the definitions from a repository that the documents omit are deleted.
     pub(crate) prunes: bool,
-    /// Only in a change request, instead of documents.
+    /// The deletion or rollback of a tag, which a change request can propose instead of documents.
     pub(crate) tag_operation: Option<TagOperation>,
-    /// Tags that are deleted in the same entry.
+    /// Tags that are deleted by the log entry that applies the documents.
     pub(crate) deleted_tags: Vec<Name>,
-    /// A business event or metric that is deleted in the same entry.
+    /// A business event or metric that is deleted by that log entry.
     pub(crate) deleted: Option<DefinitionRef>,
 }
 
@@ -71,7 +71,7 @@ impl Drafts {
         Ok(deletions.chain(self.tag_operation.take()).collect())
     }
 
-    /// Reads the definitions against the newest catalog.
+    /// Parses the definitions against the newest catalog.
     ///
     /// # Errors
     /// Invalid with everything that is wrong.
@@ -82,8 +82,8 @@ impl Drafts {
         context.leads().await;
         let catalog = context.view().await.visible().clone();
         if catalog.level < SAFE_DEFAULTS_LEVEL {
-            // A cluster that has just started is about to raise its level, and a new type or table
-            // keeps the defaults that it gets now.
+            // A new cluster is about to raise its feature level. Wait for that, because a new
+            // identifier type or table keeps the defaults of the level at which it is created.
             let (documents, _) = self.clone().parse(&catalog)?;
             if !documents.identifiers.is_empty() || !documents.tables.is_empty() {
                 context.reaches(SAFE_DEFAULTS_LEVEL).await;
@@ -104,7 +104,8 @@ impl Drafts {
         Ok((documents, deliveries))
     }
 
-    /// Checks the size of the request, in which the files have `in_files` documents so far.
+    /// Checks the size of the request. `in_files` is the number of documents parsed from its files
+    /// so far.
     fn check_size(&self, in_files: usize) -> Result<()> {
         let files = self.files.iter().map(|(_, text)| text.len());
         let edits = self.edits.iter().map(|(json, _)| json.len());
@@ -119,7 +120,7 @@ impl Drafts {
         Err(Error::new(ErrorKind::Invalid, message))
     }
 
-    /// The tables, events and metrics of the request, and then those of the catalog.
+    /// The tables, business events and metrics of the request, and then those of the catalog.
     fn declarations(&self, catalog: &Catalog) -> Declarations {
         let texts = Vec::from_iter(self.files.iter().map(|(_, text)| text.as_str()));
         let mut declared = Declarations::of(&texts);
@@ -154,7 +155,7 @@ impl Drafts {
         let mut specs = Vec::new();
         for (json, revision) in &self.edits {
             match read_edit(json, &tables) {
-                // Returned as it is, the error keeps its diagnostic.
+                // Return the error of a single edit unchanged, so that it keeps its diagnostic.
                 Err(error) if self.edits.len() == 1 => return Err(error),
                 Err(error) => wrong.push(error.to_message()),
                 Ok((definition, document)) => {
@@ -203,7 +204,7 @@ impl Drafts {
     }
 }
 
-/// The keys of a document in JSON.
+/// Parses the JSON text of a document into its keys and values.
 ///
 /// # Errors
 /// Invalid if the text is not a JSON object.
@@ -226,8 +227,8 @@ fn read_edit(json: &str, tables: &[TableSchema]) -> Result<(DefinitionRef, Docum
     }
 }
 
-/// The normalizer version of a type whose document has none: an existing type keeps its own, and a
-/// new one gets the newest that all coordinators support.
+/// The normalizer version of an identifier type whose document gives none: an existing type keeps
+/// its own, and a new one gets the newest that all coordinators support.
 fn default_version(catalog: &Catalog, name: &Name) -> u16 {
     match existing(catalog, name) {
         Some(known) => known.normalize_version,

@@ -1,4 +1,5 @@
-//! Derives the SQL of tags over business events, in the entry that changes either of them.
+//! Derives the SQL of tags that read business events, for the log entry that changes the tag or the
+//! event.
 
 use tagma_core::{
     ErrorKind, Message, ToMessage,
@@ -17,11 +18,11 @@ use crate::{
 };
 
 impl CatalogService {
-    /// Expands the documents' tags, and adds the other tags whose expansion they change. Returns
-    /// the warnings about those.
+    /// Expands the business events in the documents' tags into SQL over tables, and adds the stored
+    /// tags whose expansion the documents change. Returns warnings about those stored tags.
     ///
     /// # Errors
-    /// Invalid if a tag does not fit its event.
+    /// Invalid if a tag cannot be expanded, or if a stored tag would break.
     pub(super) async fn expand_tags(
         &self,
         view: &View,
@@ -81,7 +82,7 @@ impl CatalogService {
             let mut problem = staged.expand_tags(std::slice::from_mut(&mut tag)).pop();
             if problem.is_some() && rejected_sum(view.whole(), view.whole().applied, old).is_some()
             {
-                // It is broken without these documents too.
+                // The tag is already invalid without these documents, so it must not block them.
                 continue;
             }
             if problem.is_none() && tag != *old {
@@ -103,7 +104,7 @@ impl CatalogService {
     }
 }
 
-/// The problem of documents that break a definition which the caller may not see.
+/// The message for documents that break a definition which the caller may not see.
 pub(super) fn conflict_with_hidden() -> Message {
     message!(
         "conflicts_with_hidden",
@@ -111,7 +112,7 @@ pub(super) fn conflict_with_hidden() -> Message {
     )
 }
 
-/// The problem of documents after which a stored tag would fail with `error`.
+/// The message for documents that would make a stored tag fail with `error`.
 pub(super) fn broken_tag(tag: &TagDefinition, error: Message) -> Message {
     message!(
         "breaks_tag",

@@ -17,8 +17,9 @@ use crate::{
 /// re-resolution.
 ///
 /// # Errors
-/// PermissionDenied if the caller may not re-resolve people, as a new form does if any exist.
-/// Conflict if a table could bring digests that earlier requests do not cover.
+/// PermissionDenied if a new form would re-resolve people, and the caller may not do that. Conflict
+/// if a table could bring digests that earlier erasures, consent refusals or static lists do not
+/// cover.
 pub(super) fn check_new_forms(
     context: &Context,
     view: &View,
@@ -54,8 +55,8 @@ pub(super) fn check_new_forms(
     }))
 }
 
-/// Confirms new forms if no erasure, refusal or list precedes them, and keeps the confirmations of
-/// existing ones.
+/// Marks new hashed forms as confirmed if no erasure, consent refusal or static list precedes them,
+/// and keeps the confirmations of existing ones.
 fn complete_confirmations(context: &Context, catalog: &Catalog, documents: &mut ApplyDocuments) {
     for form in &mut documents.identifiers {
         let Some(hash_of) = &mut form.hash_of else {
@@ -69,8 +70,8 @@ fn complete_confirmations(context: &Context, catalog: &Catalog, documents: &mut 
     }
 }
 
-/// A hashed form that is not confirmed, and that gets its first table. If a type with tables
-/// becomes a hashed form, they count as its first.
+/// An unconfirmed hashed form that a table would use for the first time. If an identifier type that
+/// tables already use becomes a hashed form, that counts as its first use.
 fn unconfirmed_form<'a>(catalog: &'a Catalog, documents: &'a ApplyDocuments) -> Option<&'a Name> {
     let added = catalog.new_hashed_forms(documents);
     let declared = |known: &'a IdentifierType| {
@@ -101,7 +102,8 @@ fn unconfirmed_form<'a>(catalog: &'a Catalog, documents: &'a ApplyDocuments) -> 
     found.map(|form| &form.name)
 }
 
-/// Whether anything is stored by hashes of plain values, from which no digest can be computed.
+/// Whether any suppression, consent refusal or static list is stored. These hold keyed hashes of
+/// plain values, from which no digest can be computed.
 fn has_requests(context: &Context, catalog: &Catalog) -> bool {
     let has_refusals = |purpose| !catalog.refusals(purpose).parts.is_empty();
     // Frozen segments and lookalike lists have OneIDs, which need no digests.

@@ -1,4 +1,5 @@
-//! Classifies the well-known statuses of a write before its rows are stored, whatever its source.
+//! Adds the well-known status values in a write to the business events that read its table, before
+//! the rows are stored.
 
 use std::sync::Arc;
 
@@ -18,12 +19,12 @@ use crate::{
     service::ingest::load_effect::distinct_strings,
 };
 
-/// Attempts per event while other writes or clients change definitions.
+/// Attempts to update one business event while other writes or clients change definitions.
 const ATTEMPTS: u32 = 8;
 
 impl CatalogService {
-    /// Adds the well-known statuses of a write to the events that read its table. If that fails,
-    /// the rows are still to be written, and results report their status as unclassified.
+    /// Adds the well-known statuses of a write to the business events that read its table. A
+    /// failure is only logged: the write continues, and results report the status as unclassified.
     #[tagma_macros::boxed]
     pub(crate) async fn classify_statuses(&self, write: &RawWrite) {
         let catalog = self.context.catalog();
@@ -58,7 +59,7 @@ impl CatalogService {
         }
     }
 
-    /// Applies an idempotent `change`.
+    /// Applies an idempotent `change` to a business event, and retries after a conflict.
     async fn update_event(
         &self,
         name: &Name,
@@ -84,7 +85,8 @@ impl CatalogService {
         }
     }
 
-    /// Replaces an event and keeps its origin, unless any definition is newer than in `catalog`.
+    /// Replaces a business event and keeps its origin. Fails if any definition has changed since
+    /// `catalog`.
     async fn replace_event(&self, catalog: &Catalog, event: BusinessEvent) -> Result<()> {
         self.context.leads().await;
         let definition = DefinitionRef::new(DefinitionKind::BusinessEvent, &event.name);

@@ -77,8 +77,8 @@ pub(super) async fn inherited_label_warnings(
     warnings
 }
 
-/// A tag's label after the change. Only the earlier lineage has the columns that the SQL of an
-/// unchanged tag reads.
+/// A tag's label after the change. For the unchanged tags that it reads, the lineage from before
+/// the change is used too, because only that has the columns which their SQL reads.
 fn label_after(transition: &Transition, tag: &Name) -> Label {
     let object = DataObject::Tag(tag.clone());
     let mut label = transition.after.lineage.label(&object);

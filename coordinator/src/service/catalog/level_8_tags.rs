@@ -1,4 +1,5 @@
-//! Stores the SQL with the current meanings for the tags that were applied below level 9.
+//! Derives the stored SQL again for tags that were applied below feature level 9, where some
+//! definitions had other meanings.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -16,11 +17,11 @@ use crate::{
     service::{Context, staging::staged::StagedCatalog},
 };
 
-/// Whether this node has found that no tag is left.
+/// Whether this node has found that no tag's SQL remains to be derived again.
 #[derive(Default)]
 struct TagsRederived(AtomicBool);
 
-/// One pass of the leader's job.
+/// One pass of the leader's job: commits new SQL for the tags whose stored SQL has an old meaning.
 ///
 /// # Errors
 /// The entry was not committed, or a definition has changed meanwhile.
@@ -31,7 +32,7 @@ pub(crate) async fn rederive_level_8_tags(context: &Context) -> Result<()> {
         return Ok(());
     }
     let planned = Some(catalog.defined);
-    // The parser needs the stack of the SQL threads.
+    // The SQL parser needs the large stack of the SQL threads.
     let found = context.sql.run(async move { rederived(&catalog) }).await;
     let rederived_tags = found.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
     if rederived_tags.is_empty() {

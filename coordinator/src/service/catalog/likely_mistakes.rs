@@ -36,7 +36,8 @@ const EVENTS_TIMEOUT: Duration = Duration::from_secs(5);
 const EVENTS_MAX: usize = 10_000;
 
 impl CatalogService {
-    /// Warns about each `event` of a new or changed form that no row of its table has.
+    /// Warns about each event name that a new or changed tag form selects, but that no row of the
+    /// form's table has.
     pub(super) async fn event_warnings(
         &self,
         view: &View,
@@ -103,7 +104,8 @@ impl CatalogService {
     }
 }
 
-/// Points to the confirmed purchase for each new or changed tag or segment that sums its table.
+/// Warns about each new or changed tag or segment that sums the table of a confirmed purchase event
+/// directly, and so may include cancelled orders.
 pub(super) fn sum_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
     let mut warnings = Vec::new();
     if catalog.business_events.is_empty() {

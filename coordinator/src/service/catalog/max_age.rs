@@ -32,8 +32,8 @@ use crate::{
 /// The time limit for counting the rows that a new limit deletes.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The SQL of tags is checked with `now()` at the start of 1970, so a bound before this one is
-/// relative to the clock.
+/// The SQL of tags is planned with `now()` at the start of 1970, so a time bound before this value
+/// was computed from `now()`, and is an offset from the current time.
 const RELATIVE_BOUNDS_END_US: i64 = 366 * MICROS_PER_DAY;
 
 /// A table that is read, and the earliest time that is read; `None`: any.
@@ -43,7 +43,7 @@ type TableRead = (Name, Option<i64>);
 struct ReadAnalysis<'a> {
     service: &'a CatalogService,
     staged: StagedCatalog<'a>,
-    /// The tables whose readers are of interest.
+    /// The tables that have a maximum age, by name.
     tables: BTreeMap<&'a Name, &'a TableSchema>,
     zone: &'a str,
     now_us: i64,
@@ -53,8 +53,9 @@ impl CatalogService {
     /// Checks the maximum ages that `documents` change or depend on. Returns warnings.
     ///
     /// # Errors
-    /// PermissionDenied if they delete rows, and the caller may not delete a table. Conflict if
-    /// they would delete rows that no plan has shown to the caller.
+    /// PermissionDenied if a shorter limit deletes rows, and the caller lacks the `load`
+    /// permission. Conflict if a limit is shortened without a plan, or the time column changes
+    /// under a limit.
     pub(super) async fn check_max_ages(
         &self,
         view: &View,
@@ -141,9 +142,11 @@ impl CatalogService {
         }
     }
 
-    /// The number of rows whose time is beyond the new limit, and of all rows.
+    /// The number of rows that the new limit expires, and the total; `None` if they cannot be
+    /// counted.
     async fn count_expiring(&self, view: &View, new: &TableSchema) -> Option<(u64, u64)> {
-        // A query sees each person's latest time, but older values expire by their own.
+        // A query of such a table sees only each person's latest time, but each value expires by
+        // its own.
         if new.kind == TableKind::Attributes {
             return None;
         }
@@ -170,8 +173,8 @@ impl CatalogService {
         rows.first().map(|row| (count_in(row, 0), count_in(row, 1)))
     }
 
-    /// Names the readers of the `shortened` tables, and the new or changed readers of any table
-    /// with a maximum age, that may read rows beyond it.
+    /// Warns about the tags and segments that may read further back than a table keeps its rows:
+    /// all readers of the `shortened` tables, and the new or changed readers of the others.
     async fn reader_warnings(
         &self,
         catalog: &Catalog,
@@ -235,7 +238,7 @@ impl CatalogService {
 }
 
 impl ReadAnalysis<'_> {
-    /// Whether a read starts before the table's limit. A day's margin allows for time zones.
+    /// Whether a read starts before the table's maximum age. A day's margin allows for time zones.
     fn exceeds(&self, catalog: &Catalog, (table, earliest_us): &TableRead) -> bool {
         let table = self.tables.get(table);
         let max_age = table.and_then(|table| catalog.max_age_of(table));

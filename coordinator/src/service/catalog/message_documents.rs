@@ -18,7 +18,8 @@ use crate::{
     },
 };
 
-/// Adds the changes of saved messages to `documents`. `catalog` is the caller's. Returns warnings.
+/// Adds the changes of saved messages to `documents`. `catalog` is the part that the caller may
+/// see. Returns warnings.
 ///
 /// # Errors
 /// PermissionDenied; Invalid for a wrong document or an unknown tag.

@@ -1,4 +1,4 @@
-//! The totals in a plan: each metric that a change restates, before and after it.
+//! The totals in a plan: the value of each new or redefined metric, before and after the change.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,8 @@ use crate::{
     },
 };
 
-/// A metric over all time. A value is `None` if it is NULL or cannot be computed yet.
+/// A metric's total over all time, before and after a change. A value is `None` if it is NULL or
+/// cannot be computed yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MetricEffect {
     pub(crate) metric: MetricRef,
@@ -111,7 +112,8 @@ fn is_computed_alike(old: &ResolvedMetric, new: &ResolvedMetric) -> bool {
         && events.all(|(old, new)| old.sources == new.sources)
 }
 
-/// Runs each distinct query once. The same SQL can read tables that are derived differently.
+/// Computes the totals of metrics, and runs each distinct query once. The cache key includes the
+/// derived tables, because the same SQL can read tables that are derived differently.
 struct Totals<'a> {
     context: &'a Context,
     point: &'a ReadPoint,
@@ -122,7 +124,8 @@ impl Totals<'_> {
     async fn of(&mut self, metric: &ResolvedMetric) -> Result<Option<String>> {
         match self.value(metric).await {
             Ok(value) => Ok((!value.is_null()).then(|| value.to_text())),
-            // For example, the same documents create its table.
+            // The metric cannot be computed yet, for example because the same documents create its
+            // table.
             Err(error) if error.kind() == ErrorKind::Invalid => Ok(None),
             Err(error) => Err(error),
         }

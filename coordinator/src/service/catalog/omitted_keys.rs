@@ -1,5 +1,5 @@
 //! Fills in the keys that the documents of identifier types and tables omit. An existing definition
-//! keeps its values, and a new one gets the proposal that a load gets too.
+//! keeps its values, and a new one gets the values that a load would propose.
 
 use tagma_core::{
     Message,
@@ -20,10 +20,10 @@ pub(super) fn existing<'c>(catalog: &'c Catalog, name: &Name) -> Option<&'c Iden
     known.filter(|_| !catalog.deleted_identifiers.contains(name))
 }
 
-/// Completes the documents of one request.
+/// Fills in the omitted keys of one request's identifier types and tables.
 ///
 /// # Errors
-/// A new type of phone numbers whose region is unknown.
+/// A new identifier type holds phone numbers, and their region is unknown.
 pub(super) fn complete(
     catalog: &Catalog,
     specs: &mut [IdentifierSpec],
@@ -40,14 +40,15 @@ pub(super) fn complete(
     for spec in specs.iter_mut().filter(|spec| spec.hash_of.is_none()) {
         complete_identifier(catalog, spec)?;
     }
-    // Rank the types of tables with more identifiers first, since those show their relative order.
+    // Rank the identifier types of the tables with the most identifiers first, since those tables
+    // show the types' relative order.
     let mut linking = Vec::from_iter(tables.iter());
     linking.sort_by_key(|table| std::cmp::Reverse(table.identifiers.len()));
     for table in linking {
         let names = Vec::from_iter(table.identifiers.iter().map(|(name, _)| name.clone()));
         rank(catalog, specs, &names);
     }
-    // The types without a table follow the stored ones, in the order of their documents.
+    // Identifier types that no table uses rank after the stored ones, in document order.
     let mut names = Vec::from_iter(catalog.identifiers.keys().cloned());
     names.retain(|name| existing(catalog, name).is_some());
     let new = specs
@@ -86,7 +87,8 @@ fn complete_identifier(catalog: &Catalog, spec: &mut IdentifierSpec) -> Result<(
     Ok(())
 }
 
-/// Assigns a priority to each of the types `names` that lacks one.
+/// Assigns a priority to each of the identifier types `names` that lacks one. A type that is
+/// recognized as the member number also becomes unique by default, if it can.
 fn rank(catalog: &Catalog, specs: &mut [IdentifierSpec], names: &[Name]) {
     let plain = specs.iter().filter(|spec| spec.hash_of.is_none());
     let mut all = Vec::from_iter(plain.map(|spec| IdentifierOutline {
@@ -119,7 +121,7 @@ fn complete_table(table: &mut TableSchema, stored: Option<&TableSchema>) {
         };
     }
     if let Some(stored) = stored {
-        // The order of the levels must be the stored one, with those of added columns.
+        // The sensitivities must stay in the stored order, and include those of added columns.
         table.keep_columns_of(stored);
         table.keep_sensitivity_of(stored);
     }

@@ -10,7 +10,8 @@ use tagma_core::{
 };
 use tagma_sql::analyse::summarize;
 
-/// Checks what `documents` add or change. `catalog` is the caller's.
+/// Warns about the new or changed tags whose columns are less protected than the tag. `catalog` is
+/// the part that the caller may see.
 pub(super) fn open_column_warnings(catalog: &Catalog, documents: &ApplyDocuments) -> Vec<Message> {
     let tables = catalog.tables.values().filter_map(|table| table.current());
     let mut tables = BTreeMap::from_iter(tables.map(|table| (&table.name, table)));
@@ -25,8 +26,9 @@ pub(super) fn open_column_warnings(catalog: &Catalog, documents: &ApplyDocuments
     warnings
 }
 
-/// The columns from which a caller without the tag's clearance can compute it. A tag that is only
-/// `sensitive` is often a total of ordinary rows, and one with a `source` raises its column.
+/// A warning that names the columns from which a user without clearance could compute a
+/// `restricted` tag. Other tags are not checked: a `sensitive` one is often a total of ordinary
+/// rows, and one with a `source` raises its column's sensitivity.
 fn open_inputs(tag: &TagDefinition, tables: &BTreeMap<&Name, &TableSchema>) -> Option<Message> {
     if tag.source.is_some() || tag.sensitivity != Sensitivity::Restricted {
         return None;

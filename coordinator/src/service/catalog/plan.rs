@@ -56,14 +56,14 @@ pub(crate) struct PlanExtent {
 pub(crate) struct Planned {
     /// The version of the definitions that the plan was made against.
     pub(crate) definitions: LogIndex,
-    /// One for each definition, in order, followed by the deletions.
+    /// The change of each submitted definition, in order, followed by the deletions.
     pub(crate) changes: Vec<PlannedChange>,
     /// The effect of re-resolving existing people under the new identifier rules; `None` if no rule
     /// changes.
     pub(crate) people: Option<ReresolvePreview>,
     /// The segments whose members could change or that would be deleted, by name.
     pub(crate) segments: Vec<SegmentEffect>,
-    /// Metrics that would have other definitions.
+    /// The totals of the metrics that would be new or computed differently.
     pub(crate) metrics: Vec<MetricEffect>,
     /// The log index at which the people were counted.
     pub(crate) index: LogIndex,
@@ -71,7 +71,7 @@ pub(crate) struct Planned {
     pub(crate) as_of: AsOf,
     /// The total number of people.
     pub(crate) population: u64,
-    /// Warnings about the SQL of the tags in the documents.
+    /// Warnings about the documents, such as likely mistakes in the SQL of tags.
     pub(crate) warnings: Vec<Message>,
     /// Active deliveries and campaigns that read what would change.
     pub(crate) deliveries: Vec<DeliveryReader>,
@@ -90,14 +90,14 @@ pub(crate) struct SegmentEffect {
     pub(crate) entered_sample: Vec<OneId>,
     /// Examples of people who would leave, ascending.
     pub(crate) left_sample: Vec<OneId>,
-    /// Why there are no sizes.
+    /// Why the segment cannot be counted, if it cannot.
     pub(crate) problem: Option<Message>,
     /// The tags whose next run changes its members. The counts use their next values if those are
     /// known.
     pub(crate) awaited: Awaited,
     /// The tag values that are more frequent among the entering people than in the population.
     pub(crate) entered_values: DistinctiveValues,
-    /// Likewise for the people who would leave.
+    /// The tag values that are more frequent among the leaving people than in the population.
     pub(crate) left_values: DistinctiveValues,
 }
 
@@ -131,7 +131,7 @@ impl CatalogService {
         Ok(planned)
     }
 
-    /// Warnings about new tags whose values repeat those of a tag that the caller may see.
+    /// Warnings about new tags whose values duplicate those of a tag that the caller may see.
     pub(super) async fn repeated_tags(&self, checked: &CheckedChange) -> Result<Vec<Message>> {
         let (context, index) = (&self.context, checked.view.whole().applied);
         context.served_at(index, SERVED_TIMEOUT).await?;
@@ -274,7 +274,7 @@ impl Comparison<'_> {
                 true => Vec::new(),
                 false => self.some(&bound, alone(0, 1), left).await?,
             },
-            // All members enter a new segment, and `tagma tgi` can describe them.
+            // All members of a new segment enter it, so leave their description to `tagma tgi`.
             entered_values: match is_new {
                 true => DistinctiveValues::default(),
                 false => self.telling(&bound, alone(1, 0), entered).await?,
@@ -288,7 +288,8 @@ impl Comparison<'_> {
         })
     }
 
-    /// Binds the segment as it is, and as it would be once tags have run. A missing one is empty.
+    /// Binds two sets: the segment as it is, and as it would be after the change and the next run
+    /// of its tags. Where the segment does not exist, the set is empty.
     fn bind(&self, name: &Name) -> Result<Bound> {
         let ReadPoint {
             catalog,

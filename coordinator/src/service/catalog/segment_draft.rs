@@ -12,7 +12,7 @@ use tagma_core::{
 
 use crate::error::{Error, Result};
 
-/// What a client wants to save.
+/// The unvalidated segment that a client wants to save.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentDraft {
     pub(crate) name: String,

@@ -44,9 +44,10 @@ struct TableChange<'a> {
     new: &'a TableSchema,
 }
 
-/// Something that the documents leave unchanged and that may read a changed table.
+/// A definition, delivery, slot or row scope that the documents leave unchanged, and that may read
+/// a changed table.
 struct Dependent {
-    /// For example, "segment `vip`".
+    /// How messages name it, such as "segment `vip`".
     name: String,
     is_visible: bool,
     expressions: Vec<Expr>,
@@ -212,7 +213,8 @@ impl CatalogService {
         warnings
     }
 
-    /// Reports rows without a key, and how many rows are in effect afterwards.
+    /// Warns about the rows that lack the new key, and about the number of rows in effect after a
+    /// table's conversion to another kind.
     async fn conversion_warnings(
         &self,
         view: &View,
@@ -328,7 +330,7 @@ fn check_no_connector(catalog: &Catalog, table: &TableSchema) -> Result<()> {
 }
 
 impl Dependent {
-    /// Why it works `before` the documents and would not `after` them.
+    /// Why this dependent would break, if it works `before` the documents but not `after` them.
     fn problem(
         &self,
         (before, after): (&StagedCatalog<'_>, &StagedCatalog<'_>),
@@ -378,8 +380,8 @@ impl Dependent {
     }
 }
 
-/// Reports the live tags that cannot follow `changes`. A live tag is updated with the schema of its
-/// last run, so its published version matters as well as its definition.
+/// Reports the live tags that could no longer be updated after `changes`. A live tag is updated
+/// with the schema of its last run, so its published version is checked as well as its definition.
 fn outdated_live_tags(view: &View, catalog: &Catalog, changes: &[TableChange<'_>]) -> Vec<Message> {
     let mut problems = Vec::new();
     for (name, tag) in &catalog.tags {

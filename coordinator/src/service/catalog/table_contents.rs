@@ -21,13 +21,14 @@ use crate::{
     },
 };
 
-/// Maximum number of events in a description.
+/// The maximum number of distinct values of the `event` column in a table's description.
 const EVENTS_MAX: usize = 1_000;
 
 /// The maximum number of columns that one query counts, to stay within the size limit of SQL.
 const COLUMNS_PER_QUERY: usize = 400;
 
-/// Result columns before the counts of values: event, rows, people, first time, last time.
+/// The number of result columns before the per-column counts: event, rows, people, first time and
+/// last time.
 const FIXED_COLUMNS: usize = 5;
 
 /// Contents by visible schema, time zone and [`rows_version`].
@@ -41,9 +42,9 @@ type RowCountCache = ResultCache<(TableSchema, LogIndex), u64, 1024>;
 pub(crate) struct RowSummary {
     pub(crate) rows: u64,
     pub(crate) people: u64,
-    /// UTC microseconds.
+    /// The earliest time of the rows, in UTC microseconds.
     pub(crate) first_us: Option<i64>,
-    /// UTC microseconds.
+    /// The latest time of the rows, in UTC microseconds.
     pub(crate) last_us: Option<i64>,
     /// The columns that have a value in at least one row.
     pub(crate) filled_columns: Vec<Name>,
@@ -53,7 +54,7 @@ pub(crate) struct RowSummary {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TableContents {
     pub(crate) summary: RowSummary,
-    /// By descending number of rows.
+    /// The summary for each value of the `event` column, by descending number of rows.
     pub(crate) events: Vec<(String, RowSummary)>,
     pub(crate) has_more_events: bool,
 }
@@ -70,7 +71,7 @@ impl CatalogService {
     /// Describes the part of a table that the caller may see.
     ///
     /// # Errors
-    /// NotFound for an unknown table; those of reading at an index, and of the workers.
+    /// NotFound for an unknown table; any error of resolving the snapshot, or of the workers.
     pub(crate) async fn describe_table(
         &self,
         name: &str,
@@ -98,10 +99,11 @@ impl CatalogService {
         })
     }
 
-    /// The number of rows in effect that the caller may see in each table, and their index.
+    /// The number of rows in effect that the caller may see in each table, and the log index at
+    /// which they were counted.
     ///
     /// # Errors
-    /// Those of reading at an index, and of the workers.
+    /// Any error of resolving the snapshot, or of the workers.
     pub(crate) async fn count_rows(
         &self,
         read: &ReadRequest,
@@ -178,8 +180,8 @@ impl RowSummary {
     }
 }
 
-/// The query for a summary of all rows, or for one per value of `event`. Its aliases cannot be
-/// the names of columns.
+/// The query for a summary of all rows, or for one per value of `event`. Its aliases start with
+/// `#`, so they cannot collide with column names.
 fn summary_sql(table: &TableSchema, columns: &[Column], event: Option<&Name>) -> String {
     let time = |function: &str| match &table.time {
         Some(time) => format!("{function}({})", quoted(time)),

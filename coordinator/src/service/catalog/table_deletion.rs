@@ -38,7 +38,7 @@ const WAIT: Duration = Duration::from_secs(2);
 /// A stream counts as writing until it has sent no rows for this long.
 const STREAM_IDLE: Duration = Duration::from_secs(5);
 
-/// A deletion that is running or has finished.
+/// The state of a table's deletion, which is running or has finished.
 #[derive(Debug, Clone)]
 pub(crate) struct DeletionProgress {
     pub(crate) deletion: TableDeletion,
@@ -46,7 +46,7 @@ pub(crate) struct DeletionProgress {
     pub(crate) was_deleted: bool,
     /// Whether the table has only moved to the trash.
     pub(crate) is_in_trash: bool,
-    /// People that the identity repair has yet to process.
+    /// The number of people that the identity repair has yet to process.
     pub(crate) people_left: u64,
 }
 
@@ -245,7 +245,8 @@ fn streams(catalog: &Catalog) -> impl Iterator<Item = (&str, &Producer)> {
     producers.filter_map(|producer| Some((producer.stream_name()?, producer)))
 }
 
-/// The table that moved to the trash at an index, or with the last deletion of its name.
+/// The trashed table called `name` that moved to the trash at `started`. Without `started`, the
+/// latest one, unless a table of that name was purged after it.
 fn find_trashed<'a>(
     catalog: &'a Catalog,
     name: &Name,
@@ -261,7 +262,7 @@ fn find_trashed<'a>(
     found.max_by_key(|table| table.index)
 }
 
-/// The deletion of a table that started at an index, or its last deletion.
+/// The ID of the table's deletion that started at `started`, or else of its last deletion.
 fn find(catalog: &Catalog, name: &Name, started: Option<LogIndex>) -> Result<ProducerId> {
     let deletions = catalog.deletions_of(name);
     let found = deletions.filter(|(_, one)| started.is_none_or(|at| at == one.undone.index));

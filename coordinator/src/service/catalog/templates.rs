@@ -30,7 +30,7 @@ impl CatalogService {
     /// Removes a template.
     ///
     /// # Errors
-    /// NotFound, and those of proposing.
+    /// NotFound; PermissionDenied; any error of the Raft proposal.
     pub(crate) async fn delete_template(
         &self,
         name: &str,

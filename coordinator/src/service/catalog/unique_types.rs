@@ -10,15 +10,16 @@ use tagma_core::{
 use super::definitions::CatalogService;
 
 impl CatalogService {
-    /// The YAML under which a person has one value of `declared`, which is one of `types`. Empty if
-    /// there is none to offer.
+    /// The YAML documents that would limit each person to one value of `declared`, which is one of
+    /// `types`. Empty if there is none to offer.
     pub(crate) fn unique_documents(
         &self,
         declared: &IdentifierType,
         types: &[IdentifierType],
     ) -> String {
         let changed = changed_types(declared, types);
-        // Masked values would replace the real ones.
+        // This caller sees blocked values masked, and applying the masks would replace the real
+        // ones.
         let has_blocked = changed.iter().any(|one| !one.blocked.is_empty());
         if has_blocked && !self.context.caller.allows(Permission::Reveal) {
             return String::new();
@@ -27,8 +28,9 @@ impl CatalogService {
     }
 }
 
-/// A row that would give a person two values loses its weakest identifier. That must be the shared
-/// contact, so contacts that are not weaker than `declared` get the next priority.
+/// The identifier types to change so that `declared` is unique. A row that would give a person two
+/// values loses its weakest identifier, which must be the shared phone or email. So phone and email
+/// types that are not weaker than `declared` get the next weaker priority.
 fn changed_types(declared: &IdentifierType, types: &[IdentifierType]) -> Vec<IdentifierSpec> {
     let is_contact =
         |one: &IdentifierType| matches!(one.normalize, Normalizer::Phone | Normalizer::Email);

@@ -17,13 +17,14 @@ use super::{
 };
 use crate::{error::Result, service::Context};
 
-/// Shards that are prepared concurrently. Each holds one run in memory.
+/// The number of shards that are prepared concurrently. Each holds one run in memory.
 const CONCURRENT_SHARDS: usize = 4;
 
-/// The leader job that calls [`grow`].
+/// The name of the leader job that calls [`grow`].
 pub(crate) const JOB: &str = "added_shards";
 
-/// Describes the addition in progress. The job's error needs further permissions, so it is omitted.
+/// Describes the progress of adding shards. It omits the job's error, because reading that needs
+/// further permissions.
 pub(super) fn progress(context: &Context, current: u16) -> String {
     let state = JobStatuses::read(context).get(JOB).map(|job| job.state);
     if state != Some(JobState::Failing) {
@@ -39,7 +40,7 @@ pub(super) fn progress(context: &Context, current: u16) -> String {
 /// Declares the desired number of shards, unless it is already declared.
 ///
 /// # Errors
-/// Invalid for a number that is out of range; those of proposing.
+/// Invalid for a number that is out of range; any error of the Raft proposal.
 pub(crate) async fn declare(context: &Context, count: u32) -> Result<()> {
     let catalog = context.catalog();
     let count = catalog.check_shard_count(count)?;

@@ -148,7 +148,7 @@ mod tests {
 
     use super::*;
 
-    /// Coordinators 1 to 3 with the ordinals 0 to 2, all of them reachable.
+    /// A cluster of the coordinators 1 to 3, with the pod ordinals 0 to 2, all of them reachable.
     fn three_pods() -> (Catalog, RaftView) {
         let mut catalog = Catalog::default();
         let mut members = Vec::new();

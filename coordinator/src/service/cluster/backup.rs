@@ -55,7 +55,7 @@ impl BackupService {
     /// Opens a backup. Also returns the time after which it expires unless it is extended.
     ///
     /// # Errors
-    /// Those of proposing and of the store.
+    /// Any error of the Raft proposal or of the store.
     pub(crate) async fn begin(&self) -> Result<(BegunBackup, Duration)> {
         self.context.leads().await;
         let expires_at = expires_at();
@@ -107,7 +107,7 @@ impl BackupService {
     /// Keeps a backup open, and returns the time after which it expires unless extended again.
     ///
     /// # Errors
-    /// NotFound if it has ended; those of proposing.
+    /// NotFound if the backup has ended; any error of the Raft proposal.
     pub(crate) async fn extend(&self, backup: LogIndex) -> Result<Duration> {
         let expires_at = expires_at();
         let extended = Command::ExtendBackup { backup, expires_at };
@@ -154,7 +154,7 @@ impl BackupService {
     /// Lifts the restrictions on sending after a restore, and returns whether there were any.
     ///
     /// # Errors
-    /// Those of proposing.
+    /// Any error of the Raft proposal.
     pub(crate) async fn accept_risk(&self) -> Result<bool> {
         let mut provenance = self.context.catalog().provenance();
         let was_held = provenance.backed_up_at.is_some();
@@ -167,11 +167,12 @@ impl BackupService {
         Ok(was_held)
     }
 
-    /// Promotes a copy to a full cluster, which may contact outside services, and returns whether
-    /// it was a copy. It first adopts the refusals that the original has mirrored since the backup.
+    /// Promotes a restored copy to a full cluster, which may contact outside services, and returns
+    /// whether it was a copy. It first adopts the consent refusals that the original cluster has
+    /// written to its mirror since the backup.
     ///
     /// # Errors
-    /// Those of the mirror and of proposing. The cluster then stays a copy.
+    /// Any error of the mirror or of the Raft proposal. The cluster then stays a copy.
     pub(crate) async fn promote(&self) -> Result<bool> {
         self.context.leads().await;
         let mut provenance = self.context.catalog().provenance();
@@ -190,7 +191,7 @@ impl BackupService {
     /// Closes a backup. The next garbage collection deletes the objects that were stored for it.
     ///
     /// # Errors
-    /// NotFound if it has already ended; those of proposing.
+    /// NotFound if the backup has already ended; any error of the Raft proposal.
     pub(crate) async fn end(&self, backup: LogIndex) -> Result<()> {
         let closed = Command::CloseBackup { backup };
         propose_accepted(&self.context.raft, closed, None).await?;

@@ -97,7 +97,7 @@ impl CoordinatorService {
     ///
     /// # Errors
     /// Invalid for a malformed address, NotFound if `replaces` is unknown, AlreadyExists if another
-    /// coordinator has the address; those of proposing.
+    /// coordinator has the address; any error of the Raft proposal.
     pub(crate) async fn add(
         &self,
         address: String,
@@ -152,7 +152,8 @@ impl CoordinatorService {
     /// Removes a coordinator from the cluster.
     ///
     /// # Errors
-    /// NotFound; Conflict if the remaining voters would have no quorum; those of proposing.
+    /// NotFound; Conflict if the remaining voters would have no quorum; any error of the Raft
+    /// proposal.
     pub(crate) async fn remove(&self, node: u64) -> Result<()> {
         self.context.leads().await;
         let members = self.context.raft.members();
@@ -176,7 +177,8 @@ impl CoordinatorService {
         }
     }
 
-    /// Rejects a joining coordinator that has another key, before its vote can be needed.
+    /// Rejects a joining coordinator whose identifier hash key differs from the cluster's, before a
+    /// quorum can depend on its vote.
     pub(crate) fn check_key(&self, fingerprint: &str) -> Result<()> {
         crate::store_check::check_key(&self.context.catalog(), fingerprint)
     }
@@ -184,7 +186,8 @@ impl CoordinatorService {
     /// Handles a join request, and assigns the applicant a node ID if it is entitled to one.
     ///
     /// # Errors
-    /// Invalid for another cluster, Incompatible for a version that is too old, those of proposing.
+    /// Invalid for another cluster; Incompatible for a version that is too old; Unavailable if the
+    /// admission cannot be committed.
     pub(crate) async fn admit(&self, application: JoinApplication) -> Result<Admission> {
         let cluster = self.context.cluster()?;
         if cluster.cluster_id != application.cluster_id {

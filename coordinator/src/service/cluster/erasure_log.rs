@@ -36,13 +36,15 @@ use crate::{
 /// How far this process has written the erasure log.
 #[derive(Default)]
 struct LogState {
-    /// The index up to which the log and its mirror are complete; `None` before the first [`sync`].
+    /// The log index up to which the erasure log and its mirror are complete; `None` before the
+    /// first [`sync`].
     synced: Mutex<Option<LogIndex>>,
-    /// The same for the log alone.
+    /// The log index up to which the erasure log is complete, whatever the state of its mirror.
     written: parking_lot::Mutex<LogIndex>,
 }
 
-/// The keys of the entries that the catalog still lists, except those that may be unwritten.
+/// The object keys of the erasure log's entries that the catalog still lists, except those that may
+/// not be written yet.
 pub(super) fn written_keys(context: &Context) -> Result<Vec<String>> {
     let written = *context.state::<LogState>().written.lock();
     let catalog = context.catalog();
@@ -55,14 +57,15 @@ pub(super) fn written_keys(context: &Context) -> Result<Vec<String>> {
         .collect())
 }
 
-/// Makes the next [`sync`] update the whole mirror, which the cluster did not write as a copy.
+/// Makes the next [`sync`] copy the whole erasure log to the mirror. A promoted cluster needs this,
+/// because it did not write the mirror while it was a restored copy.
 pub(super) async fn mirror_again(context: &Context) {
     let state = context.state::<LogState>();
     *state.synced.lock().await = None;
 }
 
-/// Makes every erasure and lifted suppression that this node has applied durable in the log and in
-/// its mirror. It reads nothing from the store if there is no new one.
+/// Makes every erasure and lifted suppression that this node has applied durable in the erasure log
+/// and in its mirror. It reads nothing from the store if there is no new one.
 ///
 /// # Errors
 /// Unavailable if the mirror cannot be written; those of the store.
@@ -108,7 +111,8 @@ async fn update_mirror(
 ) -> Result<()> {
     let log = ErasureLog::new(store, catalog);
     let mirror = ErasureLog::new(mirror, catalog);
-    // `recent` may lack entries that have left the journal. Only the listings show those.
+    // `recent` lacks entries that have left the journal. If the mirror may lack some of those too,
+    // compare the listings of both stores.
     let Some(synced) = synced.filter(|synced| *synced >= catalog.trimmed) else {
         log.copy_to(&mirror).await?;
         return mirror.mark_as_mirror().await;
@@ -123,7 +127,8 @@ async fn update_mirror(
 /// requests. After a failure or a change of leader, it is called again.
 ///
 /// # Errors
-/// Unavailable while shards or the feature level are missing; those of the store and of proposing.
+/// Unavailable while shards or the feature level are missing; any error of the store or of a Raft
+/// proposal.
 #[tagma_macros::boxed]
 pub(crate) async fn replay(context: &Context) -> Result<()> {
     if replay_conflict(context).is_some() {
@@ -159,7 +164,8 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
         crash_point("erasure_log.after_replay");
     }
     let assigned = oneids_to_skip(&catalog)?;
-    // The same OneIDs are used up only if shards are added after the same number of people.
+    // Skip the OneIDs that the original cluster assigned after the backup. They are the same ones
+    // only if shards are added after the same numbers of people.
     for (shard_count, people) in assigned.shard_counts {
         skip_oneids(context, people).await?;
         grow(context, shard_count).await?;
@@ -171,8 +177,9 @@ pub(crate) async fn replay(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Omits the identifiers that belong to another person in the backup, such as a reassigned phone
-/// number. That is a person with none of the logged OneIDs, and with an unlogged identifier.
+/// A copy of `entry` without the identifiers that belong to another person in the backup, such as a
+/// reassigned phone number. That is a person who has none of the entry's OneIDs, and has an
+/// identifier that the entry does not list.
 async fn without_reassigned(context: &Context, entry: &LoggedErasure) -> Result<LoggedErasure> {
     let applied = context.catalog().applied;
     context.directory.reached_soon(applied).await?;
@@ -202,7 +209,8 @@ async fn without_reassigned(context: &Context, entry: &LoggedErasure) -> Result<
     Ok(kept)
 }
 
-/// The calls that repeat a logged erasure. One is enough unless it is very large.
+/// The erasures that repeat an entry of the erasure log. One is enough unless the entry is very
+/// large.
 fn erasures_of(entry: &LoggedErasure) -> Vec<Erasure> {
     let mut people = entry.people.chunks(PEOPLE_PER_ERASURE / 2);
     let mut identifiers = entry.identifiers.chunks(PEOPLE_PER_ERASURE / 2);

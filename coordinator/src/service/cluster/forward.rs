@@ -63,7 +63,7 @@ impl LeaderService {
         &self.raft.settings().cluster_id
     }
 
-    /// Opens connections to the other coordinators.
+    /// The connector that opens connections to the other coordinators.
     pub(crate) fn connector(&self) -> &Connector {
         &self.raft.settings().connector
     }

@@ -29,7 +29,8 @@ use crate::{
 /// The key under which corruption anywhere in the archive is reported.
 const ARCHIVE: &str = "archive";
 
-/// The key under which a corrupt cluster marker, or fence of a predecessor, is reported.
+/// The key under which a corrupt or missing marker is reported: `cluster/founded`, or the fence of
+/// a cluster that this one replaced.
 const MARKER: &str = "cluster";
 
 /// The format of shard manifests, which belongs to the worker.
@@ -54,7 +55,8 @@ pub trait ShardManifests: Debug + Sync {
         nonce: Nonce,
     ) -> Result<(String, Bytes)>;
 
-    /// The first manifest of an added shard, from the manifest `key` of the first shard.
+    /// Builds the first manifest of an added shard from the first shard's manifest, which has `key`
+    /// and `content`.
     ///
     /// # Errors
     /// As [`Self::runs`].
@@ -73,7 +75,7 @@ pub trait ShardManifests: Debug + Sync {
 pub struct ManifestCopy {
     /// The key of its manifest.
     pub key: String,
-    /// The manifest.
+    /// The encoded manifest.
     pub content: Bytes,
     /// The key of each run to copy, and the key of its copy.
     pub runs: BTreeMap<String, String>,
@@ -88,9 +90,9 @@ pub struct StoredRun {
     pub table: Name,
     /// The number of rows.
     pub rows: u64,
-    /// The first log entry that wrote one of them.
+    /// The first log entry that wrote one of the rows.
     pub first: LogIndex,
-    /// The last such entry.
+    /// The last log entry that wrote one of the rows.
     pub last: LogIndex,
 }
 
@@ -101,9 +103,10 @@ pub(crate) struct Integrity {
     pub(crate) checkpoints: OnceLock<Checkpoints>,
     /// The objects known to be corrupt or missing, by key.
     pub(crate) damaged: Mutex<BTreeMap<String, Damage>>,
-    /// The index through which a repair wants the shards flushed and the identity map checkpointed.
+    /// The index through which the shards should flush and the identity map should be checkpointed.
+    /// A repair or the addition of shards sets it.
     pub(crate) flush_through: Mutex<LogIndex>,
-    /// The key and the first parts of the copy that is being uploaded.
+    /// The object key, and the bytes received so far, of the replacement that is being uploaded.
     pub(super) upload: Mutex<(String, Vec<u8>)>,
 }
 
@@ -129,7 +132,7 @@ impl Integrity {
     }
 }
 
-/// The cluster's objects, as a coordinator reads them.
+/// Gives `tagma-integrity` access to the cluster's catalog and stored objects.
 pub(super) struct Objects<'a>(pub(super) &'a Context);
 
 impl tagma_integrity::Host for Objects<'_> {

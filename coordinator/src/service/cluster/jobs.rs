@@ -25,13 +25,13 @@ pub(crate) struct JobStatus {
     pub(crate) last_error: Option<JobError>,
 }
 
-/// A failed pass.
+/// The error of a job's failed pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct JobError {
     pub(crate) at: i64,
     pub(crate) kind: ErrorKind,
     pub(crate) message: String,
-    /// The index of the last erasure before it.
+    /// The log index of the last erasure before the failure.
     pub(crate) last_erasure: LogIndex,
 }
 
@@ -45,7 +45,8 @@ impl JobStatuses {
         context.state()
     }
 
-    /// A copy without the messages from before the last erasure, which may quote erased data.
+    /// A copy of the statuses. It clears the error messages from before the last erasure, which may
+    /// quote erased data.
     pub(crate) fn read(context: &Context) -> BTreeMap<&'static str, JobStatus> {
         let mut jobs = Self::shared(context).0.lock().clone();
         let last_erasure = context.catalog().erasures.last;

@@ -28,14 +28,14 @@ struct LogPurge {
     through: LogIndex,
 }
 
-/// The last erasure that a log purge was started for, and the entry that started it.
+/// The last erasure that a purge of the Raft log was started for, and the entry that started it.
 fn started(catalog: &Catalog) -> Option<(LogIndex, LogIndex)> {
     let record = catalog.records.get(RECORD)?;
     let body: LogPurge = serde_json::from_str(&record.body).ok()?;
     Some((body.through, record.revision))
 }
 
-/// The entry that started the last log purge, or 0.
+/// The entry that started the last purge of the Raft log, or 0.
 pub(super) fn last_entry(catalog: &Catalog) -> LogIndex {
     started(catalog).map_or(LogIndex::ZERO, |(_, entry)| entry)
 }
@@ -44,7 +44,7 @@ pub(super) fn last_entry(catalog: &Catalog) -> LogIndex {
 #[derive(Default)]
 struct PurgedDiskCaches(Mutex<BTreeMap<NodeId, Option<LogIndex>>>);
 
-/// Records a worker's report.
+/// Records the purge entry that a worker has applied to its disk cache.
 pub(super) fn report_disk_cache(context: &Context, worker: NodeId, purged: Option<LogIndex>) {
     context
         .state::<PurgedDiskCaches>()
@@ -63,11 +63,11 @@ fn are_disk_caches_purged(context: &Context, entry: LogIndex) -> bool {
     purged.all(|purged| purged >= entry)
 }
 
-/// Starts the log purge, or reports its progress. The catalog must already be free of the erased
-/// people's data.
+/// Starts the purge of the Raft log for the erasures up to `through`, or reports its progress. The
+/// catalog must already be free of the erased people's data.
 ///
 /// # Errors
-/// Unavailable while a coordinator is unreachable; those of proposing and of the store.
+/// Unavailable while a coordinator is unreachable; any error of the Raft proposal or of the store.
 #[tagma_macros::boxed]
 pub(crate) async fn purge(context: &Context, through: LogIndex) -> Result<PurgeProgress> {
     let started = started(&context.catalog()).filter(|(covered, _)| *covered >= through);
@@ -106,7 +106,7 @@ pub(crate) async fn purge(context: &Context, through: LogIndex) -> Result<PurgeP
 /// Takes the next step of scrubbing this coordinator's files, if a purge has asked for it.
 ///
 /// # Errors
-/// Those of the files.
+/// Any error of removing or rewriting the files.
 pub(crate) async fn scrub_own_files(context: &Context) -> Result<()> {
     let Some((through, entry)) = started(&context.catalog()) else {
         return Ok(());

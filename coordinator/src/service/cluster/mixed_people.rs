@@ -30,19 +30,22 @@ use crate::{
 
 #[derive(Default)]
 struct MixedPeople {
-    /// The operator's decision whether they are erased.
+    /// The operator's decision whether to erase the people who, in the backup, also have
+    /// identifiers that were not erased.
     are_erased: OnceLock<bool>,
-    /// Their number, once the replay has stopped for lack of that decision.
+    /// The number of such people, once the replay has stopped for lack of that decision.
     undecided: OnceLock<usize>,
 }
 
-/// Sets whether a replay erases the people with identifiers that were not erased, or keeps them.
+/// Sets whether the replay of the erasure log erases or keeps the people who also have identifiers
+/// that were not erased.
 pub(crate) fn set_erases_mixed_people(context: &Context, are_erased: bool) {
     let state = context.state::<MixedPeople>();
     state.are_erased.get_or_init(|| are_erased);
 }
 
-/// The error for clients, if this node has stopped its replay until the operator decides.
+/// The error for clients, if this node has stopped replaying the erasure log until the operator
+/// decides.
 pub(crate) fn replay_conflict(context: &Context) -> Option<Error> {
     let people = *context.state::<MixedPeople>().undecided.get()?;
     let message = message!(
@@ -107,7 +110,8 @@ async fn current_map(context: &Context) -> Result<IdentityMap> {
     Ok(context.directory.snapshot())
 }
 
-/// The losers of the merges between a OneID that `entry` erases and one that it does not.
+/// The merged-away OneID of each merge between a OneID that `entry` erases and one that it does
+/// not.
 fn wrong_merges(map: &IdentityMap, entry: &LoggedErasure) -> Vec<OneId> {
     let (forest, logged) = (map.forest(), BTreeSet::from_iter(&entry.people));
     let roots = BTreeSet::from_iter(entry.people.iter().map(|person| forest.root(*person)));
@@ -118,8 +122,9 @@ fn wrong_merges(map: &IdentityMap, entry: &LoggedErasure) -> Vec<OneId> {
     wrong.map(|edge| edge.loser).collect()
 }
 
-/// The people who have an identifier that no entry erases: the logged ones, and the holders of a
-/// logged identifier. A holder without such an identifier is added to an entry.
+/// Two sets of people who have an identifier that no entry erases: those whose OneID is in an
+/// entry, and those who only hold an erased identifier. A holder whose identifiers are all erased
+/// is added to an entry instead.
 fn mixed_people(
     map: &IdentityMap,
     entries: &mut [(String, LoggedErasure)],
@@ -150,14 +155,15 @@ fn mixed_people(
         if is_mixed(owner)? {
             holders.insert(owner);
         } else {
-            // Several entries can each have some of their identifiers.
+            // Add the OneID, because the person's identifiers may be spread over several entries.
             entries[position].1.people.push(owner);
         }
     }
     Ok((mixed, holders))
 }
 
-/// The people who have a logged identifier, each with the position of the first entry that has one.
+/// The people who hold an identifier in `entries`, each with the position of the first entry that
+/// has one of their identifiers.
 fn owners(
     map: &IdentityMap,
     entries: &[(String, LoggedErasure)],

@@ -1,4 +1,5 @@
-//! Before a copy is promoted, gives it the consent refusals that its original has mirrored since.
+//! Before a restored copy of a cluster is promoted, gives it the consent refusals that the original
+//! cluster has written to its mirror since the backup.
 
 use tagma_archive::refusals::RefusalCopy;
 use tagma_core::catalog::{
@@ -35,7 +36,7 @@ pub(super) async fn adopt_refusals(
                     let body = record.body.to_string();
                     changes.push(RecordChange::put(&key, Expected::Any, body));
                 }
-                // The engine merges this record into its own before its next decision.
+                // The delivery engine merges this record into its own before its next decision.
                 Some(("consent-statements", name)) => {
                     let record = with_own_objects(context, &copy, record).await?;
                     let cluster = copy.catalog.cluster_id();

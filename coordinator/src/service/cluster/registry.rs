@@ -35,7 +35,7 @@ pub(crate) struct RegistryService {
 /// A worker's registration request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct WorkerRegistration {
-    /// Stable name.
+    /// The worker's name, which stays the same across restarts.
     pub(crate) name: String,
     /// Where coordinators reach it.
     pub(crate) address: String,
@@ -62,7 +62,8 @@ pub(crate) struct WorkerHeartbeat {
     pub(crate) feature_level: u32,
     /// The result of its health checks.
     pub(crate) health: NodeHealth,
-    /// The last [`Ownership::purge`] that has reached its disk cache; `None`: it has no cache.
+    /// The last [`Ownership::purge`] that it has applied to its disk cache; `None`: it has no
+    /// cache.
     pub(crate) cache_purged: Option<LogIndex>,
     /// The shards that it holds, with the progress of each.
     pub(crate) shards: Vec<(ShardId, Progress)>,
@@ -94,14 +95,16 @@ pub(crate) struct Ownership {
     pub(crate) is_removed: bool,
     /// The index that its shards should flush so that the journal can be truncated, or 0.
     pub(crate) flush_through: LogIndex,
-    /// The index since which it has been the only holder of its shards; 0 if one has a replica.
+    /// The index since which the worker has been the only holder of the shards that it owns; 0 if
+    /// one has a replica.
     pub(crate) sole_holder_since: LogIndex,
-    /// The entry that followed the last purge's deletion of objects, or 0.
+    /// The entry that started the last purge of logs and caches, which follows the deletion of
+    /// erased objects; 0: none.
     pub(crate) purge: LogIndex,
 }
 
 impl RegistryService {
-    /// Adds the requests for a tag that another coordinator has counted.
+    /// Adds the number of requests that read `tag`, as counted by another coordinator.
     pub(crate) fn add_tag_usage(&self, tag: Name, requests: u64) {
         let state = self.context.state::<TagHealthState>();
         state.usage.add(tag, requests);
@@ -115,7 +118,7 @@ impl RegistryService {
     ///
     /// # Errors
     /// Invalid for a worker that was removed, is outside the declared size or is too old for the
-    /// feature level, and those of proposing.
+    /// feature level; any error of the Raft proposal.
     pub(crate) async fn register(&self, worker: WorkerRegistration) -> Result<(NodeId, String)> {
         let cluster = self.context.cluster()?;
         let catalog = self.context.catalog();
@@ -230,7 +233,8 @@ impl RegistryService {
     /// Replaces a shard's manifest, and returns the entry's index.
     ///
     /// # Errors
-    /// Conflict for an old epoch or another base, and those of proposing.
+    /// Conflict if the epoch is old, or the commit is not based on the current manifest; any error
+    /// of the Raft proposal.
     pub(crate) async fn commit_manifest(
         &self,
         cluster_id: &str,

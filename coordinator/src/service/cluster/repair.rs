@@ -30,7 +30,7 @@ use crate::{
 /// How long a repair waits for the shards. Two such waits must fit in a request's timeout.
 const SHARDS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The limit of an uploaded copy, which is held in memory.
+/// The maximum size of an uploaded copy, which is held in memory.
 const COPY_BYTES_MAX: usize = 1 << 30;
 
 /// The result of a repair, with advice for the operator.
@@ -40,7 +40,8 @@ pub(crate) enum Repair {
     Unrepaired(String),
 }
 
-/// Receives a part of a copy. The last part replaces the object, if that is corrupt or missing.
+/// Receives one part of an uploaded copy of the object `key`. After the last part, the copy
+/// replaces the object, if that is corrupt or missing.
 ///
 /// # Errors
 /// Conflict if earlier parts are missing, Corrupt if the copy is not intact; those of the store.
@@ -109,7 +110,7 @@ async fn reopen_stalled_shards(context: &Context) -> Result<()> {
 /// Rebuilds a corrupt or missing object. If that fails and `accepts_loss`, gives up its data.
 ///
 /// # Errors
-/// Those of the store and of proposing.
+/// Any error of the store or of a Raft proposal.
 #[tagma_macros::boxed]
 pub(crate) async fn repair(context: &Context, key: &str, accepts_loss: bool) -> Result<Repair> {
     context.leads().await;
@@ -229,7 +230,8 @@ async fn give_up(context: &Context, damage: &Damage) -> Result<String> {
     ))
 }
 
-/// Drops the versions that were `replaced` at an index, and returns the oldest readable index.
+/// Makes the tag or list versions in `damage` unreadable, by raising the floor to the index at
+/// which they were `replaced`. Returns the new floor.
 async fn drop_history(
     cluster: &ClusterService,
     damage: &Damage,
@@ -266,7 +268,8 @@ async fn drop_history(
     Ok(to)
 }
 
-/// Commits a manifest without the object, and returns the first entry that loses rows.
+/// Commits a shard manifest without the corrupt or missing object, and returns the first log entry
+/// whose rows are lost.
 async fn drop_runs(cluster: &ClusterService, shard: ShardId, damage: &Damage) -> Result<LogIndex> {
     let context = &cluster.context;
     let assignment = context

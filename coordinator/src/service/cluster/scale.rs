@@ -26,16 +26,17 @@ pub(crate) struct ScaleProgress {
     pub(crate) pending_shards: u16,
     /// Describes a surplus node that has not been removed yet.
     pub(crate) pending_removal: Option<String>,
-    /// Describes a missing node, or shards that are still moving.
+    /// Describes shards that are being added, a missing node, or shards that are still moving.
     pub(crate) pending_growth: Option<String>,
 }
 
 impl ClusterService {
-    /// Declares the numbers that are given, and returns the progress. Leader only.
+    /// Declares the given numbers of coordinators, workers and shards, and returns the progress.
+    /// Leader only.
     ///
     /// # Errors
     /// Invalid for a number that is out of range; Unavailable while a voter's ordinal is unknown;
-    /// those of proposing.
+    /// any error of the Raft proposal.
     pub(crate) async fn scale(
         &self,
         change: ClusterSize,
@@ -103,7 +104,8 @@ impl ClusterService {
     }
 }
 
-/// Without the ordinal of every voter, a surplus pod could be deleted while it still votes.
+/// Requires the pod ordinal of every voter. Without it, a surplus pod could be deleted while it
+/// still votes.
 fn check_ordinals(catalog: &Catalog, members: &[MemberState]) -> Result<()> {
     let unknown = members.iter().find(|member| {
         let known = catalog.coordinators.get(&member.node);

@@ -5,9 +5,11 @@ use tokio::sync::watch;
 /// The conclusions of this coordinator's health checks.
 #[derive(Default)]
 pub(crate) struct Sickness {
-    /// The address of the leader that serves this coordinator's clients; `None`: it serves them.
+    /// The address of the leader that serves this coordinator's clients in its place; `None`: this
+    /// coordinator serves them.
     pub(crate) substitute: watch::Sender<Option<String>>,
-    /// Why the workers have not served its queries for some seconds.
+    /// Why this coordinator's queries to the workers have been failing for some seconds, if they
+    /// have.
     pub(crate) query_fault: watch::Sender<Option<String>>,
 }
 
@@ -15,7 +17,7 @@ impl Sickness {
     /// Returns once this coordinator leaves its clients to the leader.
     pub(crate) async fn stepped_aside(&self) {
         let mut substitute = self.substitute.subscribe();
-        // It cannot fail, because `self` has the sender.
+        // The wait cannot fail, because `self` holds the sender.
         drop(substitute.wait_for(Option::is_some).await);
     }
 }

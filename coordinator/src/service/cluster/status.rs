@@ -46,12 +46,12 @@ pub(crate) struct ClusterStatus {
     pub(crate) nodes: Vec<NodeStatus>,
     pub(crate) shards: Vec<ShardStatus>,
     pub(crate) people_created: u64,
-    /// Merges whose rows have not moved yet.
+    /// The number of merges whose rows have not moved to the survivor yet.
     pub(crate) pending_merges: u64,
-    /// Unmerges whose rows have not all come back yet.
+    /// The number of unmerges whose rows have not all moved back yet.
     pub(crate) pending_unmerges: u64,
     pub(crate) rules: RuleCounts,
-    /// Feature level of the log.
+    /// The cluster's feature level.
     pub(crate) feature_level: u32,
     /// How many workers are to hold each shard.
     pub(crate) replication: usize,
@@ -71,7 +71,7 @@ pub(crate) struct NodeStatus {
     pub(crate) alive: bool,
     /// Why its health checks fail, if they do.
     pub(crate) fault: Option<String>,
-    /// Of a coordinator: voter, learner, or joining; empty for workers.
+    /// A coordinator's Raft role: `voter`, `learner` or `joining`; empty for workers.
     pub(crate) membership: &'static str,
     /// A coordinator's last log index, as far as this node knows.
     pub(crate) last: LogIndex,
@@ -83,7 +83,7 @@ pub(crate) struct NodeStatus {
     pub(crate) capacity: u32,
     /// Whether a worker's shards are being moved to other workers.
     pub(crate) is_draining: bool,
-    /// Of a coordinator that runs with `--auto-join`: the ordinal of its pod.
+    /// A coordinator's pod ordinal, if it runs with `--auto-join`.
     pub(crate) ordinal: Option<u32>,
 }
 
@@ -109,7 +109,7 @@ pub(crate) struct Drained {
     pub(crate) index: LogIndex,
     /// The number of shards that it still holds, or that no other worker is ready to serve.
     pub(crate) shards_left: usize,
-    /// Whether there is a worker that can take them.
+    /// Whether another worker can take over its shards.
     pub(crate) has_takers: bool,
 }
 
@@ -155,7 +155,7 @@ impl ClusterService {
     /// progress. Leader only.
     ///
     /// # Errors
-    /// NotFound, and those of proposing.
+    /// NotFound; any error of the Raft proposal.
     pub(crate) async fn drain(&self, name: &str, undo: bool) -> Result<Drained> {
         self.context.leads().await;
         let catalog = self.context.catalog();
@@ -194,7 +194,7 @@ impl ClusterService {
     /// Removes a worker permanently, and returns the entry's index. Leader only.
     ///
     /// # Errors
-    /// NotFound, Conflict while it holds shards, and those of proposing.
+    /// NotFound; Conflict while the worker holds shards; any error of the Raft proposal.
     pub(crate) async fn remove_worker(&self, name: &str) -> Result<LogIndex> {
         self.context.leads().await;
         let catalog = self.context.catalog();
@@ -209,7 +209,7 @@ impl ClusterService {
     /// Sets how many workers hold each shard, and returns the entry's index. Leader only.
     ///
     /// # Errors
-    /// Invalid for 0, and those of proposing.
+    /// Invalid for 0; any error of the Raft proposal.
     pub(crate) async fn set_replication(&self, holders: u16) -> Result<LogIndex> {
         self.take(Command::SetReplication { holders }).await
     }
@@ -219,7 +219,7 @@ impl ClusterService {
     ///
     /// # Errors
     /// NotFound; Conflict if no shard is stalled at the entry, or it does more than add rows;
-    /// Corrupt if no part of it can be read; those of proposing.
+    /// Corrupt if no part of it can be read; any error of the Raft proposal.
     pub(crate) async fn skip(&self, entry: LogIndex) -> Result<(LogIndex, Vec<ShardId>)> {
         self.context.leads().await;
         let catalog = self.context.catalog();
@@ -249,7 +249,7 @@ impl ClusterService {
     /// the index of the new entry. Leader only.
     ///
     /// # Errors
-    /// NotFound, and those of proposing.
+    /// NotFound; any error of the Raft proposal.
     pub(crate) async fn settle_skipped(&self, entry: LogIndex) -> Result<LogIndex> {
         self.context.leads().await;
         self.take(Command::SettleSkipped { entry }).await
@@ -379,7 +379,8 @@ impl ClusterService {
     }
 }
 
-/// The pod's name, which is the first label of its host name, or else `coordinator-ID`.
+/// A coordinator's display name: its pod's name, which is the first label of its host name, or else
+/// `coordinator-ID`.
 fn coordinator_name(id: u64, address: &str, ordinal: Option<u32>) -> String {
     let host = address.split_once("://").map_or(address, |(_, host)| host);
     let label = host.split(['.', ':']).next().unwrap_or_default();

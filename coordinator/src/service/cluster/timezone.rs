@@ -7,7 +7,7 @@ use super::status::ClusterService;
 use crate::error::{Error, Result};
 
 impl ClusterService {
-    /// Sets the time zone, and returns the entry's index. Only the leader can.
+    /// Sets the cluster's time zone, and returns the entry's index. Leader only.
     ///
     /// # Errors
     /// Invalid for an unknown zone; Conflict if a table exists or a campaign is active.
@@ -23,7 +23,7 @@ impl ClusterService {
         self.context.leads().await;
         let catalog = self.context.catalog();
         if catalog.can_change_zone() && catalog.zone_at(catalog.applied) != zone.name() {
-            // A campaign stores its next start as an instant.
+            // A campaign stores its next start as an instant, which would be wrong in the new zone.
             let mut campaigns = campaign::list(catalog.records.iter())?.into_iter();
             let active = [CampaignState::Running, CampaignState::Paused];
             if campaigns.any(|one| active.contains(&one.state)) {

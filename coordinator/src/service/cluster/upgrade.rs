@@ -13,12 +13,12 @@ use super::{
 use crate::error::{Error, Result};
 
 impl ClusterService {
-    /// What restricts a restored or recovered cluster.
+    /// The restrictions that apply because the cluster was restored or recovered, if it was.
     pub(crate) fn provenance(&self) -> tagma_core::catalog::Provenance {
         self.context.catalog().provenance()
     }
 
-    /// The level that waits for [`Self::finalize_upgrade`], or 0.
+    /// The feature level that waits for [`Self::finalize_upgrade`], or 0.
     pub(crate) fn pending_level(&self) -> u32 {
         if self.context.raft.is_level_held() {
             FEATURE_LEVEL
@@ -27,7 +27,7 @@ impl ClusterService {
         }
     }
 
-    /// Raises the feature level to that of this version, and returns it. Only the leader can.
+    /// Raises the feature level to that of this version, and returns it. Leader only.
     ///
     /// # Errors
     /// Conflict if a node runs an older version, or is down: it may be restarting with one.
@@ -70,7 +70,7 @@ impl ClusterService {
         Ok(level)
     }
 
-    /// What the upgrade to this version's level changes, or has changed. Only on the leader.
+    /// What the upgrade to this version's feature level changes, or has changed. Leader only.
     ///
     /// # Errors
     /// Corrupt if a campaign or a delivery cannot be read.

@@ -33,16 +33,17 @@ use crate::{
     service::{Context, delivery::LeaderEngine, segment::lists::ListService},
 };
 
-/// The record with the changes of the last upgrade.
+/// The key of the catalog record that holds the changes of the last upgrade.
 const RECORD_KEY: &str = "upgrade/changes";
 
 const LISTED_PEOPLE_MAX: usize = 100;
 
-/// A definition whose result changes, or a campaign or delivery that the upgrade pauses.
+/// A tag or segment whose result changes, a channel that can reach more people, or a campaign or
+/// delivery that the upgrade pauses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct UpgradeChange {
     pub(crate) kind: ChangedKind,
-    /// The name, or the ID of a delivery.
+    /// The name of the tag, segment, channel or campaign, or the ID of the delivery.
     pub(crate) name: String,
     pub(crate) cause: Message,
 }
@@ -72,8 +73,8 @@ impl ChangedKind {
     }
 }
 
-/// What would change if the level rose now. `saves_lists`: whether the people whom marketing can
-/// newly reach are stored.
+/// What would change if the feature level rose now. With `saves_lists`, the people whom marketing
+/// can newly reach are saved as static lists.
 pub(super) async fn review(context: &Context, saves_lists: bool) -> Result<Vec<UpgradeChange>> {
     let catalog = context.catalog();
     let lineage = context.lineage_of(&catalog).await;
@@ -115,7 +116,7 @@ pub(super) async fn review(context: &Context, saves_lists: bool) -> Result<Vec<U
     for stored in campaign::list(catalog.records.iter())? {
         if matches!(stored.state, CampaignState::Running | CampaignState::Paused) {
             let mut spec = stored.live_spec;
-            // A goal changes the report, but reaches no more people.
+            // Ignore the goal: it affects only the report, not who is reached.
             spec.goal = None;
             let mut messages = spec.steps.iter().flat_map(Step::messages);
             let mut tasks = spec.steps.iter().filter_map(|step| step.task.as_ref());
@@ -168,7 +169,8 @@ async fn save_list(context: &Context, name: Name, people: Vec<OneId>) -> Result<
     stored.await.map(drop)
 }
 
-/// Pauses the campaigns and deliveries among `changes`. One that is paused keeps its reason.
+/// Pauses the campaigns and deliveries among `changes`. One that is already paused keeps its
+/// reason.
 pub(super) async fn pause(context: &Context, changes: &[UpgradeChange]) -> Result<()> {
     for change in changes {
         let problem = message!(
@@ -216,8 +218,9 @@ struct ChangedDefinitions<'a> {
     /// The time zone of the cluster.
     zone: &'a str,
     causes: BTreeMap<DataObject, Message>,
-    /// The tags whose only change is 0 instead of no value. An expression that can tell these
-    /// apart has that change itself.
+    /// The tags whose only change is that a count is 0 instead of no value. They do not mark their
+    /// readers as changed, because an expression that depends on the difference is detected
+    /// directly.
     zero_counts: BTreeSet<DataObject>,
 }
 
@@ -277,7 +280,8 @@ impl<'a> ChangedDefinitions<'a> {
         let object = DataObject::Tag(tag.name.clone());
         let mut inputs = self.lineage.tag_inputs(&tag.name);
         inputs.remove(&object);
-        // Rules are expressions. What SQL does with a 0 is not known.
+        // Rules are expressions, which `add_own_changes` has checked for the change to 0. SQL
+        // cannot be checked, so there such an input counts as a change.
         if !tag.rules.is_empty() {
             inputs.retain(|input| !self.zero_counts.contains(input));
         }

@@ -21,14 +21,14 @@ use crate::{
     },
 };
 
-/// The number of values that [`frequent_values`] returns at most.
+/// The maximum number of values that [`frequent_values`] returns.
 pub(in crate::service) const FREQUENT_VALUES_MAX: usize = 50;
 
-/// The number of values that a message names.
+/// The maximum number of values that a message names.
 const NAMED_MAX: usize = 5;
 
-/// The most frequent values of a column in lower case, with their numbers of rows. A blank is
-/// empty.
+/// The most frequent values of a column, trimmed and in lower case, with their numbers of rows.
+/// NULL counts as the empty string.
 ///
 /// # Errors
 /// Those of the query.
@@ -90,8 +90,8 @@ pub(in crate::service) async fn new_spellings(
     Ok(values)
 }
 
-/// The reason to hold back `rows`, if a bound consent column has a new spelling in them and no
-/// value that agrees.
+/// The reason to hold back `rows`, if a consent column has a new spelling in them, and no value
+/// that means agreement.
 ///
 /// # Errors
 /// Those of the query.
@@ -131,7 +131,8 @@ pub(super) async fn respelled_consent(
     Ok(None)
 }
 
-/// The command that repeats a binding. Without its flags, the column would cover other messages.
+/// The `tagma consent bind` command that repeats a column's binding. It has all the flags, because
+/// without them the column would apply to other messages.
 fn bind_command(column: &ConsentColumn) -> String {
     let blank = if column.blank_agrees {
         "agrees"

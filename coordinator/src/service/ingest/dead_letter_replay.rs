@@ -36,7 +36,7 @@ pub(crate) struct ReplayedPage {
     pub(crate) rows: u64,
     /// The number that remain dead letters, possibly with a new reason.
     pub(crate) staying: u64,
-    /// People whom the rows created.
+    /// The number of people whom the rows created.
     pub(crate) created: u64,
     /// The last dead letter of the page, if more follow.
     pub(crate) next: Option<RowSeq>,
@@ -104,7 +104,7 @@ impl DeadLetterService {
         let mut groups: BTreeMap<(String, Option<ProducerId>, String), ReplayedLetters> =
             BTreeMap::new();
         for letter in page.letters {
-            // A deletion request is found by its reason, which a replay would change.
+            // A request to delete a profile is found by its reason, which a replay would change.
             if cells(&letter.original, &mut Vec::new()).is_err()
                 || profile_to_delete(&letter.original).is_some()
             {

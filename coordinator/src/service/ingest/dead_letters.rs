@@ -55,7 +55,7 @@ pub(crate) struct DeadLetterFilter {
 pub(crate) struct DeadLetter {
     /// The shard that keeps it.
     pub(crate) shard: ShardId,
-    /// Its number, ascending in order of arrival.
+    /// Its `_seq` number, which ascends in order of arrival.
     pub(crate) letter: RowSeq,
     /// The table that it was meant for.
     pub(crate) table: String,
@@ -76,7 +76,7 @@ pub(crate) struct DeadLetter {
 pub(crate) struct Page {
     /// The dead letters, in order of arrival.
     pub(crate) letters: Vec<DeadLetter>,
-    /// The last one, if more follow.
+    /// The number of the page's last dead letter, if more follow.
     pub(crate) next: Option<RowSeq>,
 }
 
@@ -135,7 +135,7 @@ impl DeadLetterService {
         Ok(page)
     }
 
-    /// As [`Self::list`], for any caller and at exactly `index`.
+    /// As [`Self::list`], but without authorization and at exactly `index`.
     pub(super) async fn page(&self, wanted: DeadLetterFilter, index: LogIndex) -> Result<Page> {
         let DeadLetterFilter {
             letters: wanted,
@@ -243,7 +243,7 @@ fn rows_of(catalog: &Catalog, load: ProducerId) -> Result<(String, Vec<(i64, i64
         );
         return Err(Error::new(ErrorKind::NotFound, message));
     };
-    // Loads are folded only after their dead letters have expired.
+    // Old loads are folded into a summary only after their dead letters have expired.
     if !known.folded.is_empty() {
         return Ok((known.file.clone(), Vec::new()));
     }

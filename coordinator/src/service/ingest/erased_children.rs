@@ -16,7 +16,7 @@ use crate::{
     service::{Context, identity::erase::erase, read::child_placement::related_tables},
 };
 
-/// Passes the result of one scan of the parent to `children`.
+/// Scans the keys of a parent table once, and passes the rows to `children`.
 struct ParentReader {
     scan: Option<KeyScan>,
     children: ErasedChildren,
@@ -33,8 +33,8 @@ impl KeyReader for ParentReader {
     }
 }
 
-/// Erases every version in the table `child` whose parent key is suppressed and has no parent in
-/// effect. Returns the entry's index, or 0 if there is no such row.
+/// Erases every row version in the table `child` whose parent key is suppressed and has no parent
+/// row in effect. Returns the entry's index, or 0 if there is no such row.
 ///
 /// # Errors
 /// Unavailable if a shard cannot be read; those of [`erase`].
@@ -52,9 +52,9 @@ pub(crate) async fn erase_children(context: &Context, child: &Name) -> Result<Lo
     erase_orphans(context, &catalog, tables.parent, tables.child, children).await
 }
 
-/// Erases the children in the trash whose parent is gone with an erased person. They do not follow
-/// their parents there, so they may be stored with another person. Must run before the shards are
-/// purged, because it reads the keys from the erased rows.
+/// In trashed child tables, erases the rows whose parent row was erased. Rows in the trash do not
+/// move with their parents, so they may be stored with another person. Must run before the shards
+/// are purged, because it reads the keys from the erased rows.
 ///
 /// # Errors
 /// As [`erase_children`].
@@ -92,8 +92,8 @@ pub(in crate::service) async fn erase_trashed_children(context: &Context) -> Res
     Ok(())
 }
 
-/// The parent of a stored child in the trash, which may be in the trash too. `None` for any other
-/// table, and if the parent is purged or has lost its table-wide keys.
+/// The parent of a trashed child table; it may be in the trash too. `None` if the table has no
+/// parent key, or if the parent is purged or has lost its table-wide keys.
 pub(in crate::service) fn parent_of<'a>(
     catalog: &'a Catalog,
     child: &TrashedTable,
@@ -109,7 +109,8 @@ pub(in crate::service) fn parent_of<'a>(
     parent.has_table_keys().then_some(parent)
 }
 
-/// Erases the rows that `children` finds among the parents in effect and all versions of `child`.
+/// Passes the parent rows in effect and all row versions of `child` to `children`, and erases the
+/// rows that it selects.
 /// Returns the entry's index, or 0 if there is no such row.
 async fn erase_orphans(
     context: &Context,

@@ -44,8 +44,8 @@ pub(in crate::service) async fn find_dead_letters(
     search(context, context.catalog().applied, Arc::new(names_one)).await
 }
 
-/// Hides the dead letters up to `through` that a suppression blocks: they arrived between the
-/// search for an erasure and its entry. If there are any, it commits another erasure.
+/// Erases the dead letters up to `through` that contain a suppressed identifier. Such a dead letter
+/// arrived after an erasure's search, but before its log entry.
 ///
 /// # Errors
 /// As [`find_dead_letters`], and those of the sequencer.
@@ -76,8 +76,9 @@ pub(in crate::service) async fn purge(
     })
 }
 
-/// The producers of database connectors whose stored cursor value is one of `identifiers`. It
-/// cannot be removed without losing the position, and is replaced when the cursor moves on.
+/// The producer names of the database connectors whose stored cursor value is one of `identifiers`.
+/// The value cannot be removed without losing the position; it is replaced when the cursor
+/// advances.
 pub(in crate::service) fn positions_naming(
     context: &Context,
     identifiers: &[IdentifierHash],
@@ -116,7 +117,8 @@ async fn search(
     let (mut found, mut wanted) = (Vec::new(), DeadLetterFilter::default());
     wanted.letters.limit = PAGE_MAX;
     loop {
-        // A long search must not fall below the floor.
+        // Read at the newest served index, because the floor may pass an older one in a long
+        // search.
         let index = catalog.applied.max(*context.served.watch().borrow());
         let page = service.page(wanted.clone(), index).await?;
         let (catalog, scanner, test) = (catalog.clone(), scanner.clone(), test.clone());

@@ -30,7 +30,7 @@ pub(crate) struct LoadNote {
     pub(crate) confirms_deletions: bool,
 }
 
-/// Serializes the changes of the records on the leader.
+/// A lock that lets the leader change only one record of load notes at a time.
 #[derive(Default)]
 struct NotesLock(Mutex<()>);
 
@@ -45,7 +45,7 @@ impl IngestService {
     /// Adds what `note` says to the notes of `loads`. Does nothing below feature level 8.
     ///
     /// # Errors
-    /// Those of the log.
+    /// Any error of the Raft proposal.
     #[tagma_macros::boxed]
     pub(crate) async fn note_loads(
         &self,

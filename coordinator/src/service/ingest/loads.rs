@@ -48,13 +48,13 @@ const SETTLING_STEP: Duration = Duration::from_secs(2);
 /// How long a request waits for workers to flush their backlog of earlier writes.
 const BACKLOG_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Writes of one stream that are prepared at the same time.
+/// The maximum number of one stream's writes that are prepared concurrently.
 const STREAM_PREPARING: usize = 4;
 
-/// Writes of one stream that may await their outcome. At this limit, the stream is not read.
+/// The maximum number of one stream's writes that await their outcome. At it, reading pauses.
 const STREAM_IN_FLIGHT: usize = 16;
 
-/// Runs before a prepared write is committed, and can fail it.
+/// A hook that runs before a validated write is committed. Its error fails the write.
 pub(crate) type BeforeCommit =
     for<'a> fn(&'a Context, &'a PreparedWrite) -> BoxFuture<'a, Result<()>>;
 
@@ -71,16 +71,17 @@ pub(crate) struct Load {
     pub(crate) table: Name,
     pub(crate) file: String,
     pub(crate) bytes: u64,
-    /// The digests that identify it within its table.
+    /// The digest of the file's content. With `mapping`, it identifies the load within its table.
     pub(crate) content: String,
     pub(crate) mapping: String,
     /// The index from which all merges of a finished load are applied; 0: they were not awaited.
     pub(crate) settled: LogIndex,
     /// The index at which the load was undone; 0: it was not.
     pub(crate) undone: LogIndex,
-    /// Those of its rows that were stored as guests.
+    /// The number of its rows that were stored as guests.
     pub(crate) guests: u64,
-    /// The child rows without a parent in its table and that table's children; set with `settled`.
+    /// The counts of rows without a parent, in its table and that table's children. Set with
+    /// `settled`.
     pub(crate) waiting: Vec<WaitingRows>,
 }
 
@@ -99,7 +100,7 @@ pub(crate) struct LoadFilter {
 #[derive(Debug)]
 pub(crate) struct LoadPage {
     pub(crate) loads: Vec<Load>,
-    /// `None` on the last page.
+    /// The `before` filter for the next page; `None` on the last page.
     pub(crate) next_before: Option<ProducerId>,
     /// When the filter's table last received rows, UTC microseconds.
     pub(crate) last_write_us: Option<i64>,
@@ -110,9 +111,9 @@ pub(crate) struct LoadPage {
 /// Whether closing a load waits for the merges that its rows caused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MergeWait {
-    /// It returns once they are applied.
+    /// Closing returns once the merges are applied.
     AreAwaited,
-    /// It does not wait.
+    /// Closing does not wait for the merges.
     AreLeft,
 }
 
@@ -145,9 +146,10 @@ async fn confirmed<T>(raft: &RaftNode, term: Term, answer: Result<T>) -> Result<
 /// Whether merges have been applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MergeProgress {
-    /// All are applied from this index on. Child rows are with their parents, except those listed.
+    /// All merges are applied from this index. Child rows are with their parents, except those
+    /// listed.
     Done(LogIndex, Vec<WaitingRows>),
-    /// This many are still pending.
+    /// This many merges and splits are still pending.
     Pending(u64),
 }
 
@@ -182,7 +184,8 @@ impl IngestService {
     /// Opens or resumes the load of a file.
     ///
     /// # Errors
-    /// NotFound for an unknown table, and those of proposing.
+    /// NotFound for an unknown table; an error if it cannot be loaded, or if the Raft proposal
+    /// fails.
     pub(crate) async fn open_load(&self, open: OpenLoad) -> Result<Load> {
         self.context.leads().await;
         let catalog = self.context.catalog();
@@ -211,7 +214,7 @@ impl IngestService {
     /// Opens a producer, and returns its state. An empty name creates a new producer each time.
     ///
     /// # Errors
-    /// Invalid for a long name, and those of proposing.
+    /// Invalid for a name that is too long or reserved; any error of the Raft proposal.
     pub(crate) async fn open_producer(&self, name: String) -> Result<OpenedProducer> {
         judge_name(&name)?;
         let command = Command::OpenProducer { name };
@@ -248,7 +251,7 @@ impl IngestService {
     /// Validates and commits a producer's next write.
     ///
     /// # Errors
-    /// Invalid rows, and those of the sequencer.
+    /// Invalid for malformed rows; any error of the sequencer.
     pub(crate) async fn write(&self, raw: RawWrite, before: BeforeCommit) -> Result<Recorded> {
         self.context.leads().await;
         let term = term_of(&self.context.raft);
@@ -323,7 +326,7 @@ impl IngestService {
         Ok(write)
     }
 
-    /// Producers of streams, by name.
+    /// The producers that are streams, sorted by name, except the one that copies child rows.
     ///
     /// # Errors
     /// Unavailable without recent contact with a leader.
@@ -342,7 +345,7 @@ impl IngestService {
     /// Marks a load as complete, and records its quality if the client sends a `profile`.
     ///
     /// # Errors
-    /// Conflict if some of its writes are missing, and those of proposing.
+    /// Conflict if some of its writes are missing; any error of the Raft proposal.
     pub(crate) async fn close_load(
         &self,
         producer: ProducerId,
@@ -402,8 +405,8 @@ impl IngestService {
         }
     }
 
-    /// Waits until no merge or split decided up to `through` is pending, and returns that index;
-    /// `None` if the node shuts down.
+    /// Waits until no merge or split decided up to `through` is pending, and returns an index at
+    /// which that holds; `None` if the node shuts down.
     async fn landed(&self, through: LogIndex) -> Option<LogIndex> {
         let _waiting = MergeWaiters::shared(&self.context).wait();
         splits_applied(&self.context, through).await?;
@@ -455,7 +458,7 @@ impl IngestService {
         Ok(load)
     }
 
-    /// Those of `waiting` whose table the caller may see.
+    /// The entries of `waiting` whose table the caller may see.
     pub(crate) async fn visible(&self, mut waiting: Vec<WaitingRows>) -> Vec<WaitingRows> {
         if !waiting.is_empty() {
             let catalog = self.context.listed_catalog().await;
@@ -525,7 +528,7 @@ impl IngestService {
 }
 
 impl Load {
-    /// `None` if the producer is a stream.
+    /// The load that `producer` writes; `None` if the producer is a stream.
     pub(super) fn of(producer: &Producer, state: LoadState) -> Option<Self> {
         let info = producer.load.as_ref()?;
         // The name is `load:TABLE:MAPPING:CONTENT`.

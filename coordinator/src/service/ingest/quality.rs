@@ -74,7 +74,8 @@ impl QualityService {
         warnings
     }
 
-    /// The unrestricted columns that look sensitive, as `table.column`. An empty `table` means all.
+    /// The columns that look sensitive but are not declared so, as `table.column`. An empty `table`
+    /// means all tables.
     pub(crate) async fn proposed_sensitive(&self, table: &str) -> Vec<String> {
         let caller = &self.context.caller;
         // Without authentication, a sensitivity hides nothing.
@@ -169,7 +170,7 @@ pub(in crate::service) fn admitted(
 /// The recorded loads of a table, oldest first, each compared with the one before.
 fn judged(catalog: &Catalog, table: &Name) -> Vec<EvaluatedLoad> {
     let schema = catalog.table_at(table.as_str(), catalog.applied);
-    // Such a file covers any period, from the whole history to a day, so its size shows nothing.
+    // With these modes, a file can cover any period, so a change in its size means nothing.
     let has_partial_files = matches!(
         schema.and_then(|schema| schema.next_file.as_ref()),
         Some(NextFile::Range { .. } | NextFile::Changes)

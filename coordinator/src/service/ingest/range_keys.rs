@@ -1,4 +1,5 @@
-//! The keys that a range table has for some dates, or a child table for some parents, in pages.
+//! Lists, in pages, the keys of the rows in a date range of a `next_file: range` table, or of a
+//! child table's rows for given parents.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -34,14 +35,14 @@ pub(crate) enum KeySelection {
     Parents(Vec<Vec<String>>),
 }
 
-/// The rows that a file replaces in one scope.
+/// The dates and the `range_scope` values of the rows that a file replaces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DateRange {
-    /// Days since 1970, in the table's zone.
+    /// The first date, in days since 1970-01-01 in the table's time zone.
     pub(crate) first_day: i32,
-    /// Inclusive.
+    /// The last date, inclusive.
     pub(crate) last_day: i32,
-    /// One value per column of the table's `range_scope`. Empty: null.
+    /// One value per column of the table's `range_scope`. An empty string means null.
     pub(crate) scope: Vec<String>,
 }
 
@@ -58,14 +59,16 @@ pub(crate) struct RangePosition {
 pub(crate) struct RangeKeys {
     /// The key columns, and the time as `_time` or the `on` columns.
     pub(crate) rows: RecordBatch,
-    /// `None` for the last page.
+    /// The position of the next page; `None` on the last page.
     pub(crate) next: Option<RangePosition>,
-    /// Whether the scope has rows after the range, up to today. Only the first page says so.
+    /// Whether rows with these `range_scope` values exist after the range, up to today. Only the
+    /// first page sets it.
     pub(crate) has_later_rows: bool,
 }
 
 impl QualityService {
-    /// The page at `position`, or the first one, which has everything that is committed.
+    /// The page at `position`, or else the first page, whose snapshot includes all committed
+    /// writes.
     ///
     /// # Errors
     /// PermissionDenied for a caller who may not delete or cannot see all rows; NotFound; Invalid
@@ -124,12 +127,12 @@ impl QualityService {
     }
 }
 
-/// The SQL for one range.
+/// The SQL for one [`KeySelection`].
 struct RangeQuery {
-    /// Selects its rows in the order of their keys.
+    /// Selects the rows in the order of their keys.
     ordered: String,
-    /// Selects a row of the scope after it, up to today. A date in the future may be mistyped, and
-    /// is no sign of a newer export.
+    /// For a date range, selects one row with the same `range_scope` values after the range, up to
+    /// today. A date in the future may be mistyped, and is no sign of a newer export.
     later: Option<String>,
     /// The columns of `ordered`, with their stored types.
     fields: Vec<Field>,
@@ -249,7 +252,7 @@ fn has_values(table: &TableSchema, names: &[Name], lists: &[Vec<String>]) -> Str
     Vec::from_iter(conditions).join(" AND ")
 }
 
-/// The condition that a column has the value with this text. Null is the empty string.
+/// The SQL condition that a column has the value with this text. An empty text matches null.
 fn has_value(column: &Column, value: &str) -> String {
     let name = &column.name;
     match column.column_type {
@@ -259,12 +262,12 @@ fn has_value(column: &Column, value: &str) -> String {
     }
 }
 
-/// The SQL for the value of a column with this text.
+/// The SQL literal for a value of `column` that is given as text.
 fn literal(column: &Column, value: &str) -> String {
     let text = string_literal(value);
     let sql_type = match column.column_type {
         ColumnType::Text => return text,
-        // A full list of casts exceeds the limit on the tokens of a query.
+        // Integers are not cast: a long list of casts would exceed a query's limit of tokens.
         ColumnType::Int if value.parse::<i64>().is_ok() => return value.to_owned(),
         ColumnType::Bool => "BOOLEAN".to_owned(),
         ColumnType::Int => "BIGINT".to_owned(),

@@ -1,4 +1,5 @@
-//! Replacing a table's contents by complete loads, unless that would delete too much.
+//! Replaces a table's contents by a dump (loads with a complete export of the table), unless that
+//! would delete too much.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -24,8 +25,8 @@ use crate::{
     service::read::child_placement::{children_placed, is_related},
 };
 
-/// For this long after its arrival, a change survives older dumps. The limit lets dumps correct a
-/// version that was wrong.
+/// For this long after its arrival, a changed row is kept in place of an older dump's row. After
+/// that, a dump can correct a row whose version was wrong.
 const NEWER_KEPT_MICROS: i64 = 7 * MICROS_PER_DAY;
 
 /// The outcome of a request to replace a table.
@@ -34,15 +35,16 @@ pub(crate) struct ReplaceOutcome {
     pub(crate) replacement: Replacement,
     /// The index from which the replaced rows are gone; zero if the replacement is held back.
     pub(crate) index: LogIndex,
-    /// Why nothing was deleted.
+    /// Why the replacement is held back, if it is.
     pub(crate) held: Option<String>,
-    /// The dead letters of the loads.
+    /// The number of the loads' dead letters.
     pub(crate) rejected: u64,
-    /// Whether an earlier request had carried it out.
+    /// Whether an earlier request had already made this replacement.
     pub(crate) was_replaced: bool,
     /// The number of keys that stay unchanged because the dump is older than their rows.
     pub(crate) kept: u64,
-    /// The arrival time of the last row between the two dumps that no version protects.
+    /// The arrival time of the last row that was written since the previous dump, and that no
+    /// version protects from being replaced.
     pub(crate) last_change: Option<AsOf>,
 }
 
@@ -120,7 +122,8 @@ impl IngestService {
         } else {
             replacement.before
         };
-        // A key that is newer than the whole dump may instead be deleted, so it survives only one.
+        // A newer key that the dump lacks may have been deleted at the source, so keep it only if
+        // it arrived after the previous dump.
         let last_dump = catalog
             .last_replacement(table)
             .map_or(0, |last| RowSeq::end_of(last.0).0);
@@ -162,7 +165,7 @@ impl IngestService {
         Ok(outcome)
     }
 
-    /// Compares the keys of the dump with those of the rows before it.
+    /// Compares the keys of the dump's rows with those of the rows that it would replace.
     async fn compare_dump(
         &self,
         catalog: &Catalog,
@@ -176,7 +179,7 @@ impl IngestService {
         if table.kind == TableKind::Reference {
             shards.truncate(1);
         }
-        // Other keys are confined to a shard, so memory is needed for only one at a time.
+        // Only table-wide keys span shards. Otherwise, read one shard at a time to save memory.
         let together = if table.has_table_keys() {
             shards.len()
         } else {
@@ -207,7 +210,7 @@ impl IngestService {
     }
 }
 
-/// The table's last replacement, if it is by these loads.
+/// The outcome of the table's last replacement, if exactly these loads made it.
 fn carried_out(catalog: &Catalog, table: &Name, loads: &[ProducerId]) -> Option<ReplaceOutcome> {
     let (index, last) = catalog.last_replacement(table)?;
     (last.loads == loads).then(|| ReplaceOutcome {

@@ -18,7 +18,8 @@ fn secret(context: &Context) -> String {
 
 /// The secret, unless some values are hidden from the caller.
 pub(in crate::service) fn visible_secret(context: &Context) -> Option<String> {
-    // An older coordinator cannot compute keys for a loader.
+    // Below this level the secret is always given, since the coordinator may be too old to compute
+    // keys for a loader.
     let is_visible = context.caller.label_limit() == Label::HIGHEST
         || context.catalog().level < SAFE_DEFAULTS_LEVEL;
     is_visible.then(|| secret(context))
@@ -46,7 +47,8 @@ impl IngestService {
 }
 
 impl QualityService {
-    /// The key of each [`tagma_cells::RowKeyInput`] in `rows`. The audit log gets their number.
+    /// Computes the `_row_key` of each [`tagma_cells::RowKeyInput`] in `rows`, and notes the number
+    /// of rows for the audit log.
     ///
     /// # Errors
     /// Invalid for a partial row, or too many.

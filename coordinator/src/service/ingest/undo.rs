@@ -69,7 +69,7 @@ impl IngestService {
     pub(crate) async fn undo_load(&self, id: ProducerId) -> Result<UndoneLoad> {
         let context = self.context();
         context.leads().await;
-        // Pending merges must be applied first. Registering as a waiter removes their delay.
+        // Pending merges must be applied first. While a waiter is registered, they are not delayed.
         let _waiting = MergeWaiters::shared(context).wait();
         let started = tokio::time::Instant::now();
         let was_undone = self.undone(id).is_some();

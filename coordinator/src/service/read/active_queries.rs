@@ -35,7 +35,7 @@ pub(crate) struct QueryId {
 }
 
 impl QueryId {
-    /// Reads an ID as it is displayed.
+    /// Parses an ID in its displayed form, `NODE-NUMBER`.
     ///
     /// # Errors
     /// NotFound, since no query has a malformed ID.
@@ -64,11 +64,12 @@ fn not_found() -> Error {
     Error::new(ErrorKind::NotFound, message)
 }
 
-/// The queries of all users, for an admin.
+/// Lets an admin list and cancel the SQL queries of all users.
 pub(crate) struct ActiveQueries(pub(crate) Context);
 
 impl ActiveQueries {
-    /// The queries here, with as much of their text as the caller may see.
+    /// This coordinator's queries, with their SQL stripped of literals, or empty if the caller may
+    /// not see it.
     pub(crate) fn list(&self) -> Vec<(QueryId, QueryEntry)> {
         let context = &self.0;
         let caller = &context.caller;

@@ -14,8 +14,8 @@ use tagma_core::{
 use super::{global_sql::SqlSnapshot, point::ReadPoint, selections::sql_audience};
 use crate::{error::Result, service::Context};
 
-/// A query without any of these words reads no system catalog, so it needs neither the comments nor
-/// all segments.
+/// Words that show that a query may read a system catalog. Only such a query needs the comments,
+/// and the tables of all segments.
 const CATALOG_WORDS: [&str; 4] = ["information_schema", "pg_", "_description", "regclass"];
 
 impl SqlSnapshot {
@@ -121,8 +121,9 @@ impl SqlSnapshot {
     }
 }
 
-/// The tables of the segments that the caller may see; with `text`, only those that it mentions.
-/// A table or view of the same name hides one. Older workers would find them empty.
+/// The SQL tables of the saved segments that the caller may see; with `text`, only those that it
+/// mentions. A table or view of the same name hides one. There are none below the feature level
+/// from which workers can fill them.
 fn segment_tables<'p>(
     point: &'p ReadPoint,
     text: Option<&str>,

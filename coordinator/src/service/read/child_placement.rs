@@ -24,27 +24,29 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The name of the producer that writes the copies of child rows.
 pub(crate) const COPY_PRODUCER: &str = "internal/children";
 
-/// The rows of a child table that belong to no person.
+/// The numbers of a child table's rows that belong to no person.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct WaitingRows {
     pub(crate) table: Name,
     pub(crate) parent: Name,
-    /// Rows whose parent is unknown.
+    /// The number of rows whose parent row has not arrived.
     pub(crate) waiting: u64,
-    /// Rows whose parent is deleted.
+    /// The number of rows whose parent row is deleted.
     pub(crate) detached: u64,
 }
 
-/// The result of the last pass that a request waited for. It remains valid after a leader change.
+/// The result of the placement job's last pass that a request waited for. It remains valid after a
+/// leader change.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct PlacedChildren {
     /// Child rows have followed every change up to this index, and their copies are served.
     pub(crate) through: LogIndex,
-    /// Omits the tables without such rows.
+    /// The counts of rows without a parent, for each child table that has any.
     pub(crate) waiting: Vec<WaitingRows>,
 }
 
-/// The last entries that changed the rows of a parent or its children without leaving hints.
+/// The last entries that may have changed any row of a parent table or its children. Unlike
+/// ordinary writes, they leave no hints about which keys changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Reranking {
     origins_changed: LogIndex,
@@ -83,12 +85,13 @@ impl ParentVersion {
     }
 }
 
-/// The first round of a term after which all children had followed one version of their parent.
+/// Records the first round of the placement job, in one Raft term, after which all children had
+/// followed one version of their parent table.
 #[derive(Debug)]
 struct PlacedVersion {
     term: Term,
     version: ParentVersion,
-    /// The served index at its end.
+    /// The served index at the end of that round.
     since: LogIndex,
 }
 
@@ -98,7 +101,7 @@ pub(crate) struct ChildPlacement {
     /// The highest index that a request has waited for.
     requested: watch::Sender<LogIndex>,
     placed: watch::Sender<PlacedChildren>,
-    /// By parent table.
+    /// The last version that the children have followed, by parent table.
     versions: Mutex<BTreeMap<Name, PlacedVersion>>,
 }
 
@@ -118,7 +121,7 @@ impl ChildPlacement {
     pub(crate) async fn until_awaited(&self) {
         let placed = self.placed.borrow().through;
         let mut requested = self.requested.subscribe();
-        // The sender lives as long as `self`.
+        // The wait cannot fail, because `self` holds the sender.
         let _ = requested.wait_for(|index| *index > placed).await;
     }
 
@@ -149,7 +152,8 @@ impl ChildPlacement {
     /// Whether all children of `parent` are known to be with it at `index`. `catalog` and `term`
     /// are the current ones.
     fn is_placed(&self, catalog: &Catalog, term: Term, parent: &Name, index: LogIndex) -> bool {
-        // Until a merge or an unmerge is applied, a new child can be where its parent will be.
+        // Until a merge or an unmerge is applied, a new child row may be stored with the person to
+        // whom its parent has yet to move.
         let has_settled_people = catalog.pending_merges.is_empty()
             && catalog.pending_unmerges.is_empty()
             && catalog.rows_moved.max(catalog.erasures.last) <= index;
@@ -187,7 +191,8 @@ pub(crate) fn related_tables(catalog: &Catalog) -> Vec<RelatedTables<'_>> {
     related.collect()
 }
 
-/// Whether `table` is a stored child or the parent of one. Only their loads wait for the job.
+/// Whether `table` is a stored child table or the parent of one. Only the loads of such tables wait
+/// for the job that places child rows.
 pub(in crate::service) fn is_related(context: &Context, table: &str) -> bool {
     let catalog = context.catalog();
     let related = related_tables(&catalog);
@@ -210,8 +215,9 @@ pub(in crate::service) fn is_with_parent(
     ChildPlacement::shared(context).is_placed(&catalog, term, &parent.table, index)
 }
 
-/// Waits until child rows have followed the changes up to `through`. `None` if that takes longer
-/// than `timeout`. Needs the leader, unless there is no child table.
+/// Waits until child rows have followed the changes up to `through`, and returns the counts of rows
+/// without a parent; `None` after `timeout`, or at shutdown. Needs the leader, unless there is no
+/// child table.
 ///
 /// # Errors
 /// NotLeader.

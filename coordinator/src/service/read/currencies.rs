@@ -1,5 +1,5 @@
-//! Keeps currencies apart: while the counted lines of an event have several, a query can read its
-//! amounts only together with their currency.
+//! Keeps currencies apart: while the counted lines of a business event have several, a query can
+//! read its amounts only together with their currency.
 //!
 //! Audiences, SQL, tags, analyses and reports all describe their reads as [`AmountRead`]s, and
 //! [`mixed_amounts`] decides for all of them.
@@ -20,7 +20,8 @@ use crate::{
     service::Context,
 };
 
-/// Explains why one of `reads` would mix currencies, with the remedy. It acquires no permit.
+/// If one of `reads` would mix currencies, a message with the reason and the remedy. It needs no
+/// concurrency permit.
 ///
 /// # Errors
 /// Those of the workers.
@@ -44,8 +45,10 @@ pub(in crate::service) async fn mixed_amounts(
     Ok(None)
 }
 
+/// Rejects `reads` if one of them would mix currencies.
+///
 /// # Errors
-/// Invalid with the reason of [`mixed_amounts`], and its errors.
+/// Invalid with the message of [`mixed_amounts`]; any error of that function.
 pub(in crate::service) async fn check_amounts(
     context: &Context,
     point: &ReadPoint,
@@ -55,7 +58,7 @@ pub(in crate::service) async fn check_amounts(
     mixed.map_or(Ok(()), |why| Err(Error::new(ErrorKind::Invalid, why)))
 }
 
-/// Says that an event has several currencies, and how to get a total.
+/// The message that a business event has several currencies, and how to get a total.
 pub(in crate::service) fn explain_mixed(point: &ReadPoint, event: &BusinessEvent) -> Message {
     match currency_property(point, event) {
         Some(property) => message!(
@@ -74,7 +77,7 @@ pub(in crate::service) fn explain_mixed(point: &ReadPoint, event: &BusinessEvent
     }
 }
 
-/// The amounts that a query reads through the views of events, and through its metrics.
+/// The amounts that a query reads through the views of business events, and through its metrics.
 pub(super) fn amounts_in_sql(point: &ReadPoint, summary: &SqlSummary) -> Vec<AmountRead> {
     let mut reads = Vec::new();
     for table in &summary.tables {
@@ -92,7 +95,7 @@ pub(super) fn amounts_in_sql(point: &ReadPoint, summary: &SqlSummary) -> Vec<Amo
     reads
 }
 
-/// The amounts that the SQL or the form of a tag reads from events that have a currency.
+/// The amounts that a tag's SQL or form reads from business events; empty if none has a currency.
 pub(in crate::service) fn amounts_in_tag(
     point: &ReadPoint,
     tag: &TagDefinition,
@@ -112,7 +115,7 @@ pub(super) fn stored_currency<'p>(point: &'p ReadPoint, source: &EventSource) ->
     currency_column(table, source)
 }
 
-/// The first property that is such a column.
+/// The event's first property whose value is a source's currency column.
 fn currency_property<'e>(point: &ReadPoint, event: &'e BusinessEvent) -> Option<&'e Name> {
     event.sources.iter().find_map(|source| {
         let currency = column(stored_currency(point, source)?);

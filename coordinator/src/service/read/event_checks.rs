@@ -39,10 +39,10 @@ const QUIET: Duration = Duration::from_secs(1);
 /// The longest time that continuous writes delay a check.
 const DELAY_MAX: Duration = Duration::from_secs(10);
 
-/// The check of large tables is followed by a pause of this many times its duration.
+/// After a check of large tables, the event's next check waits this many times its duration.
 const PAUSE_FACTOR: u32 = 10;
 
-/// How long a read of small tables waits if no check applies to it yet.
+/// How long a query waits for an event's check if none applies yet, and the tables are small.
 const FIRST_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a check has found among the rows of all people and guests.
@@ -77,18 +77,18 @@ impl Findings {
     }
 }
 
-/// A finished check.
+/// The result of a finished check of one business event.
 struct EventCheck {
     sources: Vec<EventSource>,
-    /// The index that it has read.
+    /// The log index that the check read.
     index: LogIndex,
-    /// The last erasure or expiry before it.
+    /// The index of the last erasure or expiry before the check.
     removal: LogIndex,
     level: u32,
     findings: Findings,
     /// Whether it has failed in a way that a retry can fix.
     needs_retry: bool,
-    /// No later check starts before this time, unless a load waits for it.
+    /// The event's next check does not start before this time, unless a load waits for it.
     repeat_at: Instant,
 }
 
@@ -106,7 +106,7 @@ type LastChecks = BTreeMap<Name, Arc<EventCheck>>;
 #[derive(Default)]
 struct EventChecks {
     last: watch::Sender<LastChecks>,
-    /// For each event, the last write that a finished load has seen.
+    /// For each business event, the index of the last write to its tables when a load finished.
     loaded: Mutex<BTreeMap<Name, LogIndex>>,
     /// As `loaded`, but only for loads that wait for the check.
     awaited: Mutex<BTreeMap<Name, LogIndex>>,
@@ -126,14 +126,14 @@ impl EventChecks {
         };
         let mut last = self.last.subscribe();
         self.wake.notify_one();
-        // The sender lives as long as `self`.
+        // The wait cannot fail, because `self` holds the sender.
         let _ = last
             .wait_for(|all| all.get(&event.name).is_some_and(is_done))
             .await;
     }
 }
 
-/// The writes to an event's tables since its last check.
+/// The writes to a business event's tables since its last check.
 struct UncheckedWrites {
     last: LogIndex,
     first_seen: Instant,
@@ -159,7 +159,7 @@ impl UncheckedWrites {
     }
 }
 
-/// The number of rows that the tables of an event have received.
+/// The number of rows that the tables of a business event have received.
 pub(in crate::service) fn stored_rows(catalog: &Catalog, event: &BusinessEvent) -> u64 {
     let tables = event.tables().into_iter();
     tables.map(|name| catalog.rows_of(name).rows).sum()
@@ -193,7 +193,8 @@ pub(super) async fn last_findings(
     let Some(check) = applicable() else {
         return Findings::without_figures(pending);
     };
-    // A stream is always ahead of the check. That is only worth a warning if there are problems.
+    // A stream is always ahead of the check, so warn of its unchecked rows only if the last check
+    // found problems.
     let expected = if check.findings.has_problems() {
         last_write(catalog, event)
     } else {
@@ -231,7 +232,7 @@ pub(in crate::service) async fn check_after_load(
     }
 }
 
-/// Checks the events that need it, one at a time. It never returns.
+/// Checks the business events that are due, one at a time. It never returns.
 #[tagma_macros::boxed]
 pub(crate) async fn check_events(context: &Context) {
     let checks = context.state::<EventChecks>();
@@ -252,7 +253,7 @@ pub(crate) async fn check_events(context: &Context) {
     }
 }
 
-/// The events to check now. It also drops the checks of deleted events.
+/// The business events to check now. It also drops the checks of deleted events.
 fn due_events(
     context: &Context,
     checks: &EventChecks,
@@ -318,7 +319,8 @@ async fn check(context: &Context, point: &ReadPoint, event: &BusinessEvent) -> E
     }
 }
 
-/// Fills `findings`, which keeps what was found before an error.
+/// Searches an event's rows for problems, and fills `findings`. After an error, `findings` keeps
+/// what was found before it.
 #[tagma_macros::boxed]
 async fn search(
     context: &Context,

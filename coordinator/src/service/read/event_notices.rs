@@ -21,7 +21,7 @@ use super::{
 };
 use crate::service::Context;
 
-/// The notices of those `names` that are visible events. It reads no rows.
+/// The notices of those `names` that are visible business events. It reads no rows.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_notices(
     context: &Context,
@@ -36,7 +36,7 @@ pub(in crate::service) async fn event_notices(
             let mut findings = last_findings(context, point, whole).await;
             if hides_amounts(visible, whole) {
                 findings.remove_amounts();
-                // The problems of refunds are found from their amounts.
+                // Problems with refunds are derived from amounts, so hide them too.
                 let problems = &mut findings.order_problems;
                 problems.retain(|problem| matches!(problem.kind, WaitingLines | SharedOrders));
             }
@@ -57,11 +57,11 @@ fn notice(point: &ReadPoint, event: &BusinessEvent, mut findings: Findings) -> E
     let name = &event.name;
     let has_row_scope = point.caller.row_scope().is_some();
     if has_row_scope {
-        // A waiting line belongs to no person, so it is in no row scope.
+        // A line that waits for its parent order belongs to no person, so it is in no row scope.
         let problems = &mut findings.order_problems;
         problems.retain(|problem| problem.kind != WaitingLines);
     }
-    // The clearance decides which rows of the outcomes table are visible.
+    // The clearance decides which rows of the table of delivery outcomes are visible.
     let outcomes = point.whole.outcomes_table.as_ref();
     let hides_outcomes = point.caller.label_limit() != Label::HIGHEST
         && outcomes.is_some_and(|table| event.tables().contains(table));
@@ -83,7 +83,8 @@ fn notice(point: &ReadPoint, event: &BusinessEvent, mut findings: Findings) -> E
     }
 }
 
-/// The warnings about `events`, and about the events and tables that `tags` read, directly or not.
+/// The warnings about the business `events`, and about the events and tables that `tags` read,
+/// directly or not.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn event_warnings(
     context: &Context,
@@ -106,7 +107,7 @@ pub(in crate::service) async fn event_warnings(
     }
     let mut warnings = Vec::new();
     for mut notice in event_notices(context, point, &events).await {
-        // Several events can read one table.
+        // Table problems are added once below, because several events can read one table.
         notice.table_problems.clear();
         warnings.extend(notice.warnings());
     }

@@ -1,8 +1,8 @@
-//! The SQL that finds the lines which an event excludes for an unclassified status or a missing
-//! time.
+//! The SQL that finds the lines which a business event excludes for an unclassified status or a
+//! missing time.
 //!
-//! Each reason is a filter of its own on one table, and is aggregated by itself. Scans then test
-//! dictionary codes or skip whole row groups, and merge no runs.
+//! Each reason for exclusion is a separate filter on one table, with its own aggregation. That lets
+//! scans test dictionary codes or skip whole row groups, without merging runs.
 
 use tagma_core::{
     business_event::{
@@ -27,7 +27,8 @@ pub(super) fn needed_columns(event: &BusinessEvent) -> Vec<&'static str> {
     columns
 }
 
-/// Whether an order can have a line for the rest of its total, which is no row of any table.
+/// Whether an order can have an adjustment line for the rest of its total, which is not a stored
+/// row.
 fn has_adjustments(event: &BusinessEvent) -> bool {
     let mut lines = event.sources.iter().filter_map(|one| one.lines.as_ref());
     lines.any(|one| one.amount.is_some()) && event.has_lines() && !event.has_property(IS_ADJUSTMENT)
@@ -38,7 +39,8 @@ pub(super) fn needs_merge(table: &TableSchema) -> bool {
     table.kind.has_key() && !table.has_table_keys()
 }
 
-/// Disjoint branches with exactly the excluded lines of `branch`, which has all lines.
+/// Splits `branch`, which selects all lines, into disjoint branches that together select exactly
+/// its excluded lines.
 pub(super) fn narrowed(event: &BusinessEvent, branch: &Branch) -> Vec<Branch> {
     let mut reasons = reasons(event, branch);
     if needs_merge(&branch.table) {
@@ -87,13 +89,14 @@ fn refund_table<'e>(event: &'e BusinessEvent, branch: &Branch) -> Option<&'e Eve
     source.refund_table().filter(|_| branch.is_refund)
 }
 
-/// A refund table has statuses of its own, which are classified under its name.
+/// The source name that a branch's statuses are reported under. A refund table has statuses of its
+/// own, which are classified under the table's name.
 fn source_name<'e>(event: &'e BusinessEvent, branch: &'e Branch) -> &'e Name {
     refund_table(event, branch).map_or(&branch.source, |refunds| &refunds.table)
 }
 
-/// Selects the class, source, status, rows and amount of the largest groups in narrowed `branches`.
-/// `from` returns the `FROM` clause of each.
+/// SQL for the class, source, status, row count and amount of the largest groups of excluded lines.
+/// `branches` come from [`narrowed`], and `from` returns the `FROM` clause of each.
 pub(super) fn groups_sql(
     event: &BusinessEvent,
     branches: &[&Branch],
@@ -114,7 +117,8 @@ pub(super) fn groups_sql(
     };
     let mut groups = Vec::new();
     for branch in branches {
-        // A constant among the keys would make the aggregation depend on the order of its rows.
+        // Do not group by the constant `source`: that would make the aggregation depend on row
+        // order.
         groups.push(format!(
             "SELECT {CLASS}, {} AS source, CASE WHEN {CLASS} = '{UNCLASSIFIED}' THEN {STATUS} END \
              AS unlisted, {count} AS line_count, {amount} AS total {} GROUP BY 1, 3",

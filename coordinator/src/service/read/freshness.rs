@@ -14,13 +14,15 @@ use tagma_tag_health::{Freshness, RefreshGraph, StaleCause};
 use super::point::ReadPoint;
 use crate::{clock::now_micros, service::Context};
 
-/// With fewer tags, planning their SQL is fast enough to be left to the first request.
+/// The number of tags from which the graph is built in advance. With fewer, planning their SQL is
+/// fast enough to be left to the first request.
 const PREPARED_TAGS_MIN: usize = 64;
 
-/// The last change of definitions, and the feature level.
+/// What the cached graph depends on: the index of the last change of definitions or of a model's
+/// inputs, and the feature level.
 type GraphKey = (LogIndex, u32);
 
-/// Shared by all requests of a coordinator.
+/// The cached refresh graph, which all requests of a coordinator share.
 #[derive(Default)]
 struct State {
     graph: Mutex<Option<(GraphKey, Arc<RefreshGraph>)>>,
@@ -54,7 +56,8 @@ pub(crate) async fn prepare_tag_graph(context: &Context) {
     }
 }
 
-/// The tags that `exprs` name in `catalog`, directly or through saved segments and live tags.
+/// `tags` and the tags that `exprs` name in `catalog`, plus those that they read through saved
+/// segments and live tags.
 pub(super) async fn named_tags(
     context: &Context,
     catalog: &Catalog,
@@ -85,7 +88,7 @@ pub(super) async fn named_tags(
     tags
 }
 
-/// The warnings of something that reads `exprs` and `tags` in the background, such as a campaign.
+/// The warnings about stale tags for a background reader of `exprs` and `tags`, such as a campaign.
 /// They name only tags that the caller may see.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn stale_inputs(
@@ -131,7 +134,8 @@ async fn stale_tags(
         .last_of_rows(whole.tables.keys())
         .max(changes.last_of_people())
         .max(whole.defined);
-    // The graph plans the SQL of all tags, so it is not built just to find that nothing is new.
+    // Building the graph plans the SQL of all tags, so avoid it if nothing has changed since a
+    // tag's run.
     let has_graph = context.state::<State>().graph.lock().is_some();
     tags.retain(|tag| {
         let version = whole.version_at(tag.name.as_str(), now);

@@ -50,15 +50,16 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) as_of: AsOf,
     /// The cluster's time zone.
     pub(in crate::service) cluster_zone: String,
-    /// Every table of the catalog.
+    /// The tables that the catalog has at `index`.
     pub(in crate::service) tables: Vec<TableSchema>,
-    /// The tables of orders, guests and waiting rows. A query gets only those that it names, so the
-    /// system catalogs omit them.
+    /// The derived tables, such as those of orders, guests and rows that wait for a parent. A query
+    /// gets only those that it names, so the system catalogs omit them.
     pub(in crate::service) derived: Vec<TableSchema>,
-    /// The views of `events` and of saved segments, which planners list as tables.
+    /// The schemas of the views, which the planner lists as tables: those of business events and,
+    /// in ad hoc SQL, of saved segments and `person_identifiers`.
     pub(in crate::service) views: Vec<TableSchema>,
     events: Vec<BusinessEvent>,
-    /// Every tag.
+    /// The tags that are defined at `index`, whether or not they have a version.
     pub(in crate::service) published: Vec<TagSlot>,
     /// For each tag in `published`, the manifest key of its version; empty: never published.
     pub(in crate::service) manifests: Vec<String>,
@@ -72,13 +73,13 @@ pub(in crate::service) struct SqlSnapshot {
     pub(in crate::service) interleaves_shards: bool,
     /// Whether a query adds to the usage counts of the tags that it names.
     pub(in crate::service) counts_usage: bool,
-    /// Whether tables and events also have their guests' rows, unless `within` selects people.
+    /// Whether tables and business events include the rows of guests, unless `within` is set.
     pub(in crate::service) reads_guests: bool,
-    /// Whether a user writes the SQL, which then cannot name `derived` tables.
+    /// Whether a user wrote the SQL, which then cannot name `derived` tables.
     pub(super) is_user_sql: bool,
     /// The stored metrics; `None` if the SQL cannot call `metric()`.
     pub(super) metrics: Option<Vec<Metric>>,
-    /// Whether `views` has the built-in view of identifiers.
+    /// Whether `views` includes the built-in view `person_identifiers`.
     pub(super) has_identifiers: bool,
     /// The members of those `views` that are saved segments, if the query reads them.
     pub(super) segments: Vec<(Name, SqlRowScope)>,
@@ -124,14 +125,14 @@ impl SqlSnapshot {
         }
     }
 
-    /// Adds or replaces derived tables, such as those of an event that is not saved, and the tables
+    /// Adds or replaces derived tables, such as those of an unsaved business event, and the tables
     /// of their guests. Stored tables and array tables among `tables` are ignored.
     pub(in crate::service) fn declare(&mut self, tables: impl IntoIterator<Item = TableSchema>) {
         replace_derived(&mut self.derived, tables);
     }
 
-    /// The derived tables for a query in `zone`. They match orders by the
-    /// conditions of the events, and those can depend on the zone.
+    /// The derived tables for a query in `zone`. They match orders by the conditions of business
+    /// events, which can depend on the time zone.
     fn derived_in(&self, zone: &str, scope: &dyn Scope) -> Cow<'_, [TableSchema]> {
         if !self.is_user_sql || zone == self.cluster_zone {
             return Cow::Borrowed(&self.derived);
@@ -162,8 +163,8 @@ impl SqlSnapshot {
         }
     }
 
-    /// The tables of orders that a query names. Each keeps guests if its stored table does, so that
-    /// [`declare_guest_views`] gives it a view too.
+    /// The derived tables of orders that a query names. Each keeps guests if its stored table does,
+    /// so that [`declare_guest_views`] gives it a view too.
     fn named_order_tables(&self, summary: &SqlSummary) -> Vec<TableSchema> {
         let mut tables = Vec::new();
         for table in &self.derived {
@@ -252,7 +253,8 @@ impl SqlSnapshot {
         Ok((answer, summary))
     }
 
-    /// The query with the views that it reads, and its summary without them.
+    /// The query with the declarations of the views and metrics that it reads, and the summary of
+    /// its SQL without them.
     pub(super) async fn expanded(
         &self,
         context: &Context,
@@ -264,7 +266,7 @@ impl SqlSnapshot {
         if self.is_user_sql && has_new_meanings(level) {
             planned.sql = declare_default_dialect(&planned.sql);
         }
-        // The parser needs the stack of the SQL threads.
+        // The SQL parser needs the large stack of the SQL threads.
         let analysis = async move { (summarize_request(&planned), planned) };
         let threads = context.sql.for_workload(self.workload);
         let analyzed = stop.within(threads.run(analysis)).await;
@@ -386,7 +388,7 @@ impl SqlSnapshot {
     }
 }
 
-/// See [`SqlSnapshot::declare`].
+/// Adds derived `tables` and their guests' tables to `derived`, replacing those of the same name.
 fn replace_derived(derived: &mut Vec<TableSchema>, tables: impl IntoIterator<Item = TableSchema>) {
     for table in tables {
         if table.derivation.is_some() && table.parent_array().is_none() {
@@ -406,7 +408,7 @@ fn are_children_placed(context: &Context, question: &Question, index: LogIndex) 
     stored.all(|table| is_with_parent(context, table, index))
 }
 
-/// Whether a worker runs another version than this coordinator.
+/// Whether a live worker supports another feature level than this coordinator.
 fn may_mix_versions(context: &Context) -> bool {
     let mut workers = context.served.live_workers().into_iter();
     workers.any(|worker| context.served.level_of(worker) != FEATURE_LEVEL)

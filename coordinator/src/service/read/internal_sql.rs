@@ -28,7 +28,7 @@ use crate::{
 /// A query over at most this many stored rows is cheap enough for any request to wait for.
 pub(in crate::service) const SMALL_ROWS_MAX: u64 = 200_000;
 
-/// A result row. Decimals and floats are [`Value::Text`].
+/// A result row. Values other than 64-bit integers, dates and timestamps are [`Value::Text`].
 pub(in crate::service) type Row = Vec<Value>;
 
 /// Runs a query with a small result, within the caller's row scope.
@@ -45,7 +45,7 @@ pub(in crate::service) async fn select(
     select_in(context, point, snapshot, sql).await
 }
 
-/// [`select`] in which these `derived` tables replace those of the saved events. With
+/// As [`select`], but the `derived` tables replace those of the saved business events. With
 /// `reads_guests`, it is like [`select_with_guests`].
 ///
 /// # Errors
@@ -79,7 +79,7 @@ pub(in crate::service) async fn select_with_guests(
     select_in(context, point, snapshot, sql).await
 }
 
-/// As [`select_with_guests`], but returns the rows with their types.
+/// As [`select_with_guests`], but returns Arrow batches, which keep the column types.
 ///
 /// # Errors
 /// As [`select`].
@@ -99,7 +99,8 @@ pub(in crate::service) async fn batches_with_guests(
     answer.rows.map_err(failed).try_collect().await
 }
 
-/// [`select`] over a snapshot of `point` in which the caller has chosen other versions of tags.
+/// As [`select`], but over a `snapshot` of `point` that the caller has adjusted, for example to
+/// read other versions of tags.
 ///
 /// # Errors
 /// As [`select`].
@@ -139,7 +140,7 @@ pub(in crate::service) async fn select_unscoped(
     Ok(rows)
 }
 
-/// One cell of a result, as in [`Row`].
+/// Converts one cell of an Arrow column to a value, as described for [`Row`].
 pub(in crate::service) fn value(column: &dyn Array, row: usize) -> Result<Value> {
     if column.is_null(row) {
         return Ok(Value::Null);

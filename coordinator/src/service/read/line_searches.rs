@@ -1,5 +1,5 @@
-//! Searches the lines of business events for those that are excluded without the user having
-//! decided so, and for amounts in several currencies.
+//! Searches the lines of business events for those that are excluded for an unclassified status or
+//! a missing time, and for amounts in several currencies.
 //!
 //! Each coordinator keeps the last result per search. While that has nothing to report, only newer
 //! rows are read. Otherwise the lines are read again after every change of the event's tables.
@@ -51,16 +51,18 @@ impl Default for LastSearches {
     }
 }
 
-/// The excluded lines of all people and guests at an index.
+/// The result of a search over all people and guests at an index: groups of excluded lines, or
+/// currencies.
 struct SearchResult {
     index: LogIndex,
-    /// The last erasure or expiry before the search. These also change earlier snapshots.
+    /// The last erasure or expiry before the search. A later one invalidates the result, because it
+    /// also changes earlier snapshots.
     removal: LogIndex,
     groups: Vec<Row>,
 }
 
-/// The excluded lines of all people and guests, as rows for [`excluded`]. Statuses and times are
-/// those of stored rows. Orders are joined only for the amounts of the lines that are excluded.
+/// The groups of excluded lines of all people and guests, as rows for [`excluded`]. It searches the
+/// stored rows first, and joins orders only if it finds such lines, to get their amounts.
 pub(super) async fn excluded_groups(
     context: &Context,
     point: &ReadPoint,
@@ -80,7 +82,7 @@ pub(super) async fn excluded_groups(
     Search::new(context, point, &joined)?.of_all_people().await
 }
 
-/// Whether the counted lines of an event, which need not be saved, have several currencies.
+/// Whether the counted lines of a business event, saved or not, have several currencies.
 ///
 /// # Errors
 /// Those of the workers.
@@ -129,7 +131,8 @@ fn currency_lines(point: &ReadPoint, event: &BusinessEvent) -> Result<Option<Exp
         .map_err(|error| Error::new(ErrorKind::Invalid, error.to_message()))
 }
 
-/// The last entry that may have changed the rows of an event. An array table has its parent's.
+/// The last entry that may have changed the rows of a business event. It includes parent tables,
+/// because an array table's rows are stored in its parent.
 pub(super) fn last_write(catalog: &Catalog, event: &BusinessEvent) -> LogIndex {
     let mut names = event.tables();
     for name in event.tables() {
@@ -140,7 +143,7 @@ pub(super) fn last_write(catalog: &Catalog, event: &BusinessEvent) -> LogIndex {
     catalog.input_changes.last_of_rows(names)
 }
 
-/// The search for the excluded lines of one event, or for its currencies.
+/// The search for the excluded lines of one business event, or for its currencies.
 struct Search {
     context: Context,
     point: ReadPoint,
@@ -184,7 +187,7 @@ impl Search {
         self.run(None, within).await
     }
 
-    /// Whether a new row can change the lines of earlier rows.
+    /// Whether the search reads a derived table, in which a new row can change earlier lines.
     fn reads_derived(&self) -> bool {
         let mut branches = self.lines.branches.iter();
         branches.any(|branch| branch.table.derivation.is_some())
@@ -193,10 +196,10 @@ impl Search {
     async fn of_all_people(&self) -> Result<Vec<Row>> {
         let point = &self.point;
         let sql = self.sql(&Vec::from_iter(&self.lines.branches), None);
-        // The clearance decides which rows of the outcomes table are visible.
+        // The clearance decides which rows of the table of delivery outcomes are visible.
         let mut key = format!("{:?} {sql}", point.caller.label_limit());
         if self.reads_derived() {
-            // The SQL does not show how a table is derived.
+            // Add the sources to the key, because the SQL does not show how a table is derived.
             key += &format!("{:?}", self.event.sources);
         }
         let searches = self.context.state::<LastSearches>();
@@ -231,7 +234,8 @@ impl Search {
             .as_ref()
             .filter(|known| clean_at.is_some() && !known.groups.is_empty())
         {
-            // Rows in another currency may have replaced the earlier ones.
+            // If the new rows have another currency, search all rows: they may have replaced the
+            // earlier ones.
             groups = if groups.is_empty() || groups == known.groups {
                 known.groups.clone()
             } else {
@@ -248,7 +252,8 @@ impl Search {
         Ok(groups)
     }
 
-    /// The last entry that may have changed the class of earlier rows, or put them into effect.
+    /// The last write to the event's lookup tables, which can change the class of earlier rows or
+    /// put them into effect.
     fn last_rewrite(&self) -> LogIndex {
         let lookups = self
             .lines
@@ -283,7 +288,8 @@ impl Search {
         select_unscoped(&self.context, point, &snapshot, &sql).await
     }
 
-    /// Counts the lines first: most events exclude none, and a count need not read amounts.
+    /// Whether a branch may have lines to report. It counts them first where that is cheap: most
+    /// events exclude none, and a count need not read amounts.
     async fn may_have_lines(
         &self,
         branch: &Branch,
@@ -312,13 +318,14 @@ impl Search {
         )
     }
 
-    /// Selects the class, source, status, rows and amount of each group, or up to two currencies.
+    /// SQL for the class, source, status, row count and amount of each group of excluded lines, or
+    /// for up to two currencies.
     fn sql(&self, branches: &[&Branch], after: Option<LogIndex>) -> String {
         let clauses = |branch: &Branch| self.clauses(branch, after);
         if !self.finds_currencies {
             return groups_sql(&self.event, branches, &clauses);
         }
-        // Each table is grouped by itself, which it can do on dictionary codes.
+        // Group each table separately, so that the grouping can work on dictionary codes.
         let each = branches.iter().map(|branch| clauses(branch));
         let each = each.map(|clauses| format!("SELECT {CURRENCY} {clauses} GROUP BY 1"));
         format!(
@@ -329,7 +336,7 @@ impl Search {
     }
 }
 
-/// A row of [`Search::sql`], if it is of this class.
+/// Converts a result row of [`Search::sql`]; `None` if it is not of this class.
 pub(super) fn excluded(row: &[Value], class: &str) -> Option<ExcludedLines> {
     let text = |column: usize| {
         let value = row

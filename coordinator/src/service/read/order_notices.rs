@@ -1,4 +1,5 @@
-//! Finds the problems of an event's orders for its check, and a child table's waiting rows.
+//! Finds the problems of a business event's orders, and the rows of a child table that wait for
+//! their parent.
 
 use tagma_core::{
     ErrorKind, Message, ToMessage, business_event::BusinessEvent, catalog::RELATED_TABLES_LEVEL,
@@ -16,7 +17,8 @@ use crate::{
     service::Context,
 };
 
-/// The problems of the orders of all people and guests. It can join whole tables.
+/// The problems in a business event's orders, for all people and guests. It can be expensive,
+/// because it may join whole tables.
 ///
 /// # Errors
 /// Invalid if the event does not fit its tables; those of the workers.

@@ -1,5 +1,5 @@
-//! The SQL that finds the lines and refunds of an event that do not fit their orders, and the
-//! orders that two of its sources share. It joins no lines to their orders unless it must.
+//! The SQL that finds the lines and refunds of a business event that do not fit their orders, and
+//! the orders that two of its sources share. It joins lines to their orders only where it must.
 
 use tagma_core::{
     Value,
@@ -20,17 +20,17 @@ use super::internal_sql::Row;
 /// The property that a search for mixed signs adds to its copy of the event.
 const SIGNED_REFUND: &str = "signed_refund";
 
-/// If this many refunds among a table's orders match no order, and none matches one, then refunds
-/// have document numbers of their own, and no order is missing.
+/// If refunds are stored among a table's orders, none matches an order, and they have at least this
+/// many order numbers, then they are taken to be numbered separately, and no order is missing.
 const OWN_NUMBERS_MIN: usize = 10;
 
 /// A query whose only row, if any, has a count and an amount for each of its `problems`.
 #[derive(Debug, Clone)]
 pub(super) struct OrderQuery {
     pub(super) sql: String,
-    /// The derived tables of the event's copy that it reads.
+    /// The derived tables that `sql` reads.
     pub(super) derived: Vec<TableSchema>,
-    /// Without rows and amounts.
+    /// The problems that the query looks for, with their `rows` and `amount` still unset.
     pub(super) problems: Vec<OrderProblem>,
     /// A cheaper query. If it finds no problem, this one has none either.
     pub(super) precheck: Option<Box<OrderQuery>>,
@@ -74,7 +74,7 @@ fn branch_sql(
     let Some(table) = branch.table.unowned(Owners::Guests).filter(|_| has_guests) else {
         return people;
     };
-    // The rows of a guest's order have the same `oneid` in every table.
+    // The rows of a guest's order have the same `oneid` in every table, so joins on it still work.
     let guests = branch.sql_over(&format!("\"{}\"", table.name), columns, &[]);
     derived.push(table);
     format!("{people} UNION ALL {guests}")
@@ -98,8 +98,8 @@ impl OrderQuery {
     }
 }
 
-/// The event with one line for each stored row of its sources. Its statuses, times and keys are
-/// those of `event`, but its amounts are not.
+/// A copy of a business event with one line for each stored row of its sources, so that it needs no
+/// joins. Its statuses, times and keys are those of `event`, but its amounts are not.
 pub(in crate::service) fn stored_form(event: &BusinessEvent, scope: &dyn Scope) -> BusinessEvent {
     let mut stored = event.clone();
     for source in &mut stored.sources {
@@ -184,7 +184,7 @@ fn problem(kind: OrderProblemKind, source: &Name) -> OrderProblem {
     }
 }
 
-/// The refund lines of an event with one source whose order is missing, or does not count.
+/// The query for refund lines whose order is missing or does not count. `event` has one source.
 fn unmatched_refunds(
     event: &BusinessEvent,
     matches_refunds: bool,
@@ -232,8 +232,8 @@ fn unmatched_refunds(
     }))
 }
 
-/// The refunds of an event with one source that are in the log of its orders, and repeat the order
-/// and amount of another. They may be one event that was sent twice, or equal partial refunds.
+/// The query for refunds that are rows of the orders' own table, and repeat the order and amount of
+/// another refund. They may be duplicates, or equal partial refunds. `event` has one source.
 fn repeated_refunds(
     event: &BusinessEvent,
     input: QueryInput<'_>,
@@ -261,7 +261,7 @@ fn repeated_refunds(
     }))
 }
 
-/// The refunds in `refunds` of an event with one source that have the less frequent sign.
+/// The query for the `refunds` values that have the less frequent sign. `event` has one source.
 fn mixed_signs(
     mut event: BusinessEvent,
     input: QueryInput<'_>,
@@ -283,7 +283,7 @@ fn mixed_signs(
     sign_query(&event, is_refund, input).map(Some)
 }
 
-/// The refunds in `lines.refund` of a source of `event` that have the less frequent sign.
+/// The query for the `lines.refund` values of `source` that have the less frequent sign.
 fn mixed_line_signs(
     event: &BusinessEvent,
     source: &EventSource,
@@ -310,12 +310,13 @@ fn mixed_line_signs(
         sign_query(&alone, false, input)
     };
     let mut query = query_of(joined)?;
-    // The lines alone are no valid source if their parent declares no time.
+    // There is no precheck if the lines alone are not a valid source, as when their parent has no
+    // time.
     query.precheck = query_of(stored).ok().map(Box::new);
     Ok(Some(query))
 }
 
-/// The properties of a source whose refunds, with their signs, are `value`.
+/// The property list that exposes `value`, a refund with its sign, as [`SIGNED_REFUND`].
 fn signed(value: Option<&Scalar>) -> Vec<(Name, Scalar)> {
     let property = Name::new(SIGNED_REFUND).expect("a valid name");
     Vec::from_iter(value.map(|value| (property, value.clone())))
@@ -349,7 +350,7 @@ fn sign_query(
     })
 }
 
-/// For each pair of sources, the orders of one person, or of a guest, that count in both.
+/// For each pair of sources, the query for the orders of a person or a guest that count in both.
 fn shared_orders(
     event: &BusinessEvent,
     scope: &dyn Scope,
@@ -367,7 +368,7 @@ fn shared_orders(
             if !may_share_orders(source_of(first), source_of(second)) {
                 continue;
             }
-            // The join keeps its left side in memory.
+            // Put the smaller table on the left, because the join keeps that side in memory.
             let mut sides = [first, second];
             sides.sort_by_key(|branch| rows_of(&source_of(branch).table));
             let mut derived = Vec::new();

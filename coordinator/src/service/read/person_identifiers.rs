@@ -21,7 +21,7 @@ const VIEW: &str = "person_identifiers";
 const VIEW_COLUMNS: [(&str, ColumnType); 2] =
     [("type", ColumnType::Text), ("value", ColumnType::Text)];
 
-/// The further columns of `identities` that [`QUERY`] reads.
+/// The other columns of the built-in table `identities` that [`QUERY`] reads.
 const HISTORY_COLUMNS: [(&str, ColumnType); 2] =
     [("source_row", ColumnType::Int), ("_seq", ColumnType::Int)];
 

@@ -57,10 +57,11 @@ pub(crate) struct ReadRequest {
 pub(in crate::service) struct ReadPoint {
     /// The definitions that the caller may see.
     pub(in crate::service) catalog: Arc<Catalog>,
-    /// All definitions, for the row scope.
+    /// All definitions, including hidden ones, which the row scope may read.
     pub(super) whole: Arc<Catalog>,
     pub(super) caller: Arc<Caller>,
-    /// Hides what is derived from raw identifiers; `None` if that need not be audited.
+    /// A view without the data derived from raw identifiers, used to detect reads that the audit
+    /// log must record as a reveal; `None` if there is no need.
     without_identifiers: Option<Arc<View>>,
     /// Whether the request names no index, so that its tags should be current.
     pub(in crate::service) is_present: bool,
@@ -83,7 +84,8 @@ impl ReadPoint {
     /// Chooses the snapshot for `read`, and waits until it is served.
     ///
     /// # Errors
-    /// Expired, NotFound or Unavailable indexes.
+    /// Expired if the index is below the floor; NotFound if it does not exist yet; Unavailable
+    /// without a leader, or if the index is not served in time.
     #[tagma_macros::boxed]
     pub(in crate::service) async fn resolve(context: &Context, read: &ReadRequest) -> Result<Self> {
         context.in_touch()?;
@@ -115,7 +117,7 @@ impl ReadPoint {
         Ok(point.in_zone(read.zone.as_deref().unwrap_or(zone).to_owned()))
     }
 
-    /// A snapshot that is known to be readable, in the cluster's time zone.
+    /// The snapshot at an index that the caller knows to be readable, in the cluster's time zone.
     pub(in crate::service) fn at(
         context: &Context,
         view: &View,
@@ -186,8 +188,8 @@ impl ReadPoint {
         Ok(bound)
     }
 
-    /// Clears the table-wide key scope of a planned or outdated schema whose keys are not ranked at
-    /// this index, since shards assume that they are. The table is then read with keys per person.
+    /// Makes a planned or outdated schema use keys per person, unless the stored table has the same
+    /// table-wide keys at this index. Shards assume that table-wide keys have been ranked.
     pub(in crate::service) fn reset_unranked_scope(&self, table: &mut TableSchema) {
         table.change_stored(&|table| {
             let stored = self.whole.table_at(table.name.as_str(), self.index);
@@ -197,8 +199,8 @@ impl ReadPoint {
         });
     }
 
-    /// Marks the request as a reveal if values of these inputs, which its response is about to
-    /// show, can contain raw identifiers.
+    /// Marks the request as a reveal for the audit log if the tags or tables of `bound`, whose
+    /// values the response is about to show, can contain raw identifiers.
     pub(in crate::service) fn note_shown(&self, bound: &Bound) {
         let Some(view) = &self.without_identifiers else {
             return;
@@ -214,7 +216,8 @@ impl ReadPoint {
         }
     }
 
-    /// The warnings of binding, and those about lost rows, deprecated or stale tags, and events.
+    /// The warnings of binding, and those about lost rows, deprecated or stale tags, business
+    /// events, table problems, unparsed values and sums that ignore an order's status.
     pub(in crate::service) async fn warnings(
         &self,
         context: &Context,

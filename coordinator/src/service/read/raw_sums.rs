@@ -1,4 +1,5 @@
-//! Warnings about sums that include rows which a purchase excludes.
+//! Warnings about sums over a table that include rows, such as cancelled orders, which a purchase
+//! event excludes.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ use tagma_core::{
     sql_summary::SqlSummary,
 };
 
-/// The warnings about a SQL text. `summary` is that of `sql`.
+/// Warns about each table whose amounts `sql` sums without reading a purchase event's status.
+/// `summary` is that of `sql`.
 pub(in crate::service) fn sums_in_sql(
     catalog: &Catalog,
     index: LogIndex,
@@ -34,7 +36,7 @@ pub(in crate::service) fn sums_in_sql(
     warnings
 }
 
-/// The warnings about the subqueries of segment expressions.
+/// As [`sums_in_sql`], for the subqueries of segment expressions.
 pub(in crate::service) fn sums_in_plan(
     catalog: &Catalog,
     index: LogIndex,

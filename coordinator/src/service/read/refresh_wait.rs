@@ -25,7 +25,7 @@ use crate::{clock::now_micros, service::Context};
 /// A tag counts as awaited for this long after a check. Readers check at least every second.
 const AWAITED_MICROS: i64 = 3 * MICROS_PER_SECOND;
 
-/// The longest waits for [`Coverage::AllRows`], and for any other.
+/// The time limits of a wait: with [`Coverage::AllRows`], and with any other coverage.
 const ALL_ROWS_WAIT_MICROS: i64 = 2 * 3_600 * MICROS_PER_SECOND;
 const SHORT_WAIT_MICROS: i64 = 300 * MICROS_PER_SECOND;
 
@@ -35,11 +35,11 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The tags that readers of this coordinator are waiting for.
 #[derive(Default)]
 pub(in crate::service) struct AwaitedTags {
-    /// With the time of the last check, in Unix microseconds.
+    /// Each awaited tag with the time of a reader's last check, in Unix microseconds.
     tags: Mutex<BTreeMap<Name, i64>>,
     /// The tags whose next refresh is delayed after an interruption.
     pub(in crate::service) paused: Mutex<BTreeSet<Name>>,
-    /// Wakes the scheduler.
+    /// Wakes the refresh scheduler when a tag becomes awaited.
     pub(in crate::service) added: Notify,
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct PlannedRead {
 }
 
 impl PlannedRead {
-    /// Ignores invalid expressions, which the read itself reports.
+    /// Parses segment expressions. It ignores invalid ones, which the read itself reports.
     pub(crate) fn of_texts(exprs: &[String]) -> Self {
         Self {
             exprs: exprs.iter().filter_map(|text| parse(text).ok()).collect(),
@@ -131,7 +131,7 @@ impl RefreshWait {
     pub(crate) async fn is_pending(&self) -> bool {
         let limit = match self.coverage {
             Coverage::AllRows => ALL_ROWS_WAIT_MICROS,
-            // No run starts on a full disk, and queries must still work.
+            // No tag run starts on a full disk, so do not wait for one: queries must still work.
             _ if self.context.room.check().is_err() => return false,
             Coverage::LoadedRows | Coverage::EndedChanges => SHORT_WAIT_MICROS,
         };
@@ -144,7 +144,8 @@ impl RefreshWait {
         let freshness = Freshness::new(&graph, &catalog, now, &mut self.tags.iter());
         let mut tags = freshness.awaited(self.since, self.coverage);
         let awaited = self.context.state::<AwaitedTags>();
-        // A send must not use old values, but a query returns them with a warning.
+        // A query does not wait for a paused refresh, and returns old values with a warning. A send
+        // must wait.
         let is_paused = |tag: &Name| awaited.paused.lock().contains(tag);
         if self.coverage == Coverage::EndedChanges && tags.iter().any(is_paused) {
             return false;
@@ -161,7 +162,7 @@ impl RefreshWait {
         is_pending
     }
 
-    /// The index of the newest version of its tags.
+    /// The log index of the newest version among the reader's tags.
     pub(crate) fn newest_index(&self) -> Option<LogIndex> {
         let catalog = self.context.catalog();
         let tags = self.tags.iter();

@@ -29,8 +29,8 @@ use crate::{
 /// it applies to the OneIDs of any index. With `among`, only those people are examined.
 ///
 /// # Errors
-/// Conflict if the purpose's segment cannot be evaluated; those of reading. The caller must then
-/// not use any person's data for the purpose.
+/// Conflict if the purpose's segment cannot be evaluated; any error of the read. The caller must
+/// then not use any person's data for the purpose.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn refusing(
     context: &Context,
@@ -47,7 +47,8 @@ pub(in crate::service) async fn refusing(
     Ok(PeopleList::new(recorded.iter().chain(by_segment.iter())))
 }
 
-/// As [`refusing`]: the people with a recorded refusal, and those in the purpose's segment.
+/// As [`refusing`], but as two sets: the people with a recorded refusal, and those in the purpose's
+/// segment.
 ///
 /// # Errors
 /// As [`refusing`].
@@ -60,7 +61,7 @@ pub(in crate::service) async fn refusing_by_reason(
     let context = &context.acting_for(Arc::default());
     let catalog = context.catalog();
     let stored = catalog.refusals(purpose);
-    // The segment may be newer than the served index.
+    // Wait for the settings' revision, since the segment may be newer than the served index.
     let read = ReadRequest {
         at_least: stored.revision.filter(|_| stored.segment.is_some()),
         ..ReadRequest::default()
@@ -91,7 +92,7 @@ pub(in crate::service) async fn refusing_by_reason(
     completed.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
 }
 
-/// [`refusing`] for a query; `None` if no person refuses.
+/// The people of [`refusing`] as a set that a query can refer to; `None` if no person refuses.
 ///
 /// # Errors
 /// As [`refusing`].
@@ -179,7 +180,7 @@ pub(in crate::service) async fn matching(
     candidates: Option<PeopleList>,
 ) -> Result<Vec<OneId>> {
     let mut bound = point.bind_saved(&[expr])?;
-    // Resolved here, because a partner audience would otherwise depend on this very result.
+    // Resolve lists here: the usual way filters partner audiences by refusals, which would recurse.
     let mut held = Vec::new();
     while let Some(name) = bound.predicates.iter().find_map(Predicate::list).cloned() {
         let list = selections::named_list(point, &name)?;

@@ -9,8 +9,8 @@ use tokio::sync::OnceCell;
 
 use crate::{error::Result, query::last_removal, service::Context};
 
-/// The `N` most recently used results. A key must determine its result, apart from erasures and
-/// expiries, which empty the cache.
+/// A cache of the `N` most recently used results. A key must determine its result, apart from
+/// erasures and expiries, which empty the cache.
 pub(crate) struct ResultCache<K, V, const N: usize> {
     /// The index of the last erasure or expiry.
     valid_since: Mutex<LogIndex>,

@@ -30,7 +30,7 @@ use crate::{
 /// by the chosen people. Inner selections are resolved first, and equal ones only once.
 ///
 /// # Errors
-/// Invalid for amounts that mix currencies; those of finding the people of lists, and of counting.
+/// Invalid for amounts that mix currencies; any error of reading a list's members, or of counting.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn question(
     context: &Context,
@@ -151,8 +151,8 @@ pub(in crate::service) async fn sql_audience(
     })
 }
 
-/// The sets as shards can evaluate them, each intersected with the caller's row scope, and the
-/// people whom they name.
+/// The sets with their lists and selections resolved, each intersected with the caller's row scope.
+/// Also returns the named sets of people that they refer to.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn resolved(
     context: &Context,
@@ -208,8 +208,8 @@ async fn resolve_sets(
     Ok(())
 }
 
-/// Whether a selection ranks all people by a tag or by the sampling hash. Any other one could
-/// compare chosen people outside a row scope with a value, so it ranks only those inside.
+/// Whether a selection ranks all people by a tag or by the sampling hash. Any other selection could
+/// disclose facts about people outside a row scope, so it ranks only those inside.
 fn is_plain(selection: &Selection) -> bool {
     let is_plain_order = match &selection.by {
         Order::Greatest(metric) => matches!(metric.kind, NodeKind::Tag(_)),
@@ -229,7 +229,7 @@ fn intersection(scope: &Predicate, set: Predicate) -> Predicate {
 /// audience omits the people who refuse sharing.
 ///
 /// # Errors
-/// Those of finding them.
+/// NotFound for an unknown list; any error of reading its members or the refusals.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn name_people(
     context: &Context,
@@ -280,7 +280,7 @@ async fn decide(
     let inputs = (point, bound, held);
     if let Some(keys) = selection.ranking_keys() {
         let tally = tally_keys(router, inputs, selection.within.clone(), keys).await?;
-        // An older worker returns no ranking.
+        // An older worker returns no ranking. Fall back to the counting rounds then.
         if let Some(ranking) = tally.ranking {
             return Ok(selection.chosen(&ranking));
         }

@@ -98,8 +98,9 @@ impl SqlService {
     /// Runs one SELECT. Dropping the result stops the work, here and on the workers.
     ///
     /// # Errors
-    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Timeout or Exhausted beyond its
-    /// limits. The row stream can also fail later, and the rows before that are then incomplete.
+    /// Invalid for bad SQL; those of [`ReadPoint::resolve`]; Timeout or Exhausted beyond the
+    /// query's limits. The row stream can also fail later, and the rows before that are then
+    /// incomplete.
     pub(crate) async fn query(&self, query: SqlQuery) -> Result<SqlAnswer> {
         self.context.caller.note_query(|| query.sql.clone());
         let point = ReadPoint::resolve(&self.context, &query.read).await?;
@@ -176,8 +177,8 @@ impl SqlService {
         blake3::hash(state.as_bytes()).to_hex()[..16].to_owned()
     }
 
-    /// The warnings about lost rows, unparsed values, stale tags, and the events that a query or
-    /// its tags read.
+    /// The warnings about what a query or its tags read: business events, table problems, stale
+    /// tags, unparsed values, sums that ignore a status, omitted guests and lost rows.
     async fn notices(&self, point: &ReadPoint, sql: &str, summary: &SqlSummary) -> Vec<Message> {
         let mut events = BTreeSet::new();
         for table in &summary.tables {
@@ -213,7 +214,7 @@ impl SqlService {
     /// the concurrency limit, but the snapshot is awaited first, without a permit.
     ///
     /// # Errors
-    /// Invalid SQL; Expired, NotFound or Unavailable indexes; Exhausted if the queue is full.
+    /// Invalid for bad SQL; those of [`ReadPoint::resolve`]; Exhausted if the queue is full.
     pub(crate) async fn outline(&self, sql: &str, read: &ReadRequest) -> Result<SqlOutline> {
         let point = ReadPoint::resolve(&self.context, read).await?;
         let ticket = admit(&self.context, sql).await?;
@@ -259,7 +260,8 @@ impl SqlService {
         })
     }
 
-    /// `sql` with its parameters replaced by literals. Each has a type or none, and a text or NULL.
+    /// `sql` with its parameters replaced by literals. Each parameter is an optional declared type,
+    /// and its value as text (`None`: NULL).
     ///
     /// # Errors
     /// Invalid: the number of parameters is wrong, or a value is not of its type.
@@ -308,14 +310,15 @@ impl SqlService {
     /// Every table that SQL may read, with its columns.
     ///
     /// # Errors
-    /// Expired, NotFound or Unavailable indexes.
+    /// Those of [`ReadPoint::resolve`]; Invalid for an unknown time zone.
     pub(crate) async fn tables(&self, read: &ReadRequest) -> Result<Vec<(String, SchemaRef)>> {
         let point = ReadPoint::resolve(&self.context, read).await?;
         SqlSnapshot::ad_hoc(&point, None).table_columns(&point.zone)
     }
 }
 
-/// A warning for each table or view of a query that has guests.
+/// For a caller with a row scope: a warning for each table or view of the query whose guests' rows
+/// are omitted.
 fn omitted_guests(point: &ReadPoint, summary: &SqlSummary) -> Vec<Warning> {
     let catalog = &point.catalog;
     let has_guests = |table: &Name| catalog.guests_of(table, point.index).is_some();

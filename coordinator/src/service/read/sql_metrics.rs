@@ -18,8 +18,8 @@ use tagma_core::{
 
 use crate::error::{Error, Result};
 
-/// The declarations of the metrics that a query names. Adds the columns that they read to
-/// `summary`, so that the views of their events have them.
+/// The SQL declarations of the metrics that a query names. Adds the columns that the metrics read
+/// to `summary`, so that the views of their business events include those columns.
 ///
 /// # Errors
 /// Invalid: a metric is unknown, or is not an aggregate of rows. Conflict below the feature level
@@ -54,7 +54,7 @@ pub(super) fn declare_metrics(
             let fixed = fixed.into_iter().filter_map(|name| Name::new(name).ok());
             summary.columns.extend(fixed.chain(measure.read().columns));
         }
-        // There is exactly one, because the metric has an aggregate.
+        // A metric that has an aggregate reads exactly one business event.
         for event in metric.events.keys() {
             let query = format!("SELECT {aggregate} AS metric FROM {}", quoted(event));
             declarations += &declaration(&format!("{METRIC_PREFIX}{reference}"), &query);

@@ -15,7 +15,7 @@ use tagma_core::{
 use super::point::ReadPoint;
 use crate::service::Context;
 
-/// The start of the key of a table's record.
+/// The prefix of the key of a table's [`TableCheck`] record.
 pub(in crate::service) const RECORD_PREFIX: &str = "table-check/";
 
 /// `TableProblem::kind` of rows that a table has twice.
@@ -24,7 +24,8 @@ const REPEATED_ROWS: &str = "repeated_rows";
 /// `TableProblem::kind` of a value that is spelled in two ways.
 const RESPELLED_VALUE: &str = "respelled_value";
 
-/// `TableProblem::kind` and ID of events of several Sensors projects.
+/// `TableProblem::kind`, and also the ID, of a table with rows from several Sensors Analytics
+/// projects.
 const SECOND_PROJECT: &str = "second_project";
 
 /// The JSON of the record `table-check/TABLE`. A table that never had a problem has none.
@@ -42,11 +43,11 @@ pub(in crate::service) struct TableCheck {
 /// A problem as it is stored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(in crate::service) struct Finding {
-    /// The last entry before the rows that caused it.
+    /// The last log entry before the rows that caused the problem.
     pub(in crate::service) after: LogIndex,
-    /// The last entry of those rows.
+    /// The last log entry with rows that caused the problem.
     pub(in crate::service) through: LogIndex,
-    /// The loads of those rows. Empty: they came from a stream.
+    /// The loads that wrote those rows. Empty: they came from a stream.
     pub(in crate::service) loads: Vec<ProducerId>,
     /// The column that it concerns.
     pub(in crate::service) column: Option<Name>,
@@ -67,12 +68,12 @@ pub(in crate::service) enum Cause {
     Sum { before: f64, after: f64 },
     /// The mean amount of the new rows is far from that of the earlier ones.
     Mean { before: f64, after: f64 },
-    /// Its events are of several Sensors projects.
+    /// The table has rows from several Sensors Analytics projects.
     Projects,
 }
 
 impl TableCheck {
-    /// The record of a table, or an empty one.
+    /// The check record of a table, or an empty one.
     pub(in crate::service) fn of(catalog: &Catalog, table: &Name) -> Self {
         let generation = catalog.table_generation(table, catalog.applied);
         let record = catalog.records.get(&format!("{RECORD_PREFIX}{table}"));
@@ -107,14 +108,15 @@ impl Finding {
         }
     }
 
-    /// Whether a caller who sees `table` may know of it. Its ID names its column.
+    /// Whether a caller who sees `table` may know of this problem. Its ID names its column, so that
+    /// column must be visible.
     pub(in crate::service) fn is_shown_in(&self, table: &TableSchema) -> bool {
         let column = self.column.as_ref();
         column.is_none_or(|column| table.column(column.as_str()).is_some())
     }
 
-    /// Whether it applies at `index`, as far as the catalog shows: its loads are not undone, and
-    /// the rows that it concerns are not converted or replaced.
+    /// Whether the problem applies at `index`, as far as the catalog shows: its loads are not all
+    /// undone, and the rows that it concerns are not converted or replaced.
     pub(in crate::service) fn applies(
         &self,
         catalog: &Catalog,
@@ -252,7 +254,8 @@ pub(in crate::service) fn table_problems(
     problems
 }
 
-/// Adds the problems of `tables` that `warnings` lack.
+/// Adds the problems of `tables` that `warnings` lacks, and a warning if one is the consent table
+/// and is out of date.
 pub(super) fn add_table_warnings<'t>(
     point: &ReadPoint,
     tables: impl IntoIterator<Item = &'t Name>,

@@ -28,15 +28,15 @@ const PEOPLE_PER_ENTRY: usize = 10_000;
 /// The key of the record with the [`PendingExpiry`].
 const PENDING_KEY: &str = "retention/anonymous-expiry";
 
-/// The people who were inactive at the start of a grace period. An erasure is final, so only those
-/// who are still inactive at its end are erased.
+/// Identifies the people who were inactive at the start of a grace period. An erasure is final, so
+/// only those who are still inactive at its end are erased.
 #[derive(Serialize, Deserialize)]
 struct PendingExpiry {
-    /// The revision of the settings. Any change starts a new grace period.
+    /// The revision of the retention settings. Any change of them starts a new grace period.
     revision: LogIndex,
-    /// Rows from this `_seq` on were recent.
+    /// Rows from this `_seq` on counted as recent at the start of the grace period.
     recent_seq: i64,
-    /// The running time at the start.
+    /// The cluster's running time, in microseconds, at the start of the grace period.
     since_us: i64,
 }
 
@@ -47,7 +47,7 @@ impl PendingExpiry {
     }
 }
 
-/// The `_seq` from which rows have arrived within the limit.
+/// The `_seq` from which rows have arrived within the maximum age of `expiry`.
 fn recent_seq(catalog: &Catalog, expiry: &AnonymousExpiry) -> i64 {
     catalog.arrived_before(now_micros() - expiry.max_age.micros())
 }
@@ -90,7 +90,7 @@ impl ExpiryCheck {
     async fn catch_up(&mut self, context: &Context) -> Result<Arc<Catalog>> {
         let catalog = context.catalog();
         let tables = catalog.tables_with_trash();
-        // A message that a person was sent is not an activity of theirs.
+        // Delivery outcomes and consent rows do not count as a person's activity.
         let tables = tables.filter(|table| {
             table.kind.is_of_people()
                 && !table.is_consent()
@@ -119,7 +119,8 @@ impl ExpiryCheck {
         let (forest, is_active) = (self.map.forest(), |id: &OneId| {
             self.active.contains(id.get())
         });
-        // The rows of a pending merge are still stored under its loser.
+        // Until a merge is applied, rows are still stored under the merged-away OneID, so check
+        // those too.
         if is_active(&person)
             || self.map.is_erased(person)
             || forest.root(person) != person

@@ -1,4 +1,5 @@
-//! Reads and changes the retention settings, and moves the cutoffs of tables.
+//! Reads and changes the retention settings, and advances the cutoffs before which the rows of
+//! tables expire.
 
 use tagma_core::{
     ErrorKind, LogIndex,
@@ -19,12 +20,12 @@ use crate::{
     service::Context,
 };
 
-/// The limit of one table.
+/// The maximum age of one table's rows.
 pub(crate) struct TableRetention {
     pub(crate) table: Name,
     pub(crate) max_age: Option<MaxAge>,
     pub(crate) time: Option<Name>,
-    /// Older rows have expired, UTC microseconds.
+    /// The time before which rows have expired, in UTC microseconds.
     pub(crate) expired_before_us: Option<i64>,
 }
 
@@ -34,7 +35,7 @@ pub(crate) fn revision(catalog: &Catalog) -> LogIndex {
     record.map_or(LogIndex::ZERO, |record| record.revision)
 }
 
-/// The limits of the declared tables of people that the caller may see.
+/// The maximum ages of the declared tables of people that the caller may see.
 pub(crate) async fn tables(context: &Context) -> Vec<TableRetention> {
     let catalog = context.listed_catalog().await;
     let current = catalog.tables.values().filter_map(|table| table.current());
@@ -52,7 +53,7 @@ pub(crate) async fn tables(context: &Context) -> Vec<TableRetention> {
     limits.collect()
 }
 
-/// Reads a maximum age; an empty text is none.
+/// Parses a maximum age; an empty text means no limit.
 ///
 /// # Errors
 /// Invalid.
@@ -62,7 +63,8 @@ pub(crate) fn max_age(text: &str) -> Result<Option<MaxAge>> {
     parsed.transpose().map_err(invalid)
 }
 
-/// Reads the length of the grace period; an empty text keeps the current one.
+/// Parses the length of the grace period; `off` is 0, and an empty text keeps the current length.
+/// Returns `None` for the default of one day.
 ///
 /// # Errors
 /// Invalid.
@@ -75,17 +77,18 @@ pub(crate) fn grace_us(catalog: &Catalog, text: &str) -> Result<Option<i64>> {
     Ok(length_us.filter(|length| *length != MICROS_PER_DAY))
 }
 
-/// The length of the grace period, as [`grace_us`] reads it.
+/// The length of the grace period, as text that [`grace_us`] parses.
 pub(crate) fn grace_text(settings: &RetentionSettings) -> String {
     let seconds = settings.grace_us.unwrap_or(MICROS_PER_DAY) / MICROS_PER_SECOND;
     let length = format!("{seconds}s").parse::<MaxAge>();
     length.map_or_else(|_| "off".to_owned(), |length| length.to_string())
 }
 
-/// Reads the expiry of anonymous people.
+/// Parses the expiry of anonymous people; `None` if `age` and `types` are both empty.
 ///
 /// # Errors
-/// Invalid if only one of the two is given; NotFound for an unknown identifier type.
+/// Invalid if `age` is malformed, or only one of `age` and `types` is given; NotFound for an
+/// unknown identifier type.
 pub(crate) fn anonymous_expiry(
     catalog: &Catalog,
     age: &str,
@@ -124,10 +127,10 @@ pub(crate) fn anonymous_expiry(
     }))
 }
 
-/// Stores the settings, and returns their revision. Only the leader can. Idempotent.
+/// Stores the retention settings, and returns their revision. Leader only. Idempotent.
 ///
 /// # Errors
-/// Conflict if other settings were stored after `based_on`; those of proposing.
+/// Conflict if other settings were stored after `based_on`; any error of the Raft proposal.
 pub(crate) async fn store(
     context: &Context,
     settings: &RetentionSettings,
@@ -149,8 +152,8 @@ pub(crate) async fn store(
     Ok(propose_accepted(&context.raft, command, None).await?.index)
 }
 
-/// Moves the cutoffs that are due. The sequencer adds them to every entry of definitions, so an
-/// empty one is enough.
+/// Advances the tables' row cutoffs that are due. The sequencer adds them to every entry that
+/// applies documents, so an entry without documents is enough.
 ///
 /// # Errors
 /// Those of the sequencer.

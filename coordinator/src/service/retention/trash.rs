@@ -24,7 +24,7 @@ const REPAIR_WAIT: Duration = Duration::from_secs(10);
 pub(crate) struct TrashItem {
     pub(crate) table: Name,
     pub(crate) contents: TrashContents,
-    /// The running time until its removal starts, in microseconds.
+    /// How much of its grace period remains, in microseconds of the cluster's running time.
     pub(crate) left_us: i64,
 }
 
@@ -33,13 +33,13 @@ pub(crate) enum TrashContents {
     Table {
         index: LogIndex,
         deleted_us: i64,
-        /// `None` if the caller may not count all rows.
+        /// The table's number of rows; `None` if the caller may not count all rows.
         rows: Option<u64>,
     },
     ExpiredRows(Option<MaxAge>),
 }
 
-/// The items that the caller may see.
+/// The items in the trash that the caller may see.
 pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
     let visible = context.listed_catalog().await;
     let catalog = context.catalog();
@@ -57,7 +57,8 @@ pub(crate) async fn list(context: &Context) -> Vec<TrashItem> {
         });
     }
     for (table, cutoff) in &catalog.row_cutoffs {
-        // A child's rows expire, return and are purged with those of its parent.
+        // A child table is not listed: its rows expire, are restored and are purged with its
+        // parent's.
         let schema = visible.table_at(table.as_str(), visible.applied);
         let is_listed = schema.is_some_and(|schema| schema.parent.is_none());
         if let Some(left_us) = cutoff.grace_left_us(grace).filter(|_| is_listed) {
@@ -89,7 +90,8 @@ fn visible_tables<'a>(context: &Context, catalog: &'a Catalog) -> Vec<&'a Trashe
     tables
 }
 
-/// The stored names of the visible tables that had a name, and were deleted at `index` if given.
+/// The internal names of the visible trashed tables that were called `name`, and were deleted at
+/// `index` if that is given.
 fn stored_names(context: &Context, name: &Name, index: Option<LogIndex>) -> Vec<Name> {
     let catalog = context.catalog();
     let mut tables = visible_tables(context, &catalog);
@@ -100,7 +102,8 @@ fn stored_names(context: &Context, name: &Name, index: Option<LogIndex>) -> Vec<
 /// Restores a deleted table. Returns the index from which it exists again.
 ///
 /// # Errors
-/// NotFound; Conflict if `index` is needed, or as [`Catalog::check_restorable`].
+/// NotFound; Conflict if several tables have the name and `index` is not given; those of
+/// [`Catalog::check_restorable`].
 pub(crate) async fn restore(
     context: &Context,
     name: &Name,
@@ -132,9 +135,9 @@ pub(crate) async fn restore(
     Ok(context.sequencer.change(change, request_id()).await?.index)
 }
 
-/// Ends the grace period of one item with a name: the table that was deleted at `index`, the
-/// current table's rows if `expired_rows` is set, or else the only one. Returns the last entry,
-/// after identities are repaired.
+/// Ends the grace period of one item called `name`: the table that was deleted at `index`, the
+/// current table's rows if `expired_rows` is set, or else the only such item. Waits up to
+/// [`REPAIR_WAIT`] for the identity repair, and returns the applied index.
 ///
 /// # Errors
 /// NotFound if no item matches, Conflict if several do; those of the sequencer.
@@ -213,7 +216,7 @@ async fn purge_table(context: &Context, stored: Name) -> Result<LogIndex> {
     Ok(context.sequencer.change(change, request_id()).await?.index)
 }
 
-/// Whether anything waits for the running time to advance.
+/// Whether anything can be in a grace period, so that the cluster's running time must advance.
 pub(crate) fn is_waiting(catalog: &Catalog) -> bool {
     let grace = catalog.grace_period();
     let mut cutoffs = catalog.row_cutoffs.values();

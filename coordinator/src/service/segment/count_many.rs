@@ -18,13 +18,13 @@ use crate::{
 /// Maximum number of segments in one request.
 pub(crate) const COUNTED_SEGMENTS_MAX: usize = 256;
 
-/// Counts of one request that run concurrently. Each takes its own permit.
+/// The number of one request's counts that run concurrently. Each takes its own permit.
 const CONCURRENCY: usize = 4;
 
 /// The sizes of several segments.
 #[derive(Debug)]
 pub(crate) struct SegmentCounts {
-    /// In request order. An error is a fault of that segment.
+    /// The count of each segment, in request order, or the error that the segment itself causes.
     pub(crate) results: Vec<Result<Counted>>,
     pub(crate) population: u64,
     pub(crate) index: LogIndex,
@@ -35,7 +35,8 @@ impl SegmentService {
     /// Counts each segment.
     ///
     /// # Errors
-    /// Those of reading at an index and of the workers, but none that a single segment causes.
+    /// Any error of resolving the snapshot or of the workers, but none that a single segment
+    /// causes.
     pub(crate) async fn count_many(
         &self,
         segments: Vec<ExpressionInput>,
@@ -43,7 +44,8 @@ impl SegmentService {
     ) -> Result<SegmentCounts> {
         let context = self.context();
         let point = ReadPoint::resolve(context, read).await?;
-        // First, so that an invalid row scope or time zone fails the call and not each segment.
+        // Count the population first, so that an invalid row scope or time zone fails the whole
+        // call rather than each segment.
         let population = {
             let bound = point.bind_saved(&[&Expr::All])?;
             let _permit = context.gates.count(&bound).await?;
@@ -60,7 +62,8 @@ impl SegmentService {
         })
     }
 
-    /// The inner error is a fault of the segment, and the outer one of the cluster.
+    /// Counts one segment. The inner error is caused by the segment, and the outer one by the
+    /// cluster.
     async fn count_one(
         &self,
         point: &ReadPoint,

@@ -18,7 +18,7 @@ const SAMPLE_MAX: usize = 10;
 /// The type name for entries that are OneIDs.
 const ONEID: &str = "oneid";
 
-/// The entries received so far.
+/// The entries of an uploaded static list that have been received so far.
 #[derive(Default)]
 pub(crate) struct ListDraft {
     rules: BTreeMap<String, TypeRule>,
@@ -27,7 +27,7 @@ pub(crate) struct ListDraft {
     people: Vec<OneId>,
     /// The number of entries that cannot identify a person.
     pub(crate) rejected: u64,
-    /// The first of them, with the reason.
+    /// The first few rejected entries, each with the reason.
     pub(crate) sample: Vec<(String, Message)>,
 }
 
@@ -35,7 +35,7 @@ impl ListDraft {
     /// Adds values of one identifier type. Those that cannot identify a person count as rejected.
     ///
     /// # Errors
-    /// NotFound for an unknown type, Invalid if there are too many.
+    /// NotFound for an unknown type; Invalid if the list would have too many identifiers.
     pub(in crate::service) fn take(
         &mut self,
         (catalog, key): (&Catalog, &HashKey),

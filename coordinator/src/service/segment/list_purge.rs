@@ -18,7 +18,7 @@ use crate::{
 /// Rewrites the lists that name a person who was erased up to `through`.
 ///
 /// # Errors
-/// Those of the store and of proposing.
+/// Any error of the store or of a Raft proposal.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn purge(
     context: &Context,
@@ -26,7 +26,8 @@ pub(in crate::service) async fn purge(
 ) -> Result<PurgeProgress> {
     context.directory.reached_soon(through).await?;
     let (mut clean, mut bytes_rewritten) = (BTreeSet::new(), 0);
-    // A list that changes meanwhile may be based on entries that were not yet rewritten.
+    // Repeat until no unchecked version is left, because a list that changes meanwhile may be based
+    // on entries that were not yet rewritten.
     loop {
         let catalog = context.catalog();
         let lists = catalog.lists.values().flat_map(History::values);
@@ -69,7 +70,7 @@ async fn purge_version(context: &Context, list: &KeptList) -> Result<Option<(Str
         people: remaining.people().len() as u64,
     }));
     let applied = propose(&context.raft, command, None, Some(term)).await?;
-    // The version has expired meanwhile.
+    // The catalog rejects the replacement if the version has expired meanwhile.
     if matches!(applied.outcome, Outcome::Refused(_)) {
         context.store.delete(&new.key).await?;
         return Ok(None);
@@ -95,7 +96,7 @@ fn without_erased(entries: &Entries, map: &IdentityMap, changed: i64) -> Result<
 }
 
 fn is_of_erased_person(map: &IdentityMap, hash: IdentifierHash, changed: i64) -> Result<bool> {
-    // A person who has returned stays only in the lists that were written since the erasure.
+    // If an erased identifier has arrived again, it stays only in lists written after the erasure.
     if matches!(map.suppression(hash), Some(Suppression::Before(cutoff)) if changed <= cutoff) {
         return Ok(true);
     }

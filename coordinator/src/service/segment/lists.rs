@@ -35,13 +35,13 @@ pub(crate) struct ListService {
 /// How uploaded entries change a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ListChange {
-    /// They form a new list.
+    /// The entries form a new list.
     Create,
-    /// They are added to the list.
+    /// The entries are added to the list.
     Add,
-    /// They are removed from the list.
+    /// The entries are removed from the list.
     Remove,
-    /// They replace the list's entries.
+    /// The entries replace the list's entries.
     Replace,
 }
 
@@ -56,7 +56,7 @@ impl ListService {
     /// Adds values of one identifier type to `draft`.
     ///
     /// # Errors
-    /// NotFound for an unknown type, Invalid if there are too many.
+    /// NotFound for an unknown type; Invalid if the list would have too many identifiers.
     pub(crate) fn take(
         &self,
         draft: &mut ListDraft,
@@ -67,11 +67,11 @@ impl ListService {
         draft.take((&catalog, self.context.directory.key()), type_name, values)
     }
 
-    /// Creates or changes a list, and returns the entry's index and the list.
+    /// Creates or changes a list, and returns the log index of the change and the list.
     ///
     /// # Errors
-    /// NotFound and AlreadyExists for the name, Conflict for a frozen segment or a concurrent
-    /// change, those of the store and of proposing.
+    /// NotFound or AlreadyExists for the name; Conflict for a frozen segment or a concurrent
+    /// change; any error of the store or of the Raft proposal.
     pub(crate) async fn write(
         &self,
         (name, change): (&str, ListChange),
@@ -113,7 +113,8 @@ impl ListService {
     /// Saves the members of a segment as a new static list.
     ///
     /// # Errors
-    /// AlreadyExists, those of [`SegmentService::members`], of the store and of proposing.
+    /// AlreadyExists; any error of [`SegmentService::members`], of the store or of the Raft
+    /// proposal.
     pub(crate) async fn freeze(
         &self,
         written: ExpressionInput,
@@ -144,7 +145,7 @@ impl ListService {
             .await
     }
 
-    /// Lists as they were at an index, by name; `None`: as they are now.
+    /// The static lists at `index` (`None`: the latest), sorted by name.
     ///
     /// # Errors
     /// Expired; Unavailable without recent contact with a leader.
@@ -162,7 +163,8 @@ impl ListService {
         Ok(lists)
     }
 
-    /// A list whose size, for a caller with a row scope, is its number of people in that scope.
+    /// For a caller with a row scope, replaces the list's size by its number of people in that
+    /// scope.
     async fn sized_for_caller(
         &self,
         (name, list): NamedList,
@@ -190,7 +192,8 @@ impl ListService {
     /// Removes a list.
     ///
     /// # Errors
-    /// NotFound with the nearest name, Conflict if a segment or tag uses it, those of proposing.
+    /// NotFound with the nearest name; PermissionDenied; Conflict if the list is in use; any error
+    /// of the Raft proposal.
     pub(crate) async fn delete(&self, name: &str, request: Option<RequestId>) -> Result<LogIndex> {
         self.context.leads().await;
         let name = list_name(name)?;
@@ -258,7 +261,8 @@ impl ListService {
         let command = Command::KeepList(Box::new(keep));
         let applied = propose(&self.context.raft, command, request, Some(term)).await?;
         if let Outcome::Refused(refusal) = applied.outcome {
-            // If this fails, garbage collection deletes the object when the term is over.
+            // If this deletion fails, garbage collection deletes the object after the Raft term
+            // ends.
             let _ = self.context.store.delete(&key).await;
             return Err(refusal.into());
         }

@@ -1,4 +1,4 @@
-//! Records, withdraws and shows refusals of purposes.
+//! Records, withdraws and shows people's refusals of purposes, such as personalization or sharing.
 //!
 //! A refusal is stored as all OneIDs and identifier hashes of the person. The OneIDs make it follow
 //! merges and survive unmerges, and the hashes make it survive splits, undone loads and erasure.
@@ -37,18 +37,19 @@ use crate::{
 /// Maximum number of people that one request names.
 const PEOPLE_MAX: usize = 100_000;
 
-/// New refusals go into a small last part, so that one refusal does not rewrite all others. Beyond
-/// this many entries, the parts are combined.
+/// New refusals go into a small last object, so that one refusal does not rewrite all others.
+/// Beyond this many entries, the objects are combined.
 const RECENT_ENTRIES_MAX: usize = 20_000;
 
-/// How long refusals wait for the store before they are enforced through the log.
+/// How long new refusals wait for the object store before they are also written to the Raft log,
+/// which enforces them meanwhile.
 const STAGING_DELAY: Duration = Duration::from_secs(1);
 
 /// Serializes the leader's changes of refusals, which would otherwise conflict.
 #[derive(Default)]
 struct RefusalWriter(Mutex<()>);
 
-/// The use cases of purposes, for one caller.
+/// Lists the purposes and changes their refusals, for one caller.
 #[derive(Clone)]
 pub(crate) struct PurposeService {
     context: Context,
@@ -57,7 +58,8 @@ pub(crate) struct PurposeService {
 /// A purpose as the caller sees it.
 pub(crate) struct PurposeSummary {
     pub(crate) purpose: Purpose,
-    /// The people in the caller's row scope who refuse it, if the caller may know.
+    /// The number of people in the caller's row scope who refuse it; `None` if its segment is
+    /// hidden or cannot be evaluated.
     pub(crate) people: Option<u64>,
     pub(crate) segment: Option<Name>,
     pub(crate) problem: Option<Message>,
@@ -74,9 +76,9 @@ pub(crate) struct PersonPurpose {
 pub(crate) struct RefusalChange {
     pub(crate) purpose: String,
     pub(crate) withdraw: bool,
-    /// `type:value` or `oneid:N`.
+    /// The people, each as `type:value` or `oneid:N`.
     pub(crate) people: Vec<String>,
-    /// A static list; empty: none.
+    /// The name of a static list with further people; empty: none.
     pub(crate) list: String,
 }
 
@@ -88,7 +90,7 @@ pub(crate) struct ChangedRefusals {
     pub(crate) unknown: u64,
 }
 
-/// One object of the refusals after a change.
+/// One of the objects that hold a purpose's refusals, as it is after a change.
 #[derive(Debug, PartialEq, Eq)]
 enum Part {
     /// The position of an object that stays.
@@ -101,7 +103,7 @@ impl PurposeService {
         Self { context }
     }
 
-    /// All purposes.
+    /// A summary of each purpose.
     ///
     /// # Errors
     /// Those of counting.
@@ -172,7 +174,7 @@ impl PurposeService {
     /// On the leader, records or withdraws refusals.
     ///
     /// # Errors
-    /// Invalid or NotFound, naming the entry; those of the store and of proposing.
+    /// Invalid or NotFound, naming the entry; any error of the store or of the Raft proposal.
     #[tagma_macros::boxed]
     pub(crate) async fn change(&self, change: RefusalChange) -> Result<ChangedRefusals> {
         let (context, purpose) = (&self.context, self.purpose(&change.purpose)?);
@@ -228,8 +230,8 @@ impl PurposeService {
         })
     }
 
-    /// The people that the entries name, the identifiers that no person has, and the hashes of all
-    /// forms of the identifiers.
+    /// The people that `entries` name, the identifiers that no person has, and the hashes of the
+    /// identifiers in their plain and hashed forms.
     async fn named_people(
         &self,
         point: &ReadPoint,
@@ -246,7 +248,7 @@ impl PurposeService {
                 PersonName::Identifier(kind, value) => {
                     let forms = identity.forms(kind, value);
                     let forms = forms.map_err(|error| in_entry(position, &error))?;
-                    // Another form can belong to a person outside a row scope.
+                    // Another form of the identifier can belong to a person outside a row scope.
                     if context.caller.row_scope().is_none() {
                         hashes.extend(forms.iter().map(|form| form.hash));
                     }
@@ -286,7 +288,7 @@ impl PurposeService {
             && (1..=PEOPLE_MAX).contains(&people.len())
             && self.context.catalog().level >= RECOVERY_LEVEL
         {
-            // Retries of one request share a record.
+            // The ID is a hash of the people, so retries of one request share a record.
             let id = blake3::hash(&people.encode()).to_string();
             let command =
                 Command::ChangeRecords(vec![purpose.stage_refusals(&id, people.as_slice())]);
@@ -298,10 +300,10 @@ impl PurposeService {
         }
     }
 
-    /// Moves the refusals that only the log has into objects.
+    /// Moves the staged refusals, which are only in catalog records, into objects.
     ///
     /// # Errors
-    /// Those of the store, of the identity map and of proposing.
+    /// Any error of the store, of the identity map or of a Raft proposal.
     #[tagma_macros::boxed]
     pub(crate) async fn store_staged(&self) -> Result<()> {
         let context = &self.context;
@@ -335,7 +337,7 @@ impl PurposeService {
     /// before a hashed form was declared survives an erasure in that form too.
     ///
     /// # Errors
-    /// Those of the store, of the identity map and of proposing.
+    /// Any error of the store, of the identity map or of a Raft proposal.
     pub(crate) async fn add_digests(&self) -> Result<()> {
         let (context, writer) = (&self.context, self.context.state::<RefusalWriter>());
         let _turn = writer.0.lock().await;
@@ -409,7 +411,7 @@ impl PurposeService {
     /// On the leader, selects the segment whose members refuse a purpose; empty: none.
     ///
     /// # Errors
-    /// NotFound for the segment, and those of counting it and of proposing.
+    /// NotFound for the segment; any error of counting it or of the Raft proposal.
     #[tagma_macros::boxed]
     pub(crate) async fn set_segment(&self, purpose: &str, segment: &str) -> Result<LogIndex> {
         let (context, purpose) = (&self.context, self.purpose(purpose)?);
@@ -504,7 +506,8 @@ fn digests_of(map: &IdentityMap, entries: &Entries, forms: &[u16]) -> Result<Ent
     Ok(Entries::new(digests, []))
 }
 
-/// The parts after entries are added or withdrawn. No part is empty.
+/// The objects that hold the refusals once `change` is added to `stored`, or withdrawn from it.
+/// None is empty.
 fn changed_parts(stored: &[Arc<Entries>], change: &Entries, withdraw: bool) -> Vec<Part> {
     if withdraw {
         let parts = stored.iter().enumerate().filter_map(|(position, part)| {

@@ -67,7 +67,7 @@ pub(crate) struct MembersQuery {
     pub(crate) after: Option<OneId>,
     /// Maximum number of members.
     pub(crate) limit: Option<u64>,
-    /// Whether the caller can read packed parts.
+    /// Whether the client accepts the packed encoding of OneIDs.
     pub(crate) packed: bool,
     /// Keeps only the people who were in another segment or, with `true`, those who were not.
     pub(crate) earlier: Option<(SegmentAt, bool)>,
@@ -81,7 +81,7 @@ pub(crate) struct MembersStream {
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
     pub(crate) count: u64,
-    /// The number of members after the query's `after`, which the stream returns.
+    /// The number of members after the query's `after`. The stream returns them, up to its `limit`.
     pub(crate) remaining: u64,
     /// How many of the query's `omitted` people would otherwise be members.
     pub(crate) omitted: Option<u64>,
@@ -121,7 +121,7 @@ impl SegmentService {
     /// Counts the people in a segment. With `waterfall`, also counts after each conjunct.
     ///
     /// # Errors
-    /// Invalid expressions, Expired or Unavailable indexes, and those of the workers.
+    /// Invalid for a bad expression; any error of resolving the snapshot, or of the workers.
     pub(crate) async fn count(
         &self,
         written: ExpressionInput,
@@ -146,7 +146,7 @@ impl SegmentService {
             vec![&expr]
         };
         if waterfall {
-            // The limits apply to the whole expression, not to each step.
+            // Bind the whole expression too, because the size limits apply to it, not to each step.
             point.bind(&[&expr])?;
         }
         let bound = point.bind(&parts)?;
@@ -262,7 +262,8 @@ impl SegmentService {
         })
     }
 
-    /// Checks that the caller may list the members at these positions, and notes what is exported.
+    /// Checks that the caller may list the members at these positions, and notes for the audit log
+    /// what is exported.
     fn authorize_members(
         &self,
         positions: Range<u64>,

@@ -36,7 +36,7 @@ impl VisibleExports {
         !self.view.hides(&DataObject::Segment(name.clone()))
     }
 
-    /// A warning for each stale tag that a snapshot of `export` would read now.
+    /// A warning for each stale tag that a run of `export` would read now.
     pub(crate) async fn warnings(&self, context: &Context, export: &Export) -> Vec<Message> {
         let Some(definition) = export.definition() else {
             return Vec::new();
@@ -71,7 +71,7 @@ impl VisibleExports {
     }
 }
 
-/// The tags and segments that a snapshot would read now.
+/// The tags and segments that a run of the export would read now.
 pub(super) fn planned_read(definition: &ExportDefinition, catalog: &Catalog) -> PlannedRead {
     let saved = catalog.segment_names_at(catalog.applied);
     let segments = selected(&definition.segments, saved).into_iter();
@@ -121,7 +121,7 @@ async fn named(context: &Context, name: &str) -> Result<Export> {
     Ok(exports.swap_remove(found))
 }
 
-/// Runs, pauses, resumes or takes over an export. Returns the number of a request for a run.
+/// Runs, pauses, resumes or takes over an export. For `run`, returns the number of the request.
 ///
 /// # Errors
 /// NotFound; Invalid for another action; PermissionDenied; Conflict if it cannot run.
@@ -149,7 +149,7 @@ pub(crate) async fn control(context: &Context, name: &str, action: &str) -> Resu
 /// Deletes an export, and its snapshots unless `keeps_files` is set.
 ///
 /// # Errors
-/// NotFound; those of proposing.
+/// NotFound; any error of the Raft proposal.
 pub(crate) async fn delete(context: &Context, name: &str, keeps_files: bool) -> Result<LogIndex> {
     let export = named(context, name).await?;
     tagma_exports::delete(&NodeHost::new(context.clone()), &export, keeps_files).await

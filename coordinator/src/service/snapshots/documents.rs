@@ -40,7 +40,8 @@ pub(in crate::service) async fn stage(
     prunes: bool,
 ) -> Result<Vec<Message>> {
     if !written.is_empty() {
-        // A new cluster is still raising its level, below which an author has no account.
+        // Wait for the feature level from which the author's account is recorded. A new cluster is
+        // still raising its level.
         context.reaches(PRIVACY_LEVEL).await;
     }
     let view = context.view().await;

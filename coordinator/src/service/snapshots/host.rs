@@ -60,7 +60,8 @@ struct DestinationFiles {
 }
 
 impl DestinationFiles {
-    /// A copy of the cluster can define exports, but does not reach their destinations.
+    /// The destination. Fails in a restored copy of a cluster, which can define exports but must
+    /// not reach their destinations.
     fn location(&self) -> Result<&FileLocation> {
         if self.is_copy {
             let message = tagma_core::catalog::copy_held();

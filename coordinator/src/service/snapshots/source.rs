@@ -1,5 +1,6 @@
-//! Reads a snapshot's data as the export's author. All people come from `SegmentService::members`,
-//! so that clearance, row scope and masking are those of a manual export.
+//! Reads the data of an export's snapshot as the export's author. All people come from
+//! `SegmentService::members`, so that clearance, row scope and masking are those of a manual
+//! export.
 
 use std::sync::Arc;
 
@@ -35,9 +36,9 @@ use crate::{
 /// The action of a run in the audit log.
 const AUDIT_ACTION: &str = "ScheduledExportService/WriteSnapshot";
 
-/// The data of one snapshot.
+/// The data of one snapshot of a scheduled export.
 pub(super) struct ExportSource {
-    /// Acts for the author, and has the run's audit trail.
+    /// The context that acts for the export's author, and has the run's audit trail.
     context: Context,
     document: StoredDocument,
     contents: Contents,
@@ -113,7 +114,8 @@ fn grant(context: &Context) -> Option<&Grant> {
     context.caller.principal().map(|known| &known.grant)
 }
 
-/// The selected names, given those that the author may see, in their order.
+/// The tags or segments that `names` selects: those listed, or else all of `visible`. A listed name
+/// that is not visible is an error.
 fn selected(kind: &str, names: &ExportedNames, visible: &[&Name]) -> Result<Vec<Name>> {
     let ExportedNames::Listed(listed) = names else {
         return Ok(visible.iter().copied().cloned().collect());
@@ -154,8 +156,8 @@ impl ExportSource {
         };
         let point = ReadPoint::resolve(&context, &read).await?;
         let (catalog, index) = (&point.catalog, point.index);
-        // Wait for their removal: no purge would delete a snapshot that is written after the
-        // erasure.
+        // Wait until tag values from erased people are removed: no purge would delete a snapshot
+        // that is written after the erasure.
         if has_values_of_former_holders(&context, catalog).await? {
             let message = message!(
                 "export_awaits_erasure",
@@ -293,7 +295,8 @@ impl Source for ExportSource {
 
     async fn finish(&self, outcome: std::result::Result<u64, ErrorKind>) -> Result<()> {
         let (caller, definition) = (&self.context.caller, &self.document.definition);
-        // An export of everything does not show which tags are needed, so it counts as no usage.
+        // An export of all tags or all segments does not show which tags are needed, so it adds no
+        // usage.
         let is_selective = ![&definition.tags, &definition.segments].contains(&&ExportedNames::All);
         if let Some(tags) = caller.take_tags().filter(|_| is_selective) {
             let health = self.context.state::<TagHealthState>();

@@ -15,7 +15,8 @@ use crate::error::{Error, Result};
 /// A table and one of its columns.
 type ColumnName = (Name, Name);
 
-/// Whether `sql` may name a derived table of an event. Deriving them is too slow for every text.
+/// Whether `sql` may name a derived table of a business event. This cheap test avoids deriving the
+/// tables for every SQL text.
 pub(in crate::service) fn may_name_derived(sql: &str) -> bool {
     sql.contains("_order") || sql.contains("_refund")
 }
@@ -39,8 +40,8 @@ pub(in crate::service) fn reads_derived(plan: &RowPlan) -> bool {
     sources.any(|source| source.table.derivation.is_some())
 }
 
-/// Checks that every worker can compute derived tables. Below that level, only `order_amount` can
-/// need one.
+/// Checks that the feature `level` lets every worker compute derived tables. Below that level, only
+/// `order_amount` can need one.
 ///
 /// # Errors
 /// Conflict.

@@ -1,5 +1,5 @@
-//! Whether a definition can be live: it is computed per person, its clock ticks often enough, and
-//! it does not depend on itself.
+//! Whether a tag can be live: it is computed per person, its `now()` advances often enough, and it
+//! does not depend on itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,8 @@ pub(in crate::service) fn not_per_person() -> Error {
     Error::new(ErrorKind::Invalid, message)
 }
 
-/// The problem of a live tag with a window of hours or minutes, if no clock moves that window.
+/// The problem of a live tag that has a window of hours or minutes, if its schedule advances
+/// `now()` less than hourly.
 pub(super) fn missing_ticks(tag: &TagDefinition, scope: &dyn Scope, zone: &str) -> Option<Message> {
     let conditions = tag.all_conditions(&|name| Some(scope.segment(name.as_str())?.expr));
     let uses = conditions.iter().map(Expr::time_use);

@@ -1,4 +1,4 @@
-//! Finds the tags that were applied below level 9 and sum `order_amount` over lines.
+//! Finds the tags that were applied below feature level 9 and sum `order_amount` over lines.
 
 use tagma_core::{
     LogIndex, Message, business_event::columns::ORDER_AMOUNT, catalog::Catalog,
@@ -6,7 +6,7 @@ use tagma_core::{
 };
 use tagma_sql::analyse::summarize;
 
-/// Why a stored tag must not publish its values, if it has such a sum.
+/// Why a stored tag must not publish its values, if its SQL sums `order_amount` over lines.
 pub(in crate::service) fn rejected_sum(
     catalog: &Catalog,
     index: LogIndex,

@@ -1,4 +1,4 @@
-//! The derived tables of staged events that the SQL of tags reads.
+//! The derived tables of business events that the SQL of tags reads, under staged definitions.
 
 use tagma_core::{
     Message, ToMessage, message,
@@ -22,7 +22,8 @@ impl StagedCatalog<'_> {
             if let Err(error) = require_derived_level(self.catalog.level) {
                 return Some(error.to_message());
             }
-            // A run filters the outcomes for each tag, but its tags share a derived table.
+            // A tag run filters delivery outcomes separately for each tag, but its tags share a
+            // derived table.
             let outcomes = self.catalog.outcomes_table.as_ref();
             let mut stored = table.stored_tables().into_iter();
             if stored.any(|one| Some(&one.name) == outcomes) {
@@ -36,8 +37,8 @@ impl StagedCatalog<'_> {
         None
     }
 
-    /// Warns if the tag's own zone changes which orders an event selects. The tags of a run share
-    /// the derived tables, which match orders in the cluster's zone.
+    /// Warns if the tag's own time zone changes which orders a business event selects. The tags of
+    /// a run share the derived tables, which match orders in the cluster's zone.
     pub(in crate::service) fn zone_warning(&self, tag: &TagDefinition) -> Option<Message> {
         let zone = tag.timezone.as_deref()?;
         let shared = self.derived_tables(&[tag.executed_sql()]);
@@ -64,7 +65,7 @@ impl StagedCatalog<'_> {
         Some(warning.about("tag", &tag.name))
     }
 
-    /// The derived tables of the staged events that any of these SQL texts names.
+    /// The derived tables of the staged business events that any of these SQL texts names.
     pub(in crate::service) fn derived_tables(&self, texts: &[&str]) -> Vec<TableSchema> {
         let mut tables = Vec::new();
         if !texts.iter().any(|sql| may_name_derived(sql)) {

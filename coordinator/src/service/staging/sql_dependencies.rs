@@ -39,7 +39,8 @@ pub(in crate::service) async fn planned_reads(
     staged: &StagedCatalog<'_>,
     tag: &TagDefinition,
 ) -> Option<SqlReads> {
-    // Declaring every tag for the SQL of every tag would take quadratic time.
+    // Declare the tags only for SQL that reads `people`: doing it for every tag takes quadratic
+    // time.
     let declared = if summarize(tag.executed_sql()).may_read(PEOPLE) {
         staged.tag_names()
     } else {

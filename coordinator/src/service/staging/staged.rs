@@ -35,14 +35,15 @@ use crate::{
     query::CatalogScope,
 };
 
-/// Summarizes SQL so that it always gets the default dialect, as its text may not show all dates.
+/// Summarizes SQL as if it compared whole days, so that it always gets the default dialect: its
+/// text alone may not show all dates.
 fn summarize_for_default_dialect(sql: &str) -> SqlSummary {
     let mut summary = summarize(sql);
     summary.meaning_changes.insert(MeaningChange::WholeDays);
     summary
 }
 
-/// Fewer tags than this are planned one by one.
+/// With fewer tags than this, [`StagedCatalog::simple_reads`] leaves them to be planned singly.
 const PLANNED_TOGETHER_MIN: usize = 64;
 
 /// A view of the catalog as it would be with the documents applied.
@@ -100,9 +101,9 @@ impl<'a> StagedCatalog<'a> {
         })
     }
 
-    /// Whether the tag can be computed. Its SQL: one SELECT, known names, person-local, a fitting
-    /// type. Its rules: known names and types that fit. Its source: a column of attributes.
-    /// Returns the warnings about its SQL.
+    /// Checks that a tag can be computed, and returns warnings. SQL must be one SELECT with known
+    /// names and a fitting type. Rules need known names and matching types, and a source must be a
+    /// column of an attributes table.
     ///
     /// # Errors
     /// Invalid with what is wrong and what to do.
@@ -135,8 +136,8 @@ impl<'a> StagedCatalog<'a> {
         results
     }
 
-    /// What the simple ones among many tags read, by their SQL. Requests wait for this, and full
-    /// plans of hundreds of tags take seconds.
+    /// What each tag with simple SQL reads, keyed by its SQL, found without full plans. Those take
+    /// seconds for hundreds of tags, and requests wait for this.
     pub(in crate::service) async fn simple_reads(
         &self,
         sql: &SqlRuntime,
@@ -174,8 +175,8 @@ impl<'a> StagedCatalog<'a> {
         Ok(warnings)
     }
 
-    /// Rejects a live tag whose clock ticks too rarely. If the stored tag has that problem too, an
-    /// earlier release has accepted it, and this only returns a warning.
+    /// Rejects a live tag whose `now()` advances too rarely. If the stored tag has that problem
+    /// too, an earlier release has accepted it, and this only returns a warning.
     fn check_clock(&self, tag: &TagDefinition) -> Result<Option<Message>> {
         let Some(problem) = missing_ticks(tag, self, self.zone) else {
             return Ok(None);
@@ -223,7 +224,8 @@ impl<'a> StagedCatalog<'a> {
             Some(warnings) => warnings.into_iter(),
             None => {
                 let query = self.query(sql, tag).await?;
-                // A run makes an RFM tag per-person, by computing its thresholds first.
+                // An RFM tag is allowed: a run computes its thresholds first, which makes it
+                // per-person.
                 if tag.live && query.reach == Reach::Everybody && tag.relative_rfm().is_none() {
                     return Err(not_per_person());
                 }
@@ -234,7 +236,8 @@ impl<'a> StagedCatalog<'a> {
         Ok(named.collect())
     }
 
-    /// The binder's warnings about a definition, each after its name. Queries report the others.
+    /// The binder's warnings about testing a line's amount, prefixed with the definition's name.
+    /// Its other warnings are reported when a query runs.
     pub(in crate::service) fn definition_warnings(
         kind: &str,
         name: &Name,
@@ -257,7 +260,7 @@ impl<'a> StagedCatalog<'a> {
         self.query_over(sql, tag, self.tag_names()).await
     }
 
-    /// [`StagedCatalog::query`] if `people` has only the tags `names`.
+    /// As [`StagedCatalog::query`], but the table `people` has only the tags `names`.
     pub(super) async fn query_over(
         &self,
         sql: &SqlRuntime,
@@ -321,7 +324,7 @@ impl<'a> StagedCatalog<'a> {
         let Some(sql) = view.sql().map(str::to_owned) else {
             return Ok(());
         };
-        // The parser needs the stack of these threads.
+        // The SQL parser needs the large stack of the SQL threads.
         let checked = threads.run(async move { check_text(&sql) }).await;
         let checked = checked.map_err(|broken| Error::wrap(ErrorKind::Internal, &broken))?;
         checked.map_err(|error| {
@@ -329,7 +332,7 @@ impl<'a> StagedCatalog<'a> {
         })
     }
 
-    /// Checks a form in its own terms, so that errors do not point into the derived SQL.
+    /// Checks a tag's form directly, so that errors name its keys rather than the derived SQL.
     fn check_form(&self, form: &TagForm, zone: &str) -> Result<()> {
         let Some(form) = form.over_rows() else {
             return Ok(());
@@ -415,7 +418,8 @@ impl<'a> StagedCatalog<'a> {
             .collect()
     }
 
-    /// The outcomes table, if these documents create it with the first channel or campaign.
+    /// The table of delivery outcomes, if these documents create it with the first channel or
+    /// campaign.
     fn new_outcomes_table(&self) -> Option<TableSchema> {
         let mut records = self.documents.records.iter();
         if self.catalog.outcomes_table.is_some() || !records.any(RecordChange::is_delivery_document)

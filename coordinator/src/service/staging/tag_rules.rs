@@ -1,4 +1,4 @@
-//! The conditions of tags without SQL: checked with every definition, bound for every run.
+//! The conditions of tags without SQL: checked when a tag is defined, and bound for every run.
 
 use std::collections::BTreeMap;
 
@@ -25,18 +25,18 @@ const LIST_IN_LIVE_RULE: &str = "list() cannot be used in a live tag, even throu
 pub(in crate::service) const VERSION_IN_RULE: &str = "previous() and at_version() cannot be used \
     to compute a tag, even through a segment: freeze their people as a list instead";
 
-/// Whether an expression that binds, or a segment in it, selects a tag version. A tag run reads
-/// only one version of each input.
+/// Whether a valid expression, or a segment in it, selects a tag version. A tag run reads only one
+/// version of each input.
 pub(in crate::service) fn selects_versions(expr: &Expr, scope: &dyn Scope) -> bool {
     let nested = references(expr).into_iter();
     let mut nested = nested.filter_map(|name| scope.segment(name.as_str()));
     !expr.tag_versions().is_empty() || nested.any(|saved| selects_versions(&saved.expr, scope))
 }
 
-/// Binds each condition by itself.
+/// Checks a tag's rules, and the conditions of its model or lookalike, by binding each by itself.
 ///
 /// # Errors
-/// Invalid with everything that is wrong, each with the number and line of its rule.
+/// Invalid with the first problem of a model or lookalike, or with every wrong rule and its line.
 pub(in crate::service) fn check_rules(
     tag: &TagDefinition,
     scope: &dyn Scope,
@@ -127,8 +127,8 @@ fn check_model_condition(
     Ok(())
 }
 
-/// The conditions of those of a run's tags that have any. Training replaces a lookalike's plan.
-/// A tag in `live_as_of` has that time instead of `as_of`.
+/// The bound conditions of each tag of a run that has any. A lookalike tag's plan is replaced
+/// later, by training. A tag in `live_as_of` uses that time instead of `as_of`.
 ///
 /// # Errors
 /// As [`check_rules`]: what they name may have changed since they were defined.

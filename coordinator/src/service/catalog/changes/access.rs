@@ -41,7 +41,7 @@ fn changed_definitions(plan: &StoredPlan) -> Vec<DefinitionRef> {
 }
 
 impl CatalogService {
-    /// The request `id`, or all that the caller may see, newest first.
+    /// The change request `id`, or without an ID all that the caller may see, newest first.
     ///
     /// # Errors
     /// NotFound, also for a hidden request; Unavailable without a leader.
@@ -137,7 +137,7 @@ impl CatalogService {
         }
     }
 
-    /// Who created the caller's standalone token; empty for other callers.
+    /// The creators of the caller's standalone token; empty if the caller does not use one.
     pub(super) fn token_creators(&self) -> BTreeSet<String> {
         let principal = self.context.caller.principal();
         let Some(id) = principal.and_then(|known| known.token_id.as_deref()) else {
@@ -180,7 +180,7 @@ impl CatalogService {
     ) -> VisibleChange {
         let (caller, plan) = (&self.context.caller, &mut request.plan);
         if caller.label_limit() != Label::HIGHEST || caller.row_scope().is_some() {
-            // The label of what has been deleted since is unknown, so that is omitted too.
+            // A deleted definition has no known label, so it is omitted like a hidden one.
             let changed = changed_definitions(plan);
             let is_visible = |one: &DefinitionRef| {
                 changed.contains(one) || view.visible().last_change(one).is_some()
@@ -210,7 +210,7 @@ impl CatalogService {
             (plan.segments, plan.population) = (Vec::new(), 0);
             plan.metrics.clear();
         }
-        // Listing all requests would spend a daily budget of people on their examples.
+        // Example people count against a caller's daily budget, which listing requests would spend.
         if !caller.allows(Permission::ListMembers) || self.context.has_people_budget() {
             for effect in &mut plan.segments {
                 (effect.entered_sample, effect.left_sample) = Default::default();

@@ -58,21 +58,22 @@ pub(crate) struct StoredPlan {
     pub(crate) deliveries: Vec<StoredDelivery>,
     pub(crate) approval_rules: Vec<String>,
     pub(crate) warnings: Vec<String>,
-    /// What a caller needs to see the request.
+    /// The label that a caller must be cleared for to see the request.
     pub(super) label: Label,
-    /// The author's limit: warnings can name anything that the author may see.
+    /// The label that a caller must be cleared for to see `warnings`. It is the author's limit,
+    /// because warnings can name anything that the author may see.
     pub(super) warnings_label: Label,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredChange {
     pub(crate) change: Change,
-    /// (key, value before, value after).
+    /// The document's keys that change, as (key, value before, value after).
     pub(crate) keys: Vec<(String, Option<String>, Option<String>)>,
     pub(crate) readers: Vec<DefinitionRef>,
 }
 
-/// See [`SegmentEffect`].
+/// The stored form of a [`SegmentEffect`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct StoredEffect {
     pub(crate) name: String,
@@ -87,7 +88,7 @@ pub(crate) struct StoredEffect {
     pub(crate) unknown_tags: Vec<String>,
 }
 
-/// See [`DeliveryReader`].
+/// The stored form of a [`DeliveryReader`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredDelivery {
     pub(crate) kind: String,
@@ -97,7 +98,8 @@ pub(crate) struct StoredDelivery {
 }
 
 impl StoredPlan {
-    /// Whether both make the same changes, affect the same things and move as many people.
+    /// Whether both plans have the same changes, deliveries and label, and the same numbers of
+    /// people enter and leave the same segments.
     pub(super) fn has_same_effect(&self, other: &Self) -> bool {
         let moves = |one: &StoredEffect| {
             (
@@ -143,7 +145,8 @@ impl CatalogService {
             .await?
             .label()
             .join(self.context.named_sources(catalog, documents).await);
-        // Every reader of the request sees its counts and samples.
+        // Every reader of the request sees the plan's counts and samples, so they exclude the
+        // delivery outcomes that are above the request's label.
         let mut counted = Arc::clone(catalog);
         let outcomes = self.context.outcome_labels(catalog).await;
         if let Some(filter) = outcomes.filter(label.join(Label::of(Sensitivity::Internal))) {
@@ -271,7 +274,7 @@ impl CatalogService {
     }
 }
 
-/// The number of `people` who are not in the sorted `others`, and the first of them.
+/// The number of `people` who are not in the sorted `others`, and the first few as examples.
 fn only_in(people: &[OneId], others: &[OneId]) -> (u64, Vec<OneId>) {
     let only = people
         .iter()
@@ -282,8 +285,9 @@ fn only_in(people: &[OneId], others: &[OneId]) -> (u64, Vec<OneId>) {
     )
 }
 
-/// Converts a planned change for storage. A new definition lists all its keys. Kinds that never
-/// need approval list none, as they can hold what a reviewer may not see, like channel settings.
+/// Converts a planned change for storage. A new definition lists all its keys. Kinds of documents
+/// that never need approval list none: they can hold what a reviewer may not see, such as a
+/// channel's settings.
 fn stored_change(planned: PlannedChange, documents: &ApplyDocuments) -> StoredChange {
     let PlannedChange {
         change,

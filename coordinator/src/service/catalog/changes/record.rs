@@ -23,7 +23,7 @@ const STORED_BYTES_MAX: usize = 8 << 20;
 
 const REQUEST_BYTES_MAX: usize = 2 << 20;
 
-/// The maximum number of events that a request keeps: its first one and the newest.
+/// The maximum number of [`ChangeEvent`]s that a request keeps: its first one and the newest.
 const EVENTS_MAX: usize = 50;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,7 +135,7 @@ pub(crate) struct ChangeRequest {
     pub(crate) title: String,
     pub(crate) state: ChangeState,
     pub(crate) author: String,
-    /// The author in the form from which their current grant is found.
+    /// The author as `Context::author` names them, which is used to look up their current grant.
     pub(super) grantee: String,
     /// Who created the author's standalone token. It is stored because tokens are replaced and
     /// deleted. Empty for other authors, and in older records.
@@ -169,7 +169,8 @@ impl ChangeRequest {
         })
     }
 
-    /// Whether an earlier attempt of the same call has succeeded.
+    /// Whether `event` is already recorded, which means that its call is a retry of a successful
+    /// one.
     pub(super) fn has_event(&self, event: &ChangeEvent) -> bool {
         let is_same = |one: &ChangeEvent| {
             one.request_id == event.request_id
@@ -201,7 +202,8 @@ impl ChangeRequest {
         serde_json::to_string(self).expect("all keys are strings")
     }
 
-    /// Stores the request, unless its record has changed since it was read.
+    /// The record change that stores the request. It fails if the record has changed since it was
+    /// read.
     pub(super) fn put(&self) -> RecordChange {
         let expected = if self.revision == LogIndex::ZERO {
             Expected::Absent
@@ -211,8 +213,8 @@ impl ChangeRequest {
         RecordChange::put(key(self.id), expected, self.body())
     }
 
-    /// As [`Self::put`], and deletes the oldest closed requests that exceed the limits. The highest
-    /// ID always stays, so that no ID is used twice.
+    /// As [`Self::put`], plus deletions of the oldest closed requests until the limits are met. The
+    /// request with the highest ID always stays, so that no ID is used twice.
     pub(super) fn put_within_limits(&self, stored: &[Self]) -> Result<Vec<RecordChange>> {
         let invalid = |message: Message| Err(Error::new(ErrorKind::Invalid, message));
         let mut bytes = self.body().len();

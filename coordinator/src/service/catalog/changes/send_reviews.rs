@@ -8,7 +8,7 @@ use tagma_delivery::{Approval, own_request};
 use super::token_creators::creators_of_actor;
 use crate::{error::Result, service::Context};
 
-/// Checks that the caller may approve or reject.
+/// Checks that the caller may approve or reject a send or a campaign.
 ///
 /// # Errors
 /// PermissionDenied without `approve`, and for a caller who counts as the requester.
@@ -18,7 +18,7 @@ pub(crate) fn authorize_review(context: &Context, approval: &Approval) -> Result
     }
     context.caller.require(Permission::Approve)?;
     let [requester, reviewer] = [&approval.requester, &context.author()].map(|author| {
-        // The author of an OIDC login ends with its role, which can change.
+        // An OIDC user's author name ends with their role, which can change, so ignore the role.
         let mut roles = Role::ALL.iter().map(|role| format!(" ({})", role.name()));
         let actor = roles.find_map(|role| author.strip_suffix(&role));
         let actor = actor.unwrap_or(author);

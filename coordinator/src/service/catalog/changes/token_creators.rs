@@ -21,7 +21,7 @@ pub(super) fn creators_of_actor(accounts: &Accounts, actor: &str) -> BTreeSet<St
 fn creators<'a>(accounts: &'a Accounts, mut pending: Vec<&'a Token>) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     while let Some(token) = pending.pop() {
-        // Names are reused, so they can form a cycle.
+        // Token names can be reused, so the chain of creators can form a cycle.
         if found.insert(token.created_by.clone()) {
             pending.extend(tokens_of(accounts, &token.created_by));
         }

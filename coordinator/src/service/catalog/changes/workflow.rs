@@ -28,12 +28,12 @@ const TITLE_CHARS_MAX: usize = 200;
 const COMMENT_CHARS_MAX: usize = 2_000;
 const REQUEST_ID_BYTES_MAX: usize = 200;
 
-/// How often a new request tries the next ID, which concurrent requests compete for.
+/// The maximum number of attempts to store a request; concurrent requests compete for the next ID.
 const ATTEMPTS: u32 = 16;
 
-/// A change to store.
+/// A change request to store.
 pub(crate) struct NewChange {
-    /// The draft that it replaces.
+    /// The ID of the draft that it replaces, if any.
     pub(crate) id: Option<u64>,
     pub(crate) title: String,
     pub(crate) proposal: Proposal,
@@ -45,7 +45,7 @@ pub(crate) struct NewChange {
 pub(crate) struct ChangeControl {
     pub(crate) id: u64,
     pub(crate) action: ChangeAction,
-    /// The revision that the caller has read.
+    /// The revision of the request that the caller has read. An approval requires it.
     pub(crate) revision: Option<LogIndex>,
     pub(crate) comment: String,
     pub(crate) request_id: String,
@@ -189,7 +189,8 @@ impl CatalogService {
         self.updated_change(id).await
     }
 
-    /// Takes an action that requires the change to be valid now.
+    /// Submits, replans, approves or publishes a request, after checking its change again with the
+    /// author's current grant.
     async fn check_and_advance(
         &self,
         mut request: ChangeRequest,

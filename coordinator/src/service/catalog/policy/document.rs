@@ -1,4 +1,4 @@
-//! The record that holds the policy.
+//! Stages and compares the catalog record that holds the tag policy.
 
 use tagma_core::{
     ErrorKind,

@@ -46,8 +46,9 @@ impl CatalogService {
         })
     }
 
-    /// Checks documents against the policy and the deprecated tags, and binds them to the
-    /// definitions that were checked. Returns what needs approval under the old or the new policy.
+    /// Checks documents against the tag policy and the deprecated tags, and ties them to the
+    /// version of the definitions that was checked. Returns what needs approval under the old or
+    /// the new policy.
     pub(in crate::service::catalog) async fn enforce_policy(
         &self,
         view: &View,
@@ -100,7 +101,7 @@ fn is_governed(catalog: &Catalog, documents: &ApplyDocuments) -> bool {
 /// The visible violations that exist both before and after the change.
 ///
 /// # Errors
-/// Invalid with those that exist only after it.
+/// Invalid, listing the violations that exist only after the change.
 fn kept_violations(
     view: &View,
     policy: &TagPolicy,

@@ -39,7 +39,7 @@ const RETIRED_PREFIX: &str = "retired/";
 #[serde(rename_all = "snake_case")]
 pub(crate) enum TagOperation {
     Delete(Name),
-    /// `None`: the version before the current one.
+    /// Rolls the tag back to a version; `None`: the one before the current version.
     Rollback(Name, Option<TagVersion>),
 }
 
@@ -93,8 +93,8 @@ impl CatalogService {
         Ok(found)
     }
 
-    /// Turns the documents of retired tags, and `operations`, into what the catalog applies.
-    /// Returns warnings.
+    /// Turns the documents of retired tags, and `operations`, into removals, a rollback and record
+    /// changes in `documents`. Returns warnings.
     pub(in crate::service::catalog) async fn stage_life_cycle(
         &self,
         view: &View,
@@ -187,7 +187,8 @@ fn stage_operation(
     Ok(())
 }
 
-/// Archives the definition that was in effect. A tag that does not exist is left alone.
+/// Removes a tag, and archives its current definition in a record. Does nothing for a tag that does
+/// not exist.
 fn stage_retirement(
     catalog: &Catalog,
     lineage: &Lineage,
@@ -210,7 +211,8 @@ fn stage_retirement(
     documents.removed.push(tag_ref(known));
 }
 
-/// Rejects ending a tag that has a reader which the documents neither replace nor remove.
+/// Rejects deleting or retiring a tag that has a reader which the documents neither replace nor
+/// remove.
 fn refuse_readers(
     lineage: &Lineage,
     documents: &ApplyDocuments,
@@ -233,7 +235,7 @@ fn refuse_readers(
     Ok(())
 }
 
-/// Rejects a concept that another tag has.
+/// Rejects a tag whose `concept` another tag already has.
 fn check_concepts(catalog: &Catalog, documents: &ApplyDocuments) -> Result<()> {
     let remaining = || {
         let tags = documents.tags.iter();

@@ -13,7 +13,7 @@ const UNBINNED_MAX: usize = 32;
 
 const BINS: u64 = 10;
 
-/// People per group of values.
+/// The number of people in each group: a single value, or a bin of values.
 pub(crate) type Counts = Vec<(Group, u64)>;
 
 /// What the values of a tag would be.
@@ -22,7 +22,7 @@ pub(crate) struct ValueSummary {
     pub(crate) with_value: u64,
     pub(crate) groups: Counts,
     pub(crate) has_more_groups: bool,
-    /// Examples, by OneID.
+    /// Example people with their values, sorted by OneID.
     pub(crate) people: Vec<(OneId, Value)>,
 }
 
@@ -46,11 +46,11 @@ impl ValueCounter {
         }
     }
 
-    /// Counts `people` people with this value.
+    /// Records that `people` more people have this value.
     pub(super) fn add(&mut self, value: Value, people: u64) {
         self.with_value += people;
         let number = match value {
-            // Values of tags fit 64 bits.
+            // The numeric values of tags fit in 64 bits.
             Value::Int(number)
             | Value::Decimal {
                 unscaled: number, ..
@@ -110,7 +110,7 @@ pub(super) fn ordered_value(number: i64, kind: TagKind) -> Value {
     }
 }
 
-/// Each of a few distinct values, or equal-frequency bins.
+/// One group per distinct value if there are few, and otherwise equal-frequency bins.
 fn ordered_groups(sorted: &[i64], kind: TagKind) -> Counts {
     let runs = || sorted.chunk_by(|one, next| one == next);
     if runs().nth(UNBINNED_MAX).is_none() {
@@ -123,8 +123,8 @@ fn ordered_groups(sorted: &[i64], kind: TagKind) -> Counts {
     bins(sorted, &lows, kind)
 }
 
-/// The bins that start at `lows`, which ascend and include the minimum. The last one ends at the
-/// maximum, or at its own start.
+/// Counts `sorted` in the bins that start at `lows`, which ascend from at most the minimum. The
+/// last bin ends at the maximum, or at its own start if that is greater.
 pub(super) fn bins(sorted: &[i64], lows: &[i64], kind: TagKind) -> Counts {
     let below = |bound: i64| sorted.partition_point(|number| *number < bound);
     let bins = lows.iter().enumerate().map(|(position, low)| {

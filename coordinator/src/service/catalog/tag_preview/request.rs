@@ -43,7 +43,7 @@ use crate::{
     },
 };
 
-/// What a tag would be.
+/// The result of a preview: the tag, and summaries of the values that a run would give it.
 #[derive(Debug)]
 pub(crate) struct TagPreview {
     pub(crate) tag: TagDefinition,
@@ -56,10 +56,10 @@ pub(crate) struct TagPreview {
     pub(crate) warnings: Vec<Message>,
 }
 
-/// The snapshot of one preview.
+/// Runs the queries of one preview at one snapshot.
 pub(super) struct Previewer<'a> {
     pub(super) context: &'a Context,
-    /// In the tag's time zone.
+    /// The snapshot, in the tag's time zone.
     pub(super) point: ReadPoint,
     /// The maximum number of example people.
     pub(super) sample: usize,
@@ -69,7 +69,8 @@ impl CatalogService {
     /// Computes the tag of a JSON document for the people whom the caller may see.
     ///
     /// # Errors
-    /// Invalid for what applying or running the tag would reject; those of reading at an index.
+    /// Invalid for what applying or running the tag would reject; PermissionDenied for SQL without
+    /// the `sql` permission; any error of resolving the snapshot.
     pub(crate) async fn preview_tag(
         &self,
         json: &str,
@@ -128,7 +129,8 @@ impl CatalogService {
     }
 }
 
-/// The document as a definition, with a name and a kind where it has none.
+/// Parses the JSON document into a tag. If it omits the name or the kind, the name is `preview` and
+/// the kind is inferred from its SQL.
 async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<TagDefinition> {
     let mut keys = read_json(json)?;
     keys.retain(|_, value| !value.is_null());
@@ -150,7 +152,7 @@ async fn read_tag(context: &Context, point: &ReadPoint, json: &str) -> Result<Ta
         let columns = columns.await?;
         let value = columns.field_with_name("value").ok();
         let kind = value.and_then(|value| inferred_tag_kind(value.data_type()));
-        // With any kind, the check of the tag says what is wrong with its columns.
+        // If no kind can be inferred, use any: the tag's check then reports the wrong columns.
         let kind = kind.unwrap_or(TagKind::Category);
         keys.insert("kind".to_owned(), kind.to_string().into());
     }
@@ -218,7 +220,8 @@ fn snapshot(point: &ReadPoint) -> SqlSnapshot {
 }
 
 impl Previewer<'_> {
-    /// Runs ad hoc SQL; with a `kind`, as that of a tag.
+    /// Runs ad hoc SQL within the caller's row scope. With a `kind`, it runs as the SQL of a tag of
+    /// that kind.
     pub(super) async fn ask(
         &self,
         sql: &str,
@@ -259,7 +262,7 @@ impl Previewer<'_> {
     }
 }
 
-/// Runs work that sorts a value per person.
+/// Runs CPU-heavy work, such as sorting one value per person, on a blocking thread.
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T> {

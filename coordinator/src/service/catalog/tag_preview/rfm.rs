@@ -18,7 +18,8 @@ use crate::{
 
 const BINS_MAX: i128 = 40;
 
-/// The kinds of R, F and M as `RfmForm::measures_sql` returns them.
+/// The value types of recency, frequency and monetary value, as `RfmForm::measures_sql` returns
+/// them.
 const KINDS: [TagKind; 3] = [
     TagKind::Int,
     TagKind::Int,
@@ -28,11 +29,12 @@ const KINDS: [TagKind; 3] = [
     },
 ];
 
-/// R, F and M over the buyers.
+/// The distribution of recency, frequency and monetary value among the buyers.
 #[derive(Debug)]
 pub(crate) struct RfmSummary {
     pub(crate) buyers: u64,
-    /// As decimal numbers; empty where there are no buyers to compute one from.
+    /// The threshold of each measure, as a decimal number; empty if there are no buyers to compute
+    /// it from.
     pub(crate) thresholds: [String; 3],
     pub(crate) histograms: [Counts; 3],
 }

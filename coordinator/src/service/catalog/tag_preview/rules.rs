@@ -16,9 +16,9 @@ use crate::{error::Result, service::read::selections};
 /// How people match the rules of a tag.
 #[derive(Debug)]
 pub(crate) struct RuleSummary {
-    /// Per rule: the people who match it.
+    /// Per rule: the number of people who match it.
     pub(crate) matched: Vec<u64>,
-    /// Per rule: those of them who match no earlier rule.
+    /// Per rule: the number of people who match it and no earlier rule, and so get its value.
     pub(crate) assigned: Vec<u64>,
     pub(crate) unmatched: u64,
     pub(crate) overlapping: u64,
@@ -57,7 +57,7 @@ impl Previewer<'_> {
 
     /// The size of each set, then the number of people who are in several.
     async fn sizes(&self, bound: &Bound) -> Result<Vec<u64>> {
-        // A tally counts within its first set, and its last one is the population.
+        // A tally counts within its first set, and treats its last set as the population.
         let mut sets = vec![Predicate::All];
         sets.extend(bound.predicates.iter().cloned());
         sets.extend([in_several(&bound.predicates), Predicate::All]);
@@ -88,7 +88,7 @@ impl Previewer<'_> {
     ) -> Result<Vec<(OneId, Value)>> {
         let mut used: Vec<usize> = (0..assigned.len()).filter(|r| assigned[*r] > 0).collect();
         used.truncate(self.sample);
-        // Small rules first, so that larger ones make up for them.
+        // Rules with few people come first, so that larger rules can fill their unused share.
         used.sort_by_key(|rule| assigned[*rule]);
         let mut people = Vec::new();
         for (done, rule) in used.iter().enumerate() {
@@ -109,7 +109,8 @@ fn complement(set: &Predicate) -> Predicate {
     Predicate::Not(Box::new(set.clone()))
 }
 
-/// An intersection or a union, which needs at least two operands.
+/// Combines `sets` with `operator` (`And` or `Or`), which needs at least two operands. A single set
+/// is returned as it is.
 fn combined(mut sets: Vec<Predicate>, operator: fn(Vec<Predicate>) -> Predicate) -> Predicate {
     match sets.len() {
         1 => sets.remove(0),
@@ -117,7 +118,8 @@ fn combined(mut sets: Vec<Predicate>, operator: fn(Vec<Predicate>) -> Predicate)
     }
 }
 
-/// The people who are in at least two of the sets. Halving keeps its size at n log n.
+/// The people who are in at least two of the n sets. Splitting them in halves keeps the predicate's
+/// size at O(n log n).
 fn in_several(sets: &[Predicate]) -> Predicate {
     if sets.len() < 2 {
         return Predicate::Nothing;

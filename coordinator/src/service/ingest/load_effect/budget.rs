@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::service::read::internal_sql::SMALL_ROWS_MAX;
 
-/// The maximum time of any figure, and that of all estimates together.
+/// The time limit for computing any one figure, and for all estimates together.
 pub(super) const EFFECT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A query over more than [`SMALL_ROWS_MAX`] rows gets about a fifth of the time that loading
@@ -12,7 +12,8 @@ pub(super) const EFFECT_TIMEOUT: Duration = Duration::from_secs(8);
 const MICROS_PER_LOADED_ROW: u64 = 2;
 const TIME_MIN: Duration = Duration::from_millis(200);
 
-/// A larger query that groups its rows runs only if it reads at most this many per loaded row.
+/// A query that groups more than [`SMALL_ROWS_MAX`] rows runs only if it reads at most this many
+/// stored rows per loaded row.
 const GROUPED_PER_LOADED_ROW: u64 = 10;
 
 /// The limits on the queries about one load.
@@ -22,7 +23,7 @@ pub(in crate::service) struct QueryBudget {
 }
 
 impl QueryBudget {
-    /// For an estimate, which the user has requested and waits for.
+    /// The largest budget. It is for an estimate, which the user has requested and waits for.
     pub(super) const FULL: Self = Self {
         loaded_rows: u64::MAX,
     };

@@ -110,7 +110,8 @@ pub(super) async fn estimate_people(
     resolved.map_err(|error| Error::wrap(ErrorKind::Internal, &error))?
 }
 
-/// The events among `figures` whose change follows from the rows of `table` alone.
+/// A [`SalesPlan`] for each business event in `figures` whose change can be computed from the rows
+/// of `table` alone.
 fn sales_plans(
     point: &ReadPoint,
     table: &TableSchema,

@@ -1,4 +1,5 @@
-//! The figures that apply to a table, and their values at a log index.
+//! Chooses the figures of a load, such as rows, people and sales, and reads their values before and
+//! after it.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -33,22 +34,24 @@ use crate::{
     },
 };
 
-/// Figures that are read concurrently. Each needs up to two permits of the insights' limit.
+/// The number of figures that are read concurrently. Each needs up to two permits of the
+/// concurrency limit for insights.
 const CONCURRENT_FIGURES: usize = 3;
 
 /// The rows whose effect is requested.
 pub(crate) enum EffectSubject {
-    /// Those of finished loads.
+    /// The rows of these finished loads.
     Loads(Vec<ProducerId>),
-    /// Unsent ones, as an Arrow IPC stream. With `replaces`, they become the table's contents.
+    /// Rows that are not loaded yet, as an Arrow IPC stream. With `replaces`, they would become the
+    /// table's whole contents.
     Rows { ipc: Bytes, replaces: bool },
 }
 
-/// One figure before and after a load. `None` is unknown.
+/// One figure, such as the number of rows, before and after a load. `None`: the value is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LoadFigure {
     pub(crate) name: &'static str,
-    /// The event of `sales` and `orders`.
+    /// For `sales` and `orders`, the business event that they belong to.
     pub(crate) event: Option<Name>,
     pub(crate) before: Option<Decimal>,
     pub(crate) after: Option<Decimal>,
@@ -73,16 +76,17 @@ struct FigureQuery {
     names: &'static [&'static str],
     event: Option<Name>,
     sql: String,
-    /// Counted from the start of the first query.
+    /// The time limit, counted from the start of the first figure's query.
     timeout: Duration,
-    /// What the load has added to each value, if the catalog shows it. One read is then enough.
+    /// What the load has added to each value, if that is known without a query. The earlier values
+    /// then need not be read.
     known_change: Option<Decimal>,
 }
 
 /// The figures that the caller may see. One that fails or is too slow is omitted.
 ///
 /// # Errors
-/// NotFound for the table or a load; Invalid rows; Unavailable without a leader.
+/// NotFound for the table or a load; Invalid for malformed rows; Unavailable without a leader.
 #[tagma_macros::boxed]
 pub(in crate::service) async fn load_effect(
     context: &Context,
@@ -166,7 +170,7 @@ async fn measure(
     Ok(figures)
 }
 
-/// Runs `queries` concurrently, and keeps their order.
+/// Runs `queries` concurrently at both snapshots, and returns their figures in order.
 #[tagma_macros::boxed]
 async fn read_figures(
     context: &Context,
@@ -219,7 +223,8 @@ impl FigureQuery {
         self.figures(&old, &new)
     }
 
-    /// Empty if there is no `point`, or the query fails or misses the deadline.
+    /// The query's values at `point`. Empty if there is no `point`, or the query fails or misses
+    /// the deadline.
     async fn values(
         &self,
         context: &Context,
@@ -246,7 +251,7 @@ impl FigureQuery {
     }
 }
 
-/// The only row of a query over people and guests; `None` if it fails.
+/// Runs a query over people and guests, and returns its only row as numbers; `None` if it fails.
 #[tagma_macros::boxed]
 pub(super) async fn numbers(
     context: &Context,
@@ -261,15 +266,15 @@ pub(super) async fn numbers(
                 .collect()
         }
         Err(error) => {
-            // The message may quote values of the rows.
+            // Log only the error's kind, because its message may quote values of the rows.
             tracing::debug!(kind = ?error.kind(), "a figure of a load cannot be read");
             None
         }
     }
 }
 
-/// The figures of finished `loads`, or of unsent rows. All describe the whole population, so a
-/// caller who may not count it gets none.
+/// The queries for the figures of finished `loads`, or of unsent rows. All describe the whole
+/// population, so a caller who may not count it gets none.
 fn queries(
     context: &Context,
     point: &ReadPoint,
@@ -313,8 +318,8 @@ fn queries(
     Ok(queries)
 }
 
-/// The people whom `loads` have created, unless people were merged or removed since they began, or
-/// created after they ended.
+/// The number of people that `loads` have created. `None` if that may not be the whole change:
+/// people were merged or removed since the loads began, or created after they ended.
 fn added_people(catalog: &Catalog, loads: &[Producer]) -> Option<Decimal> {
     let written = || {
         loads
@@ -331,7 +336,8 @@ fn added_people(catalog: &Catalog, loads: &[Producer]) -> Option<Decimal> {
     is_known.then(|| Decimal::from(created.cast_signed()))
 }
 
-/// Counting orders groups the event's lines, so a small budget gets only the sum of the lines.
+/// The query for a business event's sales and orders. Counting orders groups the event's lines, so
+/// with a small budget it reads only the sales.
 fn sales_query(
     point: &ReadPoint,
     event: &BusinessEvent,
@@ -357,7 +363,8 @@ fn sales_query(
     }
 }
 
-/// Selects the people whose newest value in a consent column does not agree.
+/// SQL that selects the people whose newest value in a consent column is neither empty nor an
+/// agreement.
 fn refusing_sql(table: &TableSchema, consent: &ConsentColumn) -> String {
     let column = quoted(&consent.column);
     let mut order = format!("{column} IS NULL");

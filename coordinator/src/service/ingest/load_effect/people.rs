@@ -17,7 +17,7 @@ use crate::{
 #[derive(Debug, Clone, Copy)]
 struct KnownIdentifier {
     hash: [u8; 16],
-    /// The number of its type, if that is `unique`.
+    /// The number of its identifier type, if that type is `unique`.
     unique_type: Option<u16>,
     /// The OneID of the person who has it now.
     person: Option<i64>,
@@ -34,7 +34,8 @@ enum Node {
 pub(super) struct PeopleEstimate {
     /// For each row: a OneID, a negative number for a new person, or `None` for no person.
     pub(super) owners: Vec<Option<i64>>,
-    /// The owner for each existing person whom the rows name.
+    /// For each existing person whom the rows name, the OneID that they would have after the
+    /// merges.
     pub(super) survivors: BTreeMap<i64, i64>,
     /// The positions of the rows that need an identifier and have no usable one.
     pub(super) rejected: BTreeSet<usize>,
@@ -43,7 +44,8 @@ pub(super) struct PeopleEstimate {
     pub(super) merges: u64,
 }
 
-/// Looks up the identifiers of `batch` at `index`, which the identity map has reached. Blocks.
+/// Estimates the people of the rows in `batch` by looking up their identifiers at `index`, which
+/// the identity map must have reached. It blocks the thread.
 ///
 /// # Errors
 /// Those of the identity map.
@@ -137,7 +139,7 @@ fn group(rows: &[Vec<KnownIdentifier>]) -> PeopleEstimate {
 struct DisjointSets {
     positions: BTreeMap<Node, usize>,
     parents: Vec<usize>,
-    /// For a root, the value that its set has of each unique type.
+    /// For each root node, its set's identifier hash for each `unique` identifier type.
     unique_values: Vec<BTreeMap<u16, [u8; 16]>>,
 }
 

@@ -85,7 +85,7 @@ pub(crate) async fn check_rows(
     if let Some(rows) = decode(table, sample.status_rows_ipc)? {
         match limited(unknown_values(context, table, &rows)).await {
             Ok(found) => verdict.unclassified = found,
-            // The message may quote values of the rows.
+            // Log only the error's kind, because its message may quote values of the rows.
             Err(error) => tracing::info!(table = %name, kind = ?error.kind(), "statuses unchecked"),
         }
     }

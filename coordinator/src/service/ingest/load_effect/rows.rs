@@ -25,12 +25,12 @@ use crate::{
 const LITERALS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 128 * 1024;
 
-/// A planned or a stored row.
+/// A row that would be loaded, or a stored row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct EffectRow {
-    /// As in [`PeopleEstimate::owners`].
+    /// The row's person: a OneID, negative for a new person, or `None` for no person.
     pub(super) owner: Option<i64>,
-    /// One per column of its [`RowLayout`].
+    /// The row's values, one per column of its [`RowLayout`].
     pub(super) values: Vec<Value>,
     is_deletion: bool,
 }
@@ -45,7 +45,7 @@ pub(super) struct RowChange {
 /// The columns of a table that an estimate reads.
 pub(super) struct RowLayout<'t> {
     pub(super) table: &'t TableSchema,
-    /// They start with the key.
+    /// The names of those columns, with the table's key columns first.
     pub(super) columns: Vec<Name>,
 }
 
@@ -147,7 +147,8 @@ impl<'t> RowLayout<'t> {
         Vec::from_iter(lists.map(|list| format!("{select} WHERE {column} IN ({list})")))
     }
 
-    /// Applies the table's key and version to `new` rows, in order, and to `stored` ones.
+    /// The rows that would be added and removed if the `new` rows were written, in order, over the
+    /// `stored` ones. The table's key and version decide which row wins.
     pub(super) fn net_change(&self, new: Vec<EffectRow>, stored: Vec<EffectRow>) -> RowChange {
         let mut change = RowChange::default();
         if self.table.kind == TableKind::Events {

@@ -1,5 +1,5 @@
-//! How rows change the sales and orders of an event. The event's own expansion runs over the rows,
-//! which are written into the query as literals.
+//! How rows change the sales and orders of a business event. The event's own SQL expansion runs
+//! over the rows, which are written into the query as literals.
 
 use std::collections::BTreeMap;
 
@@ -22,10 +22,10 @@ use super::{
 };
 use crate::service::{Context, read::point::ReadPoint};
 
-/// The branches of an event that read one table.
+/// The branches of a business event's SQL expansion that read one table.
 pub(super) struct SalesPlan(Expansion);
 
-/// What a load adds to an event's totals.
+/// What a load adds to a business event's totals.
 pub(super) struct SalesChange {
     pub(super) sales: Decimal,
     pub(super) orders: Decimal,
@@ -38,7 +38,8 @@ struct TotalsQuery {
 }
 
 impl SalesPlan {
-    /// `None` if the event joins the rows of `table` to those of another table.
+    /// The plan for the rows of `table`; `None` if their effect cannot be computed from them alone,
+    /// as when the event joins them to another table.
     pub(super) fn new(event: &BusinessEvent, scope: &dyn Scope, table: &Name) -> Option<Self> {
         let read = EventRead::new(&[OCCURRENCE, AMOUNT], Lines::Counted);
         let mut expansion = expand(event, scope, &read).ok()?;
@@ -54,7 +55,8 @@ impl SalesPlan {
         expansion
             .branches
             .retain(|branch| branch.rows.table == *table);
-        // Without a branch, only a table of refunds is known to leave the sales as they are.
+        // If no branch reads the table, its effect is known only if it holds refunds: they leave
+        // the sales unchanged.
         let mut refunds = event
             .sources
             .iter()
@@ -90,12 +92,13 @@ impl SalesPlan {
         Self::new(&flat, scope, table)
     }
 
-    /// Whether the table has only the event's refunds.
+    /// Whether the table's rows cannot change the event's sales or orders, as for a table of
+    /// refunds.
     pub(super) fn changes_nothing(&self) -> bool {
         self.0.branches.is_empty()
     }
 
-    /// The columns of `table` that its queries may read.
+    /// The columns of `table` that this plan's queries may read.
     pub(super) fn stored_columns(&self, table: &TableSchema) -> Vec<Name> {
         let sql = self.0.sql();
         let names = table.columns.iter().map(|column| &column.name);

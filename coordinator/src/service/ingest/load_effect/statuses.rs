@@ -32,7 +32,7 @@ use crate::{
     },
 };
 
-/// The number of statuses that a message names.
+/// The maximum number of statuses that a message names.
 const NAMED_MAX: usize = 10;
 
 /// The maximum number of distinct values read from a column. One with more is not a status.
@@ -41,9 +41,9 @@ const DISTINCT_MAX: usize = 1_000;
 /// The columns of a table that decide the statuses of its rows.
 #[derive(Default)]
 pub(crate) struct StatusColumns {
-    /// Those that a status is computed from.
+    /// The columns that a status is computed from.
     pub(crate) statuses: BTreeSet<Name>,
-    /// The others that decide whether a row needs a status.
+    /// The other columns that a source's `where` reads, which decide whether a row needs a status.
     pub(crate) conditions: BTreeSet<Name>,
 }
 
@@ -100,7 +100,8 @@ pub(in crate::service) fn distinct_strings(rows: &RecordBatch, column: &Name) ->
     distinct.into_iter().map(str::to_owned).collect()
 }
 
-/// An event as it will be once `rows` are written to `table`.
+/// A copy of a business event with the well-known statuses that writing `rows` to `table` would add
+/// to it.
 pub(super) fn with_inferred_statuses(
     event: &BusinessEvent,
     table: &Name,
@@ -111,8 +112,8 @@ pub(super) fn with_inferred_statuses(
     event
 }
 
-/// Names the statuses of `rows` that an event would exclude as unclassified, if there are any. It
-/// checks all events, whoever the caller is.
+/// A message that names the statuses of `rows` that a business event would exclude as unclassified,
+/// if there are any. It checks all events, including those hidden from the caller.
 #[tagma_macros::boxed]
 pub(super) async fn unclassified(
     context: &Context,
@@ -165,7 +166,7 @@ async fn statuses_of(
     rows: &RecordBatch,
 ) -> Result<BTreeSet<Option<String>>> {
     let table = point.named_table(part.table.as_str())?;
-    // Without its lines and refunds, a source reads only its own rows and lookups.
+    // Omit the source's lines and refunds, so that it reads only its own rows and lookups.
     let source = EventSource {
         filter: part.filter.clone(),
         time: part.time.clone(),

@@ -49,7 +49,8 @@ struct RowLookup<'a> {
 }
 
 impl RowLookup<'_> {
-    /// The OneID and the `columns` of each row. New people are negative, and guests NULL.
+    /// Each unsent row as its OneID followed by `columns`. The OneID is negative for a new person,
+    /// and NULL for a guest.
     async fn planned(
         &self,
         context: &Context,
@@ -80,7 +81,7 @@ impl RowLookup<'_> {
     ) -> Result<Vec<Row>> {
         let mut known = Vec::from_iter(planned);
         known.retain(|row| !matches!(row[0], Value::Int(..0)));
-        // The rows of one person are in one query, so that few are returned twice.
+        // Sorting keeps a person's rows in one query, so that few stored rows are returned twice.
         known.sort();
         let mut stored = Vec::new();
         for chunk in known.chunks(LITERALS_MAX.div_ceil(self.selecting + 1)) {
@@ -136,8 +137,9 @@ impl RowLookup<'_> {
     }
 }
 
-/// Those of the `omitted` columns in which `rows` would replace a value with null. For a caller who
-/// may not read them, those in which the table has any value, unless all keys are known to be new.
+/// The `omitted` columns in which `rows` would replace a stored value with null. If the caller may
+/// not read those columns, it returns the ones that have a value anywhere in the table, unless all
+/// keys of `rows` are known to be new.
 #[tagma_macros::boxed]
 pub(super) async fn lost_columns(
     context: &Context,
@@ -204,8 +206,9 @@ async fn has_values(context: &Context, table: &Name, columns: &[Name]) -> Result
 }
 
 /// How `rows` differ from the stored rows with their keys, also outside the caller's row scope.
-/// Only visible columns are compared, and customers only for a caller who may count them. Any other
-/// caller learns only whether the file is held, since counts would confirm guessed values.
+/// Only visible columns are compared, and the rows' people only if the caller may see statistics.
+/// Any other caller learns only whether the file is held back, since counts would confirm guessed
+/// values.
 #[tagma_macros::boxed]
 pub(super) async fn replaced_rows(
     context: &Context,
@@ -249,8 +252,8 @@ pub(super) async fn replaced_rows(
 }
 
 /// Counts the `rows` that an events table already has; 0 if the matches may be coincidence. Rows
-/// match if they have the same person, time, event name and store, and the same `key` or, without a
-/// key, the same other values.
+/// match if they have the same person, time, event name and retail store, and the same `key` or,
+/// without a key, the same other values.
 #[tagma_macros::boxed]
 pub(super) async fn repeated_rows(
     context: &Context,
@@ -268,7 +271,7 @@ pub(super) async fn repeated_rows(
             && table.time.as_ref() != Some(*name)
             && rows.column_by_name(name.as_str()).is_some()
     };
-    // A time such as `updated_at` changes with the row.
+    // With a key, ignore a time column such as `updated_at`, which changes with the row.
     let time = table.time.as_ref();
     let time = time.filter(|name| key.is_empty() || !names_a_version(name));
     let others = table.columns.iter().map(|column| &column.name);
@@ -296,8 +299,8 @@ pub(super) async fn repeated_rows(
 /// The number of `planned` rows that are among the `stored` ones, or 0 if that can be chance. With
 /// `has_time`, the second value of a row is its time.
 ///
-/// Exports that overlap share most rows of some period, whereas equal visits are a small part of
-/// the rows of their days.
+/// Two overlapping exports share most rows of some period. Rows that are equal by chance, such as
+/// two visits on one day, are a small part of their period.
 fn overlap(planned: &[Row], stored: &[Row], has_time: bool, has_key: bool) -> u64 {
     let mut copies: BTreeMap<&Row, u64> = BTreeMap::new();
     for row in stored {

@@ -43,10 +43,10 @@ const COMPARED_ROWS_MAX: u64 = 200_000;
 /// Above this number of earlier rows, values are not compared.
 const COUNTED_ROWS_MAX: u64 = 20_000_000;
 
-/// New events are compared with those of this many days before the first of them.
+/// The new rows of an events table are compared with this many days before the first of them.
 const EARLIER_DAYS: i64 = 90;
 
-/// The number of days before the new events that are searched for a second Sensors project.
+/// The number of days before the new rows that are searched for a second Sensors Analytics project.
 const PROJECT_DAYS: i64 = 7;
 
 /// A value shared by fewer people may be personal data. It is not stored in a finding, because an
@@ -55,24 +55,24 @@ const PEOPLE_MIN: u64 = 5;
 
 const DAY_US: i64 = 86_400_000_000;
 
-/// The condition that all rows satisfy.
+/// The SQL condition that all rows satisfy.
 const ALL: &str = "TRUE";
 
-/// The log entries whose rows are new to a check.
+/// The range of log entries whose rows a check treats as new.
 pub(super) struct Span {
-    /// The last entry before them.
+    /// The last entry before the span.
     pub(super) after: LogIndex,
-    /// The last of them.
+    /// The last entry of the span.
     pub(super) through: LogIndex,
-    /// The table's loads that ended in them.
+    /// The table's loads that ended in the span.
     pub(super) loads: Vec<ProducerId>,
-    /// The rows that the table has received in them; `u64::MAX` if that is unknown.
+    /// The number of rows that the table received in the span; `u64::MAX` if that is unknown.
     pub(super) rows: u64,
-    /// Whether they may also have rows of other sources.
+    /// Whether the span may also have rows from other sources than `loads`, such as streams.
     pub(super) has_streams: bool,
 }
 
-/// Some rows of an events table, with their first and last time in days or microseconds.
+/// A count of rows in an events table, with their first and last time in days or microseconds.
 struct Period {
     rows: u64,
     first: i64,
@@ -82,7 +82,7 @@ struct Period {
 /// A table before and after a [`Span`].
 pub(super) struct Comparison<'a> {
     context: &'a Context,
-    /// The end of the span.
+    /// The snapshot at the end of the span.
     point: &'a ReadPoint,
     catalog: &'a Catalog,
     table: &'a TableSchema,
@@ -90,7 +90,7 @@ pub(super) struct Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
-    /// `None` if the table does not exist at `point`.
+    /// Creates the comparison; `None` if the table does not exist at `point`.
     pub(super) fn new(
         context: &'a Context,
         point: &'a ReadPoint,
@@ -108,7 +108,8 @@ impl<'a> Comparison<'a> {
 
     /// The problems that the span has caused.
     pub(super) async fn findings(&self) -> Result<Vec<Finding>> {
-        // A merge changes a table without adding rows to it.
+        // A merge of people marks a table as changed without adding rows, so there is nothing to
+        // check.
         if self.span.rows == 0 && !self.is_replaced() {
             return Ok(Vec::new());
         }
@@ -120,7 +121,7 @@ impl<'a> Comparison<'a> {
         let loads = self.span.loads.iter();
         let loads = loads.filter_map(|id| self.catalog.producers.get(id));
         let loaded: u64 = loads.map(|load| load.rows).sum();
-        // A conversion changes which rows are in effect.
+        // Do not compare across a change of kind or key, which changes the rows in effect.
         if let Some(old) =
             old.filter(|old| old.kind == self.table.kind && old.key == self.table.key)
             && self.catalog.rows_of(&self.table.name).rows >= loaded + ROWS_MIN
@@ -200,7 +201,7 @@ impl<'a> Comparison<'a> {
                 });
             }
         }
-        // A span can end between two equal visits of one day.
+        // With only a date, two real visits on one day are equal, so this needs a timestamp.
         if found.is_empty() && span.has_streams && time.column_type == ColumnType::Timestamp {
             let rows = self.repeated_rows(span.after, span.through, true).await?;
             let new = self.arrived(span.after);
@@ -251,7 +252,7 @@ impl<'a> Comparison<'a> {
         })
     }
 
-    /// Finds events of several Sensors projects. NULL is the default project.
+    /// Finds rows from more than one Sensors Analytics project. NULL is the default project.
     async fn second_project(&self) -> Result<Option<Finding>> {
         let Some(column) = self.table.column(SENSORS_PROJECT) else {
             return Ok(None);
@@ -266,7 +267,8 @@ impl<'a> Comparison<'a> {
         Ok((projects.len() > 1).then(|| self.finding(Some(&column.name), Cause::Projects)))
     }
 
-    /// The changes of totals and spellings since the table was `old`.
+    /// The findings about totals and spellings that changed in the span. `old` is the schema before
+    /// it.
     async fn changes(&self, old: &TableSchema) -> Result<Vec<Finding>> {
         let span = self.span;
         let name = &self.table.name;
@@ -314,8 +316,8 @@ impl<'a> Comparison<'a> {
                 found.push(self.finding(amount, cause));
             }
         }
-        // Without arrival numbers, all rows are compared, and a few new ones cannot displace a
-        // frequent value.
+        // If rows have no `_seq` of their own, all rows are compared, and a few new ones cannot
+        // displace a frequent value.
         let is_minor = span.rows.saturating_mul(FREQUENT_ONE_IN) < earlier.rows;
         if span.rows < ROWS_MIN || (is_minor && !self.has_arrivals()) {
             return Ok(found);
@@ -332,8 +334,8 @@ impl<'a> Comparison<'a> {
         Ok(found)
     }
 
-    /// Finds respelled values in those `columns` whose labels allow values to be stored in a
-    /// record.
+    /// Finds values with a new spelling, in those `columns` that are neither sensitive nor
+    /// identifying, since a finding stores the values in the catalog.
     async fn respellings(
         &self,
         mut columns: Vec<Name>,
@@ -437,19 +439,20 @@ impl<'a> Comparison<'a> {
         self.catalog.erasures.last > after || undos.chain(expiry).any(|index| index > after)
     }
 
-    /// The time column, if it is an events table.
+    /// The table's time column, if it is an events table.
     fn event_time(&self) -> Option<&'a Column> {
         let table = self.table;
         let time = table.column(table.time.as_ref()?.as_str());
         time.filter(|_| table.kind == TableKind::Events)
     }
 
-    /// Whether each visible row has its own arrival number, rather than combining several rows.
+    /// Whether each visible row has its own `_seq`, rather than combining several stored rows.
     fn has_arrivals(&self) -> bool {
         matches!(self.table.kind, TableKind::Events | TableKind::Keyed)
     }
 
-    /// The condition for the rows that arrived after an entry; for all, if that is unknown.
+    /// The SQL condition for the rows that arrived after an entry; for all rows if they have no
+    /// `_seq`.
     fn arrived(&self, after: LogIndex) -> String {
         if self.has_arrivals() {
             format!("_seq >= {}", RowSeq::end_of(after).0)
@@ -458,7 +461,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    /// The condition for the events from one time to another.
+    /// The SQL condition for the rows with a time from `first` to `last`, in days or microseconds.
     fn between(&self, first: i64, last: i64) -> String {
         let Some(time) = self.event_time() else {
             return ALL.to_owned();
@@ -469,7 +472,7 @@ impl<'a> Comparison<'a> {
         format!("{time} >= CAST({first} AS {kind}) AND {time} <= CAST({last} AS {kind})")
     }
 
-    /// The condition for the events of a period and of some days before it.
+    /// The SQL condition for the rows of `period` and of the `days` before it.
     fn with_days_before(&self, period: &Period, days: i64) -> String {
         let time = self.event_time();
         let is_date = time.is_some_and(|time| time.column_type == ColumnType::Date);
@@ -477,7 +480,7 @@ impl<'a> Comparison<'a> {
         self.between(period.first.saturating_sub(length), period.last)
     }
 
-    /// The period of the events that satisfy a condition; `None` if there are none.
+    /// The period of the rows that satisfy `condition`; `None` if there are none, or no event time.
     async fn period(&self, condition: &str) -> Result<Option<Period>> {
         let Some(time) = self.event_time() else {
             return Ok(None);
@@ -534,7 +537,8 @@ impl<'a> Comparison<'a> {
         Ok(counts.collect())
     }
 
-    /// Runs SQL at an index, with guests. If the table has arrival numbers, they are in `_seq`.
+    /// Runs SQL at an index, including guests' rows. The table has `_seq` if
+    /// [`Self::has_arrivals`].
     async fn select(&self, index: LogIndex, sql: &str) -> Result<Vec<Row>> {
         let point = self.point;
         let mut snapshot = SqlSnapshot::at(self.catalog, (index, point.as_of), &point.cluster_zone);
@@ -547,7 +551,7 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The condition that a text column has a value.
+/// The SQL condition that a text column equals `value`.
 fn equals(column: &Name, value: &str) -> String {
     format!("{} = {}", quoted(column), string_literal(value))
 }

@@ -1,7 +1,7 @@
 //! The check of a table's new rows, which is the same for files, connectors and streams.
 //!
 //! It runs on the leader: when a load is reviewed, and periodically. It compares the table with an
-//! earlier snapshot, so a check that finds nothing writes nothing to the log.
+//! earlier snapshot, so a check that finds nothing writes nothing to the Raft log.
 
 mod comparison;
 mod record;

@@ -40,11 +40,12 @@ pub(crate) async fn list_problems(context: &Context, table: &str) -> Vec<TablePr
     table_problems(&point, &tables)
 }
 
-/// Accepts the problem `id` of a table, or all if it is empty. Returns the index of the change and
-/// the number of problems, which are both zero if none was open.
+/// Accepts the problem `id` of a table, or all its problems if `id` is empty. Returns the index of
+/// the change and the number of accepted problems, which are both zero if none was open.
 ///
 /// # Errors
-/// NotFound for an unknown table; PermissionDenied with a row scope; those of the log.
+/// NotFound for an unknown table; PermissionDenied with a row scope; any error of the Raft
+/// proposal.
 pub(crate) async fn settle_problems(
     context: &Context,
     table: &Name,
@@ -94,10 +95,10 @@ pub(super) fn add_findings(check: &mut TableCheck, found: Vec<Finding>) {
     }
 }
 
-/// Writes a table's record, unless it has changed since `catalog`.
+/// Writes a table's check record, unless that record has changed since `catalog`.
 ///
 /// # Errors
-/// Conflict if it has; those of the log.
+/// Conflict if the record has changed; any error of the Raft proposal.
 pub(super) async fn store(
     context: &Context,
     catalog: &Catalog,
@@ -120,10 +121,10 @@ fn keep_last<T>(items: &mut Vec<T>, count: usize) {
     items.drain(..surplus);
 }
 
-/// Deletes the records of deleted tables.
+/// Deletes the check records and the load notes of deleted tables.
 ///
 /// # Errors
-/// Those of the log.
+/// Any error of the Raft proposal.
 pub(super) async fn delete_obsolete(context: &Context, catalog: &Catalog) -> Result<()> {
     let mut changes = Vec::new();
     for (name, record) in catalog.records_under(RECORD_PREFIX) {

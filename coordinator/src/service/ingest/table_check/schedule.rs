@@ -28,7 +28,8 @@ use crate::{
 
 const MINUTE_US: i64 = 60_000_000;
 
-/// How far back a new leader checks: its own first interval, and its predecessor's last one.
+/// How far back a new leader checks. It covers its own first interval between checks, and its
+/// predecessor's last one.
 const LOOK_BACK_US: i64 = 25 * MINUTE_US;
 
 /// How far this node has checked each table.
@@ -38,7 +39,7 @@ struct CheckedTables(Mutex<BTreeMap<Name, Progress>>);
 #[derive(Clone, Copy)]
 struct Progress {
     index: LogIndex,
-    /// The rows that the table had received at the time.
+    /// The number of rows that the table had received by `index`.
     received: u64,
 }
 
@@ -47,7 +48,7 @@ fn progress(context: &Context, table: &Name) -> Option<Progress> {
     tables.0.lock().get(table).copied()
 }
 
-/// Whether a table has rows that come from outside.
+/// Whether a table is checked: it stores rows from outside Tagma, and the feature level suffices.
 fn is_checked(catalog: &Catalog, table: &TableSchema) -> bool {
     catalog.level >= NEXT_FILE_LEVEL
         && !table.is_manual()
@@ -59,7 +60,7 @@ fn is_checked(catalog: &Catalog, table: &TableSchema) -> bool {
 /// Checks the rows of finished loads, and first those that other sources wrote before them.
 ///
 /// # Errors
-/// Those of the workers and of the log. The periodic check then covers these rows.
+/// Any error of the workers or of the Raft proposal. The periodic check then covers these rows.
 #[boxed]
 pub(in crate::service) async fn check_loads(
     context: &Context,
@@ -96,7 +97,7 @@ pub(in crate::service) async fn check_loads(
 /// fails is checked again in the next pass.
 ///
 /// # Errors
-/// Those of the log.
+/// Any error of the Raft proposal that deletes obsolete records.
 #[boxed]
 pub(crate) async fn check_written_tables(context: &Context) -> Result<()> {
     let catalog = context.catalog();
@@ -143,7 +144,7 @@ fn is_load_of(producer: &Producer, table: &Name) -> bool {
     load.is_some_and(|load| load.table == *table && load.undone.is_none())
 }
 
-/// Whether a load has written in the last minute. It may still replace or delete rows.
+/// Whether a load has written to the table in the last minute. It may still replace or delete rows.
 fn is_being_loaded(catalog: &Catalog, table: &Name) -> bool {
     let recent = index_at(catalog, now_micros() - MINUTE_US);
     let mut producers = catalog.producers.values();

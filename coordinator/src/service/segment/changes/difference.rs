@@ -57,7 +57,7 @@ impl Difference {
     /// Counts the two sets of `bound`. `held` has the sets of people that they refer to.
     ///
     /// # Errors
-    /// Those of counting; Internal for another number of sets.
+    /// Any error of counting; Internal if `bound` does not have exactly two sets.
     pub(in crate::service) async fn of(
         context: &Context,
         point: &ReadPoint,

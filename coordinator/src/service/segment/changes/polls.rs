@@ -43,11 +43,12 @@ const SEGMENTS_MAX: usize = 100;
 #[derive(Debug, Clone)]
 pub(super) struct SegmentPoll {
     pub(super) moment: Moment,
-    /// Ascending.
+    /// The members, in ascending order.
     pub(super) people: Arc<Vec<OneId>>,
 }
 
-/// A segment as some callers see it. Only callers who see the same people share polls.
+/// A segment, with the clearance and row scope of its watchers. Only callers who see the same
+/// people share polls.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct WatchedSegment {
     pub(super) name: Name,
@@ -87,7 +88,7 @@ impl SegmentPolls {
     /// Acquires a permit for one more watcher.
     ///
     /// # Errors
-    /// Exhausted.
+    /// Exhausted if this coordinator has too many watchers.
     pub(super) fn place(&self) -> Result<WatchPermit> {
         let permit = self.places.clone().try_acquire_owned();
         let permit = permit.map_err(|_| {

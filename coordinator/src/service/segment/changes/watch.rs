@@ -40,9 +40,9 @@ pub(crate) struct Moment {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Moved {
     pub(crate) moment: Moment,
-    /// Ascending.
+    /// The people who have entered, in ascending order.
     pub(crate) entered: Vec<OneId>,
-    /// Ascending.
+    /// The people who have left, in ascending order.
     pub(crate) left: Vec<OneId>,
 }
 
@@ -52,7 +52,7 @@ struct Watcher {
     last: Option<Moment>,
     /// The members at the last moment, ascending.
     people: Arc<Vec<OneId>>,
-    /// Held for the duration of the watch.
+    /// The permit that counts this watcher against the limit, for the duration of the watch.
     _place: WatchPermit,
 }
 
@@ -154,12 +154,12 @@ impl SegmentService {
         let mut served = self.context().served.watch();
         sleep_until(at + PACE).await;
         let newer = served.wait_for(|served| *served > last.index);
-        // A timeout also gives a new moment, with a later `now()`.
+        // After a timeout there is still a new moment: the same index with a later `now()`.
         drop(timeout_at(at + CLOCK_PACE, newer).await);
         let index = *served.borrow();
         Ok(Moment {
             index: last.index.max(index),
-            // The clock may have been set back.
+            // Never go backwards, even if the clock was set back.
             as_of: last.as_of.max(AsOf(now_micros())),
         })
     }

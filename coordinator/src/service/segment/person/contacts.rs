@@ -21,7 +21,7 @@ use crate::{
 pub(in crate::service) struct ContactSources {
     /// Published name tags. The first one that has a value for a person is used.
     pub(super) name_tags: Vec<TagSlot>,
-    /// By priority.
+    /// The identifier types that hold phone numbers, strongest first.
     pub(in crate::service) phone_types: Vec<String>,
 }
 
@@ -29,7 +29,7 @@ pub(in crate::service) struct ContactSources {
 pub(in crate::service) struct Contact {
     pub(in crate::service) oneid: OneId,
     pub(in crate::service) name: Option<String>,
-    /// Unmasked, by the priority of their types and then newest first.
+    /// The unmasked phone numbers, by the priority of their types and then newest first.
     pub(in crate::service) phones: Vec<String>,
     /// The values of the tags that were read after the name tags.
     pub(super) values: Vec<Value>,
@@ -41,7 +41,8 @@ impl ContactSources {
         let tags = catalog.tags.values();
         let tags = tags.filter_map(|state| state.definitions.at(index));
         let mut tags = Vec::from_iter(tags.filter(|tag| tag.text == Some(UniqueText::Name)));
-        // The name in the member list comes before the nickname of a chat contact.
+        // Prefer a name from a table with a `unique` identifier, such as a member list, to others,
+        // such as a chat contact's nickname.
         let is_of_members = |source: &TagSource| {
             let table = catalog.table_at(source.table.as_str(), index);
             let mut types = table.into_iter().flat_map(|table| &table.identifiers);

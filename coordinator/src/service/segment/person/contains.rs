@@ -47,7 +47,8 @@ impl SegmentService {
             identity.disclose(&name, oneid).await?;
             return Ok((contains, oneid, point.index, point.as_of));
         }
-        // The person is not visible or the evaluation has failed. This path has the exact error.
+        // The person is not visible, or the evaluation has failed. Repeat it without the shared
+        // plan, which gives the exact error.
         let bound = point.bind(&[&written.read()?])?;
         let (oneid, result) = self.ask_person(&point, &bound, person).boxed().await?;
         let contains = result.holds.first() == Some(&true);

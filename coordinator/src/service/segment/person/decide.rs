@@ -37,7 +37,7 @@ pub(crate) const SLOTS_MAX: usize = 20;
 /// A slot, compiled for one state of the definitions.
 pub(crate) struct PreparedSlot {
     pub(crate) slot: Slot,
-    /// `None` for a draft.
+    /// The revision of the saved slot; `None` for a draft.
     pub(in crate::service) revision: Option<LogIndex>,
     /// Whether it reads something above its own sensitivity. It then returns only its default.
     pub(in crate::service) is_blocked: bool,
@@ -67,7 +67,7 @@ impl SlotCache {
 }
 
 impl PreparedSlot {
-    /// Compiles a document under a whole catalog.
+    /// Compiles a slot document. `catalog` must not be filtered for a caller.
     ///
     /// # Errors
     /// Those of [`Slot::new`].
@@ -89,7 +89,7 @@ impl PreparedSlot {
     /// The saved slots with these names.
     ///
     /// # Errors
-    /// Invalid for none or too many; NotFound, also for one above the caller's clearance.
+    /// Invalid for no names or too many; NotFound, also for a slot above the caller's clearance.
     pub(crate) async fn saved(context: &Context, names: &[String]) -> Result<Vec<Arc<Self>>> {
         check(names.len(), 1, SLOTS_MAX, "slots")?;
         context.in_touch()?;
@@ -119,9 +119,9 @@ impl PreparedSlot {
 
 /// The decisions for one person.
 pub(crate) struct Decisions {
-    /// `None`: no person in the caller's row scope has the name.
+    /// The person; `None` if no person in the caller's row scope has the identifier or OneID.
     pub(crate) oneid: Option<OneId>,
-    /// In the order of the slots.
+    /// One decision per slot, in request order.
     pub(crate) decisions: Vec<Decision>,
     pub(crate) index: LogIndex,
 }
@@ -138,7 +138,8 @@ pub(crate) async fn decide(
 ) -> Result<Decisions> {
     let name = (!person.is_empty()).then(|| PersonName::parse(person));
     let names = Vec::from_iter(name.transpose()?);
-    // The tags and the outcomes table that were applied with a slot must be readable.
+    // Wait for the slots' revisions, so that the tags and the outcomes table that were applied with
+    // them are readable.
     let served = *context.served.watch().borrow();
     let newest = slots.iter().filter_map(|one| one.revision).max();
     let read = ReadRequest {
@@ -193,7 +194,7 @@ async fn refusal(context: &Context, person: OneId) -> Result<Option<&'static str
     }
     let context = &context.unrestricted();
     let stored = catalog.refusals(purpose);
-    // The segment may be newer than the served index.
+    // Wait for the settings' revision, since the segment may be newer than the served index.
     let read = ReadRequest {
         at_least: stored.revision.filter(|_| stored.segment.is_some()),
         ..ReadRequest::default()

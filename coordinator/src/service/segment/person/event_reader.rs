@@ -35,10 +35,10 @@ use crate::{
     },
 };
 
-/// The hidden column with a row's arrival number.
+/// The hidden column that numbers rows in order of arrival.
 const SEQUENCE: &str = "_seq";
 
-/// Queries about a person who is known to be in the caller's row scope.
+/// Reads the business events of one person, who is known to be in the caller's row scope.
 pub(super) struct EventReader<'a> {
     pub(super) point: &'a ReadPoint,
     context: &'a Context,
@@ -60,7 +60,8 @@ impl<'a> EventReader<'a> {
         let mut snapshot = SqlSnapshot::at(&point.catalog, at, &point.cluster_zone);
         snapshot.workload = Workload::Serving;
         snapshot.shard = Some(self.person.shard());
-        // Each node that plans a statement first prepares every table and tag of the snapshot.
+        // Keep only the events' tables: each node that plans a statement first prepares every table
+        // and tag of the snapshot.
         let events = point.catalog.business_events_at(point.index);
         let tables = BTreeSet::from_iter(events.into_iter().flat_map(BusinessEvent::tables));
         snapshot.tables.retain(|table| tables.contains(&table.name));
@@ -70,7 +71,7 @@ impl<'a> EventReader<'a> {
         snapshot
     }
 
-    /// The events that the caller may see: purchases first, then confirmed ones, then by name.
+    /// The visible business events: purchases first, then confirmed ones, then by name.
     pub(super) fn events(&self) -> Vec<&'a BusinessEvent> {
         let mut events = self.point.catalog.business_events_at(self.point.index);
         events.sort_by_key(|event| (event.kind != EventKind::Purchase, !event.confirmed));
@@ -84,14 +85,15 @@ impl<'a> EventReader<'a> {
             .map_err(|error| invalid(&error))
     }
 
-    /// These columns of all lines, including those that do not count.
+    /// The expansion of `event` that selects `columns` of all lines, including those that do not
+    /// count.
     pub(super) fn all_lines(&self, event: &BusinessEvent, columns: &[&str]) -> Result<Expansion> {
         let scope = self.point.catalog.event_scope(self.point.index);
         expand(event, &scope, &EventRead::new(columns, Lines::All)).map_err(|error| invalid(&error))
     }
 
     /// Batches of the person's lines in a branch, in any order. A row has the `columns` of the
-    /// expansion, and then its arrival number. Dropping the stream ends the query.
+    /// expansion, and then its `_seq`. Dropping the stream ends the query.
     pub(super) async fn lines(
         &self,
         branch: &Branch,
@@ -116,7 +118,8 @@ impl<'a> EventReader<'a> {
     ) -> Result<BoxStream<'static, Result<Vec<Row>>>> {
         let mut snapshot = self.sql_snapshot();
         snapshot.declare([branch.table.clone()]);
-        // Shards read the columns of the schema in the query by name, including hidden ones.
+        // Add `_seq` to the schemas: shards read the columns that a query's schema names, even
+        // hidden ones.
         for table in snapshot.tables.iter_mut().chain(&mut snapshot.derived) {
             if table.kind.is_of_people() {
                 table.columns.push(Column {
@@ -125,12 +128,12 @@ impl<'a> EventReader<'a> {
                 });
             }
         }
-        // A `LIMIT` or a `UNION ALL` of the branches would add a sort by all columns to the plan.
+        // Query one branch at a time: a `LIMIT` or a `UNION ALL` would add a sort by all columns.
         let sql = of_person(branch.clone(), self.person).sql(columns, &[SEQUENCE]);
         let query = (sql.as_str(), self.point.zone.as_str(), None);
         let answer = snapshot.ask(self.context, query, Duration::MAX).await?;
         let batches = answer.rows.then(|batch| async move {
-            // With millions of lines, the next batch is always ready.
+            // Yield to other tasks, because with millions of lines the next batch is always ready.
             tokio::task::yield_now().await;
             let rows = rows_without_oneid(&batch.map_err(failed)?);
             rows.map_err(|error| Error::wrap(ErrorKind::Internal, &error))
@@ -155,8 +158,8 @@ impl<'a> EventReader<'a> {
     }
 }
 
-/// Also reads these columns of the branch's table as they are stored, without the conversions of
-/// the view. Returns their positions.
+/// Makes a branch also select the columns `names` of its table as they are stored, without the
+/// view's conversions. Returns their positions in `columns`.
 pub(super) fn add_stored(
     branch: &mut Branch,
     columns: &mut Vec<Column>,

@@ -35,16 +35,16 @@ pub(crate) struct LookupQuery {
     pub(crate) tags: Arc<[String]>,
     pub(crate) segments: Arc<[String]>,
     pub(crate) read: ReadRequest,
-    /// Whether the kinds of the tags are returned, and sets are written as JSON.
+    /// Whether the kinds of the tags are returned, and the values of set tags are written as JSON.
     pub(crate) is_typed: bool,
 }
 
 /// One result per requested person, with the snapshot that was read.
 pub(crate) struct LookupResults {
     pub(crate) people: Vec<PersonLookup>,
-    /// Empty unless the query is typed.
+    /// The kind of each requested tag; empty unless [`LookupQuery::is_typed`].
     pub(crate) kinds: Vec<TagKind>,
-    /// About the stale tags that were read.
+    /// Warnings about the stale tags that were read.
     pub(crate) warnings: Vec<Warning>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
@@ -94,7 +94,7 @@ impl ProfileService {
                 plan.sets.write_sets_as_json(results);
             }
         }
-        // A person who is requested twice needs a copy.
+        // Results are moved out of `found`, unless a person is requested twice and needs a copy.
         let has_repeats = found.len() < oneids.len();
         let people = resolved.into_iter().map(|resolved| {
             let results = match resolved {

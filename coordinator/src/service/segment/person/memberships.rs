@@ -25,8 +25,8 @@ const EXPRESSIONS_MAX: usize = 100;
 /// The maximum number of people in one request.
 pub(super) const PEOPLE_MAX: usize = 1_000;
 
-/// The maximum of people times segments. A cluster may have more saved segments than a request may
-/// have expressions.
+/// The maximum number of results, which is people times segments. It is a separate limit because a
+/// cluster may have more saved segments than a request may have expressions.
 pub(super) const RESULTS_MAX: usize = EXPRESSIONS_MAX * PEOPLE_MAX;
 
 /// The maximum number of people that the audit record of one request lists.
@@ -46,7 +46,7 @@ pub(crate) enum Membership {
 /// The segment memberships of several people, all at one index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Memberships {
-    /// In the order of the names.
+    /// One result per requested person, in request order.
     pub(crate) people: Vec<Membership>,
     /// The saved segments that were evaluated; empty if expressions were given.
     pub(crate) segments: Vec<Name>,
@@ -124,10 +124,11 @@ impl SegmentService {
     }
 }
 
-/// The person of a name. `None`: it is unknown. An error: why it can never identify a person.
+/// The person whom an identifier or OneID names; `None` if there is none. An error says why the
+/// value can never identify a person.
 pub(super) type ResolvedName = Result<Option<OneId>, String>;
 
-/// Resolves names, regardless of the caller's row scope.
+/// Resolves identifiers and OneIDs to people, regardless of the caller's row scope.
 pub(super) async fn resolve_names(
     context: &Context,
     names: &[PersonName],
@@ -139,7 +140,8 @@ pub(super) async fn resolve_names(
         resolved.push(match identity.any_person(name, point.index).await {
             Ok(oneid) => Ok(Some(oneid)),
             Err(error) => {
-                // Otherwise a misspelled type would look like an unknown person.
+                // Fail for an unknown identifier type, which would otherwise look like an unknown
+                // person.
                 if let PersonName::Identifier(type_name, _) = name {
                     identity.type_rule(type_name)?;
                 }

@@ -23,7 +23,8 @@ use crate::{
     service::read::order_queries::stored_form,
 };
 
-/// With more lines of one event, such as an account for all walk-in sales, they stay plain rows.
+/// The maximum number of a person's lines of one business event that are grouped. With more, as in
+/// an account for all walk-in sales, they are shown as plain rows.
 const LINES_MAX: usize = 10_000;
 
 /// The lines of a business event that share a source and a key, whether they count or not.
@@ -31,16 +32,16 @@ const LINES_MAX: usize = 10_000;
 pub(crate) struct Occurrence {
     pub(crate) event: Name,
     pub(crate) table: Name,
-    /// Its parts; empty if a part is missing.
+    /// The parts of the occurrence's key; empty if a part is missing.
     pub(crate) key: Vec<String>,
     pub(crate) is_refund: bool,
-    /// Of the earliest line, if the source has only dates.
+    /// The date of the earliest line, if the source has dates rather than timestamps.
     pub(crate) date: Option<String>,
-    /// Of the counted lines.
+    /// The sum of the counted lines' amounts.
     pub(crate) amount: Option<Decimal>,
-    /// Of the counted lines.
+    /// The sum of the counted lines' refunds.
     pub(crate) refund: Option<Decimal>,
-    /// Oldest first.
+    /// The lines, oldest first.
     pub(crate) lines: Vec<OccurrenceLine>,
 }
 
@@ -52,23 +53,25 @@ pub(crate) struct OccurrenceLine {
     pub(crate) is_counted: bool,
     pub(crate) amount: Option<Decimal>,
     pub(crate) refund: Option<Decimal>,
-    /// Names and values, without NULLs. An adjustment line has `is_adjustment`.
+    /// The line's properties as (name, value), without NULLs. An adjustment line has
+    /// `is_adjustment`.
     pub(crate) properties: Vec<(String, String)>,
 }
 
-/// All occurrences of a person, and the rows that they stand for.
+/// All occurrences of a person, and the stored rows that they replace in a timeline.
 #[derive(Default)]
 pub(super) struct Occurrences {
-    /// By the position of their earliest line.
+    /// The occurrences, by the position of their earliest line.
     pub(super) by_position: BTreeMap<RowPosition, Occurrence>,
-    /// The arrival numbers of all lines.
+    /// The `_seq` of every row that belongs to an occurrence.
     pub(super) rows: BTreeSet<i64>,
-    /// The tables in which every row is a line.
+    /// The tables in which every row belongs to an occurrence.
     pub(super) whole_tables: BTreeSet<Name>,
 }
 
 impl Occurrences {
-    /// Reads the events that have a key or an amount. A row of several belongs to the first.
+    /// Reads the person's business events that have a key or an amount. A row that several events
+    /// read belongs to the first.
     pub(super) async fn read(reader: EventReader<'_>) -> Result<Self> {
         let mut found = Self::default();
         for event in reader.events() {
@@ -106,8 +109,8 @@ impl Occurrences {
         Ok(found)
     }
 
-    /// Adds the rows that an order stands for although they are not its lines: the parent row, and
-    /// the repetitions of a total. A source without a filter is a whole table instead.
+    /// Adds the rows that belong to an order although they are not its lines: the parent row, and
+    /// rows that repeat its total. A source without a filter is covered by `whole_tables` instead.
     async fn add_order_rows(
         &mut self,
         reader: &EventReader<'_>,
@@ -136,7 +139,8 @@ impl Occurrences {
 
     /// Groups the lines of one branch, each of which is given as an occurrence of its own.
     fn add(&mut self, mut lines: Vec<(RowPosition, Occurrence)>) -> Result<()> {
-        // An adjustment line and the elements of an array have the number of their order's row.
+        // Filter before adding to `rows`: an adjustment line and the elements of an array share the
+        // `_seq` of their order's row.
         lines.retain(|(position, _)| !self.rows.contains(&position.sequence));
         let sequences = lines.iter().map(|(position, _)| position.sequence);
         self.rows.extend(sequences);
@@ -144,7 +148,7 @@ impl Occurrences {
         let mut starts = BTreeMap::new();
         for (mut position, line) in lines {
             if !line.key.is_empty() {
-                // An order can be refunded several times.
+                // An order can be refunded several times, so refunds are also grouped by time.
                 let refunded_at = position.at.filter(|_| line.is_refund);
                 position = *starts
                     .entry((line.key.clone(), refunded_at))
@@ -162,7 +166,8 @@ impl Occurrences {
     }
 }
 
-/// Stops reading once it has more than [`LINES_MAX`] lines.
+/// Reads the person's lines of a branch, each as an occurrence of its own. Stops once it has more
+/// than [`LINES_MAX`] lines.
 async fn read_lines(
     reader: &EventReader<'_>,
     event: &BusinessEvent,
@@ -226,7 +231,7 @@ async fn read_lines(
     Ok(lines)
 }
 
-/// The arrival number of a row of [`EventReader::lines`].
+/// The `_seq` of a row of [`EventReader::lines`].
 fn sequence_in(row: &[Value]) -> Result<i64> {
     match row.last() {
         Some(Value::Int(sequence)) => Ok(*sequence as i64),

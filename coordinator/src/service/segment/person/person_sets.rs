@@ -27,7 +27,7 @@ pub(super) struct PersonSetQuery {
     question: Question,
     /// For each set, its position in `question`, or why it could not be included.
     places: Vec<Result<usize, Message>>,
-    /// The slots of the tags whose values are returned.
+    /// The positions in `bound.tags` of the tags whose values are returned.
     slots: Vec<usize>,
     bound: Bound,
     /// The warnings about stale tags, found once for all requests that share the plan.
@@ -40,7 +40,8 @@ pub(crate) struct PersonResults {
     pub(crate) holds: Vec<Result<bool, Message>>,
     /// The value of each requested tag, as text.
     pub(crate) values: Vec<Option<String>>,
-    /// By tag slot, the strings of each set whose text cannot be split at `;`.
+    /// For each set tag whose text cannot be split at `;`: its position in the plan, and its
+    /// strings.
     ambiguous_sets: Vec<(usize, Vec<String>)>,
 }
 
@@ -48,7 +49,7 @@ impl PersonSetQuery {
     /// Prepares a query for `sets` and for the values of `tags`.
     ///
     /// # Errors
-    /// Those of counting, unless a single set causes them.
+    /// Any error of resolving the sets for the shards, unless a single set causes it.
     pub(super) async fn new(
         context: &Context,
         point: &ReadPoint,
@@ -68,7 +69,8 @@ impl PersonSetQuery {
             });
         }
         let mut bound = point.bind_saved(&asked)?;
-        // A serving read does not wait for the search of an event's currencies.
+        // Skip the check for mixed currencies, so that a low-latency read does not wait for its
+        // search.
         bound.rows.amounts.clear();
         let slots = point.add_slots(&mut bound, tags);
         let slots = slots.into_iter().map(|slot| slot as usize).collect();
@@ -93,7 +95,7 @@ impl PersonSetQuery {
 
     /// A warning for each stale tag that the plan reads.
     pub(super) async fn stale_tags(&self, context: &Context, point: &ReadPoint) -> Vec<Warning> {
-        // A request that names its index can share a plan with requests that do not.
+        // A request for a given index gets no warnings, though it can share this plan with others.
         if !point.is_present {
             return Vec::new();
         }
@@ -125,7 +127,7 @@ impl PersonSetQuery {
         }
     }
 
-    /// Replaces the text of each set by a JSON array.
+    /// Replaces the text of each set tag's value by a JSON array.
     pub(super) fn write_sets_as_json(&self, results: &mut PersonResults) {
         for (slot, value) in self.slots.iter().zip(&mut results.values) {
             if let Some(text) = value
@@ -159,7 +161,8 @@ impl PersonSetQuery {
         people.dedup();
         let with_values = !self.slots.is_empty();
         if with_values {
-            // The plan may have been prepared for another request.
+            // Note a reveal for each request, since the plan may have been prepared for another
+            // one.
             point.note_shown(&self.bound);
         }
         let found = context.router.people(&self.question, &people, with_values);

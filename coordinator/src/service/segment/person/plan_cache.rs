@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// The maximum length of a period, in microseconds.
+/// The maximum length of a period in which requests share plans and `now()`, in microseconds.
 const PERIOD_MICROS: i64 = 50_000;
 
 /// Maximum number of plans in a period. Further ones are not shared.
@@ -36,7 +36,7 @@ pub(super) enum PlanSubject {
     Names(Arc<[String]>, Arc<[String]>),
     /// The conditions of all profile templates.
     Templates,
-    /// The tags and segments of a template, or all of them.
+    /// The tags and segments of a profile template; `None`: all tags and segments.
     Profile(Option<Name>),
     /// The conditions and tags of the slots with these names and revisions.
     Slots(Vec<(Name, LogIndex)>),
@@ -44,7 +44,7 @@ pub(super) enum PlanSubject {
     Refusals(Name),
 }
 
-/// A plan, with what each request that uses it must note.
+/// A plan, with what each request that uses it must record for the logs and for tag usage.
 pub(super) struct PersonPlan {
     pub(super) sets: PersonSetQuery,
     /// The caller's expression as text, for the audit record and the slow-query log.
@@ -56,7 +56,7 @@ pub(super) struct PersonPlan {
 /// Everything that a plan depends on.
 #[derive(PartialEq)]
 struct PlanKey {
-    /// The last entry of the catalog, which has the definitions.
+    /// The catalog's applied index, which determines the definitions.
     applied: LogIndex,
     index: LogIndex,
     as_of: AsOf,
@@ -81,7 +81,7 @@ struct CurrentPeriod(Mutex<Option<Arc<PlanCache>>>);
 impl CurrentPeriod {
     fn at(&self, applied: LogIndex, now: AsOf) -> Arc<PlanCache> {
         let mut current = self.0.lock();
-        // The distance also ends a period if the clock is set back.
+        // Use the absolute distance, so that a period also ends if the clock is set back.
         let is_valid = |period: &&Arc<PlanCache>| {
             applied <= period.applied && (now.0 - period.start.0).abs() < PERIOD_MICROS
         };

@@ -65,9 +65,9 @@ pub(crate) struct Profile {
     /// The segments that the person is in, and those that could not be evaluated.
     pub(crate) segments: Vec<SegmentOfPerson>,
     pub(crate) template: Option<TemplateDefinition>,
-    /// What is wrong with templates.
+    /// The errors of the templates whose condition could not be evaluated.
     pub(crate) problems: Vec<Message>,
-    /// About the stale tags that were read.
+    /// Warnings about the stale tags that were read.
     pub(crate) warnings: Vec<Warning>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
@@ -82,13 +82,13 @@ pub(crate) struct TagOfPerson {
     pub(crate) name: Name,
     pub(crate) category: Option<String>,
     pub(crate) display: Display,
-    /// As text.
+    /// The value as text; `None` if the person has none.
     pub(crate) value: Option<String>,
     /// The version that was read, and its value of `now()`.
     pub(crate) version: Option<(TagVersion, AsOf)>,
 }
 
-/// A saved segment that the person is in, unless there is a problem.
+/// A saved segment that the person is in, or that could not be evaluated for them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SegmentOfPerson {
     pub(crate) name: Name,
@@ -136,7 +136,7 @@ impl ProfileService {
         };
         let shown = Shown::new(&point, fitting.template.as_ref());
         // The rows are requested first, so that workers read them while the tags are looked up.
-        // Only `answers` checks that the person exists, so only its error ends the others.
+        // Only `answers` checks that the person exists, so only its error cancels the others.
         let (rows, explained, (tags, segments, warnings)) = try_join3(
             self.rows(&point, person, &shown, rows).map(Ok),
             identity.evidence(person, point.index).map(Ok),
@@ -222,7 +222,7 @@ impl ProfileService {
     }
 }
 
-/// A tag that exists at the snapshot, still without a value.
+/// The slot and the profile entry, still without a value, of a tag that exists at the snapshot.
 pub(super) fn shown_tag(point: &ReadPoint, state: &TagState) -> Option<(TagSlot, TagOfPerson)> {
     let definition = state.definitions.at(point.index)?;
     let version = state.versions_at(point.index).next_back();
@@ -241,8 +241,8 @@ pub(super) fn shown_tag(point: &ReadPoint, state: &TagState) -> Option<(TagSlot,
     Some((slot, tag))
 }
 
-/// The template's tags, or else all tags by category, still without values. It visits each tag of
-/// the catalog once, because with hundreds of tags those lookups dominate the request.
+/// The template's tags, or else all tags by category, still without values. It looks each tag up
+/// only once, because with hundreds of tags the lookups dominate the request's time.
 fn shown_tags(
     point: &ReadPoint,
     template: Option<&TemplateDefinition>,
@@ -259,7 +259,8 @@ fn shown_tags(
 }
 
 impl Shown {
-    /// What the template names; without one all segments and tables of events.
+    /// The tables and segments that `template` names; without one, all segments and `events`
+    /// tables.
     fn new(point: &ReadPoint, template: Option<&TemplateDefinition>) -> Self {
         let (catalog, index) = (&point.catalog, point.index);
         let Some(template) = template else {
@@ -271,7 +272,7 @@ impl Shown {
                 segments: point.saved_segments(),
             };
         };
-        // Definitions of an older index may not have all of it yet.
+        // At an older index, some of the template's tables and segments may not exist yet.
         let tables = template.tables().into_iter();
         let segments = template.segments().into_iter();
         let segments = segments.filter(|name| catalog.segment_at(name.as_str(), index).is_some());

@@ -32,14 +32,14 @@ const PAGE_SIZE_DEFAULT: usize = 20;
 const PAGE_SIZE_MAX: usize = 100;
 const TAGS_MAX: usize = 20;
 
-/// One page of a search.
+/// The request for one page of a search.
 pub(crate) struct SearchQuery {
-    /// Empty: all people.
+    /// The text to search for; empty: list all people.
     pub(crate) text: String,
     /// Tags whose values are returned.
     pub(crate) with: Vec<String>,
     pub(crate) after: Option<OneId>,
-    /// 0: the default.
+    /// The number of people per page; 0: the default.
     pub(crate) page_size: usize,
     pub(crate) read: ReadRequest,
 }
@@ -49,18 +49,18 @@ pub(crate) struct ListedPerson {
     pub(crate) oneid: OneId,
     pub(crate) name: Option<String>,
     pub(crate) masked_phone: Option<String>,
-    /// The identifier type of which the text is a whole value, if any.
+    /// The identifier type, if the search text is exactly one of this person's identifiers.
     pub(crate) matched_type: Option<String>,
     /// Tags and their values as text, without nulls.
     pub(crate) values: Vec<(String, String)>,
 }
 
-/// The people of a page, and what could be searched.
+/// The people of a page, and the name tags and phone types that the search could use.
 pub(crate) struct SearchPage {
     pub(crate) people: Vec<ListedPerson>,
     /// Where the next page starts; `None` on the last one.
     pub(crate) next: Option<OneId>,
-    /// `None` if counting would need a scan of all phone numbers.
+    /// The number of matching people; `None` if counting would need a scan of all phone numbers.
     pub(crate) total: Option<u64>,
     pub(crate) name_tags: Vec<String>,
     pub(crate) phone_types: Vec<String>,
@@ -204,8 +204,8 @@ impl<'a> PageReader<'a> {
         })
     }
 
-    /// The first `limit` people of a set whose numbers end as searched. Shards are read one after
-    /// the other, so a page of a large population needs only one of them.
+    /// The first `limit` people of `set` after `after`. If `terms` has last digits, only those with
+    /// such a phone number. Shards are read in turn, so a page usually needs only one.
     async fn read(
         &self,
         set: &Predicate,

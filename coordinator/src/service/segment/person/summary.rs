@@ -40,13 +40,14 @@ pub(crate) struct PersonSummary {
     pub(crate) oneid: OneId,
     pub(crate) events: Vec<EventSummary>,
     pub(crate) concepts: Vec<(Concept, TagOfPerson)>,
-    /// The one of `events` that counts as a visit.
+    /// The name of the business event in `events` that counts as a visit, if any.
     pub(crate) visit_event: Option<Name>,
     pub(crate) index: LogIndex,
     pub(crate) as_of: AsOf,
 }
 
-/// The totals of one event over all time. Amounts are decimals, and empty if it has none.
+/// A person's totals of one business event over all time. Amounts are decimal strings, and empty if
+/// the event has none or the person's lines mix currencies.
 #[derive(Default)]
 pub(crate) struct EventSummary {
     pub(crate) event: String,
@@ -57,7 +58,7 @@ pub(crate) struct EventSummary {
     pub(crate) amount: String,
     pub(crate) refund: String,
     pub(crate) net_amount: String,
-    /// Lines with an unclassified status or without a time.
+    /// The number of lines with an unclassified status or without a time.
     pub(crate) excluded_lines: u64,
     pub(crate) mixes_currencies: bool,
     pub(crate) months: Vec<SpendGroup>,
@@ -65,7 +66,7 @@ pub(crate) struct EventSummary {
     pub(crate) favourites: Vec<SpendGroup>,
 }
 
-/// The lines of one month or category.
+/// The totals of a person's lines in one month, or with one value of the favourite property.
 pub(crate) struct SpendGroup {
     pub(crate) value: String,
     pub(crate) net_amount: String,
@@ -76,7 +77,7 @@ impl ProfileService {
     /// A person's totals for each business event that the caller may see.
     ///
     /// # Errors
-    /// NotFound for a person who is unknown or outside the row scope; those of reading at an index.
+    /// NotFound for a person who is unknown or outside the row scope; any error of the read.
     pub(crate) async fn summary(&self, person: &str, read: &ReadRequest) -> Result<PersonSummary> {
         let name = PersonName::parse(person)?;
         let context = &self.context;
@@ -93,7 +94,8 @@ impl ProfileService {
         let visit_event =
             visit_event.filter(|visit| events.iter().any(|one| one.event == visit.as_str()));
         let mut concepts = self.concept_values(&point, oneid).await?;
-        // The tag is only as new as its last run, so it could contradict the event.
+        // Omit the last-visit tag if a visit event exists: the tag is only as new as its last run,
+        // so it could contradict the event.
         concepts.retain(|(concept, _)| *concept != Concept::LastVisit || visit_event.is_none());
         Ok(PersonSummary {
             oneid,
@@ -273,7 +275,7 @@ fn line(
     }
 }
 
-/// A string that differs between the keys of one source; `None` without a key.
+/// An occurrence's key as one string, distinct for each key of a source; `None` without a key.
 fn key_text(mut parts: Vec<String>) -> Option<String> {
     if parts.len() > 1 {
         return Some(format!("{parts:?}"));

@@ -31,11 +31,11 @@ const PAGE_SIZE_MAX: u32 = 1_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TimelineQuery {
     pub(crate) person: String,
-    /// Empty: all event tables, and keyed tables with a time column.
+    /// The tables to read; empty: all `events` tables, and keyed tables with a time column.
     pub(crate) tables: Vec<String>,
-    /// Whether the lines of business events are grouped.
+    /// Whether the lines of business events are grouped into occurrences.
     pub(crate) occurrences: bool,
-    /// Whether rows outside those groups are omitted.
+    /// Whether rows that belong to no occurrence are omitted.
     pub(crate) occurrences_only: bool,
     pub(crate) page_size: Option<u32>,
     /// The cursor of the previous page.
@@ -50,7 +50,7 @@ pub(crate) struct TimelineEntry {
     pub(crate) event: Option<String>,
     pub(crate) row: RecentRow,
     pub(crate) occurrence: Option<Occurrence>,
-    /// Empty unless the row is an outcome of a campaign that has a title.
+    /// The campaign's title, if the row is a delivery outcome of a campaign; otherwise empty.
     pub(crate) campaign_title: String,
 }
 
@@ -70,7 +70,7 @@ impl ProfileService {
     ///
     /// # Errors
     /// NotFound for an unknown person or table; Invalid for a bad page size or cursor, and for a
-    /// reference table; those of reading at an index.
+    /// reference table; any error of the read.
     pub(crate) async fn timeline(&self, query: TimelineQuery) -> Result<TimelinePage> {
         let page_size = query.page_size.unwrap_or(PAGE_SIZE_DEFAULT);
         if page_size > PAGE_SIZE_MAX {
@@ -113,7 +113,7 @@ impl ProfileService {
             rows = router.recent_rows(catalog, point.index, &recent).await?;
         }
         let mut entries = row_entries(&recent.tables, rows)?;
-        // An occurrence takes the position of its earliest line.
+        // An occurrence replaces the row of its earliest line, and takes that row's position.
         entries.retain(|(position, _)| !grouped.by_position.contains_key(position));
         let older = grouped.by_position.into_iter();
         let older = older.filter(|(position, _)| before.is_none_or(|before| *position < before));
@@ -236,7 +236,7 @@ fn row_entries(
     Ok(entries)
 }
 
-/// `TIME:SEQUENCE`, with an empty time for a row that has none.
+/// The cursor for a position: `TIME:SEQUENCE`, with an empty time for a row that has none.
 fn cursor(position: RowPosition) -> String {
     let at = position.at.map(|at| at.to_string()).unwrap_or_default();
     format!("{at}:{}", position.sequence)

@@ -16,7 +16,7 @@ pub(super) const FAVOURITES_MAX: usize = 5;
 /// account that collects all walk-in sales can exceed it.
 const KEYS_MAX: usize = 10_000;
 
-/// The maximum total size of those keys and values, which can be long.
+/// The maximum total size of the occurrence keys and favourite values kept in memory.
 const KEY_BYTES_MAX: usize = 4 << 20;
 
 /// A line of the event's expansion, whether it counts or not. `None` is NULL.
@@ -51,7 +51,7 @@ pub(super) struct Totals {
     keyed: BTreeMap<(usize, String), i64>,
     /// The bytes of the strings in `favourites` and `keyed`.
     key_bytes: usize,
-    /// The lines that are occurrences of their own.
+    /// The count and time range of the lines without a key, each of which is an occurrence.
     unkeyed: OccurrenceSpan,
     /// The first currency seen, in upper case.
     currency: Option<String>,
@@ -59,7 +59,8 @@ pub(super) struct Totals {
 }
 
 impl Totals {
-    /// Months are those of `month_zone`; without one, they are not summed.
+    /// Starts empty totals. Monthly sums are kept only with a `month_zone`, which defines the
+    /// months.
     pub(super) fn new(has_amount: bool, month_zone: Option<Zone>) -> Self {
         Self {
             has_amount,
@@ -114,14 +115,14 @@ impl Totals {
         Ok(())
     }
 
-    /// `false` after too many keys: the number of occurrences and their first and last time are
-    /// then incomplete.
+    /// Whether all occurrence keys fit in memory. If not, the number of occurrences and their first
+    /// and last time are incomplete.
     pub(super) fn has_all_occurrences(&self) -> bool {
         self.keyed.len() <= KEYS_MAX && self.key_bytes <= KEY_BYTES_MAX
     }
 
-    /// `false` after too many values: the favourites are then incomplete. All totals that depend on
-    /// neither keys nor values are always exact.
+    /// Whether all values for favourites fit in memory. If not, the favourites are incomplete. The
+    /// totals that depend on neither keys nor values are always exact.
     pub(super) fn has_all_favourites(&self) -> bool {
         self.favourites.len() <= KEYS_MAX && self.key_bytes <= KEY_BYTES_MAX
     }
@@ -174,9 +175,9 @@ impl Totals {
     }
 }
 
-/// A sum has the scale of its column, or is `0` if it has no value.
+/// The sums of some counted lines. Each has the scale of its column, or is `0` without a value.
 struct Sums {
-    /// Without refund lines.
+    /// The number of lines, not counting refund lines.
     lines: u64,
     amount: Decimal,
     refund: Decimal,
@@ -250,7 +251,7 @@ mod tests {
         }
     }
 
-    /// A line without an amount paid is a refund line.
+    /// A counted line of a category. With an empty `amount`, it is a refund line.
     fn spent(category: &str, [amount, refund, net_amount]: [&str; 3]) -> Line {
         Line {
             is_refund: amount.is_empty(),
