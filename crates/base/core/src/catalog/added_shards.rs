@@ -1,7 +1,7 @@
 //! Shards that are added to a running cluster (ADR 130).
 //!
-//! An added shard starts as a copy of [`ShardId::FIRST`] without its people: from that shard's
-//! manifest, and from its sections of the journal entries since.
+//! An added shard starts as a copy of [`ShardId::FIRST`] without its people. It is built from that
+//! shard's manifest, and from that shard's sections of the later journal entries.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,22 +22,22 @@ pub struct AddShards {
 pub struct NewShard {
     /// Its number.
     pub shard: ShardId,
-    /// The highest epoch of the objects under its prefix. Its first owner gets the next one.
+    /// The highest epoch among the objects under its key prefix. Its first owner gets the next one.
     pub epoch: ShardEpoch,
     /// Its manifest; `None` if the first shard had none to copy.
     pub manifest: Option<ManifestRef>,
 }
 
-/// An entry that added shards.
+/// The record of a log entry that added shards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardAddition {
-    /// Its index.
+    /// The entry's log index.
     pub index: LogIndex,
     /// The number of people who were created before it.
     pub people_created: u64,
     /// The first shard that it added.
     pub first: ShardId,
-    /// The last one.
+    /// The last shard that it added.
     pub last: ShardId,
 }
 

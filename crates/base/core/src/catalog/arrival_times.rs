@@ -25,7 +25,7 @@ const MINUTES_MAX: usize = 30 * 24 * 60;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArrivalTimes {
     minutes: OrdMap<LogIndex, i64>,
-    /// Entries before the first of `minutes`.
+    /// The per-hour times, for the entries before the first one in `minutes`.
     hours: OrdMap<LogIndex, i64>,
 }
 
@@ -39,7 +39,7 @@ pub struct Expired {
 }
 
 impl ArrivalTimes {
-    /// Whether no time was recorded.
+    /// Whether no time has been recorded.
     pub fn is_empty(&self) -> bool {
         self.minutes.is_empty() && self.hours.is_empty()
     }
@@ -78,7 +78,7 @@ impl Catalog {
         found.map(|(_, stamp)| AsOf(*stamp))
     }
 
-    /// A `_seq` below which all rows arrived before an instant in UTC microseconds. It is as
+    /// A `_seq` below which all rows arrived before `instant_us`, in UTC microseconds. It is as
     /// precise as [`Catalog::arrival_time`].
     pub fn arrived_before(&self, instant_us: i64) -> i64 {
         let ArrivalTimes { minutes, hours } = &self.arrival_times;
@@ -103,8 +103,9 @@ impl Catalog {
         last_old.map_or(0, |index| RowSeq::end_of(index).0)
     }
 
-    /// Whether `time` was recorded by a clock that was ahead, or by the log's time, which stays
-    /// ahead after it. If `now` precedes the whole log, it is more likely that `now` is wrong.
+    /// Whether `time` is so far after `now` that a clock which was ahead must have set it, directly
+    /// or through the log's timestamps, which never go back. It is `false` if `now` precedes the
+    /// whole log, because then `now` is more likely wrong.
     pub fn is_from_wrong_clock(&self, time: i64, now: i64) -> bool {
         let ArrivalTimes { minutes, hours } = &self.arrival_times;
         let maps = [&self.stamps, minutes, hours, &self.old_stamps];
@@ -136,14 +137,14 @@ impl Catalog {
         now
     }
 
-    /// Records the time of the current entry, which has rows. Older versions record nothing.
+    /// Records the commit time of the current chain entry, from [`ROW_CHANGES_LEVEL`] on.
     pub(super) fn record_arrival(&mut self, index: LogIndex) {
         if self.level >= ROW_CHANGES_LEVEL {
             self.arrival_times.record(index, self.stamp);
         }
     }
 
-    /// Keeps the times that the catalog still has when it reaches [`ROW_CHANGES_LEVEL`].
+    /// Fills `arrival_times` from the retained commit times, on reaching [`ROW_CHANGES_LEVEL`].
     pub(super) fn start_arrival_times(&mut self) {
         self.arrival_times.hours = self.old_stamps.clone();
         for (index, stamp) in &self.stamps {

@@ -1,7 +1,7 @@
 //! Who last changed each definition, when, and whether in the console.
 //!
-//! Owns the rules of origin: an edit replaces only the revision that it is based on, and only if
-//! the console made that revision.
+//! Owns the rules for edits: an edit replaces only the revision that it is based on, and only if
+//! that revision was made in the console. Business events are exempt from the second rule.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +22,8 @@ pub const AUTHORSHIP_LEVEL: u32 = 2;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Origin {
-    /// In files, or by commands: `prune` may delete it, and the console cannot edit it.
+    /// In files, or by commands. `prune` may delete it, and the console can edit it only if it is a
+    /// business event.
     #[default]
     Repository,
     /// In the console.
@@ -44,7 +45,7 @@ impl Origin {
 pub struct Author {
     /// The origin that the definitions get.
     pub origin: Origin,
-    /// The user or token; `None` without authentication.
+    /// The name of the user or token; `None` without authentication.
     pub name: Option<String>,
 }
 
@@ -53,9 +54,9 @@ pub struct Author {
 pub struct LastChange {
     /// Who made it.
     pub author: Author,
-    /// Its entry, which is the definition's revision.
+    /// The log index of the change, which is the definition's revision.
     pub index: LogIndex,
-    /// UTC microseconds; `None` for a change that was not recorded.
+    /// The time of the change in UTC microseconds; `None` if it was not recorded.
     pub stamp: Option<i64>,
     /// Who created the definition; `None`: it was not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -102,11 +103,12 @@ impl Catalog {
         self.last_change(definition).map(|last| last.author.origin)
     }
 
-    /// Rejects edits that are not based on the current revision of a console definition.
+    /// Rejects edits that are not based on the current revision, or that change a definition from a
+    /// repository other than a business event.
     pub(super) fn check_revisions(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         for (definition, based_on) in &documents.revisions {
             let is_new = *based_on == LogIndex::ZERO;
-            // Exempt events, so that the console can classify a new status in a repository's event.
+            // Business events are exempt, so that the console can classify a new status value.
             let is_event = definition.kind == DefinitionKind::BusinessEvent;
             let (id, problem) = match self.last_change(definition) {
                 None if is_new => continue,
@@ -146,7 +148,7 @@ impl Catalog {
                 continue;
             };
             let known = self.last_changes.get(&key(&definition));
-            // Entries without an author can be older than these records, and must add none.
+            // An entry without an author may predate `last_changes`, so it must add no record.
             let author = documents.author.clone();
             let Some(author) = author.or(known.map(|_| Author::default())) else {
                 continue;
@@ -172,7 +174,7 @@ impl Catalog {
         }
     }
 
-    /// Drops the record of a definition that is deleted.
+    /// Removes a deleted definition from `last_changes`.
     pub(super) fn drop_last_change(&mut self, kind: DefinitionKind, name: &Name) {
         self.last_changes
             .remove(&key(&DefinitionRef::new(kind, name)));

@@ -28,9 +28,9 @@ pub struct NamedObject {
 /// The kind of objects that an object references.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Names {
-    /// None.
+    /// It references no other object.
     Nothing,
-    /// The runs of a shard: it is the shard's manifest.
+    /// The runs of a shard: the object is that shard's manifest.
     Runs(ShardId),
     /// The map files of an identity checkpoint.
     MapFiles(CheckpointRef),

@@ -26,46 +26,47 @@ impl Catalog {
         events.filter_map(|history| history.at(index)).collect()
     }
 
-    /// The current event of a kind. Of several, a confirmed one comes first, and then the one that
-    /// is named like the kind.
+    /// The current business event of a kind. Of several, a confirmed one is preferred, and then the
+    /// one that is named like the kind.
     pub fn event_of_kind(&self, kind: EventKind) -> Option<&BusinessEvent> {
         let events = self.business_events_at(self.applied).into_iter();
         let of_kind = events.filter(|event| event.kind == kind);
         of_kind.min_by_key(|event| (!event.confirmed, event.name.as_str() != kind.name()))
     }
 
-    /// The event whose occurrences are visits: the visit, else the consumption, else the purchase.
+    /// The business event that counts as a visit: that of kind visit, else consumption, else
+    /// purchase.
     pub fn visit_event(&self) -> Option<&BusinessEvent> {
         let mut kinds = EventKind::VISITS.into_iter();
         kinds.find_map(|kind| self.event_of_kind(kind))
     }
 
-    /// The current tag that stands for a concept.
+    /// The current tag that declares this [`Concept`].
     pub fn concept_tag(&self, concept: Concept) -> Option<&TagDefinition> {
         let names = self.tag_names_at(self.applied).into_iter();
         let mut tags = names.filter_map(|name| self.tag_at(name.as_str(), self.applied));
         tags.find(|tag| tag.concept == Some(concept))
     }
 
-    /// The version of an event at `index`: the entry that last changed it.
+    /// The version of a business event at `index`: the index of the entry that last changed it.
     pub fn business_event_version(&self, name: &str, index: LogIndex) -> Option<LogIndex> {
         let mut versions = self.business_events.get(name)?.iter();
         let (version, event) = versions.rfind(|(from, _)| *from <= index)?;
         event.map(|_| version)
     }
 
-    /// The stored metric at `index`.
+    /// The user-defined metric of this name at `index`.
     pub fn metric_at(&self, name: &str, index: LogIndex) -> Option<&Metric> {
         self.metrics.get(name)?.at(index)
     }
 
-    /// All stored metrics at `index`, by name.
+    /// All user-defined metrics at `index`, sorted by name.
     pub fn metrics_at(&self, index: LogIndex) -> Vec<&Metric> {
         let metrics = self.metrics.values();
         metrics.filter_map(|history| history.at(index)).collect()
     }
 
-    /// The event that has a view of this name at `index`.
+    /// The business event that has an SQL view of this name at `index`, and which view it is.
     pub fn event_view_at(
         &self,
         name: &str,
@@ -75,7 +76,7 @@ impl Catalog {
         Some((self.business_event_at(event, index)?, view))
     }
 
-    /// The schema of the table, or of the event's view, that has this name at `index`.
+    /// The schema of the table, or of the business event's view, with this name at `index`.
     pub fn table_or_view_at(&self, name: &str, index: LogIndex) -> Option<TableSchema> {
         match self.event_view_at(name, index) {
             Some((event, view)) => event.view_schema(view, &self.event_scope(index)).ok(),
@@ -83,7 +84,7 @@ impl Catalog {
         }
     }
 
-    /// The schemas of both views of every event at `index`.
+    /// The schemas of the line view and the occurrence view of every business event at `index`.
     pub fn event_views_at(&self, index: LogIndex) -> Vec<TableSchema> {
         let scope = self.event_scope(index);
         let views = [EventView::Lines, EventView::Occurrences];
@@ -92,7 +93,7 @@ impl Catalog {
         schemas.flatten().collect()
     }
 
-    /// The current table or business event that a query means by a name.
+    /// The current table or business event that `name` refers to in a query.
     pub fn relation(&self, name: &Name) -> DefinitionRef {
         match self.event_view_at(name.as_str(), self.applied) {
             Some((event, _)) => DefinitionRef::new(DefinitionKind::BusinessEvent, &event.name),
@@ -100,8 +101,8 @@ impl Catalog {
         }
     }
 
-    /// The events and metrics of this catalog that are removed or give different results in
-    /// `after`.
+    /// The business events and metrics that `after` removes or redefines. An event is redefined if
+    /// its sources or their tables' schemas differ, and a metric if its computation differs.
     pub(super) fn restated_in(&self, after: &Self) -> Vec<DefinitionRef> {
         let is_changed = |table: &Name| {
             let table = table.as_str();
@@ -125,7 +126,8 @@ impl Catalog {
         restated
     }
 
-    /// Rejects documents that were validated against an earlier event or metric.
+    /// Rejects documents if a business event or metric has changed since their validation at
+    /// `checked`.
     pub(super) fn refuse_events_changed_since(
         &self,
         checked: Option<LogIndex>,
@@ -143,7 +145,8 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// Rejects an event at `index` whose name conflicts with a table, or that reads a built-in one.
+    /// Rejects a business event at `index` whose name conflicts with a table, or that reads the
+    /// outcomes table or the table of a manual tag.
     pub(super) fn check_event_tables(&self, index: LogIndex) -> Result<(), Refusal> {
         // Access to these tables depends on more than the labels of their columns.
         let is_built_in = |name: &&Name| {
@@ -171,7 +174,7 @@ fn last_index<T: Clone>(history: &History<T>) -> Option<LogIndex> {
 }
 
 impl ApplyDocuments {
-    /// Whether they define or remove a business event or a metric.
+    /// Whether these documents define or remove a business event or a metric.
     pub fn has_events_or_metrics(&self) -> bool {
         let kinds = [DefinitionKind::BusinessEvent, DefinitionKind::Metric];
         let mut removed = self.removed.iter();

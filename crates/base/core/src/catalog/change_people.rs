@@ -1,4 +1,4 @@
-//! Log entries that change identities: merges, unmerges, undos and erasures.
+//! Log entries that change people or remove rows: merges, unmerges, undos, erasures and others.
 //!
 //! Like every [`super::Command`], they are replicated and stored: fields are added with a default,
 //! and never renamed or reused.
@@ -15,7 +15,7 @@ use super::{
 };
 use crate::id::{LogIndex, OneId, PeopleList, ShardId};
 
-/// An entry that moves rows between people or retracts them. It adds no source rows.
+/// An entry that changes identities, or moves or removes rows. It adds no source rows.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChangePeople {
     /// The next sequence number of the chain.
@@ -32,11 +32,11 @@ pub struct ChangePeople {
     pub decided: PeopleList,
     /// People whose rows this entry moves to their survivors. Their merges must be pending.
     pub landed: PeopleList,
-    /// People with too many rows for one entry, of which this entry moves a part. Their merges stay
-    /// pending.
+    /// People who have too many rows for one entry, and of whose rows this entry moves a part.
+    /// Their merges stay pending.
     #[serde(default)]
     pub portions: PeopleList,
-    /// The index at which the rows were read. It must not precede an earlier partial move of them.
+    /// The index at which the moved rows were read. It must not precede an earlier move of them.
     #[serde(default)]
     pub read_at: LogIndex,
     /// People whose unmerge this entry completes by moving their rows back. It must be pending.
@@ -45,10 +45,10 @@ pub struct ChangePeople {
     /// People to whom this entry moves back only some rows. Their unmerges stay pending.
     #[serde(default)]
     pub returned_in_part: PeopleList,
-    /// The operation that an operator requested; `None` if the entry only moves rows.
+    /// The operation that the entry carries out; `None` if it only moves rows.
     #[serde(default)]
     pub operation: Option<PeopleOperation>,
-    /// People created, ascending by shard.
+    /// The people that the entry creates, sorted by shard.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub created: Vec<CreatedPeople>,
 }
@@ -107,14 +107,14 @@ pub enum PeopleOperation {
         loser: OneId,
         /// The person who currently has the loser's rows.
         holder: OneId,
-        /// Rows that were first written under these OneIDs belong to the loser.
+        /// The restored person's OneIDs. Rows that were first written under them move back.
         origins: PeopleList,
     },
     /// Lifts the separation of two people, so that they may be merged again.
     Lift {
-        /// One of them.
+        /// One of the two people.
         first: OneId,
-        /// The other one.
+        /// The other person.
         second: OneId,
     },
     /// Detaches an identifier from its person.
@@ -129,13 +129,13 @@ pub enum PeopleOperation {
         /// The load.
         load: ProducerId,
     },
-    /// A table is deleted: its rows no longer count.
+    /// Starts the deletion of a table: removes its definition and hides its rows.
     DeleteTable(Box<DeleteTable>),
-    /// Identities are repaired after a table was deleted, and its rows are removed.
+    /// Finishes the deletion of a table after the identity repair, and removes its rows.
     DropTable(DropTable),
     /// A table moves to the trash.
     TrashTable(Box<DeleteTable>),
-    /// The table with this stored name leaves the trash.
+    /// Restores a table from the trash. The name is the internal one that it has there.
     RestoreTable(crate::schema::Name),
     /// The contents of a table are replaced.
     Replace(Box<Replacement>),
@@ -156,6 +156,6 @@ pub enum PeopleOperation {
     },
     /// People are erased. Their OneIDs and identifiers are in the entry's identity layer.
     Erase(Erase),
-    /// The suppression of some identifiers ends.
+    /// Ends the suppression of identifiers of erased people, so that they are accepted again.
     LiftSuppression,
 }

@@ -15,33 +15,33 @@ const FORMAT: u8 = 1;
 /// An error from decoding bytes as the expected type.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// Written by a newer version.
+    /// The format byte is unknown, so a newer version is assumed to have written the data.
     #[error(
         "format version {found} is newer than the supported version {FORMAT}: upgrade this node"
     )]
     Format {
-        /// The byte found.
+        /// The format byte that was found.
         found: u8,
     },
     /// The bytes are corrupt.
     #[error("cannot decode the {what}: the data is corrupt")]
     Damaged {
-        /// The type expected.
+        /// The name of the expected type.
         what: &'static str,
         /// The decoder's error.
         #[source]
         source: msgpack::DecodeError,
     },
-    /// No bytes at all.
+    /// The data is empty.
     #[error("cannot decode the {what}: the data is empty")]
     Empty {
-        /// The type expected.
+        /// The name of the expected type.
         what: &'static str,
     },
 }
 
 impl Error {
-    /// Incompatible for a newer format, else Corrupt.
+    /// Incompatible for an unknown format byte, and Corrupt otherwise.
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Format { .. } => ErrorKind::Incompatible,
@@ -61,7 +61,7 @@ pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 /// Decodes what [`encode`] wrote.
 ///
 /// # Errors
-/// Incompatible for a newer format, Corrupt for anything else.
+/// Incompatible for an unknown format byte, and Corrupt for anything else.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8], what: &'static str) -> Result<T, Error> {
     let (format, rest) = bytes.split_first().ok_or(Error::Empty { what })?;
     if *format != FORMAT {

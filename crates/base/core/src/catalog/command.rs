@@ -42,7 +42,7 @@ pub struct RequestId(pub String);
 /// One entry of the log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The leader's clock in UTC microseconds, never before an earlier entry's.
+    /// The leader's clock in UTC microseconds. The catalog ignores a step backwards.
     pub stamp: i64,
     /// The request ID, if the client may retry.
     #[serde(default)]
@@ -72,7 +72,8 @@ pub enum Command {
     /// Assigns shards to workers, each with a new epoch. [`Command::PlaceShards`] replaces this
     /// command, which remains so that existing logs can be read.
     AssignShards {
-        /// (shard, owner, epoch that the proposer saw). A shard whose epoch has changed is skipped.
+        /// (shard, owner, epoch that the proposer saw). Stale epochs and unknown owners are
+        /// skipped.
         owners: Vec<(ShardId, NodeId, ShardEpoch)>,
     },
     /// Sets the holders of shards. A shard whose owner changes gets a new epoch.
@@ -99,7 +100,7 @@ pub enum Command {
     },
     /// Commits rows and identifiers that are stored in a journal object.
     Batch(Box<Batch>),
-    /// Moves the rows of merged people, or applies an operator's identity change.
+    /// Moves rows between people, or applies a [`super::PeopleOperation`], such as an erasure.
     ChangePeople(Box<ChangePeople>),
     /// Applies definitions atomically.
     Apply(Box<ApplyDocuments>),
@@ -146,13 +147,13 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         expired: Option<Expired>,
     },
-    /// A file is about to be loaded.
+    /// Opens the load of a file, or finds the earlier load of the same file.
     OpenLoad(OpenLoad),
-    /// All rows of a file have been sent.
+    /// Finishes a load, after all rows of its file have been sent.
     CloseLoad {
         /// The load's producer.
         producer: ProducerId,
-        /// Its epoch.
+        /// The producer's epoch, which must be the current one.
         epoch: u64,
         /// The total number of requests sent.
         sequences: u64,
@@ -164,7 +165,7 @@ pub enum Command {
     FinishUndo {
         /// The load.
         load: ProducerId,
-        /// The number of people with too many rows to be split.
+        /// The number of people who stay unchanged because they have too many rows to split.
         kept: u64,
     },
     /// Starts re-resolving all people under the identity rules in effect at this entry.
@@ -173,16 +174,16 @@ pub enum Command {
     /// Records that all people have been re-resolved.
     #[serde(rename = "FinishReplay")]
     FinishReresolve {
-        /// Index of the entry that began it.
+        /// The index of the entry that began the re-resolution.
         begun: LogIndex,
-        /// The number of people with too many rows to be merged or split.
+        /// The number of people who stay unchanged because they have too many rows.
         kept: u64,
-        /// The number of live people.
+        /// The number of people who exist at its end.
         population: u64,
     },
-    /// A shard's new manifest.
+    /// Replaces a shard's manifest.
     CommitManifest(CommitManifest),
-    /// A new identity checkpoint.
+    /// Publishes a new identity checkpoint.
     CommitCheckpoint {
         /// The checkpoint, which replaces the current one.
         checkpoint: CheckpointRef,
@@ -194,16 +195,16 @@ pub enum Command {
         /// What `now()` means in it, UTC microseconds.
         as_of: i64,
     },
-    /// Starts a scheduled run of due tags. Each tag is fired once per scheduled time.
+    /// Starts a scheduled run of due tags. It is rejected if a tag already ran for that time.
     FireTags {
-        /// The due instant: what `now()` means in the run, UTC microseconds.
+        /// The scheduled time, which is the value of `now()` in the run, in UTC microseconds.
         as_of: i64,
         /// The tags.
         tags: Vec<DueTag>,
     },
-    /// A run's sections become readable on every shard at once, and the job is closed.
+    /// Publishes a tag run's values on all shards atomically, and closes its job.
     PublishTags(PublishTags),
-    /// A run ended without a result.
+    /// Closes a tag run that ended without a result.
     FailJob {
         /// The run's job ID.
         job: JobId,
@@ -220,7 +221,7 @@ pub enum Command {
         /// The version to bring back.
         version: TagVersion,
     },
-    /// Stored tag values or list entries are replaced by a copy without some people.
+    /// Replaces stored tag values, lists or old definitions, to remove people's data from them.
     ReplaceObjects(Box<ObjectReplacement>),
     /// Raises the floor, so that older indexes are no longer readable.
     AdvanceFloor {
@@ -229,11 +230,11 @@ pub enum Command {
     },
     /// Keeps an index readable.
     Pin {
-        /// A readable index.
+        /// The index to pin, which must be between the floor and the applied index.
         index: LogIndex,
         /// A human-readable name of the requester.
         owner: String,
-        /// UTC microseconds.
+        /// When the pin expires, in UTC microseconds.
         expires_at: i64,
     },
     /// A no-op. Once it is applied, the outcomes of all earlier entries are known.
@@ -252,7 +253,7 @@ pub enum Command {
     ExtendBackup {
         /// The backup's ID.
         backup: LogIndex,
-        /// As in [`Command::OpenBackup`].
+        /// The new end of the lease, in UTC microseconds.
         expires_at: i64,
     },
     /// Closes a backup that has ended or was abandoned.
@@ -282,12 +283,12 @@ pub enum Command {
     DropRuns {
         /// The new manifest.
         commit: CommitManifest,
-        /// The first entry that loses rows. It is then treated as a skipped one.
+        /// The first journal entry that loses rows. It is recorded as a skipped entry.
         entry: LogIndex,
     },
     /// Records that the rows of a skipped entry were reloaded, or that their loss is accepted.
     SettleSkipped {
-        /// The entry.
+        /// The index of the skipped journal entry.
         entry: LogIndex,
     },
     /// Raises the log's feature level to one that every coordinator supports.
@@ -297,13 +298,13 @@ pub enum Command {
     },
     /// Changes users or tokens.
     ChangeAccounts(AccountChange),
-    /// Declares the cluster's size, or admits a StatefulSet's pod as a new member.
+    /// Changes the declared size, adds shards, or admits a StatefulSet's pod as a member.
     Scale(ScalingChange),
-    /// Changes records, all or none.
+    /// Changes records of the catalog's key-value section, all or none.
     ChangeRecords(Vec<RecordChange>),
     /// Fences earlier writes to the table of delivery outcomes, and returns the last position.
     OpenOutcomesWriter,
-    /// Changes the cluster's time zone, while no table exists.
+    /// Changes the cluster's time zone. Only an empty outcomes table may exist.
     SetTimezone {
         /// IANA name, validated by the proposer: the list of zones differs between versions.
         zone: String,
@@ -326,7 +327,7 @@ pub struct CreateCluster {
     pub key_fingerprint: String,
     /// IANA name of the default time zone.
     pub zone: String,
-    /// Whether the operator named the zone.
+    /// Whether the operator chose `zone`, as opposed to it being a default.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_zone_chosen: bool,
 }
@@ -342,17 +343,17 @@ pub struct Batch {
     pub nonce: [u8; 16],
     /// The location of each shard's rows, sorted by shard. Shards without rows are omitted.
     pub sections: Vec<(ShardId, SectionRef)>,
-    /// The location of the identity layer; `None` if no identifier is new.
+    /// The location of the identity layer; `None` if the identity map does not change.
     pub identity: Option<SectionRef>,
     /// The people created, sorted by shard.
     pub created: Vec<CreatedPeople>,
     /// People whom the batch merges away, and whose rows have not moved yet.
     #[serde(default)]
     pub decided: PeopleList,
-    /// How often each identity rule fired in it.
+    /// How often each identity rule fired in the batch.
     #[serde(default)]
     pub rules: RuleCounts,
-    /// The requests in the batch, in the order in which their rows count.
+    /// The requests in the batch, in the order in which their rows are numbered.
     pub requests: Vec<BatchRequest>,
     /// The rows added to each table, sorted by table name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -367,10 +368,10 @@ pub struct Batch {
     /// The requests that replay dead letters, in ascending order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<LetterReplay>,
-    /// Whether its sections delete or outrank rows.
+    /// Whether the batch deletes rows, or supersedes rows that have the same table-wide key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub changes_rows: bool,
-    /// The position of each request with dropped rows of erased people, and their number.
+    /// For each request whose rows of erased people were dropped: its position, and how many.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub suppressed: Vec<(u32, u64)>,
     /// The requests whose rows are copies of child rows, ascending.
@@ -388,20 +389,20 @@ pub struct LetterReplay {
     pub request: u32,
     /// The load or stream that originally sent the rows; `None` if unknown.
     pub of: Option<ProducerId>,
-    /// Bytes of the rows.
+    /// The size of the replayed rows in bytes.
     pub bytes: u64,
 }
 
-/// The rows that a batch adds to a table, excluding copies.
+/// The rows that a batch adds to a table, excluding copies of child rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableRows {
     /// The table.
     pub table: Name,
-    /// Rows.
+    /// The number of rows.
     pub rows: u64,
     /// The size in bytes of the requests that contained them.
     pub bytes: u64,
-    /// Whether one of them deletes a key or a person's attributes.
+    /// Whether one of the rows deletes a key or a person's attributes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_deletions: bool,
 }
@@ -409,7 +410,7 @@ pub struct TableRows {
 /// How often each identity rule fired.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RuleCounts {
-    /// People merged away.
+    /// People who were merged into another person.
     pub merged: u64,
     /// Identifiers dropped because the person would have too many values of their type.
     pub limit: u64,
@@ -419,7 +420,7 @@ pub struct RuleCounts {
     pub guard: u64,
     /// Identifiers dropped because they link more people than their type allows.
     pub quarantined: u64,
-    /// Records that would have merged two people who must stay separate.
+    /// Source rows that would have merged two people who must stay separate.
     pub barred: u64,
 }
 
@@ -435,7 +436,7 @@ impl RuleCounts {
     }
 }
 
-/// A dense range of new people.
+/// People who are created in one shard, with consecutive ordinals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreatedPeople {
     /// Their shard.
@@ -455,11 +456,11 @@ pub struct BatchRequest {
     pub producer: ProducerId,
     /// The producer's epoch.
     pub epoch: u64,
-    /// The producer's next sequence.
+    /// The request's sequence number, which must be the producer's next one.
     pub sequence: u64,
-    /// Rows that went into tables.
+    /// The number of its rows that were stored in tables.
     pub rows: u64,
-    /// Rows that went to the dead letters.
+    /// The number of its rows that became dead letters.
     pub rejected: u64,
     /// The number of people that it created.
     pub created: u64,
@@ -500,8 +501,8 @@ pub struct ApplyDocuments {
     /// [`Catalog::defined`]: super::Catalog::defined
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned: Option<LogIndex>,
-    /// The index at which the names in the documents were resolved. The entry is rejected if a tag
-    /// has been deleted since. `None` skips the check.
+    /// The index at which the documents were validated. The entry is rejected if a tag or table was
+    /// deleted since, or a business event, metric or the policy changed. `None` skips the check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked: Option<LogIndex>,
     /// Whether existing identifier types stay unchanged, even if `identifiers` redefines them.
@@ -511,13 +512,13 @@ pub struct ApplyDocuments {
     pub tables: Vec<TableSchema>,
     /// Tags.
     pub tags: Vec<TagDefinition>,
-    /// Other tags whose derived SQL changes with these events and tables. They keep their author,
-    /// and are not reported as changes, because the caller may not see them all.
+    /// Other tags whose derived SQL changes with these business events and tables. They keep their
+    /// author, and are not reported as changes, because the caller may not see them all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rederived_tags: Vec<TagDefinition>,
     /// Saved segments.
     pub segments: Vec<SegmentDefinition>,
-    /// Templates of profiles.
+    /// Profile templates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub templates: Vec<TemplateDefinition>,
     /// Definitions that the same entry removes. The proposer checked at `planned` that no remaining
@@ -545,18 +546,18 @@ pub struct ApplyDocuments {
     /// The revision that each edit is based on; zero for a definition that must not exist yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub revisions: Vec<(DefinitionRef, LogIndex)>,
-    /// Changes of the records that hold channels and campaigns.
+    /// Changes of records, such as those of channels, campaigns, connectors and the policy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub records: Vec<RecordChange>,
     /// An approved rollback of a tag to a version, which is committed with its change request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<(Name, TagVersion)>,
-    /// The cutoffs of expired rows that move with this entry. The sequencer sets them, and purges
-    /// the hidden rows of the tables that are already listed.
+    /// The new expiry cutoff of each table whose cutoff moves. The sequencer sets them. If the
+    /// proposer lists a table, its expired rows are purged without a grace period.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cutoffs: Vec<(Name, crate::row_changes::RowCutoff)>,
-    /// The journal object with those cutoffs, and the outranked rows of tables whose key scope
-    /// changes. The sequencer sets it.
+    /// The journal object that gives the shards `cutoffs`, and the superseded rows of tables whose
+    /// key scope changes. The sequencer sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub row_changes: Option<super::JournalRef>,
 }
@@ -568,11 +569,11 @@ pub struct OpenLoad {
     pub table: Name,
     /// Hex digest of the column mapping.
     pub mapping: String,
-    /// Hex digest of the bytes.
+    /// Hex digest of the file's content, after decompression.
     pub content: String,
     /// The file's name, for display.
     pub file: String,
-    /// The file's size.
+    /// The file's size in bytes, before decompression.
     pub bytes: u64,
 }
 
@@ -585,6 +586,6 @@ pub struct CommitManifest {
     pub epoch: ShardEpoch,
     /// Key of the manifest that this one replaces.
     pub base: Option<String>,
-    /// The new one.
+    /// The new manifest.
     pub manifest: ManifestRef,
 }

@@ -24,7 +24,7 @@ use crate::{
 pub struct Creator {
     /// The name in the audit log, such as `ann`, `token:crm` or `oidc:ann`.
     pub actor: String,
-    /// For a local user, the time of its creation, which a later user of that name does not share.
+    /// For a local user, the creation time, which distinguishes it from a later user of that name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_created_at: Option<i64>,
     /// For a standalone token, its row scope. A rotated token has the same name and scope.
@@ -44,7 +44,7 @@ impl Creator {
     }
 }
 
-/// Whether the definition that had a name at `index` has been deleted since.
+/// Whether the definition was deleted after `index`, even if its name is in use again.
 fn is_deleted_after<T: Clone>(history: &History<T>, index: LogIndex) -> bool {
     let mut changes = history.iter();
     changes.any(|(at, value)| at > index && value.is_none())
@@ -77,8 +77,8 @@ impl Catalog {
         last.creator
     }
 
-    /// A segment or list, which need not exist, and the current segments that read it, directly or
-    /// indirectly. A frozen list no longer reads anything.
+    /// The segment or list `changed`, which need not exist, and the current segments that read it,
+    /// directly or indirectly. A list that was frozen from a segment is not a reader.
     pub fn affected_by(&self, changed: &DataObject) -> BTreeSet<DataObject> {
         let mut readers: BTreeMap<DataObject, Vec<DataObject>> = BTreeMap::new();
         for segment in self.segments.values().filter_map(History::current) {

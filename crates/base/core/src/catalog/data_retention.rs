@@ -22,19 +22,19 @@ use crate::{
 /// The key of the record with the [`RetentionSettings`].
 pub const RETENTION_KEY: &str = "privacy/retention";
 
-/// How long data other than the rows of declared tables is kept. `None` means for ever.
+/// How long data other than the rows of declared tables is kept. A limit of `None` means for ever.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RetentionSettings {
     /// The expiry of anonymous people.
     pub anonymous: Option<AnonymousExpiry>,
-    /// Finished deliveries and campaigns, with their ledgers.
+    /// The maximum age of finished deliveries and campaigns, with their ledgers.
     pub deliveries: Option<MaxAge>,
-    /// Closed staff tasks.
+    /// The maximum age of closed staff tasks.
     pub tasks: Option<MaxAge>,
-    /// The rows of the outcomes table.
+    /// The maximum age of the rows of the outcomes table.
     pub outcomes: Option<MaxAge>,
-    /// The length of the grace period in microseconds. `None`: a day.
+    /// How long expired rows and deleted tables can be restored, in microseconds. `None`: a day.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_us: Option<i64>,
 }
@@ -44,7 +44,7 @@ pub struct RetentionSettings {
 pub struct AnonymousExpiry {
     /// A person is anonymous if all of their identifiers are of these types.
     pub identifier_types: Vec<Name>,
-    /// The time since the arrival of their last row.
+    /// How long after the arrival of their last row an anonymous person is erased.
     pub max_age: MaxAge,
 }
 
@@ -55,7 +55,7 @@ impl RetentionSettings {
         read.unwrap_or_default()
     }
 
-    /// The body of their record.
+    /// The settings as the JSON body of their record.
     pub fn to_body(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
     }
@@ -75,14 +75,14 @@ impl Catalog {
         table.max_age
     }
 
-    /// The last entry that expired rows of a current table; 0 if there is none.
+    /// The index of the last entry that moved a table's expiry cutoff; 0 if there is none.
     pub fn last_expiry(&self) -> LogIndex {
         let indexes = self.row_cutoffs.values().map(|cutoff| cutoff.index);
         indexes.max().unwrap_or_default()
     }
 
-    /// The new cutoffs of the tables for which one is due once `defined` are applied.
-    /// The hidden rows of the `purged` tables become final.
+    /// The new expiry cutoffs that are due at `now_us`, once the tables `defined` are applied. The
+    /// expired rows of the `purged` tables lose their grace period.
     pub fn due_cutoffs(
         &self,
         defined: &[TableSchema],
@@ -129,7 +129,7 @@ impl Catalog {
             cutoff.index = index;
             self.row_cutoffs.insert(table.clone(), cutoff);
         }
-        // A child's statistics depend on its parent's cutoff.
+        // This needs all new cutoffs, because a child table's statistics depend on its parent's.
         for (table, _) in &documents.cutoffs {
             self.clear_expired_load_values(table);
         }
@@ -151,8 +151,8 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// Rejects the undo of a complete load that is older than its table's limit. Shards no longer
-    /// know which of the identity links of expired rows were made by it alone.
+    /// Rejects the undo of a finished load that is older than its table's maximum age. For expired
+    /// rows, shards no longer know which identity links only that load made.
     pub(super) fn check_not_expired(&self, number: u64, load: &LoadInfo) -> Result<(), Refusal> {
         let first = load.rows_at.as_ref().and_then(|rows| rows.front());
         let both = first.zip(self.row_cutoffs.get(&load.table).map(RowCutoff::removable));

@@ -16,17 +16,17 @@ pub struct PurgeProgress {
     pub bytes_rewritten: u64,
 }
 
-/// The entry that hides people at every index.
+/// The erasure of some people, which hides them at every log index.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erase {
-    /// Number of people, without their aliases.
+    /// The number of erased people, not counting their aliases.
     pub people: u64,
     /// The losers of the pending merges that end without moving any rows.
     pub ended_merges: PeopleList,
-    /// Below this index, some of their data was stored under other people. The floor is raised to
-    /// it, and older pins end.
+    /// Below this index, some of the erased data was stored under other people. The floor is raised
+    /// to it, and older pins end.
     pub floor: LogIndex,
-    /// Whether anonymous people expire. Otherwise the erasure was requested.
+    /// Whether this is the expiry of anonymous people, as opposed to a requested erasure.
     pub is_expiry: bool,
 }
 
@@ -34,14 +34,14 @@ pub struct Erase {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Erasures {
-    /// The last erasure; 0: none.
+    /// The index of the last erasure; 0 if there is none.
     pub last: LogIndex,
     /// The bytes of all erasures up to this index have been removed.
     pub purged_through: LogIndex,
     /// Number of people ever erased or expired, without their aliases.
     pub people: u64,
-    /// The entries that erased on request or lifted a suppression, ascending. Those that have left
-    /// the journal are dropped when the next one is added.
+    /// The indexes of the entries that erased on request or lifted a suppression, ascending. Those
+    /// that were truncated from the journal are dropped when the next one is added.
     pub journal_entries: Vector<LogIndex>,
     /// The commit time of each unpurged erasure, UTC microseconds. If there are many, the last
     /// item stands for several: it has the index of the newest and the time of the oldest.
@@ -66,8 +66,8 @@ impl Erasures {
         self.unpurged.get_min().map(|(_, stamp)| *stamp)
     }
 
-    /// The index from which the rows of a merge that was cut at `cut` are apart again. A repair
-    /// moves them in the same entry, and an unmerge in a later one.
+    /// The index from which two people's rows are separate again, after their merge was undone at
+    /// `cut`. An identity repair moves the rows in that same entry, and an unmerge in a later one.
     pub fn rows_separated_at(&self, cut: LogIndex) -> LogIndex {
         self.unmerges.get(&cut).copied().unwrap_or(cut)
     }

@@ -1,4 +1,4 @@
-//! The grace period: how long hidden rows and deleted tables can be restored (ADR 139).
+//! The grace period: how long expired rows and deleted tables can be restored (ADR 139).
 //!
 //! It is counted in *running time*, which the leader measures with its monotonic clock. That time
 //! stops with the cluster, and a wrong wall clock does not change it.
@@ -23,7 +23,7 @@ const TICK_MAX_US: i64 = 5 * 60 * MICROS_PER_SECOND;
 pub struct GracePeriod {
     /// Its length. 0: data is removed immediately.
     pub length_us: i64,
-    /// The running time. It only advances while something is in its grace period.
+    /// The running time: a clock that advances only while some data is in its grace period.
     pub running_us: i64,
 }
 
@@ -33,8 +33,8 @@ impl GracePeriod {
         (self.length_us / 24).clamp(MICROS_PER_SECOND, TICK_MAX_US)
     }
 
-    /// The running time that is left for data that was hidden at the running time `since_us`. It
-    /// includes one tick, most of which may have passed before the data was hidden.
+    /// How much of the grace period is left for data that was hidden at the running time
+    /// `since_us`. One tick is added, because `since_us` may lag by almost that much.
     pub fn left_us(self, since_us: i64) -> i64 {
         if self.length_us == 0 {
             return 0;
@@ -42,7 +42,7 @@ impl GracePeriod {
         (since_us + self.length_us + self.tick_us() - self.running_us).max(0)
     }
 
-    /// The change that adds to the running time.
+    /// The record change that advances the running time by `elapsed_us`.
     pub fn advanced_by(self, elapsed_us: i64) -> RecordChange {
         let body = (self.running_us + elapsed_us).to_string();
         RecordChange::put(RUNNING_TIME_KEY, Expected::Any, body)

@@ -47,7 +47,7 @@ impl<T: Clone> History<T> {
         }
     }
 
-    /// The values that were superseded at or before `floor`, each with its first index.
+    /// The values that were superseded at or before `floor`, each with the index where it began.
     pub fn unreadable(&self, floor: LogIndex) -> impl Iterator<Item = (LogIndex, &T)> {
         let pairs = self.iter().zip(self.iter().skip(1));
         let ended = pairs.take_while(move |(_, (next, _))| *next <= floor);

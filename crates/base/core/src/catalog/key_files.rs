@@ -14,8 +14,8 @@ pub const KEY_FILES_LEVEL: u32 = 7;
 /// The prefix of the key files in the store, and of each table's record that lists them.
 pub const KEYS_PREFIX: &str = "keys/";
 
-/// The record that changes with every record under [`KEYS_PREFIX`]. An object's key contains the
-/// revision that its publication expects, so an abandoned upload is recognizable.
+/// The key of a record that changes whenever one under [`KEYS_PREFIX`] does. A key file's object
+/// key has the revision that its publication expects, so an abandoned upload is recognizable.
 pub const KEYS_REVISION_KEY: &str = "key-files";
 
 /// Describes a checkpoint of a table's key map. It is the body of the table's record.
@@ -25,15 +25,16 @@ pub struct KeyHeader {
     pub seed: u64,
     /// The number of distinct keys.
     pub keys: u64,
-    /// It includes the rows of exactly the entries up to this one.
+    /// The checkpoint includes the rows of exactly the log entries up to this index.
     pub index: LogIndex,
-    /// The index at which its map was built from the shards. It keeps keys that were removed later.
+    /// The index at which the key map was built from the shards. Keys removed later stay in it.
     pub scanned: LogIndex,
-    /// The time of that index, UTC microseconds.
+    /// The time of `scanned`, in UTC microseconds.
     pub scanned_us: i64,
-    /// The number of files in each generation, newest first.
+    /// The number of key files in each generation, newest first.
     pub generations: Vec<usize>,
-    /// The index through which its entries' origins and times are current. `None`: they have none.
+    /// For a parent table, the index through which the origin (first OneID) and the time stored
+    /// with each key are current. `None`: they are not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub places: Option<LogIndex>,
 }
@@ -76,12 +77,12 @@ impl Catalog {
         }))
     }
 
-    /// The revision of [`KEYS_REVISION_KEY`].
+    /// The revision of the record [`KEYS_REVISION_KEY`]; `None` if it does not exist.
     pub fn keys_revision(&self) -> Option<LogIndex> {
         Some(self.records.get(KEYS_REVISION_KEY)?.revision)
     }
 
-    /// Whether a table's current key map is that at `index` plus the rows with a later `_seq`.
+    /// Whether a table's current key map can be built from that at `index`, by adding later rows.
     pub fn keys_continue_from(&self, table: &Name, index: LogIndex) -> bool {
         let Some(history) = self.tables.get(table) else {
             return false;
@@ -94,7 +95,8 @@ impl Catalog {
             && self.reranked.get(table).is_none_or(|last| *last <= index)
     }
 
-    /// Records the tables in which an accepted command added or removed rows with earlier `_seq`.
+    /// Records in `reranked` the tables whose key files an accepted command outdates, because it
+    /// adds or removes rows with an old `_seq`.
     pub(super) fn record_reranked(&mut self, index: LogIndex, command: &Command) {
         if self.level < KEY_FILES_LEVEL {
             return;
@@ -111,7 +113,7 @@ impl Catalog {
                 }
                 _ => return,
             },
-            // Lower levels record nothing.
+            // Lower feature levels record nothing, so treat every table as outdated.
             Command::RaiseLevel { .. } => self.tables.keys().cloned().collect(),
             _ => return,
         };

@@ -22,7 +22,7 @@ struct Taker<'a> {
     capacity: u32,
     /// The number of shards that it will hold.
     held: usize,
-    /// That number by generation.
+    /// The number of shards that it will hold, by the index of the entry that added them.
     generations: BTreeMap<LogIndex, usize>,
     /// The number of shards that it will own.
     owned: usize,
@@ -101,7 +101,8 @@ impl<'a> Layout<'a> {
     }
 
     /// The best additional holder of a shard among the zones that `zone` accepts. It prefers a zone
-    /// without the shard, then a worker that already has it open, then the least loaded worker.
+    /// without the shard, then a worker that already has it open, then the worker least loaded with
+    /// shards of that generation, and then with shards overall.
     fn next_holder(&self, shard: ShardId, zone: impl Fn(&str) -> bool) -> Option<NodeId> {
         let holders = self.holders(shard);
         let zones = self.zones(holders);

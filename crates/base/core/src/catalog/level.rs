@@ -22,31 +22,33 @@ use crate::{
 /// The newest level that this version knows.
 pub const FEATURE_LEVEL: u32 = 9;
 
-/// The level from which the defaults and meanings that differ from those of version 0.5.0 apply,
-/// and what they need may be stored. Workers must support it too.
+/// The level from which the defaults and semantics that changed after version 0.5.0 apply, and the
+/// state that they need may be stored. Workers must support it too.
 pub const SAFE_DEFAULTS_LEVEL: u32 = 9;
 
-/// The level from which tables may have a parent or guests, and events may have lines or totals.
-/// Workers must support it too.
+/// The level from which tables may have a parent or guests, and business events may have order
+/// lines or totals. Workers must support it too.
 pub const RELATED_TABLES_LEVEL: u32 = 8;
 
-/// The level from which the record of consent is stored.
+/// The level from which the history of people's consent is stored.
 pub const CONSENT_LEVEL: u32 = 8;
 
-/// The level from which a table may declare its next file, and its problems are stored.
+/// The level from which a table may declare `next_file`, and problems with its files are stored.
 pub const NEXT_FILE_LEVEL: u32 = 8;
 
-/// The level from which a tag can have a concept, and an event be a consumption, visit or booking.
+/// The level from which a tag can have a `concept`, and a business event can be of kind
+/// consumption, visit or booking.
 pub const CONCEPTS_LEVEL: u32 = 8;
 
-/// The level of slots, the permission `decide` and the role `decider`.
+/// The level from which slots, the permission `decide` and the role `decider` may be used.
 pub const SLOTS_LEVEL: u32 = 8;
 
 /// The level from which business events and metrics may be defined. Workers must support it too,
 /// because an older one would ignore parts of the plans that read them.
 pub const BUSINESS_EVENTS_LEVEL: u32 = 7;
 
-/// The level from which the log is archived, refusals are mirrored, and revocations cascade.
+/// The level from which the Raft log is archived, the state that a restore must not roll back is
+/// mirrored, and revoking a token also revokes the tokens that it created.
 pub const RECOVERY_LEVEL: u32 = 7;
 
 /// The level from which a deletion of attributes is limited to the account that it names. Workers
@@ -56,23 +58,23 @@ pub const ACCOUNT_DELETION_LEVEL: u32 = 7;
 /// The level from which shards may be added.
 pub const ADDED_SHARDS_LEVEL: u32 = 7;
 
-/// The level from which a shard may continue without a lost run.
+/// The level from which a shard may continue without a run file that is lost.
 pub const REPAIR_LEVEL: u32 = 7;
 
 /// The level from which keys may be table-wide, rows may be deleted or replaced, and tables may be
 /// converted. Workers must support it too.
 pub const ROW_CHANGES_LEVEL: u32 = 6;
 
-/// The level from which objects record their creator, secrets may be stored, and deliveries and
-/// campaigns may store state that version 0.2.0 does not know.
+/// The level from which definitions and lists record their creator, secrets may be stored, and
+/// deliveries and campaigns may store state that version 0.2.0 does not know.
 pub const GUARDS_LEVEL: u32 = 6;
 
 /// The level from which dashboards, saved event analyses, value labels and tags that refresh after
 /// a load may be stored, and the time zone may be changed.
 pub const ANALYSIS_LEVEL: u32 = 6;
 
-/// The level from which people may be erased, purposes refused, and data may expire. Workers must
-/// support it too.
+/// The level from which people may be erased or may refuse a purpose, and data may expire. Workers
+/// must support it too.
 pub const PRIVACY_LEVEL: u32 = 6;
 
 /// The level from which campaigns may branch, start on events and have versions, and messages may
@@ -103,8 +105,8 @@ pub const COMPRESSED_JOURNAL_LEVEL: u32 = 4;
 /// read that change of the identity map.
 pub const UNBIND_LEVEL: u32 = 1;
 
-/// Whether a log at `level` comes from an earlier release. A new cluster starts at 0, and may pause
-/// below [`WORKER_FORMATS_LEVEL`] until its workers have reported. No release has those two levels.
+/// Whether a log at `level` comes from an earlier release. Two lower levels are those of a new
+/// cluster instead: 0, and the level below [`WORKER_FORMATS_LEVEL`], where it waits for workers.
 pub fn is_level_of_earlier_release(level: u32) -> bool {
     (1..FEATURE_LEVEL).contains(&level) && level != WORKER_FORMATS_LEVEL - 1
 }
@@ -191,7 +193,8 @@ impl Command {
 }
 
 impl AccountChange {
-    /// The level from which it may be proposed: older versions cannot decode newer permissions.
+    /// The feature level from which it may be proposed: older versions cannot decode newer fields,
+    /// roles or permissions.
     pub fn level(&self) -> u32 {
         if matches!(self, Self::CreateUser { user, .. } if !user.wecom_user_id.is_empty())
             || matches!(self, Self::UpdateUser(update) if update.wecom_user_id.is_some())
@@ -274,7 +277,8 @@ impl ApplyDocuments {
         others.fold(self.definitions_level(), u32::max)
     }
 
-    /// The level of everything but records and identifier types. The highest is tested first.
+    /// The feature level that everything but records and identifier types needs. Higher levels are
+    /// tested first.
     fn definitions_level(&self) -> u32 {
         if self.needs_related_tables_level() {
             return RELATED_TABLES_LEVEL;

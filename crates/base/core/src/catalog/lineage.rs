@@ -2,7 +2,7 @@
 //!
 //! Owns the rule that a definition inherits the label of everything that it reads. Old snapshots
 //! and tag versions stay readable, so every retained definition counts, not only the current one.
-//! In the other direction, a column gets the level of a tag that copies it.
+//! In the other direction, a column gets the sensitivity of a confidential tag that copies it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ use crate::{
     sql_summary::SqlSummaries,
 };
 
-/// Something that has a label. The views of business events count as tables.
+/// Something that has a confidentiality label. The views of business events count as tables.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DataObject {
@@ -49,7 +49,7 @@ pub enum DataObject {
 pub struct Lineage {
     inputs: BTreeMap<DataObject, BTreeSet<DataObject>>,
     labels: BTreeMap<DataObject, Label>,
-    /// The tags that have or had a display name, by its lower-case form.
+    /// For each lower-cased display name, the tags that have or had it.
     displayed: BTreeMap<String, BTreeSet<Name>>,
     /// The dependencies of the current definitions only.
     current: Readers,
@@ -92,15 +92,17 @@ fn deleted_label(catalog: &Catalog, name: &Name, tag: &TagState) -> Label {
 }
 
 impl Catalog {
-    /// The last entry that published a model's inputs, which changes lineage without a definition.
+    /// The last entry that published the input columns of a predicted tag's model. It changes
+    /// lineage although no definition changes.
     pub fn last_model_inputs(&self) -> LogIndex {
         let newest = self.tags.values().filter_map(|tag| tag.versions.back());
         let models = newest.filter(|version| !version.model_inputs.is_empty());
         models.map(|one| one.index).max().unwrap_or_default()
     }
 
-    /// The columns that get the declared level of `tag`, if it is confidential: the one that it
-    /// copies, and that of its unparsed values. A structural column would hide its whole table.
+    /// The columns that get the sensitivity of `tag`, if that is above `internal`: the column that
+    /// it copies, and the column with that one's unparsed values. Structural columns, such as the
+    /// key, are exempt, because hiding one would hide its whole table.
     pub fn columns_raised_by(&self, tag: &TagDefinition) -> Vec<DataObject> {
         let applies = self.level >= SAFE_DEFAULTS_LEVEL && tag.sensitivity > Sensitivity::Internal;
         let Some(source) = tag.source.as_ref().filter(|_| applies) else {
@@ -119,7 +121,8 @@ impl Catalog {
         raised
     }
 
-    /// A table whose columns also have the levels that tags give them.
+    /// A copy of `table` in which each column is at least as sensitive as
+    /// [`Self::columns_raised_by`] requires for the current tags.
     pub fn with_raised_levels(&self, table: &TableSchema) -> TableSchema {
         let mut levels = BTreeMap::from_iter(table.sensitivity.iter().cloned());
         let tags = self.tags.values();
@@ -139,7 +142,7 @@ impl Catalog {
     }
 }
 
-/// The tables and columns that a version's model selected as inputs. No definition lists them.
+/// The tables and columns that a tag version's model selected as inputs. No definition lists them.
 fn read_by_model(version: &Published) -> impl Iterator<Item = DataObject> + '_ {
     version.model_inputs.iter().flat_map(|input| {
         let column = DataObject::Column(input.table.clone(), input.column.clone());
@@ -227,17 +230,18 @@ impl Lineage {
         self
     }
 
-    /// What SQL refers to. Without [`Self::with_summaries`], all SQL is unknown.
+    /// The tables, columns and tags that each SQL text refers to. Without [`Self::with_summaries`],
+    /// no SQL has a summary.
     pub fn summaries(&self) -> &SqlSummaries {
         &self.summaries
     }
 
-    /// The current definitions that read this one directly.
+    /// The current definitions that read the definition `of` directly.
     pub fn readers(&self, of: &DefinitionRef) -> impl Iterator<Item = &DefinitionRef> {
         self.current.direct.get(of).into_iter().flatten()
     }
 
-    /// What a current definition reads directly, lists excepted.
+    /// The definitions that the current definition `of` reads directly. Static lists are omitted.
     pub fn direct_inputs(&self, of: &DefinitionRef) -> impl Iterator<Item = &DefinitionRef> {
         self.current.inputs.get(of).into_iter().flatten()
     }
@@ -264,7 +268,7 @@ impl Lineage {
         self.read_by_all([expr])
     }
 
-    /// The objects that a caller with this limit may not see.
+    /// The objects whose label exceeds `limit`, which a caller with that limit may not see.
     pub fn above(&self, limit: Label) -> BTreeSet<DataObject> {
         let labels = self.labels.iter();
         let above = labels.filter(|(_, label)| !label.is_within(limit));
@@ -313,7 +317,8 @@ impl Lineage {
         labels.fold(Label::LOWEST, Label::join)
     }
 
-    /// Raises the labels of objects, and of everything that reads them. Returns whether any rose.
+    /// Raises the labels of objects, and of everything that reads them. Returns whether any
+    /// changed.
     pub fn raise(&mut self, labels: Vec<(DataObject, Label)>) -> bool {
         let mut has_risen = false;
         for (object, label) in labels {
@@ -377,7 +382,7 @@ impl Lineage {
         }
     }
 
-    /// Makes a child at least as confidential as what it repeats of its parent.
+    /// Makes a child table and its columns at least as confidential as the parent's data in them.
     fn add_parent(&mut self, child: &TableSchema, parent: &TableSchema) {
         let Some(link) = &child.parent else {
             return;

@@ -1,7 +1,7 @@
-//! Live tags in the catalog: which versions a request names, and when the leader must run one.
+//! Live tags in the catalog: which tag versions a query reads, and when the leader must run a tag.
 //!
-//! A tick of a live tag's clock is the entry that publishes a version of it, so its `now()` at any
-//! index is recorded in the log.
+//! A live tag's clock advances only by an entry that publishes a version of the tag, so its `now()`
+//! at any index is recorded in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,21 +16,21 @@ use crate::{
     segment::{Expr, references},
 };
 
-/// What the values of a live version depend on.
+/// What the values of a live tag's version depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveDependencies {
-    /// The tags that it reads directly, with the kinds that they had in its run.
+    /// The tags that it reads directly, with the kinds that they had when it was computed.
     pub tags: BTreeMap<Name, TagKind>,
     /// The tables that it reads directly.
     pub tables: BTreeSet<Name>,
-    /// Set if it reads the clock.
+    /// Its clock; `None` if the tag does not depend on the current time.
     pub clock: Option<LiveClock>,
 }
 
-/// The clock of a live version.
+/// The clock of a live tag's version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveClock {
-    /// Its `now()`.
+    /// The value of `now()` in that version.
     pub now: AsOf,
     /// When the leader runs the tag again.
     pub next_tick: AsOf,
@@ -54,7 +54,7 @@ impl Catalog {
         }
     }
 
-    /// The versions that `version` reads at `index`, directly or through live versions. `None` if
+    /// The tag versions that `version` reads at `index`, directly or through live tags. `None` if
     /// it cannot be updated: an input is deleted or has another kind, or the inputs form a cycle.
     fn live_inputs(&self, version: &Published, index: LogIndex) -> Option<Inputs> {
         let mut inputs = Inputs::new();
@@ -126,8 +126,8 @@ impl Catalog {
         due
     }
 
-    /// `tags` and the live tags that read them, directly or not, which would be due after their
-    /// run. Tags for which `is_excluded` holds are not added, nor are those that are running.
+    /// `tags` and the live tags that read them, directly or not, and so would be due after their
+    /// run. Readers that are excluded, running, about to run or rolled back are not added.
     pub fn with_live_readers(
         &self,
         mut tags: BTreeSet<Name>,
@@ -175,7 +175,7 @@ impl Catalog {
         }
         let clock = version.live.as_ref().and_then(|live| live.clock);
         if self.is_kept_rollback(version) {
-            // A rollback has its original run's clock, so it expires at the end of the day.
+            // A rollback has its original run's clock, so if it has one, it expires at midnight.
             let zone = self.zone_at(self.applied);
             let rolled_back = self.commit_time(version.index);
             let end = rolled_back.and_then(|at| tag.next_midnight(at, zone).ok());
@@ -213,7 +213,7 @@ impl Catalog {
         (last > since && meaning(since) != meaning(last)).then_some(last)
     }
 
-    /// As [`Self::event_redefined_after`], for what a metric computes.
+    /// As [`Self::event_redefined_after`], for a change of a metric's computation.
     pub fn metric_redefined_after(&self, name: &Name, since: LogIndex) -> Option<LogIndex> {
         let history = self.metrics.get(name)?;
         let meaning = |index| history.at(index).map(|metric| &metric.definition);
@@ -221,8 +221,8 @@ impl Catalog {
         (last > since && meaning(since) != meaning(last)).then_some(last)
     }
 
-    /// Whether an event or metric that `expr` reads was redefined after `since`. Metrics can read
-    /// each other, so an expression with any metric depends on all of them.
+    /// Whether a business event or metric that `expr` reads was redefined after `since`. Metrics
+    /// can read each other, so an expression with any metric depends on all of them.
     fn reads_redefined_event(&self, expr: &Expr, since: LogIndex) -> bool {
         let mut tables = expr.tables().into_iter();
         let mut metrics = self.metrics.keys();
@@ -231,7 +231,8 @@ impl Catalog {
                 && metrics.any(|name| self.metric_redefined_after(name, since).is_some()))
     }
 
-    /// Whether a saved segment, an event or the type of a column that a version reads has changed.
+    /// Whether a saved segment, business event, metric or column type that a live tag's version
+    /// reads has changed since its run.
     fn reads_redefined(&self, version: &Published) -> bool {
         let (then, now) = (version.source_index, self.applied);
         let conditions = self.all_conditions(&version.definition, then);

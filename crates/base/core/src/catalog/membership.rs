@@ -85,7 +85,8 @@ impl Membership {
         (!gone.is_empty()).then_some(MemberStep::Forget(gone))
     }
 
-    /// The current voters that are not removed, plus the future voters that have caught up.
+    /// The current voters that are not removed, plus the coordinators that are meant to vote and
+    /// are reachable and caught up.
     fn wanted_voters(&self, coordinators: &OrdMap<u64, Coordinator>) -> BTreeSet<u64> {
         let gains_vote = |node: u64| {
             let known = coordinators.get(&node);

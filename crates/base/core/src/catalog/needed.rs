@@ -31,12 +31,12 @@ use crate::{
 pub struct Needed<'a> {
     catalog: &'a Catalog,
     term: Term,
-    /// Objects of the journal, of lists and of records.
+    /// The keys of the objects that the journal, static lists and records reference.
     named: BTreeSet<&'a str>,
-    /// Objects that a record or a list has dropped. Another record may still name them.
+    /// The keys of objects that a record or a list has dropped. Another may still reference them.
     dropped: BTreeSet<&'a str>,
-    /// Jobs that stored the values of a kept version. By number: the packs and the manifests of
-    /// one run have differently padded prefixes.
+    /// The jobs whose objects a retained tag version or an open run uses. They are compared by
+    /// number, because a run's packs and manifests pad the number in their keys differently.
     runs: BTreeSet<u64>,
 }
 
@@ -68,7 +68,8 @@ impl<'a> Needed<'a> {
         let mut parts = key.split('/');
         match (parts.next(), parts.next()) {
             (Some("journal"), Some(term)) => {
-                // The log accepts each chain number once, so no later entry can name the object.
+                // The log accepts each chain number once, so no later entry can reference the
+                // object.
                 let chain = parts
                     .next()
                     .and_then(|name| number(name.split_once('-')?.0));
@@ -117,7 +118,7 @@ impl<'a> Needed<'a> {
     }
 }
 
-/// The first two parts of a key.
+/// The first two `/`-separated parts of an object key.
 fn folder(key: &str) -> &str {
     let end = key.match_indices('/').nth(1);
     end.map_or(key, |(at, _)| &key[..at])

@@ -1,7 +1,7 @@
 //! Predicts what segments will contain after the next run of the tags that a change affects.
 //!
-//! The new values of rule tags and column tags can be written as expressions, so they are known
-//! before the run. Those of other SQL tags are not.
+//! The new values of rule tags, and of tags that copy a column, can usually be written as
+//! expressions, so they are known before the run. Those of other tags are not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,9 +28,9 @@ pub struct NextRun {
 /// The tags that must run before a segment reflects its new definition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Awaited {
-    /// Those whose new values can be predicted.
+    /// The tags whose new values can be predicted.
     pub known: BTreeSet<Name>,
-    /// Those whose new values are known only after the run.
+    /// The tags whose new values are known only after the run.
     pub unknown: BTreeSet<Name>,
 }
 
@@ -79,7 +79,7 @@ impl NextRun {
 
     /// An unused segment name for a rule. It appears in errors about segments that grow too large.
     fn free_name(&self, after: &Catalog, (tag, number): (&Name, usize)) -> Option<Name> {
-        // A name has up to 128 bytes.
+        // Shorten the tag's name, because a name may have at most 128 bytes.
         let tag: String = tag.as_str().chars().take(25).collect();
         let names = (0_u32..).map(|more| match more {
             0 => Name::new(&format!("{tag}_rule_{number}")),
@@ -139,7 +139,8 @@ pub struct AfterRun<'a> {
 }
 
 impl AfterRun<'_> {
-    /// Substitutes the predicted values, except for `reader`: a rule sees its own tag's old value.
+    /// Substitutes the predicted tag values in `segment`, except those of the tag `reader`: a rule
+    /// sees the old value of its own tag.
     fn after_run(&self, segment: SavedSegment, reader: Option<&Name>) -> SavedSegment {
         let stands = |written: &Name| {
             let tag = self.scope.tag(written.as_str())?;
@@ -210,8 +211,8 @@ impl Scope for AfterRun<'_> {
     }
 }
 
-/// Whether the rules of `tag` read it indirectly, through segments or other `tags`. A run then
-/// reads its last version, so the result depends on the order of the runs.
+/// Whether the rules of `tag` read `tag` itself indirectly, through segments or other `tags`. A run
+/// then reads its last version, so the result depends on the order of the runs.
 fn reads_itself(after: &Catalog, (tags, tag): (&BTreeSet<Name>, &TagDefinition)) -> bool {
     let mut seen = BTreeSet::new();
     let own = tag.rules.iter().map(|rule| (&rule.expr, true));
@@ -237,7 +238,8 @@ fn reads_itself(after: &Catalog, (tags, tag): (&BTreeSet<Name>, &TagDefinition))
     false
 }
 
-/// An expression for the values of a column tag; `None` if a run would convert the column's type.
+/// An expression for the values of a tag that copies a column; `None` if the column is unknown, or
+/// if a run would convert its type.
 fn value_of(after: &Catalog, tag: &TagDefinition, source: &TagSource) -> Option<Scalar> {
     let table = after.table_at(source.table.as_str(), after.applied)?;
     let column = table.column(source.column.as_str())?;
@@ -285,7 +287,7 @@ fn greatest(source: &TagSource, argument: Scalar) -> Scalar {
     }))
 }
 
-/// 1 for TRUE, 0 for FALSE.
+/// An expression that is 1 if `value` is TRUE, 0 if it is FALSE, and otherwise NULL.
 fn as_number(value: Scalar) -> Scalar {
     let number = |number| Scalar::Literal(Literal::Int(number));
     let not = Scalar::Not(Box::new(value.clone()));

@@ -9,16 +9,16 @@ use crate::id::LogIndex;
 pub struct ObjectRef {
     /// Its key.
     pub key: String,
-    /// Its size.
+    /// Its size in bytes.
     pub bytes: u64,
 }
 
 /// A checksummed part of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SectionRef {
-    /// First byte.
+    /// The offset of its first byte in the object.
     pub offset: u64,
-    /// Bytes.
+    /// Its length in bytes.
     pub length: u64,
     /// CRC-32C of the bytes.
     pub crc32c: u32,
@@ -29,7 +29,7 @@ pub struct SectionRef {
 pub struct ManifestRef {
     /// The manifest object.
     pub object: ObjectRef,
-    /// Everything up to here is in the manifest.
+    /// The manifest includes all log entries up to this index.
     pub flushed: LogIndex,
 }
 
@@ -38,7 +38,7 @@ pub struct ManifestRef {
 pub struct CheckpointRef {
     /// The object that lists the map files.
     pub object: ObjectRef,
-    /// Everything up to here is in the files.
+    /// The map files include all log entries up to this index.
     pub index: LogIndex,
     /// The key prefixes of earlier checkpoints whose map files this one reuses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -28,21 +28,21 @@ pub enum Outcome {
     Producer {
         /// Its ID.
         id: ProducerId,
-        /// Its epoch; older ones are fenced.
+        /// Its new epoch. Writes from older epochs are rejected.
         epoch: u64,
-        /// The last committed sequence; 0 if there is none.
+        /// The sequence number of its last committed request; 0 if there is none.
         last_sequence: u64,
-        /// The last source position committed up to that sequence; empty if there is none.
+        /// The last source position that it has committed; empty if there is none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         position: String,
     },
     /// The state of a load that was opened or closed.
     Load(LoadState),
-    /// A run is open at the entry's index.
+    /// A tag run was opened. Its ID is the entry's index.
     Job(JobId),
-    /// The versions that became readable.
+    /// The tag versions that became readable.
     Published(Vec<(Name, TagVersion)>),
-    /// A pin's number.
+    /// The ID of the new pin.
     Pinned(u64),
     /// The people affected by an operator's identity change.
     People(PeopleChanged),
@@ -71,7 +71,8 @@ pub struct Refusal {
     pub kind: ErrorKind,
     /// A human-readable explanation.
     pub message: String,
-    /// The message for translation. Only the proposing process needs it, so it is never encoded.
+    /// The message's ID and arguments, for translation. Only the proposer needs them, so they are
+    /// never encoded.
     #[serde(skip)]
     pub diagnostic: Option<Box<Diagnostic>>,
 }
@@ -87,7 +88,7 @@ impl Refusal {
         }
     }
 
-    /// Adds the message for translation.
+    /// Adds the message's ID and arguments, for translation.
     #[must_use]
     pub fn with_diagnostic(mut self, diagnostic: Diagnostic) -> Self {
         self.diagnostic = Some(Box::new(diagnostic));
@@ -119,11 +120,11 @@ pub struct LoadState {
     pub first_index: LogIndex,
     /// Index of the last batch with rows of the file; 0: none yet.
     pub last_index: LogIndex,
-    /// Rows in tables so far.
+    /// The number of rows stored in tables so far.
     pub rows: u64,
-    /// Dead letters so far.
+    /// The number of dead letters so far.
     pub rejected: u64,
-    /// People created so far.
+    /// The number of people created so far.
     pub created: u64,
     /// Rows of erased people that were dropped so far.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -151,7 +152,7 @@ pub struct Change {
 pub enum ChangeKind {
     /// It is new.
     Added,
-    /// It replaces another one.
+    /// It replaces a different definition of the same name.
     Changed,
     /// It is as before.
     Unchanged,
@@ -165,7 +166,7 @@ impl Outcome {
         matches!(self, Self::Refused(_))
     }
 
-    /// The rejection of deleting a definition that `readers` read.
+    /// An outcome that rejects the deletion of a definition because `readers` read it.
     pub(crate) fn in_use(kind: &str, name: &Name, readers: &[String]) -> Self {
         let message = format!("{kind} `{name}` is used by {}", readers.join(", "));
         let refusal = Refusal::new(ErrorKind::Conflict, message);

@@ -20,7 +20,7 @@ use crate::id::{LogIndex, NodeId, ShardId};
 pub struct Seen {
     /// Workers with a recent heartbeat.
     pub live: BTreeSet<NodeId>,
-    /// Those of them that are about to stop.
+    /// The live workers that are about to stop.
     pub leaving: BTreeSet<NodeId>,
     /// Live holders that have caught up with their shard, and so can serve and own it.
     pub ready: BTreeSet<(ShardId, NodeId)>,
@@ -42,7 +42,7 @@ type Holders = BTreeMap<ShardId, Vec<NodeId>>;
 /// What a layout depends on.
 #[derive(Debug, PartialEq, Eq)]
 struct LayoutInputs {
-    /// The number of shards, and the last entry that placed one.
+    /// The number of shards, and the index of the last entry that changed a placement.
     placed: (usize, LogIndex),
     workers: OrdMap<NodeId, Worker>,
     holders_wanted: usize,

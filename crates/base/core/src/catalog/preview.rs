@@ -17,17 +17,18 @@ use crate::{
     segment::references,
 };
 
-/// The catalog after documents, and how it differs.
+/// The catalog as it would be after applying some documents, and how it differs from the current
+/// one.
 #[derive(Debug, Clone)]
 pub struct Preview {
     /// One change per document, in their order, followed by the removals.
     pub changes: Vec<PlannedChange>,
-    /// The segments whose members could change, sorted by name. A segment is listed if it is
-    /// removed, or if its own definition or that of a segment, table or tag that it reads changes.
+    /// The segments whose members could change, sorted by name: those that are added or removed,
+    /// and those whose own definition changes, or a definition that they read, directly or not.
     pub segments: Vec<Name>,
     /// The predicted values of the tags that would change in their next run.
     pub next_run: NextRun,
-    /// The catalog as it would be, one entry later. Versions of tags are the same.
+    /// The catalog as it would be, one entry later. No tag has run again in it.
     pub after: Catalog,
 }
 
@@ -36,7 +37,7 @@ pub struct Preview {
 pub struct PlannedChange {
     /// What happens to it.
     pub change: Change,
-    /// The document keys that differ, if the definition already exists.
+    /// The document keys that differ; empty unless the definition is changed.
     pub keys: Vec<KeyChange>,
     /// The definitions that read it, directly or indirectly, once all documents are applied. They
     /// are sorted by kind and name.
@@ -67,7 +68,7 @@ impl Catalog {
             planned: None,
             ..documents.clone()
         };
-        // This may be a caller's view, to which hidden tags must not be added.
+        // `self` may be a catalog filtered for one caller, which must not gain hidden tags.
         documents
             .rederived_tags
             .retain(|tag| self.tags.contains_key(&tag.name));
@@ -119,7 +120,7 @@ impl Catalog {
             "business_event" => current(self.business_events.get(name)).map(Definition::said),
             "metric" => current(self.metrics.get(name)).map(Definition::said),
             "view" => self.views.get(name).map(Definition::said),
-            // The catalog does not interpret their records.
+            // These documents are stored as records, which the catalog does not interpret.
             "channel" | "campaign" | "policy" | "connector" | "message" | "export" | "slot" => None,
             _ => current(self.segments.get(name)).map(Definition::said),
         };
@@ -130,9 +131,9 @@ impl Catalog {
         said
     }
 
-    /// The tags whose next run gives different values under `after`: those with a changed
-    /// definition, and those that read such tags, converted tables, changed events or metrics, or
-    /// `segments`.
+    /// The tags whose next run may give different values under `after`: those with a changed
+    /// computation, and those that read such tags, converted tables, changed business events or
+    /// metrics, or `segments`.
     fn moved_tags(
         &self,
         after: &Self,
@@ -160,7 +161,8 @@ impl Catalog {
         named(moved, DefinitionKind::Tag).collect()
     }
 
-    /// The segments whose definition differs in `after`, or that exist in only one of the catalogs.
+    /// The segments that exist in only one of the catalogs, or that differ in `after`: in their
+    /// expression, their time zone, or a table or segment that they read.
     fn redefined(&self, after: &Self) -> BTreeSet<Name> {
         let names = after.segments.keys();
         names
@@ -198,7 +200,7 @@ fn readers_of(change: &Change, readers: &Readers) -> Vec<DefinitionRef> {
     found.into_iter().collect()
 }
 
-/// Whether two definitions of a tag give the same values.
+/// Whether two definitions of a tag compute its values in the same way.
 fn is_computed_alike(one: &TagDefinition, other: &TagDefinition) -> bool {
     one.executed_sql() == other.executed_sql()
         && one.source == other.source

@@ -10,28 +10,29 @@ use super::{
 };
 use crate::{Message, id::LogIndex, message};
 
-/// The key of the record.
+/// The key of the record that holds the [`Provenance`].
 pub const PROVENANCE_KEY: &str = "recovery/provenance";
 
-/// The body of the record. It is empty for a cluster that started without data.
+/// Where a cluster's state comes from. It is empty for a cluster that started without data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Provenance {
     /// After a recovery, the [`Catalog::sender_id`] of the replaced cluster.
     pub sender: Option<String>,
-    /// For each earlier cluster, the index up to which its refusals are included.
+    /// By the ID of an earlier cluster, the index up to which its refusals are included here.
+    /// Refusals are what a restore must not roll back, such as opt-outs and revoked access.
     pub refusals: BTreeMap<String, LogIndex>,
-    /// Whether refusals may be missing, so that nothing is sent until an admin accepts the risk.
+    /// Whether opt-outs may be missing, so that nothing is sent until an admin accepts the risk.
     pub lacks_refusals: bool,
     /// The time of the restored backup, UTC microseconds. Older sends and campaigns could repeat
     /// messages, and are not resumed until an admin accepts the risk.
     pub backed_up_at: Option<i64>,
-    /// Whether the cluster is a copy, which reaches nothing outside until an admin promotes it.
+    /// Whether the cluster is a copy, which contacts no outside service until an admin promotes it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_copy: bool,
 }
 
-/// Why a copy rejects an action that reaches outside the cluster.
+/// The error with which a copy of a cluster rejects an action that contacts an outside service.
 pub fn copy_held() -> Message {
     message!(
         "copy_held",
@@ -47,7 +48,7 @@ impl Provenance {
         self.backed_up_at = None;
     }
 
-    /// The change that stores it.
+    /// The record change that stores this provenance.
     pub fn to_change(&self) -> RecordChange {
         let body = serde_json::to_string(self).expect("names and numbers serialize");
         RecordChange::put(PROVENANCE_KEY, Expected::Any, body)
@@ -62,7 +63,8 @@ impl Catalog {
         body.unwrap_or_default()
     }
 
-    /// The ID of an unbroken history of sent messages. A recovery keeps it, and a restore does not.
+    /// Identifies a complete history of sent messages. It is the cluster's ID, except that a
+    /// recovery inherits that of the cluster that it replaces. The restore of a backup does not.
     pub fn sender_id(&self) -> String {
         let inherited = self.provenance().sender;
         inherited.unwrap_or_else(|| self.cluster_id().to_owned())

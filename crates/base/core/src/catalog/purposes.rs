@@ -28,7 +28,7 @@ pub enum Purpose {
 /// The people who refuse one purpose.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StoredRefusals {
-    /// The entry that last changed them; `None`: nothing was ever stored.
+    /// The entry that last changed their record; `None`: nothing was ever stored.
     pub revision: Option<LogIndex>,
     /// The identifiers and OneIDs of the people, in parts that may overlap.
     pub parts: Vec<KeptList>,
@@ -36,7 +36,7 @@ pub struct StoredRefusals {
     pub segment: Option<Name>,
 }
 
-/// The body of the record.
+/// The JSON body of the record `privacy/purpose/NAME`.
 #[derive(Default, Serialize, Deserialize)]
 struct RefusalsBody {
     /// The numbers of identifiers and OneIDs in each object.
@@ -61,7 +61,7 @@ impl Purpose {
         Self::ALL.into_iter().find(|known| known.name() == name)
     }
 
-    /// The change that enforces the refusals of `people` before they are in an object.
+    /// A record change that enforces the refusals of `people` until they are stored in an object.
     pub fn stage_refusals(self, id: &str, people: &[OneId]) -> RecordChange {
         let body = serde_json::to_string(people).expect("numbers serialize");
         RecordChange::put(format!("{}/{id}", self.record_key()), Expected::Any, body)
@@ -73,7 +73,7 @@ impl Purpose {
 }
 
 impl StoredRefusals {
-    /// The change that stores them, unless the record has changed since `revision`.
+    /// The record change that stores these refusals. It fails if the record's revision has changed.
     pub fn to_change(&self, purpose: Purpose) -> RecordChange {
         let sizes = self.parts.iter();
         let body = RefusalsBody {
@@ -117,7 +117,7 @@ impl Catalog {
         }
     }
 
-    /// The key and the people of each record that [`Purpose::stage_refusals`] has made.
+    /// The key and the people of each record that [`Purpose::stage_refusals`] has created.
     pub fn staged_refusals(&self, purpose: Purpose) -> Vec<(String, Vec<OneId>)> {
         let prefix = format!("{}/", purpose.record_key());
         let staged = self.records_under(&prefix).map(|(id, record)| {
@@ -127,7 +127,7 @@ impl Catalog {
         staged.collect()
     }
 
-    /// Whether any person may refuse the purpose.
+    /// Whether anything records refusals of the purpose: an object, a segment or a staged record.
     pub fn has_refusals(&self, purpose: Purpose) -> bool {
         let refusals = self.refusals(purpose);
         !refusals.parts.is_empty()
@@ -135,7 +135,7 @@ impl Catalog {
             || !self.staged_refusals(purpose).is_empty()
     }
 
-    /// The last entry that changed the stored refusals, or which segment adds to them.
+    /// The last entry that wrote one of the purpose's records, including the staged ones.
     pub fn refusals_revision(&self, purpose: Purpose) -> Option<LogIndex> {
         let key = purpose.record_key();
         self.records_under(&key)

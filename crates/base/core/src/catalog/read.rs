@@ -13,7 +13,7 @@ use crate::{
 };
 
 impl Catalog {
-    /// The types and columns of the identifiers that a table has gained since it was created.
+    /// The (type, column) pairs of the identifiers that a table has gained since it was created.
     pub fn added_identifiers(&self, table: &Name) -> Vec<&(Name, Name)> {
         let Some(history) = self.tables.get(table) else {
             return Vec::new();
@@ -93,8 +93,8 @@ impl Catalog {
         self.tags.get(name)?.versions_at(index).next_back()
     }
 
-    /// The retained versions that a run published, sorted by tag. It is empty if the run published
-    /// none, or if all have been dropped.
+    /// The retained versions that a tag run published, sorted by tag. It is empty if the run
+    /// published none, or if all have been dropped.
     pub fn published_by(&self, job: JobId) -> Vec<&Published> {
         let of_job = |published: &&Published| {
             published.source_index.0 == job.0 && published.rolled_back_to.is_none()
@@ -103,8 +103,8 @@ impl Catalog {
         versions.filter(of_job).collect()
     }
 
-    /// Whether a run finished and published or rejected its tags. It is `false` once all of those
-    /// versions and failures have been dropped.
+    /// Whether a tag run finished and published or rejected its tags. It is `false` once all of
+    /// those versions and failures have been dropped.
     pub fn is_concluded(&self, job: JobId) -> bool {
         let judged = |failure: &TagFailure| {
             failure.job == job && !matches!(failure.reason, FailureReason::Error(_))
@@ -114,7 +114,7 @@ impl Catalog {
     }
 
     /// A tag's last failed run at or before `index`, unless a version was published after it. A run
-    /// that only lost to a newer version does not count as failed.
+    /// that was discarded only because a newer version overtook it does not count as failed.
     pub fn failing_at(&self, name: &str, index: LogIndex) -> Option<&TagFailure> {
         let failures = self.tags.get(name)?.failures_at(index).rev();
         let counts = |failure: &&TagFailure| !matches!(failure.reason, FailureReason::Overtaken(_));
@@ -147,7 +147,8 @@ impl Catalog {
         self.tables.get(name).and_then(|history| history.at(index))
     }
 
-    /// The total rows and bytes that a table has received. Without a counter, it sums the loads.
+    /// The total rows and bytes that a table has received. If `table_rows` has no entry for it,
+    /// they are summed over its loads that are not undone.
     pub fn rows_of(&self, table: &Name) -> RowCount {
         if let Some(count) = self.table_rows.get(table) {
             return *count;
@@ -203,7 +204,7 @@ impl Catalog {
         templates
     }
 
-    /// The shard's flushed index; 0 where it has no manifest.
+    /// The index up to which a shard's manifest includes the log; 0 if it has no manifest.
     pub fn flushed(&self, shard: ShardId) -> LogIndex {
         let manifest = self.shards.get(&shard).and_then(|a| a.manifest.as_ref());
         manifest.map_or(LogIndex::ZERO, |m| m.flushed)

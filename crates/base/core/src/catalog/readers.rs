@@ -1,4 +1,4 @@
-//! The dependency graph of definitions: tables, events, metrics, tags, segments and templates.
+//! The dependency graph of tables, business events, metrics, tags, segments and profile templates.
 //!
 //! This crate does not plan SQL, so the caller supplies the inputs of each tag's SQL.
 
@@ -16,11 +16,11 @@ use crate::{
 /// What the SQL of a tag reads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SqlReads {
-    /// Tables, `people` excepted.
+    /// The tables that it reads, except `people`.
     pub tables: BTreeSet<Name>,
-    /// Tags.
+    /// The tags that it reads.
     pub tags: BTreeSet<Name>,
-    /// (table, column), where `ts` and `event` may stand for the columns that they alias.
+    /// The (table, column) pairs that it reads. A column may be the alias `ts` or `event`.
     pub columns: BTreeSet<(Name, Name)>,
 }
 
@@ -34,7 +34,7 @@ pub enum DefinitionKind {
     Tag,
     /// A saved segment.
     Segment,
-    /// A template of profiles.
+    /// A profile template.
     Template,
     /// A saved view.
     View,
@@ -96,7 +96,7 @@ impl DefinitionRef {
         Self { kind, name }
     }
 
-    /// What defines a metric: its own document, or the event of a built-in one.
+    /// The definition of a metric: its own document or, for a built-in one, its business event.
     pub fn of_metric(metric: &MetricRef) -> Self {
         match &metric.event {
             Some(event) => Self::new(DefinitionKind::BusinessEvent, event),

@@ -1,7 +1,7 @@
 //! Records: a replicated key-value section whose bodies the catalog does not interpret.
 //!
-//! Channels, deliveries and campaigns keep their state here. Per-person state belongs in the
-//! objects that a record names, because every snapshot contains all records.
+//! Features such as channels, deliveries and campaigns keep their state here. Per-person state
+//! belongs in the objects that a record references, because every snapshot contains all records.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -22,7 +22,7 @@ pub const RECORDS_LEVEL: u32 = 3;
 /// The start of the key of the tag policy. At most one record has it.
 pub const POLICY_PREFIX: &str = "policy/";
 
-/// The key of the record that creates the table of consent.
+/// The key of a record whose first change creates the built-in table of consent history.
 pub const CONSENT_TABLE_KEY: &str = "consent-table/all";
 
 /// The value of a channel's or connector's setting whose secret is stored in a record.
@@ -31,11 +31,11 @@ pub const STORED_SECRET: &str = "stored";
 /// The value under one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// The entry that last changed it.
+    /// The index of the entry that last changed the record.
     pub revision: LogIndex,
-    /// JSON.
+    /// The record's value, as JSON.
     pub body: Arc<str>,
-    /// Objects that backups include and garbage collection keeps.
+    /// The objects that it references, which backups include and garbage collection keeps.
     pub objects: Vector<ObjectRef>,
 }
 
@@ -44,9 +44,9 @@ pub struct Record {
 pub struct RecordChange {
     /// The record's key, such as `channel/sms`.
     pub key: String,
-    /// What the record must be before the entry.
+    /// The state that the record must have before the entry.
     pub expected: Expected,
-    /// What happens to it.
+    /// What happens to the record.
     pub action: RecordAction,
 }
 
@@ -75,13 +75,13 @@ pub enum RecordAction {
     Delete,
 }
 
-/// A change of the objects that a record names. An object that no record names any more is
-/// garbage, and a later entry must not name it again.
+/// A change of the objects that a record references. An object that no record references any more
+/// is garbage, and a later entry must not reference it again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ObjectChange {
-    /// Adds these at the end.
+    /// Adds these objects at the end of the record's list.
     Append(Vec<ObjectRef>),
-    /// Names only these.
+    /// Replaces the record's list with these objects.
     Replace(Vec<ObjectRef>),
 }
 
@@ -119,8 +119,8 @@ const FIRST_CONNECTOR_SETTINGS: [(&str, &str); 3] = [
     ),
 ];
 
-/// The settings of each kind of channel before [`GUARDS_LEVEL`], by the start of the kind's name,
-/// apart from `endpoint` and `timeout_ms`.
+/// The settings that each kind of channel had before [`GUARDS_LEVEL`], besides `endpoint` and
+/// `timeout_ms`. A kind is matched by the prefix of its name.
 const FIRST_CHANNEL_SETTINGS: [(&str, &str); 13] = [
     ("sandbox", ""),
     ("webhook", "url secret idempotent concurrency"),
@@ -157,7 +157,8 @@ const FIRST_SECRET_SETTINGS: &str = "secret password ca_certificate access_key_i
     access_key_secret secret_access_key master_secret callback_token callback_key tls_ca \
     tls_certificate tls_key access_token";
 
-/// Whether `settings` has a key that the list `known` lacks, or names a stored secret.
+/// Whether `settings` has a key that the space-separated list `known` lacks, or uses a stored
+/// secret.
 fn has_later_setting(settings: &serde_json::Value, known: &str) -> bool {
     let is_in = |list: &str, key: &str| list.split(' ').any(|own| own == key);
     let mut settings = settings.as_object().into_iter().flatten();
@@ -188,7 +189,7 @@ impl RecordChange {
         }
     }
 
-    /// The kind and name of the document, if the key is that of one, such as `channel/NAME`.
+    /// The document's kind and name, if the record holds a document, as `channel/NAME` does.
     pub fn document(&self) -> Option<(&str, Name)> {
         match self.key.split_once('/')? {
             (
@@ -200,7 +201,7 @@ impl RecordChange {
         }
     }
 
-    /// Whether it concerns a channel, campaign or slot. The first one creates the outcomes table.
+    /// Whether the record is a channel, campaign or slot. The first one creates the outcomes table.
     pub fn is_delivery_document(&self) -> bool {
         matches!(self.document(), Some(("channel" | "campaign" | "slot", _)))
     }
@@ -213,11 +214,11 @@ impl RecordChange {
             Some(("policy" | "connector" | "change" | "retired", _)) => GOVERNANCE_LEVEL,
             // Older versions reject a campaign that has an unknown key.
             Some(("campaign", _)) if self.sets_confirm_above() => GUARDS_LEVEL,
-            // Older versions show outcome rows whatever their labels.
+            // Older versions show the rows of the outcomes table whatever their confidentiality.
             Some(("outcomes", _)) => super::GUARDS_LEVEL,
-            // Older versions would keep these after their owner is deleted.
+            // Older versions would keep a secret or OAuth record after its owner is deleted.
             Some(("secret" | "oauth", _)) if self.action != RecordAction::Delete => GUARDS_LEVEL,
-            // Older versions would keep this after its channel is deleted.
+            // Older versions would keep a channel's test result after the channel is deleted.
             Some(("channel-test", _)) if self.action != RecordAction::Delete => {
                 super::ANALYSIS_LEVEL
             }
@@ -225,21 +226,21 @@ impl RecordChange {
             Some(("message" | "link" | "clicks", _)) if self.action != RecordAction::Delete => {
                 super::JOURNEYS_LEVEL
             }
-            // Older versions would neither write nor delete snapshots.
+            // Older versions would neither write nor delete the snapshots of scheduled exports.
             Some(("export" | "export-state" | "export-purge", _)) => super::PRIVACY_LEVEL,
-            // Older versions would never complete these requests.
+            // Older versions would never complete privacy requests, such as erasures.
             Some(("privacy", _)) => super::PRIVACY_LEVEL,
-            // Older versions send to the people who refuse in these columns.
+            // Older versions would send to people whom a consent column marks as opted out.
             Some(("consent-column", _)) => super::BUSINESS_EVENTS_LEVEL,
-            // Older versions neither apply these refusals nor remove erased people from them.
+            // Older versions neither apply these opt-outs nor remove erased people from them.
             Some(("consent-record" | "consent-table", _)) => super::CONSENT_LEVEL,
-            // Older versions neither read these nor remove erased people from them.
+            // Older versions neither read these records nor remove erased people from them.
             Some(("consent-statements" | "reply", _)) => super::SAFE_DEFAULTS_LEVEL,
-            // Older versions would keep these after their table is deleted.
+            // Older versions would keep these records after their table is deleted.
             Some(("table-check", _)) => super::NEXT_FILE_LEVEL,
             // Older versions would not create the outcomes table.
             Some(("slot", _)) => super::SLOTS_LEVEL,
-            // Older versions send to these addresses.
+            // Older versions would send to suppressed and opted-out addresses.
             Some(("suppression" | "account-opt-outs", _)) => super::GUARDS_LEVEL,
             // Older versions reject a channel that has an unknown key.
             Some(("channel", _)) if self.sets(|keys| keys.third_party) => super::PRIVACY_LEVEL,
@@ -250,7 +251,7 @@ impl RecordChange {
         }
     }
 
-    /// The new body, or null.
+    /// The new body as JSON; null if the change sets none, or if it is not valid JSON.
     fn new_body(&self) -> serde_json::Value {
         match &self.action {
             RecordAction::Put {
@@ -260,14 +261,16 @@ impl RecordChange {
         }
     }
 
-    /// Whether the new body has a setting that [`FIRST_CONNECTOR_SETTINGS`] lacks.
+    /// Whether the new body has a setting that [`FIRST_CONNECTOR_SETTINGS`] lacks, or a stored
+    /// secret.
     fn has_later_connector_setting(&self) -> bool {
         let body = self.new_body();
         let mut kinds = FIRST_CONNECTOR_SETTINGS.iter();
         kinds.any(|(kind, known)| has_later_setting(&body["document"][kind], known))
     }
 
-    /// Whether the new body has a setting that [`FIRST_CHANNEL_SETTINGS`] lacks.
+    /// Whether the new body has a setting that [`FIRST_CHANNEL_SETTINGS`] lacks, or a stored
+    /// secret.
     fn has_later_channel_setting(&self) -> bool {
         let document = &self.new_body()["document"];
         let kind = document["kind"].as_str().unwrap_or_default();
@@ -289,7 +292,7 @@ impl RecordChange {
         !body["spec"]["confirm_above"].is_null()
     }
 
-    /// Whether the new body is that of a channel with `key`.
+    /// Whether the new body is a channel document in which the key that `key` selects is set.
     fn sets(&self, key: fn(ChannelKeys) -> Option<IgnoredAny>) -> bool {
         let RecordAction::Put {
             body: Some(body), ..

@@ -16,12 +16,13 @@ use crate::{
     schema::{Derivation, Guests, Name, TableSchema},
 };
 
-/// A request whose rows are copies of child rows, made because their parent row has moved.
+/// A request whose rows are copies of child rows, made because their parent row has moved to
+/// another person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCopies {
     /// The position of the request in the batch.
     pub request: u32,
-    /// The load of the originals, whose undo also removes the copies. `None`: they have none.
+    /// The load of the original rows, whose undo also removes the copies; `None` if there is none.
     pub of: Option<ProducerId>,
 }
 
@@ -30,7 +31,7 @@ pub struct RowCopies {
 pub struct RequestGuests {
     /// The position of the request in the batch.
     pub request: u32,
-    /// Their number.
+    /// The number of those rows.
     pub rows: u64,
 }
 
@@ -38,7 +39,7 @@ pub(super) fn is_before_log(index: &LogIndex) -> bool {
     *index == LogIndex::ZERO
 }
 
-/// The event in a name of the form `_orderN_EVENT` or `_refundN_EVENT`.
+/// The business event's name in a derived table's name, `_orderN_EVENT` or `_refundN_EVENT`.
 pub(super) fn event_of_derived(name: &str) -> Option<&str> {
     let rest = name
         .strip_prefix("_order")
@@ -55,14 +56,15 @@ fn is_child_of(table: &TableSchema, parent: &Name) -> bool {
 }
 
 impl Catalog {
-    /// The stored children of a table at `index`, by name.
+    /// The child tables of `table` at `index` that store their own rows, sorted by name.
     pub fn children_of(&self, table: &Name, index: LogIndex) -> Vec<&TableSchema> {
         let mut children = self.all_children_of(table, index);
         children.retain(|child| child.parent_key().is_some());
         children
     }
 
-    /// The stored children and the array tables of a table at `index`, by name.
+    /// All child tables of `table` at `index`, sorted by name. This includes array tables, whose
+    /// rows are the elements of a JSON array in the parent.
     pub fn all_children_of(&self, table: &Name, index: LogIndex) -> Vec<&TableSchema> {
         let tables = self.tables.values().filter_map(|history| history.at(index));
         tables.filter(|child| is_child_of(child, table)).collect()
@@ -77,14 +79,15 @@ impl Catalog {
         }
     }
 
-    /// Completes documents before they are validated and proposed: children get what they take from
-    /// their parents, and guests get their shards. During an upgrade, events keep the old rule for
-    /// refunds. The other children of a changed parent follow it when the documents are applied.
+    /// Completes documents before they are validated and proposed: child tables get what they
+    /// inherit, and `guests` gets its number of shards. During an upgrade, business events keep the
+    /// old rule for refunds. A changed parent's other children are updated when the entry is
+    /// applied.
     pub fn inherit(&self, documents: &mut ApplyDocuments) {
         let mut tables = self.with_inheritance(&documents.tables);
         tables.truncate(documents.tables.len());
         documents.tables = tables;
-        // A new cluster is about to reach the newest level.
+        // A new cluster is exempt, because it is about to reach the newest feature level.
         if self.level < RELATED_TABLES_LEVEL && is_level_of_earlier_release(self.level) {
             let events = documents.business_events.iter_mut();
             for source in events.flat_map(|event| &mut event.sources) {
@@ -93,7 +96,8 @@ impl Catalog {
         }
     }
 
-    /// The completed `defined` in their order, followed by their other children.
+    /// The tables `defined`, in order, followed by their children that `defined` omits. Each has
+    /// what it inherits from its parent.
     pub(super) fn with_inheritance(&self, defined: &[TableSchema]) -> Vec<TableSchema> {
         let is_defined = |name: &Name| defined.iter().any(|table| table.name == *name);
         let others = self.current_tables().filter(|table| {
@@ -129,14 +133,15 @@ impl Catalog {
         self.tables.values().filter_map(History::current)
     }
 
-    /// All tables spread guests over the same shards, so that one order's rows are together.
+    /// The number of shards that store guests. All tables share it, so one order's rows are
+    /// together.
     fn guest_shards(&self) -> u16 {
         let existing = self.current_tables().find_map(|one| one.guests.as_ref());
         let count = self.cluster.as_ref().map_or(1, |one| one.shard_count);
         existing.map_or(count, |guests| guests.shards)
     }
 
-    /// The derived table of that name at `index`. Array tables are ordinary tables of the catalog.
+    /// The derived table of that name at `index`. Array tables are excluded: they are in `tables`.
     pub fn derived_table_at(&self, name: &str, index: LogIndex) -> Option<TableSchema> {
         if self.table_at(name, index).is_some() {
             return None;
@@ -154,7 +159,7 @@ impl Catalog {
         candidates.find(|table| table.name.as_str() == name)
     }
 
-    /// All tables of [`Self::derived_table_at`], by name.
+    /// All tables that [`Self::derived_table_at`] finds, sorted by name.
     pub fn derived_tables_at(&self, index: LogIndex) -> Vec<TableSchema> {
         let mut derived = Vec::new();
         for table in self.tables.values().filter_map(|history| history.at(index)) {
@@ -169,7 +174,8 @@ impl Catalog {
         derived
     }
 
-    /// The stored tables that a read of this name reads at `index`. An unknown name is returned.
+    /// The stored tables that a query of the table `name` reads at `index`. For an unknown table,
+    /// the result is `name` itself.
     pub fn stored_table_names(&self, name: &Name, index: LogIndex) -> BTreeSet<Name> {
         let derived = self.derived_table_at(name.as_str(), index);
         let Some(table) = derived.as_ref().or(self.table_at(name.as_str(), index)) else {
@@ -179,7 +185,7 @@ impl Catalog {
         stored.map(|table| table.name.clone()).collect()
     }
 
-    /// The tables with the guests and the waiting rows of a stored or derived table.
+    /// The derived tables that hold a table's guest rows, and its rows that wait for a parent.
     fn unowned_tables(&self, table: &TableSchema, index: LogIndex) -> Vec<TableSchema> {
         let stored = table.stored_tables();
         let guests = (stored.first()).and_then(|first| self.guests_of(&first.name, index));
@@ -197,8 +203,8 @@ impl Catalog {
         tables
     }
 
-    /// The stored tables that SQL with these words reads through derived tables and array tables.
-    /// Unlike [`Self::stored_table_names`], it binds nothing, so every release has the same result.
+    /// The tables that SQL with these words reads through derived tables and array tables. Unlike
+    /// [`Self::stored_table_names`], it only compares words, so every release has the same result.
     pub(super) fn tables_behind(&self, words: &BTreeSet<&str>) -> BTreeSet<&Name> {
         let mut tables = BTreeSet::new();
         if self.level < RELATED_TABLES_LEVEL {
@@ -219,7 +225,7 @@ impl Catalog {
 }
 
 impl ApplyDocuments {
-    /// Whether they have anything that needs [`RELATED_TABLES_LEVEL`].
+    /// Whether these documents have anything that needs [`RELATED_TABLES_LEVEL`].
     pub(super) fn needs_related_tables_level(&self) -> bool {
         let mut tables = self.tables.iter();
         let tags = self.tags.iter().chain(&self.rederived_tags);

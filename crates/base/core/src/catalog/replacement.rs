@@ -1,4 +1,5 @@
-//! Replacing a table's contents by complete loads, and lifting a replacement when one is undone.
+//! Replacing a table's contents by a *dump*, which is a set of complete loads. Undoing one of those
+//! loads *lifts* the replacement, so that the replaced rows count again.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,28 +24,28 @@ pub struct Replacement {
     pub loads: Vec<ProducerId>,
     /// Rows with a lower `_seq` are replaced.
     pub before: i64,
-    /// The number of keys or people that are missing from the loads.
+    /// The number of keys or people that the replacement deletes, because the loads lack them.
     pub deleted: u64,
     /// The number of keys or people that the replaced rows had.
     pub total: u64,
 }
 
 impl Catalog {
-    /// The last replacement of a table that is not lifted, and its index.
+    /// The last replacement of a table that has not been undone, and its index.
     pub fn last_replacement(&self, table: &Name) -> Option<&(LogIndex, Replacement)> {
         self.replacements.get(table)?.last()
     }
 
-    /// The `_seq` below which the rows of a table are replaced, after the undo of `undone` if that
-    /// is given; 0: none are.
+    /// The `_seq` below which the rows of a table are replaced; 0 if none are. With `undone`, it is
+    /// the value that would apply after undoing that load.
     pub fn replaced_before(&self, table: &Name, undone: Option<ProducerId>) -> i64 {
         let all = self.replacements.get(table).into_iter().flatten();
         let standing = all.filter(|(_, one)| undone.is_none_or(|load| !one.loads.contains(&load)));
         standing.map(|(_, one)| one.before).max().unwrap_or(0)
     }
 
-    /// The index from which a table has no longer had table-wide keys: `None` if it never had them,
-    /// and the next index if it still has.
+    /// The index at which a table stopped having table-wide keys: `None` if it never had them, and
+    /// the index after the applied one if it still has them.
     pub fn table_keys_end(&self, table: &Name) -> Option<LogIndex> {
         let mut end = self.applied.next();
         for (from, schema) in self.tables.get(table)?.iter().rev() {
@@ -56,8 +57,8 @@ impl Catalog {
         None
     }
 
-    /// Checks that no row of a table was deleted or replaced by a dump. Under another kind or key,
-    /// such rows would return, or a deletion would remove other rows.
+    /// Checks that a table can be converted: none of its rows was deleted, or replaced by a full
+    /// dump. Under another kind or key, such rows would return, or a deletion would hit other rows.
     ///
     /// # Errors
     /// Conflict.
@@ -74,11 +75,12 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Conflict, message))
     }
 
-    /// The replacement of a table by `loads`, which must ascend, without its counts.
+    /// Plans the replacement of a table by `loads`, which must ascend. Its counts are left at 0.
     ///
     /// # Errors
-    /// NotFound for an unknown table or load; Invalid for an `events` table or another table's
-    /// load; Conflict for loads that are incomplete, undone or not the newest dump.
+    /// NotFound for an unknown table or load; Invalid for an `events` table, no loads or another
+    /// table's load; Conflict for loads that are incomplete, undone, without recorded row ranges,
+    /// or not the newest full dump.
     pub fn plan_replacement(
         &self,
         table: &Name,
@@ -138,8 +140,9 @@ impl Catalog {
         )))
     }
 
-    /// Only rows before the dump are replaced. Its own rows must therefore be in effect, and no
-    /// other complete load may be stored between its files or belong to a dump that it overlaps.
+    /// Checks that the loads of `new` are the table's newest dump. Only rows before them are
+    /// replaced, so their own rows must not be replaced already, and no other load may be stored
+    /// between them or belong to an earlier dump that they overlap.
     fn check_newest_dump(&self, new: &Replacement, last_start: Option<i64>) -> Result<(), Refusal> {
         let table = &new.table;
         if new.before < self.replaced_before(table, None) {
@@ -153,7 +156,7 @@ impl Catalog {
         let last = self.last_replacement(table);
         for (id, load) in self.loads_of(table) {
             let rows = load.rows_at.as_ref().filter(|_| !new.loads.contains(&id));
-            // Copies of a child's rows extend its load after the load's last batch.
+            // Copies of child rows extend a load's ranges after its last batch, so ignore those.
             let last_batch = self.producers.get(&id).map(|one| one.last_index);
             let limit = RowSeq::end_of(last_batch.unwrap_or(self.applied)).0;
             let own = rows.and_then(|rows| rows.iter().rfind(|(start, _)| *start < limit));
@@ -181,7 +184,7 @@ impl Catalog {
     /// Checks that a planned replacement is still possible.
     ///
     /// # Errors
-    /// Those of [`Catalog::plan_replacement`]; Conflict if it has been carried out or overtaken.
+    /// Those of [`Catalog::plan_replacement`]; Conflict if it or a later one has been applied.
     pub fn check_replacement(&self, planned: &Replacement) -> Result<(), Refusal> {
         self.plan_replacement(&planned.table, &planned.loads)?;
         match self.last_replacement(&planned.table) {
@@ -198,7 +201,7 @@ impl Catalog {
         all.or_default().push_back((index, replacement.clone()));
     }
 
-    /// Lifts the replacements that an undone load of `table` was part of.
+    /// Cancels the replacements of `table` that included an undone load.
     pub(super) fn lift_replacements(&mut self, table: &Name, load: ProducerId) {
         let Some(all) = self.replacements.remove(table) else {
             return;

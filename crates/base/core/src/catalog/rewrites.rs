@@ -1,6 +1,6 @@
 //! Stored tag values and lists that are rewritten without some people, after an erasure or a
 //! refusal of personalization. Versions keep their numbers and indexes; only their objects change.
-//! The same entry removes erased and expired data from versions that are no longer current.
+//! The same command removes erased and expired data from versions that are no longer current.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,13 +15,14 @@ use crate::{
     segment::SegmentDefinition,
 };
 
-/// Starts the name of a manifest that replaces another one.
+/// The prefix of the file name of a tag manifest that replaces another one.
 const REWRITTEN_NAME: &str = "rewritten-";
 
-/// Replaces one object in every retained version that names it, or whole earlier versions.
+/// Replaces an object in every retained version that references it, or replaces or drops old
+/// versions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ObjectReplacement {
-    /// A tag manifest. This closes the job.
+    /// Replaces a tag manifest, and closes the job that wrote the new one.
     TagManifest {
         /// The open job without tags that wrote the new objects.
         job: JobId,
@@ -32,26 +33,26 @@ pub enum ObjectReplacement {
         /// The tags in the new manifest. Other tags keep the old one.
         tags: Vec<PublishedTag>,
     },
-    /// The entries of a static list.
+    /// Replaces the object with the entries of a static list.
     ListEntries {
         /// The key of the old entries.
         old: String,
         /// The new entries.
         new: ObjectRef,
-        /// The number of identifiers in them.
+        /// The number of identifiers in the new entries.
         identifiers: u64,
-        /// The number of OneIDs in them.
+        /// The number of OneIDs in the new entries.
         people: u64,
     },
     /// Earlier versions of definitions, without the erased identifiers that they quoted. Each has
-    /// the index at which it began. A version that an index still reads stays as it is.
+    /// the index at which it began. A version that is still readable stays as it is.
     Definitions {
         /// Versions of segments.
         segments: Vec<(LogIndex, SegmentDefinition)>,
         /// Versions of profile templates.
         templates: Vec<(LogIndex, TemplateDefinition)>,
     },
-    /// Versions of tags that are dropped, unless they have come into use.
+    /// Drops these tag versions, unless a readable index or a definition needs them by now.
     ExpiredVersions(Vec<(Name, TagVersion)>),
 }
 

@@ -32,7 +32,7 @@ impl ClusterSize {
         *self == Self::default()
     }
 
-    /// This size with the numbers that `change` declares.
+    /// This size, overridden by the numbers that `change` declares.
     #[must_use]
     pub fn with(self, change: Self) -> Self {
         Self {
@@ -71,7 +71,7 @@ pub enum ScalingChange {
     /// Registers a worker like `RegisterWorker`, except that the name of a removed worker is
     /// accepted and gets a new node ID.
     ReadmitWorker(Worker),
-    /// Declares the number of shards. The journal is not truncated until they exist.
+    /// Declares the number of shards. The journal is not truncated until all have been added.
     DeclareShards(u16),
     /// Adds declared shards.
     AddShards(AddShards),
@@ -103,7 +103,7 @@ pub fn pod_ordinal(name: &str) -> Option<u32> {
 }
 
 impl Catalog {
-    /// Whether a coordinator's ordinal is outside the declared size.
+    /// Whether a coordinator's pod ordinal is outside the declared size.
     pub fn is_surplus(&self, coordinator: &Coordinator) -> bool {
         let ordinal = coordinator.ordinal;
         ordinal.is_some_and(|ordinal| self.size.excludes_coordinator(ordinal))
@@ -128,7 +128,7 @@ impl Catalog {
             .map(|member| member.node)
     }
 
-    /// The surplus workers that have not been removed yet.
+    /// The workers whose pod ordinal is outside the declared size, and that are not removed yet.
     pub fn surplus_workers(&self) -> impl Iterator<Item = (NodeId, &Worker)> {
         let workers = self.workers.iter().map(|(id, worker)| (*id, worker));
         workers.filter(|(_, worker)| {

@@ -14,13 +14,13 @@ pub type Instead = (ShardId, Vec<u8>);
 /// Lets shards continue without their section of an entry whose object is corrupt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SkipEntry {
-    /// The entry.
+    /// The index of the journal entry to skip.
     pub entry: LogIndex,
     /// The replacement section of each affected shard.
     pub instead: Vec<Instead>,
 }
 
-/// The state of a skipped entry.
+/// The state of a skipped journal entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Skipped {
     /// The replacement sections. Shards that are not listed read the original object.

@@ -55,11 +55,11 @@ pub struct JobId(pub u64);
 pub struct Catalog {
     /// The last entry applied.
     pub applied: LogIndex,
-    /// Its term.
+    /// The Raft term of that entry.
     pub term: Term,
     /// The commit time of the last command, in UTC microseconds.
     pub stamp: i64,
-    /// The commit times of commands at or above the floor.
+    /// The commit times of commands by index, back to the oldest readable or pinned index.
     pub stamps: OrdMap<LogIndex, i64>,
     /// The commit times of commands below the floor, one per hour, back to the oldest dead letters.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
@@ -75,7 +75,7 @@ pub struct Catalog {
     pub cluster: Option<ClusterInfo>,
     /// How many people were ever created.
     pub people: PeopleCounters,
-    /// Merges whose rows have not moved yet: the loser, and the index of the decision.
+    /// Merges whose rows have not all moved yet: by loser, the index of the merge decision.
     #[serde(default)]
     pub pending_merges: OrdMap<OneId, LogIndex>,
     /// For each pending merge whose rows move in parts, the index of the latest part.
@@ -84,7 +84,7 @@ pub struct Catalog {
     /// Unmerges whose rows have not all moved back, by the restored person.
     #[serde(default)]
     pub pending_unmerges: OrdMap<OneId, PendingUnmerge>,
-    /// The last entry that moved rows between people.
+    /// The last entry that moved rows between people, or that replayed dead letters.
     #[serde(default)]
     pub rows_moved: LogIndex,
     /// The last entry that moved rows back after an unmerge. Merges must read their rows after it.
@@ -119,22 +119,23 @@ pub struct Catalog {
     pub defined: LogIndex,
     /// Identifier types by name.
     pub identifiers: OrdMap<Name, IdentifierType>,
-    /// Tables by name. Histories are never truncated: a load's identity uses the first column
-    /// types.
+    /// Tables by name. A history is kept until its table is deleted, because the digest that
+    /// identifies a load uses the first column types.
     pub tables: OrdMap<Name, History<TableSchema>>,
-    /// The total rows that each table has received.
+    /// The total rows and bytes that each table has received, without those of undone loads.
     #[serde(default)]
     pub table_rows: OrdMap<Name, RowCount>,
     /// When each table last received rows, UTC microseconds; recorded from feature level 7.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub last_writes: OrdMap<Name, i64>,
-    /// By table, each range of [`LoadInfo::rows_at`] of its folded loads and removed dumps.
+    /// By table, the `_seq` ranges of the old loads that no longer have their own producer.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub old_load_rows: OrdMap<Name, OldLoadRows>,
     /// The `_seq` after the last row of the last batch.
     #[serde(default)]
     pub rows_end: i64,
-    /// Undone loads whose identity repair is not finished, each with the index of its undo.
+    /// The undone loads and deleted tables whose identity repair is not finished, each with the
+    /// index of the undo or deletion.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub pending_undos: OrdMap<ProducerId, LogIndex>,
     /// The running or most recent re-resolution.
@@ -144,15 +145,15 @@ pub struct Catalog {
     pub tags: OrdMap<Name, TagState>,
     /// Saved segments by name.
     pub segments: OrdMap<Name, History<SegmentDefinition>>,
-    /// Templates of profiles by name.
+    /// Profile templates by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub templates: OrdMap<Name, History<TemplateDefinition>>,
     /// Static lists by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub lists: OrdMap<Name, History<KeptList>>,
-    /// Producers by number.
+    /// Producers by ID.
     pub producers: OrdMap<ProducerId, Producer>,
-    /// Producers by name.
+    /// The IDs of producers by name.
     pub producer_names: OrdMap<String, ProducerId>,
     /// Producers that were opened without a name, and when each was last used, UTC microseconds.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
@@ -163,15 +164,15 @@ pub struct Catalog {
     /// The quality counts of unfinished loads.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub load_counts: OrdMap<ProducerId, LoadCounts>,
-    /// Quality of the last finished loads by table, oldest first.
+    /// The quality statistics of each table's most recent finished loads, oldest first.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub load_quality: OrdMap<Name, Vector<LoadQuality>>,
     /// Open tag runs.
     pub jobs: OrdMap<JobId, Job>,
-    /// The most recently ended runs, newest last.
+    /// The most recently ended tag runs, newest last.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub ended_runs: Vector<EndedRun>,
-    /// The errors of the most recently failed runs, newest last.
+    /// The errors of the most recently failed tag runs, newest last.
     pub failed_jobs: Vector<(JobId, String)>,
     /// The pins that keep indexes readable, by pin ID.
     pub pins: OrdMap<u64, Pin>,
@@ -179,7 +180,7 @@ pub struct Catalog {
     /// object is deleted.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub backups: OrdMap<LogIndex, i64>,
-    /// The commit times and outcomes of the last day's retriable requests.
+    /// The commit times and outcomes of accepted requests with an ID, kept for at least a day.
     pub requests: OrdMap<RequestId, (i64, Outcome)>,
     /// Coordinators by node ID. Removed ones stay, so that no ID is reused.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
@@ -196,7 +197,7 @@ pub struct Catalog {
     /// Deleted tables by the ID of the deletion. A running one is also in `pending_undos`.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub table_deletions: OrdMap<ProducerId, TableDeletion>,
-    /// The tables that are or were in the trash, by their stored names.
+    /// The tables that are or were in the trash, by the internal name that they have there.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub trash: OrdMap<Name, super::TrashedTable>,
     /// Identifier types that a load created and that no document has declared since. Older versions
@@ -213,10 +214,10 @@ pub struct Catalog {
     /// The last change of each definition, by kind and name, such as `tag city`.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub last_changes: OrdMap<String, LastChange>,
-    /// The state of channels, deliveries and campaigns, by key.
+    /// The key-value section, in which features such as channels and campaigns keep their state.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub records: OrdMap<String, Record>,
-    /// (stamp, key) of the objects that records and lists dropped recently, oldest first.
+    /// The objects that records and lists dropped recently, as (commit time, key), oldest first.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub dropped_objects: Vector<(i64, String)>,
     /// The built-in table of delivery outcomes, which is also in `tables`.
@@ -225,19 +226,21 @@ pub struct Catalog {
     /// When the data that tags read last changed.
     #[serde(default, skip_serializing_if = "InputChanges::is_empty")]
     pub input_changes: InputChanges,
-    /// The replacements of each table that are not lifted, with their indexes, oldest first.
+    /// For each table, the replacements of its contents that are not undone, each with its index,
+    /// oldest first.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub replacements: OrdMap<Name, Vector<(LogIndex, Replacement)>>,
-    /// The tables that have received a row that deletes.
+    /// The tables that have received a row that deletes a key or a person's attributes.
     #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
     pub tables_with_deletions: OrdSet<Name>,
-    /// When rows arrived, also below the floor.
+    /// The approximate commit times of rows, including those below the floor.
     #[serde(default, skip_serializing_if = "ArrivalTimes::is_empty")]
     pub arrival_times: ArrivalTimes,
-    /// The time zone before each entry that set it. Empty: no user has chosen one.
+    /// By the index of each entry that set the time zone, the zone before it. Empty: no user has
+    /// chosen one.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub earlier_zones: OrdMap<LogIndex, String>,
-    /// The expired rows of the tables that have had a maximum age.
+    /// Which rows have expired, for each table that has or had a maximum age.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub row_cutoffs: OrdMap<Name, crate::row_changes::RowCutoff>,
     /// Which erasures are hidden, and which are purged.
@@ -249,18 +252,19 @@ pub struct Catalog {
     /// The metrics that are not built in, by name.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub metrics: OrdMap<Name, History<Metric>>,
-    /// The last entry that outdated the key files of each table.
+    /// By table, the last entry that outdated its key files, such as the undo of a load.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub reranked: OrdMap<Name, LogIndex>,
-    /// The last entry that may have rewritten origins: an undo's repair, or a re-resolution.
+    /// The last entry that may have changed the `_origin` of rows: a step of an identity repair or
+    /// of a re-resolution, or the restore of a table from the trash.
     #[serde(default, skip_serializing_if = "super::related::is_before_log")]
     pub origins_changed: LogIndex,
 }
 
-/// The total that a table has received, excluding copies.
+/// The total that a table has received, excluding copies of child rows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RowCount {
-    /// Rows, counting every version of a key.
+    /// The number of rows, counting every version of a key.
     pub rows: u64,
     /// The size in bytes of the requests that contained them.
     pub bytes: u64,
@@ -284,7 +288,7 @@ pub struct ClusterInfo {
 pub struct PeopleCounters {
     /// The total over all shards.
     pub created: u64,
-    /// Next ordinal of shard 1, 2, …
+    /// The next free ordinal of each shard, starting with shard 1.
     pub next_ordinal: Vector<Ordinal>,
     /// When shards were added, oldest first. With `created`, this determines every OneID.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -296,7 +300,7 @@ pub struct PeopleCounters {
 pub struct PendingUnmerge {
     /// The person who currently has the rows.
     pub holder: OneId,
-    /// The index of the unmerge. From then on, new rows of `origins` do not go to the holder.
+    /// The index of the unmerge. From then on, new rows of `origins` do not go to `holder`.
     pub decided: LogIndex,
     /// The OneIDs under which the rows were first written.
     pub origins: PeopleList,
@@ -335,7 +339,7 @@ pub struct JournalRef {
 pub struct TagState {
     /// The history of its definition.
     pub definitions: History<TagDefinition>,
-    /// Kept versions, oldest first.
+    /// Its retained versions, oldest first.
     pub versions: Vector<Published>,
     /// The progress of its schedule; `None` if it has no schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -348,9 +352,10 @@ pub struct TagState {
 /// The progress of a tag's schedule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Due {
-    /// The last scheduled time that was fired; before the first, when the schedule was set.
+    /// The last scheduled time for which a run was started, in UTC microseconds. Before the first
+    /// run, it is when the schedule was set.
     pub last: i64,
-    /// How many scheduled times before the last one passed without being fired.
+    /// How many scheduled times before `last` passed without a run.
     #[serde(default)]
     pub missed: u32,
     /// The run for the last scheduled time, until it has ended.
@@ -387,14 +392,14 @@ pub struct TagFailure {
 /// Why a run's values for a tag are not published.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FailureReason {
-    /// They fail tests of the tag.
+    /// The values fail these tests of the tag.
     Tests(Vec<FailedTest>),
-    /// They were computed from this tag, which failed.
+    /// The values were computed from this other tag, which was not published.
     Input(Name),
     /// The run ended with an error, and produced no values.
     Error(String),
-    /// This version was published during the run. The tag keeps the last value of people without a
-    /// new one, so the run's values are based on an outdated version.
+    /// This version was published during the run. The tag has `on_missing: keep_last`, so the run's
+    /// values are based on an outdated version.
     Overtaken(TagVersion),
 }
 
@@ -416,22 +421,22 @@ pub struct Published {
     pub version: TagVersion,
     /// The index from which queries read it.
     pub index: LogIndex,
-    /// Index whose rows it was computed from.
+    /// The index of the snapshot that it was computed from.
     pub source_index: LogIndex,
     /// The value of `now()` in the run.
     pub as_of: AsOf,
-    /// The object that names every shard's sections.
+    /// The manifest object, which lists every shard's sections.
     pub manifest: ObjectRef,
     /// The definition that it was computed by.
     pub definition: TagDefinition,
-    /// People with a value.
+    /// The number of people with a value.
     pub rows: u64,
     /// For a rollback, the older version whose values it has.
     pub rolled_back_to: Option<TagVersion>,
-    /// Set if the run skipped the tag because its inputs were unchanged.
+    /// Where its values come from, if the run skipped the tag because its inputs were unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reused: Option<ReusedValues>,
-    /// What a live version depends on; `None` also if it is from before feature level 6.
+    /// What a live tag's version depends on; `None` for other tags, and before feature level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<LiveDependencies>,
     /// The columns that the model of a predicted tag has chosen to read.
@@ -439,16 +444,16 @@ pub struct Published {
     pub model_inputs: Vec<TagSource>,
 }
 
-/// A source of rows with exactly-once sequences.
+/// A load or stream, whose numbered requests are each accepted exactly once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Producer {
     /// Its name.
     pub name: String,
     /// Its current epoch.
     pub epoch: u64,
-    /// The last committed sequence; 0 if there is none.
+    /// The sequence number of its last committed request; 0 if there is none.
     pub last_sequence: u64,
-    /// The outcomes of the most recent sequences, oldest first.
+    /// The sequence numbers and outcomes of its most recent requests, oldest first.
     pub recorded: Vector<(u64, Recorded)>,
     /// Set if the producer loads a file.
     pub load: Option<LoadInfo>,
@@ -456,19 +461,19 @@ pub struct Producer {
     pub first_index: LogIndex,
     /// The index of the last batch with its rows.
     pub last_index: LogIndex,
-    /// Rows in tables.
+    /// The number of its rows that were stored in tables.
     pub rows: u64,
-    /// Dead letters.
+    /// The number of its rows that became dead letters and have not been replayed.
     pub rejected: u64,
-    /// People created.
+    /// The number of people that its rows created.
     pub created: u64,
     /// The last source position that it reported; empty if none. The catalog does not interpret it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub position: String,
-    /// Rows of erased people that were dropped.
+    /// The number of its rows that were dropped because they belong to erased people.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub suppressed: u64,
-    /// Those of its rows that were stored as guests.
+    /// The number of its rows that were stored as guests.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub guests: u64,
 }
@@ -480,9 +485,9 @@ pub struct LoadInfo {
     pub table: Name,
     /// The file's name, for display.
     pub file: String,
-    /// The file's size.
+    /// The file's size in bytes, before decompression.
     pub bytes: u64,
-    /// Hex digest of the bytes.
+    /// Hex digest of the file's content, after decompression.
     pub content: String,
     /// Whether all rows have been committed.
     pub finished: bool,
@@ -497,15 +502,15 @@ pub struct LoadInfo {
     /// Set if the load was undone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Undone>,
-    /// In the summary of a table's old loads, the fingerprints of their files.
+    /// If this record summarizes a table's old loads, hashes that recognize their files.
     #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
     pub folded: OrdSet<u64>,
 }
 
-/// The state of a load's undo.
+/// The state of a load's undo, or of a table's deletion.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Undone {
-    /// The index from which its rows belong to no person.
+    /// The index from which the undone rows belong to no person.
     pub index: LogIndex,
     /// The index at which the identity repair finished; `None` while it is running.
     pub settled: Option<LogIndex>,
@@ -541,24 +546,24 @@ impl SettledPeople {
 pub struct Recorded {
     /// The batch's index.
     pub index: LogIndex,
-    /// Rows in tables.
+    /// The number of its rows that were stored in tables.
     pub rows: u64,
-    /// Dead letters.
+    /// The number of its rows that became dead letters.
     pub rejected: u64,
-    /// People created.
+    /// The number of people that it created.
     pub created: u64,
-    /// Rows of erased people that were dropped.
+    /// The number of its rows that were dropped because they belong to erased people.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub suppressed: u64,
 }
 
-/// An index kept readable.
+/// A log index that is kept readable, even below the floor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pin {
     /// The index.
     pub index: LogIndex,
     /// A human-readable name of the requester.
     pub owner: String,
-    /// UTC microseconds.
+    /// When the pin expires, in UTC microseconds.
     pub expires_at: i64,
 }

@@ -20,7 +20,7 @@ pub struct KeptList {
     pub people: u64,
     /// When this version was created, in UTC microseconds.
     pub changed: i64,
-    /// Set if the list is a frozen segment.
+    /// Where its people come from, if it is a frozen segment or a lookalike or partner audience.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub frozen: Option<Frozen>,
     /// Who created it; `None`: it was not recorded. A change of the list keeps it.
@@ -37,7 +37,7 @@ pub struct Frozen {
     pub as_of: AsOf,
     /// The expression, or a description of a lookalike or partner audience.
     pub expr: String,
-    /// The label of what the expression read at that time; `None` on an open server.
+    /// The confidentiality label of what the expression read then; `None` without authentication.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<Label>,
     /// Set if the people are those who matched a partner's hashes.
@@ -50,14 +50,14 @@ pub struct Frozen {
 pub struct PartnerImport {
     /// The identifier type that was matched.
     pub identifier_type: String,
-    /// The number of distinct hashes.
+    /// The number of distinct hashes that the partner supplied.
     pub hashes: u64,
-    /// Results about fewer people are withheld.
+    /// The minimum group size: results about fewer people are withheld.
     pub min_group_size: u64,
 }
 
 impl KeptList {
-    /// Its import, if it is a partner audience.
+    /// How the list was imported, if it is a partner audience.
     pub fn partner(&self) -> Option<&PartnerImport> {
         self.frozen.as_ref()?.partner.as_ref()
     }

@@ -18,7 +18,7 @@ use crate::{
 /// A deletion's identity repair has an ID, like a load's. These IDs start above all producer IDs.
 const FIRST_DELETION_ID: u64 = 1 << 62;
 
-/// The first step of a deletion.
+/// The first step of a table's deletion, which removes its definition and hides its rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteTable {
     /// The table.
@@ -26,19 +26,19 @@ pub struct DeleteTable {
     /// The [`Catalog::defined`] at which nothing was found to read the table. The step is rejected
     /// if definitions have changed since.
     pub checked: LogIndex,
-    /// [`TableDeletion::tag_labels`].
+    /// The value for [`TableDeletion::tag_labels`].
     pub tag_labels: BTreeMap<Name, Label>,
     /// Tags that are deleted with it. Nothing else was found to read them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<Name>,
 }
 
-/// The last step of a deletion.
+/// The last step of a table's deletion, which removes its rows and frees its name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DropTable {
     /// The deletion's ID.
     pub deletion: ProducerId,
-    /// People who have too many rows to be split.
+    /// The number of people who stay unchanged because they have too many rows to be split.
     pub kept: u64,
     /// Identifier types that are deleted with the table.
     pub identifier_types: Vec<Name>,
@@ -49,15 +49,17 @@ pub struct DropTable {
 pub struct TableDeletion {
     /// Its last definition. A shard that is behind still flushes rows with it.
     pub schema: TableSchema,
-    /// Rows that it had received.
+    /// The number of rows that it had received.
     pub rows: u64,
-    /// The indexes of both steps, and the effect on people.
+    /// The indexes of the deletion's two steps, and its effect on people.
     pub undone: Undone,
-    /// Labels of the tags whose earlier definitions read it. Their retained versions keep them.
+    /// The confidentiality labels of the tags whose earlier definitions read the table. The
+    /// versions that were computed before the deletion keep these labels.
     pub tag_labels: BTreeMap<Name, Label>,
     /// Identifier types that were deleted with it.
     pub identifier_types: Vec<Name>,
-    /// What [`Catalog::old_load_rows`] had for it. Identity evidence from these rows is undone.
+    /// The table's entry of [`Catalog::old_load_rows`]. The identity links of these rows are
+    /// undone.
     #[serde(default, skip_serializing_if = "Vector::is_empty")]
     pub old_load_rows: OldLoadRows,
 }
@@ -110,15 +112,15 @@ impl Catalog {
             .collect()
     }
 
-    /// Whether only deleted tables used an identifier type, so that it has no stored values.
+    /// Whether a deleted table used an identifier type and no other does, so that it has no values.
     pub(super) fn is_identifier_released(&self, name: &Name) -> bool {
         let mut deletions = self.table_deletions.values();
         deletions.any(|deletion| uses(&deletion.schema, name))
             && !self.is_identifier_used(name, None)
     }
 
-    /// Whether a table uses an identifier type, or a pending deletion other than `except`. A hashed
-    /// form and its plain type use each other.
+    /// Whether an identifier type is used by a table, in the trash or not, or by a pending deletion
+    /// other than `except`. A hashed form and its plain type always count as used.
     pub(super) fn is_identifier_used(&self, name: &Name, except: Option<ProducerId>) -> bool {
         let pending = self.pending_undos.keys().filter(|id| Some(**id) != except);
         let pending = pending.filter_map(|id| Some(&self.table_deletions.get(id)?.schema));

@@ -20,8 +20,8 @@ use crate::{
 /// By tag, the versions that definitions read with `previous()` and `at_version()`.
 pub(super) type VersionsInUse = BTreeMap<Name, Vec<VersionChoice>>;
 
-/// Whether one of `choices` can mean `version` at a readable index. `at_floor` is the newest
-/// version at the oldest of them.
+/// Whether one of `choices` can resolve to `version` at some readable index. `at_floor` is the
+/// tag's newest version at the oldest readable index.
 fn is_selected(
     version: TagVersion,
     choices: &[VersionChoice],
@@ -63,8 +63,8 @@ impl TagState {
         definitions.any(|(from, tag)| tag.is_none() && from > index)
     }
 
-    /// Drops versions beyond the tag's history that no readable index or definition needs,
-    /// and all that a deleted tag has left once it cannot be read.
+    /// Drops the versions beyond the tag's `history` that no readable index or definition needs.
+    /// Once a deletion is at or below `floor`, it also drops everything from before the deletion.
     pub(super) fn forget(&mut self, floor: LogIndex, in_use: &[VersionChoice]) {
         // Do this before the deletion marker is dropped: only it shows which tag owns a version.
         let begun = self.deleted_by(floor);
@@ -94,8 +94,9 @@ impl TagState {
         History::forget_below(&mut self.definitions, floor);
     }
 
-    /// Whether the version at this position is the first prediction of one of the last three
-    /// horizons. Its outcome can then be reviewed, however short the tag's history is.
+    /// Whether the version at this position is a `predict` tag's first in one of the last three
+    /// periods of `horizon` days. It is kept for comparison with the outcome, whatever `history`
+    /// is.
     fn awaits_review(&self, position: usize) -> bool {
         let form = self.versions[position].definition.model();
         let Some(form) = form.filter(|form| matches!(form.method, ModelMethod::Predict { .. }))
@@ -116,7 +117,8 @@ impl TagState {
 }
 
 impl Catalog {
-    /// The manifest by which workers read a slot at `index`; empty if the tag has no version.
+    /// The key by which workers read the tag version that `slot` selects at `index`; empty if the
+    /// tag has no version.
     pub fn manifest_of(&self, slot: &TagSlot, index: LogIndex) -> String {
         let tag = self.tags.get(&slot.name).into_iter();
         let mut versions = tag.flat_map(|tag| tag.versions_at(index).rev());
@@ -130,7 +132,7 @@ impl Catalog {
         }
     }
 
-    /// The versions that saved segments and profile templates select, which do not expire.
+    /// The tag versions that saved segments and profile templates select, which do not expire.
     pub(super) fn versions_in_use(&self) -> VersionsInUse {
         let segments = self
             .segments
@@ -166,7 +168,7 @@ impl Catalog {
         unused
     }
 
-    /// Drops those of `versions` that are unused.
+    /// Drops those of `versions` that [`Self::unused_versions`] lists.
     pub(super) fn drop_unused_versions(&mut self, versions: &[(Name, TagVersion)]) {
         let unused = self.unused_versions().into_iter();
         let unused = unused.map(|one| ((one.definition.name.clone(), one.version), one.index));
@@ -178,7 +180,8 @@ impl Catalog {
         }
     }
 
-    /// Whether the tag that had a name at `index` still has it. `index` must be kept.
+    /// Whether the tag that had `name` at `index` has not been deleted since. `index` must be
+    /// readable.
     pub fn is_same_tag_since(&self, name: &Name, index: LogIndex) -> bool {
         let tag = self.tags.get(name);
         tag.is_some_and(|tag| !tag.was_deleted_after(index))

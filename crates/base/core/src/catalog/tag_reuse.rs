@@ -28,9 +28,10 @@ pub const TAG_REUSE_LEVEL: u32 = 4;
 pub struct InputChanges {
     /// The last entry that may have changed any tag, such as a merge or an undo.
     everything: LogIndex,
-    /// The last later entry that wrote rows, by table.
+    /// By table, the last entry after `everything` that wrote or expired rows.
     tables: OrdMap<Name, LogIndex>,
-    /// The last later entry that created people. Below [`ANALYSIS_LEVEL`], it is in `everything`.
+    /// The last entry after `everything` that created people. Below [`ANALYSIS_LEVEL`], such an
+    /// entry sets `everything` instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     created: Option<LogIndex>,
     /// Set if the cluster had tags when it reached [`SAFE_DEFAULTS_LEVEL`].
@@ -38,15 +39,15 @@ pub struct InputChanges {
     pub upgrade: Option<RefreshUpgrade>,
 }
 
-/// The entry from which stored tags without a setting follow their data. Earlier changes start no
-/// refresh.
+/// The upgrade from which tags without a `refresh` setting run when their data changes. Earlier
+/// changes start no run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefreshUpgrade {
-    /// Its index.
+    /// The index of the entry that raised the feature level.
     pub index: LogIndex,
     /// Its commit time.
     pub time: AsOf,
-    /// The tags that `previous()` read then.
+    /// The tags that `previous()` read at the time of the upgrade.
     compared: BTreeSet<Name>,
 }
 
@@ -74,7 +75,7 @@ impl InputChanges {
         self.last_of_rows(tables).max(self.last_of_people()) > index
     }
 
-    /// The last entry that may have changed the rows of `tables`, or whose they are.
+    /// The last entry that may have changed the rows of `tables`, or the people they belong to.
     pub fn last_of_rows<'a>(&self, tables: impl IntoIterator<Item = &'a Name>) -> LogIndex {
         let written = tables.into_iter().filter_map(|name| self.tables.get(name));
         written.copied().fold(self.everything, LogIndex::max)
@@ -93,7 +94,7 @@ impl Published {
         self.reused.map_or(own, |reused| reused.job)
     }
 
-    /// The origin of a later version that shares these values.
+    /// The value of `reused` for a later version that shares this version's values.
     pub(super) fn for_reuse(&self) -> ReusedValues {
         self.reused.unwrap_or(ReusedValues {
             version: self.version,
@@ -103,8 +104,8 @@ impl Published {
 }
 
 impl Catalog {
-    /// The tags that `previous()` has read since before the upgrade. They stay manual, because a
-    /// refresh would change which versions their readers compare.
+    /// The tags that `previous()` read at the upgrade and still reads. They are not refreshed by
+    /// default, because a refresh would change which versions their readers compare.
     pub fn compared_since_upgrade(&self) -> BTreeSet<Name> {
         let upgrade = self.input_changes.upgrade.as_ref();
         upgrade.map_or_else(BTreeSet::new, |one| &one.compared & &self.compared_tags())
@@ -117,7 +118,7 @@ impl Catalog {
         in_use.into_keys().collect()
     }
 
-    /// Records what an accepted command has changed.
+    /// Records in `input_changes` what an accepted command has changed.
     pub(super) fn record_input_changes(&mut self, index: LogIndex, command: &Command) {
         // Below this level, some coordinators may not record changes.
         if self.level < TAG_REUSE_LEVEL {

@@ -33,29 +33,29 @@ pub struct TrashedTable {
     pub index: LogIndex,
     /// The time of that entry, UTC microseconds.
     pub deleted_us: i64,
-    /// The running time at that entry.
+    /// The value of [`super::GracePeriod::running_us`] at that entry.
     pub since_us: i64,
-    /// Rows that it had received.
+    /// The number of rows that it had received.
     pub rows: u64,
     /// Its [`Catalog::table_generation`], which it gets back when it is restored.
     pub generation: LogIndex,
     /// As [`super::TableDeletion::tag_labels`].
     pub tag_labels: BTreeMap<Name, Label>,
-    /// The entry that restored it.
+    /// The entry that restored it; `None` if it has not been restored.
     pub restored: Option<LogIndex>,
-    /// The generation of its parent.
+    /// The [`Catalog::table_generation`] of its parent table at the deletion, if it has a parent.
     parent_generation: Option<LogIndex>,
     /// Its definitions; `None` once it is restored or purged.
     history: Option<History<TableSchema>>,
 }
 
 impl TrashedTable {
-    /// The stored name of the table that is deleted with this number of the chain.
+    /// The name that a table has in the trash, from the chain number of the entry that moves it.
     pub fn stored_name(chain: u64) -> Name {
         Name::new(&format!("_deleted_table_{chain}")).expect("a valid name")
     }
 
-    /// Its move to the trash, as a finished deletion that has changed no person.
+    /// Describes its move to the trash as a finished deletion that has changed no person.
     pub fn as_deletion(&self) -> TableDeletion {
         TableDeletion {
             schema: TableSchema {
@@ -91,7 +91,7 @@ impl Catalog {
         self.trash.get(stored).filter(|table| table.is_restorable())
     }
 
-    /// The tables whose rows belong to people: the current ones, and those in the trash.
+    /// The schemas of the current tables, and of those in the trash.
     pub fn tables_with_trash(&self) -> impl Iterator<Item = &TableSchema> {
         let current = self.tables.values().filter_map(History::current);
         current.chain(self.trashed_tables().map(|table| &table.schema))
@@ -121,7 +121,8 @@ impl Catalog {
     /// The table with this stored name, if it can be restored now.
     ///
     /// # Errors
-    /// NotFound if it is not in the trash; Conflict if its name is taken, or its parent is gone.
+    /// NotFound if it is not in the trash; Conflict if its name is taken or its parent is gone;
+    /// Invalid if it no longer fits its parent.
     pub fn check_restorable(&self, stored: &Name) -> Result<&TrashedTable, Refusal> {
         let table = self.trashed_table(stored);
         let table = table.ok_or_else(|| Self::not_in_trash(stored))?;
@@ -205,7 +206,7 @@ impl Catalog {
             history: self.tables.get(name).cloned(),
         };
         self.trash.insert(stored.clone(), table);
-        // A new table with its name must be able to load the same files.
+        // Rename its loads, so that a new table with its name can load the same files.
         self.move_table(index, name, &stored, &|load| format!("{stored}/{load}"));
         self.end_table(index, delete);
     }
@@ -228,7 +229,7 @@ impl Catalog {
         let prefix = format!("{stored}/");
         let original = |load: &str| load.strip_prefix(&prefix).unwrap_or(load).to_owned();
         self.move_table(index, stored, &name, &original);
-        // Its children's parents may have moved to other people.
+        // The parents of its rows may have moved to other people while it was in the trash.
         self.origins_changed = index;
         self.defined = index;
     }
@@ -255,7 +256,7 @@ impl Catalog {
         if self.tables_with_deletions.remove(from).is_some() {
             self.tables_with_deletions.insert(to.clone());
         }
-        // Key files are published by name.
+        // Key files are published by table name, so those of both names are outdated.
         self.reranked.insert(from.clone(), index);
         self.reranked.insert(to.clone(), index);
         let loads: Vec<ProducerId> = self.loads_of(from).map(|(id, _)| id).collect();

@@ -17,7 +17,7 @@ use crate::{
     schema::{Name, OutcomeFilter, TableSchema, TemplateDefinition},
 };
 
-/// Replaces an error of a tag run, which can quote the name or a value of any of its tags.
+/// The text that replaces a tag run's error, which could quote a name or value of any of its tags.
 fn run_error() -> String {
     message!(
         "run_error_hidden",
@@ -79,7 +79,7 @@ impl Catalog {
                     }
                 }
                 DataObject::Metric(one) if one.event.is_none() => drop(metrics.remove(&one.name)),
-                // A built-in metric is hidden with its event or the event's amounts.
+                // A built-in metric is hidden with its business event, or that event's amounts.
                 DataObject::Metric(_) | DataObject::Rows(_) => {}
             }
         }
@@ -110,7 +110,7 @@ impl Catalog {
         }
     }
 
-    /// Removes the figures that describe all people, for a caller who may not count them.
+    /// Removes counts, load statistics and run errors, for a caller who may not count all people.
     pub fn clear_statistics(&mut self) {
         self.tags = changed(&self.tags, |tag| {
             tag.versions.iter_mut().for_each(|version| version.rows = 0);
@@ -126,7 +126,7 @@ impl Catalog {
         });
     }
 
-    /// Masks the identifier values that definitions contain.
+    /// Masks the values in the `blocked` list of each identifier type.
     pub fn mask_blocked_values(&mut self) {
         self.identifiers = changed(&self.identifiers, |declared| {
             for value in &mut declared.blocked {
@@ -158,7 +158,7 @@ fn hide_runs(
     let open = changed(jobs, |job| job.tags.retain(|tag| is_visible(&tag.name)));
     let open = open.into_iter().filter(|(_, job)| !job.tags.is_empty());
     *jobs = open.collect();
-    // Runs in which a hidden tag took part, or may have: only the first names are recorded.
+    // The runs that included a hidden tag, or may have: a run records only its first tag names.
     let mut shared = BTreeSet::new();
     for run in ended_runs.iter_mut() {
         run.tags

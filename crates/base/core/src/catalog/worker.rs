@@ -50,9 +50,10 @@ pub struct Assignment {
     /// The other workers that serve the shard.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<NodeId>,
-    /// Increases with every change of owner.
+    /// The ownership epoch. It increases when the owner changes, or when holders must reopen the
+    /// shard.
     pub epoch: ShardEpoch,
-    /// The index of the entry that made this placement.
+    /// The index of the entry that last changed the holders or the epoch.
     pub since: LogIndex,
     /// The current manifest.
     pub manifest: Option<ManifestRef>,
@@ -75,7 +76,7 @@ pub(super) fn one() -> u32 {
     1
 }
 
-/// The default capacity is not serialized, so such workers keep their older encoding.
+/// Whether a capacity is the default, which is not serialized so that the encoding stays as it was.
 pub(super) fn is_one(capacity: &u32) -> bool {
     *capacity == 1
 }

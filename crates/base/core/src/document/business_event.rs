@@ -18,7 +18,7 @@ use crate::{
     segment::{Join, Scalar},
 };
 
-/// Limited because every query of the event scans each source.
+/// The maximum number of sources. It is limited because every query of the event scans each one.
 const SOURCES_MAX: usize = 16;
 const LOOKUPS_MAX: usize = 8;
 const STATUSES_MAX: usize = 1_000;
@@ -96,7 +96,7 @@ fn source(fields: &mut Fields<'_>) -> Option<EventSource> {
     Some(source)
 }
 
-/// The keys that a source and a refund table share.
+/// Reads the keys that a business event's source and its table of refunds have in common.
 fn table_lines(fields: &mut Fields<'_>) -> Option<EventSource> {
     let table = fields.required_name("table");
     let filter = expression(fields, "where");
@@ -227,7 +227,7 @@ fn lookup(fields: &mut Fields<'_>) -> Option<Join> {
     })
 }
 
-/// The row expression under a key that may be absent.
+/// Reads the row expression under an optional key.
 pub(super) fn expression(fields: &mut Fields<'_>, key: &'static str) -> Option<Scalar> {
     let (text, line) = fields.text(key)?;
     parsed(fields, key, &text, line)

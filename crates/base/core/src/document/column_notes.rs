@@ -36,7 +36,7 @@ pub(super) fn patterns(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Ve
     patterns
 }
 
-/// The sensitivity of the columns that declare one.
+/// Reads `sensitivity`: the sensitivity of the columns that declare one.
 pub(super) fn sensitivity(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],
@@ -64,7 +64,7 @@ pub(super) fn sensitivity(
     levels
 }
 
-/// Display names of stored columns and identifier columns.
+/// Reads `display_names`, for stored columns and identifier columns.
 pub(super) fn display_names(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],
@@ -90,7 +90,7 @@ pub(super) fn display_names(
     names
 }
 
-/// Display names by language: of the table, its stored columns and its events.
+/// Reads the display names by language: of the table, its stored columns and its event names.
 pub(super) fn labels(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],

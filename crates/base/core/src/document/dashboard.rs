@@ -17,7 +17,7 @@ pub(super) fn read(fields: &mut Fields<'_>) -> Option<Vec<Tile>> {
         _ => false,
     });
     if is_empty != Some(false) {
-        // `records` rejects an empty list, but a new dashboard has one.
+        // `Fields::records` rejects an empty list, but a new dashboard has no tiles.
         fields.lines("tiles");
         return is_empty.map(|_| Vec::new());
     }

@@ -44,7 +44,7 @@ impl Declarations {
         }
     }
 
-    /// Adds a document, if it is an event or a metric.
+    /// Adds a document, if it is a business event or a metric.
     pub fn add(&mut self, document: Document) {
         match document {
             Document::BusinessEvent(event) => self.events.push(*event),
@@ -69,7 +69,7 @@ impl Declarations {
         self.metrics.extend(metrics.into_iter().cloned());
     }
 
-    /// The scope that has these definitions.
+    /// A scope that resolves names to these definitions.
     pub fn scope(&self) -> Definitions<'_> {
         Definitions {
             tables: &self.tables,
@@ -78,14 +78,14 @@ impl Declarations {
         }
     }
 
-    /// The tables and the views of the valid events, from which the kinds of tags are inferred.
+    /// The tables and the views of the valid business events, from which tags' kinds are inferred.
     pub fn relations(&self) -> Vec<TableSchema> {
         let view = |event: &BusinessEvent| event.full_schema(&self.scope()).ok();
         let views = self.events.iter().filter_map(view);
         self.tables.iter().cloned().chain(views).collect()
     }
 
-    /// Checks the events and metrics of a file against these definitions.
+    /// Checks the business events and metrics of a file against these definitions.
     ///
     /// # Errors
     /// The first problem of each document, with its line.
@@ -113,7 +113,7 @@ impl Declarations {
     }
 }
 
-/// The well-formed events and metrics of a file, each with its tree.
+/// The well-formed business events and metrics of a file, each with its YAML tree.
 fn events_and_metrics(text: &str) -> Vec<(Root, Document)> {
     const KINDS: [&str; 2] = ["business_event", "metric"];
     if !KINDS.iter().any(|kind| text.contains(kind)) {
@@ -130,7 +130,7 @@ fn events_and_metrics(text: &str) -> Vec<(Root, Document)> {
     found
 }
 
-/// The line and the value of a key, or of a position in a list.
+/// The line and the value of the map key or list position `step` in `tree`.
 fn child<'y>(tree: &'y Yaml, step: &str) -> Option<(u32, &'y Yaml)> {
     match &tree.content {
         Content::Map(entries) => {

@@ -18,7 +18,7 @@ pub struct Fault {
     pub problem: String,
     /// What to do, where that is not obvious.
     pub hint: Option<String>,
-    /// The problem for translation, if a form of the console can cause it.
+    /// The problem's message ID and arguments, for translation; `None` if it has no ID.
     pub diagnostic: Option<Diagnostic>,
 }
 

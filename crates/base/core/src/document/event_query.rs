@@ -1,4 +1,4 @@
-//! The `events` record of a `view:` document.
+//! The key `events` of a `view:` document, which holds an event analysis.
 
 use super::{
     fields::Fields,
@@ -24,7 +24,7 @@ const MEASURES: [(&str, EventMeasure); 4] = [
     ("average", EventMeasure::Average),
 ];
 
-/// Reads the record. On an error, records it in `fields` and returns `None`.
+/// Reads the map under `events`. Errors are recorded in `fields`, and may make the result `None`.
 pub(super) fn read(fields: &mut Fields<'_>) -> Option<EventQuery> {
     let names = fields.one_or_more("metrics");
     if names.is_empty() {
@@ -101,7 +101,7 @@ fn parsed<T>(
     noted.ok()
 }
 
-/// The record, without optional keys that are not set.
+/// The map under `events`, without optional keys that are not set.
 pub(super) fn write(query: &EventQuery) -> Node {
     let EventQuery {
         rows,

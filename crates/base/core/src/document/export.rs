@@ -18,7 +18,7 @@ use crate::{
 
 const KEEP_DEFAULT: u32 = 3;
 
-/// Limited because every retained snapshot is listed in the catalog.
+/// The maximum of `keep`. It is limited because every retained snapshot is listed in the catalog.
 const KEEP_MAX: u32 = 100;
 
 const MAX_AGE_DEFAULT: &str = "7d";
@@ -44,9 +44,10 @@ pub struct ExportDefinition {
     pub identifiers: Vec<Name>,
     /// Whether the OneIDs of merged people are listed.
     pub aliases: bool,
-    /// Whether people who refuse sharing are omitted.
+    /// Whether the files go to a third party, so that people who refuse sharing are omitted.
     pub third_party: bool,
-    /// Whether the files stay inside the business, so that marketing may include those people.
+    /// Whether the files stay inside the business, so that a marketing export may include people
+    /// who refuse sharing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub internal: bool,
     /// What the files are for. `None`: marketing if they have contact details.
@@ -69,9 +70,9 @@ pub struct ExportDestination {
     pub endpoint: Option<String>,
     /// Whether the bucket's name goes in the path of URLs.
     pub path_style: bool,
-    /// A reference to a secret.
+    /// The bucket's access key ID, as a reference to a secret: `env:NAME` or `file:/PATH`.
     pub access_key_id: Option<String>,
-    /// A reference to a secret.
+    /// The bucket's secret access key, as a reference to a secret.
     pub secret_access_key: Option<String>,
 }
 
@@ -252,7 +253,7 @@ fn map(keys: &[(&'static str, Option<Node>)]) -> Node {
 }
 
 impl ExportDestination {
-    /// Whether both name the same files, whatever their credentials.
+    /// Whether both destinations are the same directory or prefix, whatever their credentials.
     pub fn is_same_place(&self, other: &Self) -> bool {
         self.location == other.location && self.endpoint == other.endpoint
     }

@@ -78,7 +78,7 @@ impl<'a> Fields<'a> {
         self.entries.contains_key(key)
     }
 
-    /// A list of maps, each read by `read` as a document of its own; `part` names them in errors.
+    /// Reads a non-empty list of maps, each with `read`. Errors call each map `part`.
     pub(super) fn records<T>(
         &mut self,
         key: &'static str,
@@ -183,7 +183,7 @@ impl<'a> Fields<'a> {
         text
     }
 
-    /// Text whose leading and trailing spaces matter.
+    /// Reads a string without trimming its leading and trailing spaces.
     pub(super) fn untrimmed(&mut self, key: &'static str) -> Option<String> {
         let entry = self.take(key)?;
         let trimmed = self.scalar(&entry.value, &format!("`{key}`"))?;
@@ -266,7 +266,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// `true` or `false`.
+    /// Reads a boolean, such as `true`, `no` or `on`, with the line of its key.
     pub(super) fn flag(&mut self, key: &'static str) -> Option<(bool, u32)> {
         let (text, line) = self.text(key)?;
         match boolean(&text) {
@@ -310,7 +310,7 @@ impl<'a> Fields<'a> {
         None
     }
 
-    /// The name of a time zone.
+    /// Reads the name of a time zone, and records an error if it is unknown.
     pub(super) fn timezone(&mut self, key: &'static str) -> Option<String> {
         let (text, line) = self.text(key)?;
         match zone(&text) {
@@ -353,7 +353,8 @@ impl<'a> Fields<'a> {
             .collect()
     }
 
-    /// One value or a list, untrimmed and with their lines. `None` is an unquoted null in a list.
+    /// Reads one value or a list of values, with their lines. The items of a list are not trimmed,
+    /// and an unquoted null among them is `None`.
     pub(super) fn exact_values(&mut self, key: &'static str) -> Vec<(Option<String>, u32)> {
         let Some(entry) = self.take(key) else {
             return Vec::new();
@@ -409,13 +410,13 @@ impl<'a> Fields<'a> {
         Some(pairs)
     }
 
-    /// Display names by language code.
+    /// Reads `display`: display names by language code.
     pub(super) fn display(&mut self) -> BTreeMap<String, String> {
         let given = self.map("display").unwrap_or_default();
         self.by_language("display", given)
     }
 
-    /// A map from keys to display names by language code, with the line of each key.
+    /// Reads a map from keys to display names by language code, with the line of each key.
     pub(super) fn displays(
         &mut self,
         key: &'static str,

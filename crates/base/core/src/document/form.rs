@@ -1,4 +1,4 @@
-//! The keys of a `tag:` document that hold a form, such as `aggregate` and `rfm`.
+//! The keys of a `tag:` document that hold a [`TagForm`], such as `aggregate` and `rfm`.
 
 use super::{fields::Fields, value::value_of};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// The keys that hold a form.
+/// The keys that hold a [`TagForm`], except `manual`, which is read separately.
 pub(super) const FORM_KEYS: [&str; 10] = [
     "aggregate",
     "first",
@@ -28,7 +28,7 @@ pub(super) const FORM_KEYS: [&str; 10] = [
     "uplift",
 ];
 
-/// The longest window: a century.
+/// The maximum of `days`: a century.
 pub(super) const DAYS_MAX: u32 = 36_600;
 
 pub(super) const TOP_MAX: u32 = 100;
@@ -291,7 +291,7 @@ impl Fields<'_> {
         number
     }
 
-    /// A non-empty value of a category tag.
+    /// Checks that `text` is a valid, non-empty value of a category tag, or records an error.
     fn category(&mut self, key: &str, (text, line): (String, u32)) -> Option<String> {
         let hint = match value_of(TagKind::Category, &text) {
             Ok(_) if !text.is_empty() => return Some(text),

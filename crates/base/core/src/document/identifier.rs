@@ -27,8 +27,8 @@ const PRIORITY_MAX: u32 = 1_000;
 /// Maximum value of `quarantine`.
 const QUARANTINE_MAX: u32 = 1_000_000;
 
-/// The sharing limit of a version 2 type whose document has none. It is above the size of a
-/// household and below the merge guard, which would otherwise stop a junk value first.
+/// The default sharing limit from normalizer version 2. It is above the size of a household, and
+/// below the limit on people merged into one, which would otherwise stop a junk value first.
 const SHARING_LIMIT_DEFAULT: u32 = 20;
 
 /// Maximum value of `sharing_limit`.
@@ -39,9 +39,9 @@ const SHARING_LIMIT_MAX: u32 = 1_000_000;
 pub enum SharingLimit {
     /// The key is absent: the default of the type's normalizer version applies.
     Default,
-    /// `off`.
+    /// `off`: there is no limit.
     Off,
-    /// A number of values, from 1.
+    /// The maximum number of values of one stronger type that one value may link, at least 1.
     Values(u32),
 }
 
@@ -54,7 +54,7 @@ pub struct IdentifierSpec {
     pub normalize: Option<Normalizer>,
     /// Default region of phone numbers, ISO 3166 alpha-2 in upper case.
     pub region: Option<String>,
-    /// 1 is strongest; `None`: that of the existing type, or as proposed for a new one.
+    /// Its priority, where 1 is strongest; `None`: as in the existing type, or as proposed.
     pub priority: Option<u16>,
     /// Values that never identify a person, as written.
     pub blocked: Vec<String>,
@@ -70,9 +70,10 @@ pub struct IdentifierSpec {
     pub normalize_version: Option<u16>,
     /// The maximum number of values of one stronger type that one value may link.
     pub sharing_limit: SharingLimit,
-    /// Built-in blocked values that identify a person in this type, as written.
+    /// Values that identify a person in this type although the built-in list blocks them, as
+    /// written.
     pub allowed: Vec<String>,
-    /// The values of which this type has the digests.
+    /// Set if this type is a hashed form: which type's values it hashes.
     pub hash_of: Option<HashOf>,
 }
 

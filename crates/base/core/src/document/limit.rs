@@ -102,7 +102,7 @@ impl fmt::Display for LimitWindow {
     }
 }
 
-/// As in a document.
+/// Prints the limit as it is written in a document.
 impl fmt::Display for PersonLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { per_person, window } = self;

@@ -72,7 +72,8 @@ impl Fields<'_> {
         Some(form)
     }
 
-    /// Rows without a window, whose condition means the same at every cutoff.
+    /// Reads a row selection without a time window. Its `where` must not use the current time,
+    /// because a model also learns from earlier days.
     fn dated_rows(&mut self) -> Option<RowSelection> {
         let (table, line) = (self.required_name("table"), self.line_of("where"));
         let events = self.one_or_more("event").into_iter();
@@ -123,7 +124,8 @@ impl Fields<'_> {
         }
     }
 
-    /// Adds the expressions of the two groups to `conditions`.
+    /// Reads the experiment of an `uplift` tag. For `treated` and `control`, it adds their
+    /// expressions to `conditions`.
     fn experiment(
         &mut self,
         tables: &[TableSchema],
@@ -210,7 +212,8 @@ impl Fields<'_> {
     }
 }
 
-/// The name of the outcomes table, which is the only one with this prefix and no identifiers.
+/// The name of the outcomes table among `tables`, or its default name. It is the only table of
+/// people whose name starts with the default and that has no identifiers.
 fn outcomes_table(tables: &[TableSchema]) -> Name {
     let built_in = tables.iter().find(|table| {
         table.name.as_str().starts_with(OUTCOMES_TABLE)
@@ -221,7 +224,7 @@ fn outcomes_table(tables: &[TableSchema]) -> Name {
     built_in.map_or_else(default, |table| table.name.clone())
 }
 
-/// The rows and columns that a form names, each as a selection with a condition.
+/// The rows and columns that a predicted tag's form mentions, each as a row selection.
 fn named_rows(form: &ModelForm) -> Vec<RowSelection> {
     let with_column = |table: &Name, column: &Name| RowSelection {
         table: table.clone(),

@@ -3,7 +3,7 @@
 use super::{fields::Fields, table::check_column};
 use crate::schema::{Column, ColumnType, NextFile, TableKind, TableSchema};
 
-/// Reads both keys.
+/// Reads `next_file` and `range_scope`.
 pub(super) fn next_file(fields: &mut Fields<'_>, columns: &[(Column, u32)]) -> Option<NextFile> {
     let scope_line = fields.line_of("range_scope");
     let names = ["complete", "range", "changes"].map(|name| (name, name));

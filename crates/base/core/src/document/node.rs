@@ -10,15 +10,15 @@ const KEYWORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", 
 pub enum Node {
     /// A string.
     Text(String),
-    /// A count.
+    /// A non-negative integer.
     Number(u32),
-    /// A flag.
+    /// A boolean.
     Flag(bool),
     /// NULL, as an item of a list.
     Null,
     /// A list.
     List(Vec<Node>),
-    /// Keys in their order.
+    /// A map, with its keys in document order.
     Map(Vec<(String, Node)>),
 }
 
@@ -110,7 +110,7 @@ impl Node {
         }
     }
 
-    /// Whether it reads well on one line.
+    /// Whether it is written on one line: it has no nested list or map, and at most 60 characters.
     fn is_short(&self) -> bool {
         let is_scalar = |node: &Self| !matches!(node, Self::List(_) | Self::Map(_));
         let is_flat = match self {

@@ -12,7 +12,7 @@ use crate::schema::Name;
 /// A document of which only the name has been validated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpaqueDocument {
-    /// The value of its type key.
+    /// The value of its type key, such as `sms` in `channel: sms`.
     pub name: Name,
     /// The whole document as a JSON object.
     pub json: String,
@@ -50,7 +50,7 @@ pub fn yaml_to_json(text: &str, file_name: &str) -> Result<String, DocumentError
     Err(DocumentError { file, faults })
 }
 
-/// A key whose value is null counts as absent.
+/// Converts the entries of a YAML map to a JSON object. A key whose value is null is omitted.
 fn object<'e>(entries: impl Iterator<Item = &'e Entry>) -> Map<String, Value> {
     let entries = entries.map(|entry| (entry.key.clone(), value(&entry.value)));
     entries.filter(|(_, value)| !value.is_null()).collect()
@@ -65,7 +65,8 @@ fn value(node: &Yaml) -> Value {
     }
 }
 
-/// A scalar is a number only if that keeps its spelling: `007` and `1.50` stay strings.
+/// Converts an unquoted scalar to JSON. It is a number only if that keeps its spelling: `007` and
+/// `1.50` stay strings.
 fn unquoted(text: &str) -> Value {
     match text {
         "true" => Value::Bool(true),

@@ -124,7 +124,8 @@ impl Fields<'_> {
         }
     }
 
-    /// The SQL with the declaration of its dialect, which may also be written in the SQL itself.
+    /// Reads `sql` and `dialect`. The result starts with the declaration of the dialect if there is
+    /// one, which may also be written in the SQL itself.
     fn sql(&mut self) -> Option<String> {
         let (has_sql, text) = (self.has("sql"), self.text("sql"));
         let line = self.line_of("dialect");
@@ -152,7 +153,7 @@ impl Fields<'_> {
         Some(dialect.map_or_else(|| sql.to_owned(), |dialect| dialect.declare(sql)))
     }
 
-    /// `table.column`.
+    /// Reads `source`, which is written as `table.column`.
     fn source(&mut self) -> Option<TagSource> {
         let (text, line) = self.text("source")?;
         let parts = text.split_once('.');

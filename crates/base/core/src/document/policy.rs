@@ -15,7 +15,7 @@ use crate::{
     schema::{Name, TagDefinition, TagLevel, ValuePattern},
 };
 
-/// The rule name under which the category tree is reported.
+/// The rule name of violations by tags whose category is not in `categories`.
 const CATEGORIES: &str = "categories";
 
 /// The keys that a rule can require, besides `display.LANGUAGE`.
@@ -79,7 +79,7 @@ pub struct Violation {
     pub rule: String,
     /// The policy key that is not met: `categories`, `pattern`, `require` or `may_read`.
     pub check: &'static str,
-    /// The category, the pattern, the missing key or the tag that is read.
+    /// Depending on `check`: the category, the pattern, the missing key or the tag that is read.
     pub value: String,
     /// The rule's own `message`.
     pub advice: Option<String>,
@@ -278,7 +278,7 @@ impl Violation {
         }
     }
 
-    /// The violation for translation.
+    /// The violation as a message ID and arguments, for translation.
     pub fn diagnostic(&self) -> Diagnostic {
         Diagnostic::new("policy_violation")
             .with("tag", &self.tag)

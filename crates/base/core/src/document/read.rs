@@ -56,7 +56,7 @@ pub enum Document {
     Segment(SegmentDefinition),
     /// A profile template.
     Template(TemplateDefinition),
-    /// A saved analysis.
+    /// A saved analysis, query or dashboard.
     View(Box<ViewDefinition>),
     /// A channel.
     Channel(OpaqueDocument),
@@ -245,7 +245,8 @@ pub(super) fn document(
     )
 }
 
-/// In a connector, `table` names the destination and is not a type key.
+/// Whether a document has the type key `kind`. In a connector, `table` names the destination and is
+/// not a type key.
 fn is_of_kind(entries: &[Entry], kind: &str) -> bool {
     has(entries, kind) && !(kind == "table" && has(entries, "connector"))
 }

@@ -63,8 +63,8 @@ impl Fields<'_> {
         })
     }
 
-    /// Reads a reason's text. Other braces are rejected, since a mistyped placeholder would reach
-    /// customers.
+    /// Reads the text of a recommendation's reason. Braces outside `placeholders` are rejected,
+    /// since a mistyped placeholder would reach customers.
     fn reason_text(&mut self, key: &'static str, placeholders: &[&str]) -> Option<String> {
         let (text, line) = self.text(key)?;
         let known = placeholders.iter();

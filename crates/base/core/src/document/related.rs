@@ -40,16 +40,16 @@ const PARENT_HINT: &str = "for example {table: orders, on: {order_id: order_id}}
 /// A `parent` as it is written.
 pub(super) struct ParentClause<'t> {
     line: u32,
-    /// `None` if it is malformed. The link's columns are in the written order.
+    /// The parent, with the columns of `on` in written order; `None` if the clause is malformed.
     parent: Option<Parent>,
-    /// The parent's column for each of the link's, if `on` is a map.
+    /// If `on` is a map, the parent's column for each of the child's columns in it.
     targets: Vec<Name>,
     /// The tables that the document can refer to.
     tables: &'t [TableSchema],
 }
 
 impl<'t> ParentClause<'t> {
-    /// Reads the key if it is there, and rejects the keys that a child cannot have.
+    /// Reads `parent` if the document has it, and then rejects the keys that a child cannot have.
     pub(super) fn read(fields: &mut Fields<'_>, tables: &'t [TableSchema]) -> Option<Self> {
         let is_child = fields.has("parent");
         let line = fields.line_of("parent");
@@ -84,7 +84,8 @@ impl<'t> ParentClause<'t> {
         self.tables.iter().find(|table| table.name == *name)
     }
 
-    /// The child's kind, which its link determines. A document may state it anyway.
+    /// The child's kind: `events` for an array table, and otherwise `keyed`, which a document may
+    /// state.
     pub(super) fn kind(&self, fields: &mut Fields<'_>) -> TableKind {
         if self.is_array() {
             return TableKind::Events;
@@ -93,7 +94,7 @@ impl<'t> ParentClause<'t> {
         kind.unwrap_or(TableKind::Keyed)
     }
 
-    /// The child's key scope, which its link determines. A document may state it anyway.
+    /// The child's key scope: `table`, which a document may state, except for an array table.
     pub(super) fn key_scope(&self, fields: &mut Fields<'_>) -> Option<KeyScope> {
         let scope = fields.choice("key_scope", &[(KeyScope::Table.name(), KeyScope::Table)]);
         scope.or((!self.is_array()).then_some(KeyScope::Table))

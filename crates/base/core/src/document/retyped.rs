@@ -10,7 +10,7 @@ pub(super) fn repaired(text: &str) -> String {
     // If other lines are indented with spaces, a tab's width is unknown, so tabs are kept.
     let tab = if text.contains("\n ") { "\t" } else { "    " };
     let mut result = String::with_capacity(text.len());
-    // The indentation of the key whose block of text is being read.
+    // Inside a block scalar (`|` or `>`), the indentation of its key.
     let mut block = None;
     for line in text.lines() {
         let rest = line.trim_start();

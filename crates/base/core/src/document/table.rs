@@ -112,7 +112,7 @@ pub(super) fn table(fields: &mut Fields<'_>, tables: &[TableSchema]) -> Option<T
         parent.attach(fields, &mut table)?;
     }
     check_next_file(fields, &table, next_file_line);
-    // A listed column may since have become text, or a part of the key.
+    // Ignore a column of `widen` that has since become text or a part of the key, for example.
     table.widen = widened
         .into_iter()
         .filter(|name| table.can_widen(name))
@@ -343,9 +343,10 @@ fn key(
     key
 }
 
-/// Adds a column that has a role but is not in `columns`, with the type that the role implies. It
-/// is not added if its name equals or resembles one of `named`, the listed and identifier columns:
-/// that is a dropped identifier or a likely typo. Implied columns may resemble each other.
+/// Adds a column that a key such as `time` or `key` refers to but `columns` lacks, with
+/// `column_type`. It is not added if its name equals or resembles a hidden column or one of
+/// `named`, the listed and identifier columns: that is an unstored identifier or a likely typo.
+/// The added columns may resemble each other.
 pub(super) fn imply(
     columns: &mut Vec<(Column, u32)>,
     named: &[Name],
@@ -407,7 +408,8 @@ pub(super) fn check_column(
     }
 }
 
-/// Checks that the time or event column exists, has a valid type, and alone uses its alias.
+/// Checks that the time or event column exists and has a valid type, and that no other column has
+/// the name of its alias.
 fn check_role(
     fields: &mut Fields<'_>,
     columns: &[(Column, u32)],

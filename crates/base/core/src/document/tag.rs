@@ -139,7 +139,7 @@ fn concept(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Option<Concept> {
     Some(concept)
 }
 
-/// A list of plain values, or of maps with labels.
+/// Reads `values`: a list of plain values, or of maps with a value and its labels.
 fn values(fields: &mut Fields<'_>, kind: Option<TagKind>) -> Vec<ValueLabel> {
     let line = fields.line_of("values");
     let has_maps = fields.remaining().any(|entry| match &entry.value.content {

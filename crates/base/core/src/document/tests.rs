@@ -1,4 +1,4 @@
-//! Documents, good and bad.
+//! Tests of valid and invalid documents.
 
 mod forms;
 mod related;

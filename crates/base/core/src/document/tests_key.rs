@@ -108,7 +108,8 @@ impl Fields<'_> {
         (!values.is_empty()).then_some(TagTest::Accepted(values))
     }
 
-    /// A map of some of `names`, at least one, each read by `read`.
+    /// Reads the map under `key`, which must have at least one of the keys `names`. Each value is
+    /// parsed by `read`.
     fn figures<T, const N: usize>(
         &mut self,
         key: &'static str,

@@ -57,7 +57,7 @@ impl Fields<'_> {
         None
     }
 
-    /// The type of a column.
+    /// Parses the name of a column type, or records an error.
     pub(super) fn column_type(&mut self, text: &str, line: u32) -> Option<ColumnType> {
         let folded = folded(text);
         let text = folded.as_str();
@@ -87,7 +87,7 @@ impl Fields<'_> {
         self.fault(line, format!("unknown {what} `{text}`"), &hint);
     }
 
-    /// Precision and scale of `decimal(p,s)`.
+    /// Parses `decimal(p,s)` into a precision of at most `digits` and a scale, or records an error.
     fn decimal(&mut self, text: &str, line: u32, digits: u8) -> Option<(u8, u8)> {
         let inside = text
             .strip_prefix("decimal(")

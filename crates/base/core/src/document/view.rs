@@ -12,7 +12,7 @@ use crate::{
 
 const QUERY_KEYS: [&str; 6] = ["events", "funnel", "retention", "paths", "sql", "tiles"];
 
-/// The kinds of views that a key does not apply to.
+/// Keys of a view, each with the kinds of views that it does not apply to.
 const UNUSED_KEYS: [(&str, &[&str]); 2] = [
     ("audience", &["sql", "tiles"]),
     ("breakdown", &["events", "paths", "sql", "tiles"]),
@@ -21,7 +21,7 @@ const UNUSED_KEYS: [(&str, &[&str]); 2] = [
 /// The maximum of `PathsRequest.branches`.
 const BRANCHES_MAX: u32 = 20;
 
-/// The periods of a retention analysis, as they are spelled.
+/// The periods of a retention or event analysis, as they are spelled.
 pub(super) const PERIODS: [(&str, DateUnit); 3] = [
     ("day", DateUnit::Day),
     ("week", DateUnit::Week),
@@ -111,7 +111,7 @@ fn retention(fields: &mut Fields<'_>) -> Option<ViewQuery> {
     })
 }
 
-/// The key `week_start`, or its default.
+/// Reads `week_start`, or returns its default.
 pub(super) fn week_start(fields: &mut Fields<'_>) -> WeekStart {
     let choices = WeekStart::ALL.map(|one| (one.name(), one));
     fields.choice("week_start", &choices).unwrap_or_default()

@@ -20,7 +20,7 @@ use crate::{
 
 /// A definition that can be written as a document.
 pub trait ToDocument {
-    /// Its document, without the top-level keys that have their default value.
+    /// The definition as a document. Most keys that have their default value are omitted.
     fn to_document(&self) -> Node;
 }
 
@@ -57,7 +57,7 @@ impl Keys {
         self.maybe(key, value.map(text))
     }
 
-    /// A flag whose default is `true`.
+    /// Adds a flag whose default is `true`, so only if it is `false`.
     pub(super) fn unless_true(mut self, key: &str, flag: bool) -> Self {
         if !flag {
             self.0.push((key.to_owned(), Node::Flag(false)));

@@ -1,7 +1,7 @@
 //! YAML text → trees of scalars, lists and maps with their lines.
 //!
-//! Scalars keep their spelling: `00012` stays what it is. Anchors, aliases, tags and merge keys are
-//! refused; nesting is bounded, so that trees are safe to walk and drop.
+//! Scalars keep their spelling: `00012` stays what it is. Aliases and YAML tags are rejected.
+//! Nesting is bounded, so that trees are safe to walk and drop.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ const DEPTH_MAX: usize = 12;
 /// The maximum number of scalars, lists and maps in a document.
 pub(super) const VALUES_MAX: usize = 50_000;
 
-/// A node.
+/// A node of a YAML tree.
 #[derive(Debug, Clone)]
 pub(super) struct Yaml {
     /// Line of its start, from 1.
@@ -131,7 +131,7 @@ impl Problem {
 /// A list or map that is not closed yet.
 enum Open {
     List(u32, Vec<Yaml>),
-    /// Its line, its entries, the key whose value comes next, and all of its keys.
+    /// A map's line, its entries, the key whose value comes next, and all of its keys so far.
     Map(u32, Vec<Entry>, Option<(String, u32)>, BTreeSet<String>),
 }
 
@@ -139,9 +139,10 @@ enum Open {
 struct Builder {
     number: u32,
     open: Vec<Open>,
-    /// Finished values of the current document.
+    /// The number of finished values in the current document.
     values: usize,
-    /// Whether the next null is the value of a key that was joined with the value before it.
+    /// Whether to ignore the next null, which YAML gives as the value of `2)` in `{a:
+    /// decimal(18,2)}`.
     skips_null: bool,
 }
 
@@ -208,7 +209,7 @@ impl Builder {
             return Ok(None);
         }
         if let Some(Open::Map(_, entries, key @ None, keys)) = self.open.last_mut() {
-            // Between braces, YAML splits `decimal(18,2)` into a value and a key without one.
+            // Between braces, YAML splits `decimal(18,2)` at the comma, so join the parts again.
             if let Some(Content::Scalar(start, true)) =
                 entries.last_mut().map(|one| &mut one.value.content)
                 && is_split_decimal(start, &text)
@@ -267,7 +268,7 @@ fn is_split_decimal(start: &str, end: &str) -> bool {
         })
 }
 
-/// `true`, `yes` or `on`, or their opposites, in any case.
+/// Parses `true`, `yes` or `on`, or their opposites, in any letter case.
 pub(super) fn boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" => Some(true),

@@ -1,7 +1,7 @@
 //! Columns that loads and streams add to a table with `add_columns: true`, and the columns for
-//! unparsed values, which events add to any table.
+//! unparsed values, which SDK events can add to any table.
 //!
-//! Owns which columns may be added, and that a document without them does not remove them.
+//! Owns the rules for which columns may be added, and keeps them when a document omits them.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,8 @@ const DISPLAY_NAME_CHARS_MAX: usize = 128;
 /// The column that numbers the rows of a journal entry.
 const ROW_COLUMN: &str = "_row";
 
-/// `price__unparsed` holds the values of events that do not fit the column `price`.
+/// The suffix of a column for unparsed values: `price__unparsed` holds the values of SDK events
+/// that do not fit the type of `price`.
 const UNPARSED_SUFFIX: &str = "__unparsed";
 
 /// A column to add.
@@ -45,7 +46,7 @@ impl NewColumn {
 /// Why columns cannot be added to a table.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddColumnError {
-    /// The table has not opted in.
+    /// The table does not have `add_columns: true`.
     #[error(
         "table `{0}` does not add columns automatically: set `add_columns: true` in its \
          definition, or declare the new columns there, and run `tagma apply`"
@@ -86,7 +87,7 @@ impl TableSchema {
         Some(&source.name)
     }
 
-    /// The warnings for a query that reads columns without their unparsed values.
+    /// A warning for each column that a query reads without its `__unparsed` column.
     pub fn unparsed_warnings(&self, is_read: &dyn Fn(&Name) -> bool) -> Vec<Warning> {
         let warnings = self.columns.iter().filter_map(|unparsed| {
             let column = self.source_of_unparsed(&unparsed.name)?;
@@ -149,8 +150,8 @@ impl TableSchema {
         Ok(table)
     }
 
-    /// Appends the columns of `current` that this definition omits, with their display names,
-    /// patterns and sensitivities. Without `add_columns`, only those for unparsed values.
+    /// Appends the columns of `current` that this definition omits, with their settings. Without
+    /// `add_columns`, it appends only those for unparsed values. Added decimal places are kept too.
     pub fn keep_columns_of(&mut self, current: &Self) {
         self.keep_scales_of(current);
         let listed: BTreeSet<Name> = self.columns.iter().map(|c| c.name.clone()).collect();

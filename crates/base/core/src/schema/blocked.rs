@@ -4,11 +4,11 @@ use regex::{Regex, RegexBuilder, RegexSet, RegexSetBuilder};
 
 use crate::error::ErrorKind;
 
-/// The size limit of one type's compiled patterns. It bounds the memory that a document can use.
+/// The size limit of one identifier type's compiled patterns, which bounds a document's memory use.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
 
-/// What point-of-sale systems write for a guest, besides the built-in blocked values. A proposal
-/// lists them under `blocked` of a new type of customer numbers, where they match exactly.
+/// What point-of-sale systems write for a guest, besides the built-in blocked values. A proposed
+/// identifier type for customer numbers lists them under `blocked`, where they match exactly.
 pub const GUEST_NAMES: [&str; 11] = [
     "散客",
     "游客",
@@ -31,7 +31,7 @@ pub struct BlockedPatterns(RegexSet);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{pattern}` is not a valid regular expression: {reason}")]
 pub struct InvalidPattern {
-    /// As written.
+    /// The pattern as written, cut off after 200 characters.
     pub pattern: String,
     /// What is wrong, in one line.
     pub reason: String,

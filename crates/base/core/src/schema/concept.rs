@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::TagKind;
 
-/// The meaning of a tag. The first three are holdings: what a customer has paid for and not used.
+/// The meaning of a tag. The first three describe what a customer has prepaid and not yet used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Concept {
-    /// The stored value that is left.
+    /// The remaining stored value, such as the balance of a prepaid card.
     Balance,
     /// The prepaid sessions that are left.
     RemainingSessions,

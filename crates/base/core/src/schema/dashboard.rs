@@ -72,14 +72,14 @@ impl TileKind {
 pub struct Tile {
     /// What it shows.
     pub kind: TileKind,
-    /// The name of its target, or the ID of a delivery.
+    /// The name of the object that it shows, or the ID of a delivery.
     pub name: String,
-    /// Columns of a grid of 12, within [`Tile::WIDTHS`].
+    /// Its width in columns of a 12-column grid, within [`Tile::WIDTHS`].
     pub width: u32,
-    /// Rows of the grid, within [`Tile::HEIGHTS`].
+    /// Its height in grid rows, within [`Tile::HEIGHTS`].
     pub height: u32,
-    /// The label of the target when it was pinned, which decides who sees the tile once the target
-    /// has been deleted. The server sets it; it is not part of the document.
+    /// The confidentiality label that the shown object had when the tile was added. It decides who
+    /// sees the tile once that object is deleted. The server sets it; documents do not have it.
     pub label: Label,
 }
 
@@ -116,7 +116,8 @@ impl Tile {
 mod tests {
     use super::*;
 
-    /// Each letter is a tile, and capital letters are hidden.
+    /// The tiles that result from saving `edited` over `stored`. Each letter is a tile, and capital
+    /// letters are hidden from the editor.
     fn saved(edited: &str, stored: &str) -> String {
         let tiles = |letters: &str| {
             Vec::from_iter(letters.chars().map(|letter| Tile {

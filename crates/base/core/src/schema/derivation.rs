@@ -1,6 +1,7 @@
 //! Derived tables: schemas whose rows a scan computes from stored tables.
 //!
-//! A derived table is of kind `events` and has the hidden columns. `N` is a source's position.
+//! A derived table is of kind `events` and has the hidden columns. Below, `N` is the position of a
+//! source in the business event `EVENT`.
 //!
 //! | Name | Derivation |
 //! | --- | --- |
@@ -28,11 +29,11 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Derivation {
-    /// The rows of a table that belong to no person, with its columns. `oneid` is the raw value.
+    /// The rows of a table that belong to no person, with its columns. `oneid` is as stored.
     Unowned {
         /// The table.
         table: TableSchema,
-        /// Selects its guests' rows or its waiting rows.
+        /// Whether to select its guest rows, or its rows that wait for a parent.
         owners: Owners,
     },
     /// A row for each element of a JSON array: the parent's time and key, `position` from 1, and
@@ -45,7 +46,7 @@ pub enum Derivation {
     },
     /// Orders, each with its lines.
     Lines(LineJoin),
-    /// The rows of a table, with its columns and its `time`, and three columns for each fact.
+    /// The rows of a table, with its columns and `time`, and three columns for each [`OrderFacts`].
     Facts {
         /// The table.
         rows: TableSchema,
@@ -55,16 +56,16 @@ pub enum Derivation {
 }
 
 impl Hash for Derivation {
-    // Plans have no hash.
+    // Only the variant is hashed, because the plans in it do not implement `Hash`.
     fn hash<H: Hasher>(&self, state: &mut H) {
         discriminant(self).hash(state);
     }
 }
 
 impl Derivation {
-    /// Begins the name of the table that has the guests' rows of another.
+    /// The name prefix of the derived table with another table's guest rows.
     pub const GUESTS_PREFIX: &'static str = "_guests_";
-    /// Begins the name of the table that has the waiting rows of a child table.
+    /// The name prefix of the derived table with a child table's rows that wait for a parent.
     pub const WAITING_PREFIX: &'static str = "_waiting_";
 
     /// The tables that it reads directly, including reference tables. A table can repeat.
@@ -112,42 +113,42 @@ fn plan_tables(plan: &LinePlan) -> impl Iterator<Item = &TableSchema> {
 /// `_seq` of the order's row, so that the order's lines are still one occurrence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineJoin {
-    /// Selects the rows of orders. Values: the total and the refund, each a NULL literal if absent.
+    /// Selects the rows of orders. Its values are the total and the refund, each NULL if absent.
     pub orders: LinePlan,
     /// The columns that identify a person's order: at least one. With [`LineLink::Child`], the
     /// parent's key in its own order.
     pub key: Vec<Name>,
     /// The date or timestamp column of the orders' table that dates an order.
     pub time: Name,
-    /// Selects the lines. Value: the amount, a NULL literal if absent.
+    /// Selects the order lines. Its value is a line's amount, a NULL literal if absent.
     pub lines: Option<LinePlan>,
     /// How the lines belong to an order. Without `lines`, it is [`LineLink::SameTable`].
     pub link: LineLink,
 }
 
 impl LineJoin {
-    /// Begins the name of each column of the line.
+    /// The prefix of the result's columns that come from the line's table.
     pub const LINE_PREFIX: &'static str = "_line_";
-    /// The row's share of the order's amount.
+    /// The column with the row's share of the order's amount.
     pub const AMOUNT: &'static str = "_amount";
-    /// The amount of the whole order.
+    /// The column with the amount of the whole order.
     pub const ORDER_AMOUNT: &'static str = "_order_amount";
-    /// The refund of the whole order, on one of its rows.
+    /// The column with the refund of the whole order, which is set on one of its rows.
     pub const ORDER_REFUND: &'static str = "_order_refund";
-    /// Whether the row is an adjustment line.
+    /// The column that says whether the row is an adjustment line.
     pub const IS_ADJUSTMENT: &'static str = "_is_adjustment";
 
-    /// The order's total, if the source has one.
+    /// The expression for an order's total, if the business event's source has one.
     pub fn total(&self) -> Option<&Node> {
         self.orders.values.first().filter(|node| is_present(node))
     }
 
-    /// The order's refund, if the source has one.
+    /// The expression for an order's refund, if the business event's source has one.
     pub fn refund(&self) -> Option<&Node> {
         self.orders.values.get(1).filter(|node| is_present(node))
     }
 
-    /// A line's amount, if the source has one.
+    /// The expression for a line's amount, if the business event's source has one.
     pub fn amount(&self) -> Option<&Node> {
         let amount = self.lines.as_ref()?.values.first();
         amount.filter(|node| is_present(node))
@@ -164,15 +165,16 @@ fn is_present(node: &Node) -> bool {
 pub enum LineLink {
     /// In a stored child table. Each selected row of the parent is an order.
     Child,
-    /// In the orders' table. A person's selected rows with one key are an order, and its lines. By
-    /// time and arrival, the order row is the first with a total, or else the first. The order's
-    /// time is their earliest. A row with a NULL in the key is an order of its own.
+    /// In the orders' table. A person's selected rows with the same key form one order, and are its
+    /// lines. The order row is the first by time and `_seq` that has a total, or else the first.
+    /// The order has the earliest of their times. A row with a NULL in the key is an order of its
+    /// own.
     SameTable,
     /// In an array table: the elements of the order row, which is found as for `SameTable`.
     Array,
 }
 
-/// What the same person's rows with the same key say about a row's order, over all time.
+/// Columns about a row's order, computed from all of the person's rows with the same order key.
 ///
 /// | Column | Type | Value |
 /// | --- | --- | --- |
@@ -183,27 +185,28 @@ pub enum LineLink {
 /// A key with a NULL in it matches no row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderFacts {
-    /// `_own` (for the order's amount), `_order` (a refund's order) or `_other` (`yields_to`).
+    /// The prefix of the columns: `_own` (for the order's amount), `_order` (a refund's order) or
+    /// `_other` (`yields_to`).
     pub prefix: Name,
-    /// Selects the rows that are present. Values: `counts`, which can be NULL, and the amount,
-    /// which has the scale of `PREFIX_amount` or is a NULL literal.
+    /// Selects the order's rows. Its values are the condition `counts`, which can be NULL, and the
+    /// amount, which has the scale of `PREFIX_amount` or is a NULL literal.
     pub orders: LinePlan,
-    /// Columns that are equal: (of the rows, of the table of `orders`). At least one. Unequal types
-    /// are compared as text.
+    /// The join condition: at least one pair of a column of the extended table and a column of the
+    /// table of `orders`. Columns of different types are compared as text.
     pub on: Vec<(Name, Name)>,
 }
 
 impl OrderFacts {
-    /// Ends the name of the column that says whether the order has a row.
+    /// The suffix of the column that says whether the order has a row.
     pub const PRESENT: &'static str = "_present";
-    /// Ends the name of the column that says whether any of its rows counts.
+    /// The suffix of the column that says whether any of the order's rows satisfies `counts`.
     pub const COUNTS: &'static str = "_counts";
-    /// Ends the name of the column with the sum of the rows that count.
+    /// The suffix of the column with the total amount of the rows that satisfy `counts`.
     pub const AMOUNT: &'static str = "_amount";
 }
 
 impl TableSchema {
-    /// A derived table with this table's time, zone and labels.
+    /// A derived table that keeps this table's other settings, such as its time column and zone.
     #[must_use]
     pub fn derived(&self, name: Name, columns: Vec<Column>, derivation: Derivation) -> Self {
         Self {

@@ -62,7 +62,7 @@ pub enum NoSuccessor {
     Other {
         /// The table.
         table: Name,
-        /// The key of the document.
+        /// The name of the setting in the table's document.
         what: &'static str,
         /// The current value.
         is: String,
@@ -202,11 +202,13 @@ impl TableSchema {
                 != (new.kind, &new.key, &new.version, &new.time)
     }
 
-    /// A text that is equal for two schemas of a table if the same rows outrank each other.
+    /// A description of which rows supersede each other: the table's kind, key and ranking column.
+    /// Two schemas with the same text rank their rows alike.
     pub fn ranking_rule(&self) -> String {
         let (key, rank) = (listed(&self.key), named(self.rank_column()));
         match self.kind {
-            // Runs that were split without regard to identifiers must be split again.
+            // The text differs from that of older versions, so that runs whose superseded rows were
+            // found without regard to identifiers are split again.
             TableKind::Attributes => format!("attributes per identifiers {rank}"),
             kind => format!("{} {key} {rank}", kind.name()),
         }
@@ -228,7 +230,7 @@ impl TableSchema {
     }
 
     /// Whether a live tag over this table, published under this schema, may be wrong under `new`.
-    /// Live values continue by the schema of their run.
+    /// Live values are updated with the schema that their run used.
     pub fn outdates_live_reader(&self, new: &Self, reads_column: &dyn Fn(&Name) -> bool) -> bool {
         self.is_converted_by(new) || self.columns_widened_to_text(new).any(reads_column)
     }
@@ -241,7 +243,7 @@ impl TableSchema {
             .collect()
     }
 
-    /// Checks everything but the columns.
+    /// Checks the settings other than the columns, such as the kind, key, time and identifiers.
     fn check_fixed(&self, new: &Self) -> Result<(), NoSuccessor> {
         let zone = |table: &Self| {
             let own = table.timezone.clone();
@@ -252,7 +254,7 @@ impl TableSchema {
             let mut pairs: Vec<String> = pairs
                 .map(|(id, column)| format!("{id}: {column}"))
                 .collect();
-            // The order sets priorities only when the table is created, so ignore it here.
+            // The order of identifiers sets priorities only for a new table, so ignore it here.
             pairs.sort_unstable();
             format!("{{{}}}", pairs.join(", "))
         };
@@ -278,7 +280,7 @@ impl TableSchema {
             }
             let is_convertible = match what {
                 "kind" | "key" | "version" => true,
-                // Runs record whether they are ordered by a time, but not by which column.
+                // Run files record whether they are sorted by time, but not by which column.
                 "time" => self.time.is_none() && new.time.iter().all(is_stored),
                 _ => false,
             };

@@ -9,7 +9,7 @@ use crate::limits::IDENTIFIER_QUARANTINE_DEFAULT;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Normalizer {
-    /// As given.
+    /// The text is used unchanged.
     None,
     /// White space at both ends removed.
     Trim,
@@ -19,7 +19,7 @@ pub enum Normalizer {
     Upper,
     /// As `Lower`; must contain one `@` with text on both sides.
     Email,
-    /// E.164 with the type's default region.
+    /// A phone number in E.164 format. A number without a country code gets the type's region.
     Phone,
     /// An MD5 digest: 32 hexadecimal digits, in lower case.
     Md5,
@@ -86,15 +86,16 @@ impl PhoneSpelling {
     }
 }
 
-/// The values of which a *hashed form* has the digests (ADR 120).
+/// For a *hashed form*, the identifier type and spelling of the values that it hashes (ADR 120).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HashOf {
     /// The plain type.
     pub identifier: Name,
-    /// `None` unless the plain type has phone numbers: the normalized value is hashed.
+    /// How phone numbers are written before hashing. `None` for other types, whose normalized value
+    /// is hashed.
     pub spelling: Option<PhoneSpelling>,
-    /// Whether tables may use the form: no erasure, refusal or static list preceded its
-    /// declaration, or a user has confirmed it although those lack its digests.
+    /// Whether tables may use the form: no erasure, refused purpose or static list preceded its
+    /// declaration, or a user has confirmed it although those do not have its digests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub confirmed: bool,
 }
@@ -105,7 +106,7 @@ pub struct HashOf {
 pub enum LimitWindow {
     /// All values that a person has.
     Ever,
-    /// Those attached today or on one of the UTC days before it: this many days in all, from 1.
+    /// The values attached in this many UTC days up to and including today, at least 1.
     Days(u32),
 }
 
@@ -121,7 +122,8 @@ pub struct PersonLimit {
 /// A declared type of identifiers: `phone`, `crm_id`, …
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IdentifierType {
-    /// Number of the type in map files: given by the catalog, never reused, from 1.
+    /// The type's number in identity map files. The catalog assigns it, from 1, and never reuses
+    /// it.
     pub number: u16,
     /// Its name.
     pub name: Name,
@@ -131,8 +133,8 @@ pub struct IdentifierType {
     pub normalize_version: u16,
     /// Default region of phone numbers, ISO 3166 alpha-2.
     pub region: Option<String>,
-    /// 1 is the strongest. It decides which of a record's identifiers is dropped or sets its
-    /// origin.
+    /// Its priority; 1 is the strongest. It decides which of a source row's identifiers is dropped
+    /// in a conflict, and which one determines the row's `_origin`.
     pub priority: u16,
     /// Normalized values that never identify a person.
     pub blocked: Vec<String>,
@@ -164,10 +166,10 @@ impl IdentifierType {
     /// The version of the normalizers and the built-in blocked values that new types get.
     pub const NEWEST_VERSION: u16 = 2;
 
-    /// The feature level that version 2, sharing limits and allowed values require.
+    /// The feature level that normalizer version 2, `sharing_limit` and `allowed` require.
     pub const VERSION_2_LEVEL: u32 = 2;
 
-    /// The feature level that digests require.
+    /// The feature level that the normalizers `md5` and `sha256` require.
     pub const DIGESTS_LEVEL: u32 = 6;
 
     /// Whether this type is a hashed form of the type `plain`.

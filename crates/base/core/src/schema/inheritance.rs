@@ -33,7 +33,7 @@ impl TableSchema {
         self.derivation = Some(Arc::new(Derivation::Elements { parent, array }));
     }
 
-    /// Whether a child has this column because of its parent, and not by its document.
+    /// Whether a child table has this column because of its parent, and not by its document.
     pub fn is_inherited_column(&self, name: &Name) -> bool {
         match self.derivation.as_deref() {
             Some(Derivation::Elements { parent, .. }) => parent.gives_to_elements(name),
@@ -41,7 +41,7 @@ impl TableSchema {
         }
     }
 
-    /// The columns that its document lists.
+    /// The table's columns without those that it has because of its parent.
     pub fn declared_columns(&self) -> impl Iterator<Item = &Column> {
         let columns = self.columns.iter();
         columns.filter(|column| !self.is_inherited_column(&column.name))
@@ -105,7 +105,7 @@ impl TableSchema {
         ))
     }
 
-    /// Why a child's `on` does not fit this table.
+    /// The error for a child table whose `parent.on` does not match this table's key.
     pub(crate) fn key_mismatch(&self) -> Message {
         let key = self.key.iter().filter_map(|one| self.column(one.as_str()));
         let key = Vec::from_iter(key.map(|one| format!("{}: {}", one.name, one.column_type)));
@@ -158,7 +158,8 @@ impl TableSchema {
         name.as_str() == POSITION || self.time.as_ref() == Some(name) || self.key.contains(name)
     }
 
-    /// What a scan needs to read one array, so that other columns can change or be hidden.
+    /// This parent table reduced to what a scan needs to read the column `array`, so that its other
+    /// columns can change or be hidden.
     fn narrowed_to_array(&self, array: &Name) -> Self {
         let needed: BTreeSet<&Name> = self.structural_columns().chain([array]).collect();
         let mut narrowed = Self {

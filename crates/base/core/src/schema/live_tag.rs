@@ -13,8 +13,8 @@ use crate::{
 const SECOND_MICROS: i64 = 1_000_000;
 
 impl TagDefinition {
-    /// Whether it is live in a way that version 0.2.0 does not know. Whether that holds for SQL
-    /// and aggregates is found by planning them.
+    /// Whether it is a live tag of a sort that version 0.2.0 does not support. For `sql` and
+    /// `aggregate` tags this is `false`, because only planning them can decide it.
     pub fn needs_live_tags_level(&self) -> bool {
         self.live && !matches!(self.method(), "sql" | "aggregate")
     }
@@ -51,7 +51,7 @@ impl TagDefinition {
         Ok(AsOf(self.next_tick(at, cluster_zone)?.0 - 1))
     }
 
-    /// The form of an RFM tag with a threshold that is computed over all buyers.
+    /// The form and the row selection of an RFM tag, if a threshold is computed over all buyers.
     pub fn relative_rfm(&self) -> Option<(&RfmForm, &RowSelection)> {
         let form = self.form.as_ref()?.over_rows()?;
         let Computation::Rfm(rfm) = &form.computation else {
@@ -62,8 +62,8 @@ impl TagDefinition {
         is_relative.then_some((rfm, &form.rows))
     }
 
-    /// The same RFM tag with constant thresholds, which makes it per-person. `None` is NULL, which
-    /// no buyer reaches.
+    /// The same RFM tag with constants for its computed thresholds, so that it can be evaluated per
+    /// person. A threshold of `None` becomes NULL, which no buyer reaches.
     ///
     /// # Errors
     /// What is wrong with the row filter.
@@ -83,7 +83,8 @@ impl TagDefinition {
         Ok(tag)
     }
 
-    /// Its conditions, and those of the saved segments that they read, directly or not.
+    /// The tag's segment expressions, and those of the saved segments that they read, directly or
+    /// not.
     pub fn all_conditions(&self, segment: &dyn Fn(&Name) -> Option<Expr>) -> Vec<Expr> {
         let mut found = Vec::new();
         let mut open: Vec<Expr> = self.conditions().cloned().collect();

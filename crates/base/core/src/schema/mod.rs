@@ -1,4 +1,4 @@
-//! What tables, identifier types, tags and templates are: the declarations that the catalog keeps.
+//! The definitions that the catalog keeps: tables, identifier types, tags, templates and views.
 
 mod added_columns;
 mod blocked;

@@ -16,14 +16,14 @@ const SIMILARITY_MIN: f64 = 0.8;
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NextFile {
-    /// All rows. Those that the file lacks are deleted.
+    /// A file has all rows of the table. Stored rows that it lacks are deleted.
     Complete,
-    /// All rows of a range of dates. Those of these dates that the file lacks are deleted.
+    /// A file has all rows of a date range. Stored rows in that range that it lacks are deleted.
     Range {
         /// A file replaces only rows that have its values in these columns, such as a store.
         scope: Vec<Name>,
     },
-    /// New and changed rows. The others stay.
+    /// A file has only new and changed rows. The other stored rows stay.
     Changes,
 }
 
@@ -49,7 +49,7 @@ impl NextFile {
 }
 
 impl TableSchema {
-    /// The columns that limit what a range of dates replaces.
+    /// The columns of `range_scope`: a file for a date range replaces only rows with its values.
     pub fn range_scope(&self) -> &[Name] {
         match &self.next_file {
             Some(NextFile::Range { scope }) => scope,
@@ -62,8 +62,9 @@ impl TableSchema {
         matches!(self.key.as_slice(), [only] if only.as_str() == ROW_KEY_COLUMN)
     }
 
-    /// The Jaccard index of its column names and those of a file. `None` if it stores no rows, or
-    /// if the file lacks its key, its time or all of its identifiers.
+    /// The Jaccard index of the table's column names and those of a file. `None` if the table
+    /// stores no rows itself, or if the file lacks a key column, the time column or all
+    /// identifiers.
     pub fn file_similarity(&self, columns: &[Name]) -> Option<f64> {
         let identifiers = Vec::from_iter(self.identifiers.iter().map(|(_, column)| column));
         let required = self.file_columns(self.key.iter().chain(&self.time));
@@ -79,7 +80,7 @@ impl TableSchema {
         is_loadable.then(|| own.intersection(&file).count() as f64 / all as f64)
     }
 
-    /// The names without those of the columns that a load or the server adds.
+    /// `names`, without the columns that a load or the server adds.
     fn file_columns<'n>(&self, names: impl Iterator<Item = &'n Name>) -> BTreeSet<&'n str> {
         let added = [ROW_KEY_COLUMN, CLEAR_COLUMN, DELETED_COLUMN];
         let names = names.map(Name::as_str);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// A conversion from a table that is timed by date has the time of that day's midnight, which can
-/// be before the start of its campaign.
+/// How long before its campaign's start a conversion may be dated. A conversion from a table whose
+/// time column is a date has the time of that day's midnight.
 const CONVERSION_SLACK_US: i64 = 25 * 3_600 * 1_000_000;
 
 /// Hides the rows of the campaigns and deliveries that are above a reader's clearance.
@@ -15,8 +15,9 @@ pub struct OutcomeFilter {
     pub campaigns: BTreeSet<String>,
     /// The IDs of the hidden deliveries, including the steps of hidden campaigns.
     pub deliveries: BTreeSet<String>,
-    /// When each known campaign was first started, in UTC microseconds. If set, the rows of other
-    /// campaigns and earlier rows are hidden: their campaign was deleted without leaving a label.
+    /// When each known campaign was first started, in UTC microseconds. If set, earlier rows and
+    /// those of other campaigns are hidden: their campaign was deleted, so its sensitivity is
+    /// unknown.
     pub known_since: Option<BTreeMap<String, i64>>,
 }
 

@@ -7,25 +7,27 @@ const SENSITIVE_WORDS: &str = "身份证 证件号 护照 银行卡 住址 病�
     national_id passport ssn iban bank_account salary income diagnosis diagnoses allergy allergies \
     address_line";
 
-/// Endings of columns with contact details. `phone_model` and `email_consent` hold none.
+/// Endings of the names of columns with contact details. `phone_model` and `email_consent` have
+/// none.
 const CONTACT_ENDINGS: &str = "地址 住址 电话 电话号码 手机 手机号 手机号码 联系方式 邮箱 微信号 \
     address address_line street phone telephone tel mobile phone_no phone_number phonenumber \
     mobile_no mobile_number email e_mail";
 
-/// Endings of columns with a person's name, or with what a person has written.
+/// Endings of the names of columns with a person's name, or with text that a person has written.
 const FREE_TEXT_ENDINGS: &str = "姓名 名字 昵称 用户名 会员名 客户名称 会员名称 收货人 收件人 联系人 \
     备注 留言 评论 first_name last_name full_name real_name given_name family_name user_name \
     customer_name member_name buyer_name contact_name billing_name shipping_name firstname \
     lastname fullname username surname nickname nick recipient note notes comment comments remark \
     remarks memo message feedback";
 
-/// Beginnings of columns that describe the business, such as `store_address`.
+/// Beginnings of the names of columns that describe the business, such as `store_address`.
 const BUSINESS_BEGINNINGS: &str = "门店 店铺 页面 图片 链接 营业 销售 store shop page";
 
-/// Endings of serial numbers, which can resemble phone numbers by chance.
+/// Endings of the names of columns with serial numbers, which can resemble phone numbers by chance.
 const SERIAL_ENDINGS: &str = "单号 编号 编码 流水号 id no sn code sku";
 
-/// `Shipping Address2` as `_shipping_address_`, so that English words match only as a whole.
+/// Converts `Shipping Address2` to `_shipping_address_`, so that English words match only as a
+/// whole.
 fn delimited(name: &str) -> String {
     let mut text = String::from("_");
     let mut follows_lowercase = false;
@@ -64,7 +66,7 @@ fn is_email(value: &str) -> bool {
     !value.contains([' ', '/']) && domain.is_some_and(|(_, host)| is_host(host))
 }
 
-/// An international number, or a Chinese mobile number.
+/// Whether a value is an international phone number, or a Chinese mobile number.
 fn is_phone(value: &str) -> bool {
     match value.replace([' ', '-'], "").as_bytes() {
         [b'+', rest @ ..] => (10..=15).contains(&rest.len()) && rest.iter().all(u8::is_ascii_digit),
@@ -101,15 +103,17 @@ pub fn looks_like_free_text(name: &str) -> bool {
 }
 
 impl ColumnType {
-    /// False for flags and times, such as `has_email` or `diagnosis_date`.
+    /// Whether a column of this type can be proposed as sensitive. Booleans, dates and timestamps,
+    /// such as `has_email` or `diagnosis_date`, cannot.
     pub fn can_look_sensitive(self) -> bool {
         !matches!(self, Self::Bool | Self::Date | Self::Timestamp)
     }
 }
 
 impl TableSchema {
-    /// Whether a level may be proposed for a column. Identifiers are hidden already, a column of
-    /// unparsed values inherits its level, and hiding a structural column would hide the table.
+    /// Whether a column has no sensitivity, and one may be proposed. Identifiers are hidden
+    /// already, unparsed values inherit theirs, and hiding a structural column would hide the
+    /// table.
     pub fn lacks_sensitivity(&self, name: &Name) -> bool {
         let column = self.column(name.as_str());
         self.kind.is_of_people()
@@ -120,7 +124,7 @@ impl TableSchema {
             && self.structural_columns().all(|column| column != name)
     }
 
-    /// Whether a column [lacks a level](Self::lacks_sensitivity) and looks sensitive.
+    /// Whether a column [lacks a sensitivity](Self::lacks_sensitivity) and looks sensitive.
     pub fn is_proposed_sensitive(&self, name: &Name, example: &str) -> bool {
         let header = self
             .display_names
@@ -130,8 +134,8 @@ impl TableSchema {
             && self.lacks_sensitivity(name)
     }
 
-    /// Makes the columns `sensitive` that `stored` lacks, that declare no level, and that look so
-    /// by their names or, according to `sampled`, by their values.
+    /// Marks as `sensitive` the columns that `stored` lacks, that declare no sensitivity, and that
+    /// look sensitive by their names or, according to `sampled`, by their values.
     pub fn protect_new_columns(&mut self, stored: Option<&Self>, sampled: &[NewColumn]) {
         for name in Vec::from_iter(self.columns.iter().map(|column| column.name.clone())) {
             let is_new = stored.is_none_or(|stored| stored.column(name.as_str()).is_none());
@@ -147,7 +151,7 @@ impl TableSchema {
         }
     }
 
-    /// Keeps the levels of `stored` that this definition omits, and their order.
+    /// Keeps the column sensitivities of `stored` that this definition omits, and their order.
     pub fn keep_sensitivity_of(&mut self, stored: &Self) {
         for (name, level) in &stored.sensitivity {
             if self.column(name.as_str()).is_some() && self.declared_sensitivity(name).is_none() {

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::{Column, ColumnType, Derivation, Name, TableSchema};
 use crate::id::Owners;
 
-/// The internal column of a stored child with its parent's time. It is the child's `time`, and is
-/// absent if the parent has none.
+/// The internal column of a child table that holds the parent row's time. It is the child's `time`.
+/// It is absent in an array table, and if the parent has no time.
 pub const PARENT_TIME: &str = "_parent_time";
 
-/// The internal integer column of a stored child. In a copy it is the `_seq` of the first original,
-/// and otherwise null.
+/// An internal integer column of a child table that stores its rows. In a row that was copied to
+/// follow its parent to another person, it is the `_seq` of the original. Otherwise it is null.
 pub const ARRIVAL: &str = "_arrival";
 
 /// The table whose rows a child table's rows belong to.
@@ -37,7 +37,8 @@ pub enum ParentLink {
 /// How a table keeps rows that name no person.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Guests {
-    /// The columns whose values the rows of one order share.
+    /// The columns that identify a guest's order, such as its number. All its rows share their
+    /// values.
     pub by: Vec<Name>,
     /// The number of shards that store guests, which never changes. 0 until
     /// [`crate::catalog::Catalog::inherit`] has set it.
@@ -45,7 +46,7 @@ pub struct Guests {
 }
 
 impl TableSchema {
-    /// The columns that hold the parent's key, if this is a stored child.
+    /// The columns that hold the parent's key, if this is a child table that stores its own rows.
     pub fn parent_key(&self) -> Option<&[Name]> {
         match &self.parent.as_ref()?.link {
             ParentLink::Key(columns) => Some(columns),
@@ -53,7 +54,7 @@ impl TableSchema {
         }
     }
 
-    /// The parent's column with the rows, if this is an array table.
+    /// The parent's column with the JSON array, if this table's rows are that array's elements.
     pub fn parent_array(&self) -> Option<&Name> {
         match &self.parent.as_ref()?.link {
             ParentLink::Key(_) => None,
@@ -61,18 +62,18 @@ impl TableSchema {
         }
     }
 
-    /// Whether the server fills the column: [`PARENT_TIME`] and [`ARRIVAL`] of a stored child.
+    /// Whether the server fills the column: [`PARENT_TIME`] and [`ARRIVAL`] of a child table.
     pub fn is_internal_column(&self, name: &str) -> bool {
         self.parent_key().is_some() && [PARENT_TIME, ARRIVAL].contains(&name)
     }
 
-    /// The columns without the internal ones.
+    /// The columns that a source supplies: all but a child table's internal ones.
     pub fn source_columns(&self) -> impl Iterator<Item = &Column> {
         let columns = self.columns.iter();
         columns.filter(|column| !self.is_internal_column(column.name.as_str()))
     }
 
-    /// Makes the internal columns of a stored child its last ones, and sets its `time`.
+    /// Makes the internal columns of a child table its last ones, and sets its `time`.
     /// `parent_time` is the type of the parent's time column. It is idempotent.
     pub fn add_child_columns(&mut self, parent_time: Option<ColumnType>) {
         let column = |name: &str, column_type| Column {
@@ -101,8 +102,8 @@ impl TableSchema {
                 .is_some_and(|one| one.by.contains(name))
     }
 
-    /// Itself, or the stored tables that it is derived from, each once. The first one has the rows
-    /// that the others are joined to. Reference tables are included.
+    /// This table, or the stored tables that it is derived from, each once. The first one has the
+    /// rows that the others are joined to. Reference tables are included.
     pub fn stored_tables(&self) -> Vec<&Self> {
         let mut stored: Vec<&Self> = Vec::new();
         for table in self.stored_definitions() {
@@ -148,8 +149,8 @@ impl TableSchema {
         inputs.flat_map(Self::stored_definitions).collect()
     }
 
-    /// The derived table with its guests' or its waiting rows. `None` for other owners, or if the
-    /// name would be too long.
+    /// The derived table with this table's guest rows, or its rows that wait for a parent. `None`
+    /// for other `owners`, or if the name would be too long.
     pub fn unowned(&self, owners: Owners) -> Option<Self> {
         let prefix = match owners {
             Owners::Guests => Derivation::GUESTS_PREFIX,
@@ -162,7 +163,7 @@ impl TableSchema {
         Some(self.derived(name, self.columns.clone(), derivation))
     }
 
-    /// Moves a stored child's internal columns behind columns that were added after them.
+    /// Moves a child table's internal columns behind columns that were added after them.
     pub(super) fn keep_internal_columns_last(&mut self) {
         if self.parent_key().is_some() && self.column(ARRIVAL).is_some() {
             self.add_child_columns(self.time_type());

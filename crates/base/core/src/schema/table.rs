@@ -181,7 +181,7 @@ pub enum ColumnType {
     },
     /// UTF-8.
     Text,
-    /// Days.
+    /// A date, as days since 1970-01-01.
     Date,
     /// UTC microseconds, years 1 to 9999.
     Timestamp,
@@ -252,13 +252,14 @@ pub struct TableSchema {
     pub kind: TableKind,
     /// The stored columns in declared order, without hidden columns and dropped identifiers.
     pub columns: Vec<Column>,
-    /// The column that is also `ts`: a timestamp or a date.
+    /// The timestamp or date column with a row's time. Queries can also read it as `ts`.
     pub time: Option<Name>,
-    /// The column that is also `event`: text.
+    /// The text column with a row's event name. Queries can also read it as `event`.
     pub event: Option<Name>,
-    /// Zone of timestamps without offset in files; `None` is the cluster's.
+    /// The time zone of timestamps that have no offset in files; `None` is the cluster's.
     pub timezone: Option<String>,
-    /// (identifier type, source column), strongest first.
+    /// The pairs of an identifier type and the source column with its values, in declared order.
+    /// That order is used to rank the types that are new when the table is created.
     pub identifiers: Vec<(Name, Name)>,
     /// Whether identifier columns also stay in the table.
     pub keep_ids: bool,
@@ -279,7 +280,7 @@ pub struct TableSchema {
     /// Display names of stored columns and identifier columns, such as their original headers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub display_names: BTreeMap<Name, String>,
-    /// Display names by language.
+    /// The display names of the table, its columns and its event names, by language.
     #[serde(default, skip_serializing_if = "TableLabels::is_empty")]
     pub labels: TableLabels,
     /// Whether loads and streams may add columns.
@@ -308,7 +309,7 @@ pub struct TableSchema {
     /// The table whose rows this table's rows belong to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
-    /// Whether rows without a person are kept. A child has its parent's, and declares none.
+    /// How rows without a person are kept; `None`: they are not. A child table uses its parent's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guests: Option<Guests>,
     /// How the rows are computed from stored tables. In the catalog, only an array table has one.
@@ -322,11 +323,11 @@ pub struct TableSchema {
 /// The display names of a table, its columns and its events, each by language code.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TableLabels {
-    /// Of the table.
+    /// The display names of the table.
     pub display: BTreeMap<String, String>,
-    /// Of stored columns.
+    /// The display names of stored columns.
     pub columns: BTreeMap<Name, BTreeMap<String, String>>,
-    /// Of values of the event column.
+    /// The display names of values of the event column.
     pub events: BTreeMap<String, BTreeMap<String, String>>,
 }
 
@@ -357,8 +358,8 @@ impl TableSchema {
             && !sources.any(|source| source == DELETED_COLUMN)
     }
 
-    /// The column by which a deletion competes with rows: the version, or an `attributes` table's
-    /// time.
+    /// The column that decides which of two rows or deletions is newer: the version, or an
+    /// `attributes` table's time.
     pub fn rank_column(&self) -> Option<&Name> {
         match self.kind {
             TableKind::Attributes => self.time.as_ref(),
@@ -372,7 +373,7 @@ impl TableSchema {
         found.map(|(_, level)| *level)
     }
 
-    /// The columns that order or combine rows. The table cannot be read without them.
+    /// The time, event, version, key and `_clear` columns. The table cannot be read without them.
     pub fn structural_columns(&self) -> impl Iterator<Item = &Name> {
         let clear = self.column(CLEAR_COLUMN).map(|column| &column.name);
         let roles = [&self.time, &self.event, &self.version].into_iter();

@@ -1,4 +1,4 @@
-//! Tags: kind, SQL, tests.
+//! Tag definitions, and the types of their settings.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,14 +29,14 @@ pub enum TagKind {
     Set,
     /// Int64.
     Int,
-    /// Int64 × 10⁻ˢ.
+    /// A decimal number, stored as an Int64 that is scaled by 10 to the power of `scale`.
     Decimal {
         /// Digits, 1 to 18.
         precision: u8,
         /// Digits after the point, 0 to `precision`.
         scale: u8,
     },
-    /// Days.
+    /// A date, as days since 1970-01-01.
     Date,
     /// UTC microseconds.
     Timestamp,
@@ -207,8 +207,8 @@ pub struct TagDefinition {
     pub name: Name,
     /// The type of its values.
     pub kind: TagKind,
-    /// `SELECT oneid, … AS value`, after the declaration of its [`SqlDialect`] if it has one; empty
-    /// for a tag of rules.
+    /// `SELECT oneid, … AS value`, after the declaration of its [`SqlDialect`] if it has one. It is
+    /// empty for rule, lookalike and predicted tags.
     pub sql: String,
     /// Base, derived or business.
     pub level: TagLevel,
@@ -224,18 +224,18 @@ pub struct TagDefinition {
     pub timezone: Option<String>,
     /// What happens to people for whom a run returns no value.
     pub on_missing: OnMissing,
-    /// Versions kept, ≥ 1.
+    /// The number of versions that it keeps, at least 1. Versions that are in use are kept too.
     pub history: u32,
     /// How confidential its values are.
     #[serde(default, skip_serializing_if = "Sensitivity::is_default")]
     pub sensitivity: Sensitivity,
-    /// The column that it copies, if its SQL does nothing else.
+    /// The column that it copies, if its document has `source`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<TagSource>,
     /// An alternative to SQL: ordered conditions, of which the first match gives the value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<TagRule>,
-    /// The structure that `sql` was derived from.
+    /// The structured definition, such as `aggregate` or `rfm`, from which any `sql` is derived.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<Box<TagForm>>,
     /// Its schedule, as a cron expression in its time zone.
@@ -253,20 +253,21 @@ pub struct TagDefinition {
     /// The tag to use instead of this deprecated or retired one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_by: Option<Name>,
-    /// Whether it runs when its inputs change. `None`: the default for such a tag.
+    /// Whether it runs when its inputs change. `None`: the document leaves that to the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh: Option<TagRefresh>,
-    /// Set if its values are names or codes.
+    /// Set if its values identify something, such as names or member numbers, instead of groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<UniqueText>,
-    /// The display order and the labels of its values. It can have other values too.
+    /// The display order and the labels of its values. The tag can also have unlisted values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<ValueLabel>,
     /// Its business meaning. No two tags have the same concept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concept: Option<Concept>,
-    /// `sql` with the views of `events`, and with the default dialect if that affects it. The
-    /// leader derives it again when one of the events changes.
+    /// `sql`, preceded by the declarations of the views of `events`, or of the default dialect if
+    /// that affects it; `None` if it needs neither. It is derived again when one of `events`
+    /// changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expanded_sql: Option<String>,
     /// The business events that `sql` reads.
@@ -307,7 +308,7 @@ impl TagDefinition {
         }
     }
 
-    /// Its SQL as workers run it, over tables only.
+    /// The SQL that workers run: `expanded_sql` if there is one, and otherwise `sql`.
     pub fn executed_sql(&self) -> &str {
         self.expanded_sql.as_deref().unwrap_or(&self.sql)
     }
@@ -317,7 +318,7 @@ impl TagDefinition {
         split_views(self.executed_sql()).1
     }
 
-    /// The document key that defines its values.
+    /// The document key that defines its values, such as `sql`, `rules` or `aggregate`.
     pub fn method(&self) -> &'static str {
         match (&self.form, &self.source) {
             (Some(form), _) => form.key(),
@@ -335,7 +336,7 @@ impl TagDefinition {
         })
     }
 
-    /// Whether it has a key that only nodes of [`ROW_CHANGES_LEVEL`] know.
+    /// Whether it has a form or an SQL dialect that requires [`ROW_CHANGES_LEVEL`].
     pub fn needs_row_changes_level(&self) -> bool {
         let form = self.form.as_ref();
         form.is_some_and(|form| form.level() == ROW_CHANGES_LEVEL)
@@ -348,7 +349,7 @@ impl TagDefinition {
     }
 }
 
-/// A column of a table of attributes.
+/// A column that a tag copies from an `attributes` table, or that its model reads.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagSource {
     /// The table.
@@ -358,7 +359,7 @@ pub struct TagSource {
 }
 
 impl TagSource {
-    /// The SQL that reads it.
+    /// The SQL of a tag that copies this column.
     pub fn sql(&self) -> String {
         let Self { table, column } = self;
         format!("SELECT oneid, \"{column}\" AS value FROM \"{table}\"")
@@ -376,9 +377,9 @@ impl fmt::Display for TagSource {
 pub struct TagRule {
     /// The condition as its author wrote it, in the segment language.
     pub when: String,
-    /// The tree of the condition.
+    /// The parsed form of `when`.
     pub expr: Expr,
-    /// Of the tag's kind; never NULL.
+    /// The value to assign. It is of the tag's kind, and never NULL.
     pub value: Value,
     /// Its line in the source file, for error messages. It is not stored.
     #[serde(skip)]

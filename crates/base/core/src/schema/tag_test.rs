@@ -27,26 +27,26 @@ pub enum TagTest {
         /// Largest value allowed.
         max: Option<Value>,
     },
-    /// The fraction of people who have a value.
+    /// The fraction of people who have a value is within these inclusive bounds.
     Coverage {
-        /// At least.
+        /// The minimum fraction.
         min: Millionths,
-        /// At most.
+        /// The maximum fraction.
         max: Millionths,
     },
-    /// How many people have a value.
+    /// The number of people who have a value is within these inclusive bounds.
     Rows {
-        /// At least.
+        /// The minimum number.
         min: u32,
-        /// At most.
+        /// The maximum number; `None`: no limit.
         max: Option<u32>,
     },
-    /// The population stability index against the current version.
+    /// The population stability index against the current version is within a limit.
     Drift {
-        /// At most.
+        /// The maximum population stability index.
         psi_max: Millionths,
     },
-    /// Every value is one of these: sorted, each once, at least one.
+    /// Every value is in this list, which is sorted, without duplicates and not empty.
     Accepted(Vec<Value>),
 }
 
@@ -59,7 +59,7 @@ impl fmt::Display for Millionths {
     }
 }
 
-/// As in a document.
+/// Prints the test as it is written in a document.
 impl fmt::Display for TagTest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = |value: &Option<Value>| value.as_ref().map(Value::to_text);

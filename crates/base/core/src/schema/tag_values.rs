@@ -1,4 +1,4 @@
-//! The keys of a tag that do not affect its values: when it runs, and how its values are shown.
+//! The settings of a tag that do not affect its values: when it runs, and how its values are shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use crate::value::Value;
 pub enum TagRefresh {
     /// It runs after its inputs have changed, and daily if it depends on the date.
     OnLoad,
-    /// It is never refreshed, not even with a tag that it reads or that reads it.
+    /// It never runs because of changed inputs, not even with a tag that it reads or that reads it.
     Manual,
 }
 
@@ -27,7 +27,7 @@ impl TagRefresh {
     }
 }
 
-/// What a tag holds whose values identify something, instead of grouping or measuring people.
+/// The sort of values in a tag that identifies something, instead of grouping or measuring people.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UniqueText {
@@ -46,7 +46,7 @@ impl UniqueText {
         }
     }
 
-    /// Whether a tag of this kind can hold it.
+    /// Whether a tag of this kind can hold such values.
     pub fn fits(self, kind: TagKind) -> bool {
         match kind {
             TagKind::Text | TagKind::Category => true,
@@ -72,12 +72,13 @@ impl TagDefinition {
         self.refresh == Some(TagRefresh::OnLoad)
     }
 
-    /// Whether its values are names, numbers or other text that does not describe a group.
+    /// Whether its values identify something, as names or member numbers do, instead of grouping
+    /// people.
     pub fn is_unique_text(&self) -> bool {
         self.kind == TagKind::Text || self.text.is_some()
     }
 
-    /// Whether it has a key that only nodes of [`crate::catalog::ANALYSIS_LEVEL`] know.
+    /// Whether it has a setting that requires [`crate::catalog::ANALYSIS_LEVEL`].
     pub fn needs_analysis_level(&self) -> bool {
         self.refresh.is_some() || self.text.is_some() || !self.values.is_empty()
     }

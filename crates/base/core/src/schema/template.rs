@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::Name;
 use crate::segment::Expr;
 
-/// A declared template.
+/// A declared profile template.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TemplateDefinition {
     /// Its name.
     pub name: Name,
-    /// If several templates match a person, the lowest priority wins, and then the first name.
+    /// If several templates match a person, the lowest number wins, and then the first name.
     pub priority: u32,
     /// The condition for the people it applies to, as written; `None` means all people.
     pub when: Option<String>,

@@ -21,7 +21,7 @@ pub struct ViewDefinition {
     pub display: BTreeMap<String, String>,
     /// The responsible person or team.
     pub owner: Option<String>,
-    /// Free text.
+    /// A description, as free text.
     pub description: Option<String>,
     /// The analysis.
     pub query: ViewQuery,
@@ -29,7 +29,7 @@ pub struct ViewDefinition {
     pub audience: Option<WrittenExpr>,
     /// Tags by whose values the result is broken down.
     pub breakdown: Vec<Name>,
-    /// Settings of the editor, which the server does not interpret.
+    /// Settings of the console's editor, which the server does not interpret.
     pub options: BTreeMap<String, String>,
 }
 
@@ -37,7 +37,7 @@ pub struct ViewDefinition {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ViewQuery {
-    /// A single `funnel_step(…)`.
+    /// A funnel, as a single `funnel_step(…)`.
     Funnel(WrittenExpr),
     /// A retention table.
     Retention {
@@ -45,7 +45,7 @@ pub enum ViewQuery {
         first: WrittenExpr,
         /// The action that counts as returning; `None`: the same.
         again: Option<Box<WrittenExpr>>,
-        /// A day, week or month.
+        /// The length of a period: a day, week or month.
         period: DateUnit,
         /// The number of periods.
         periods: u32,
@@ -53,7 +53,7 @@ pub enum ViewQuery {
         #[serde(default, skip_serializing_if = "WeekStart::is_default")]
         week_start: WeekStart,
     },
-    /// One `SELECT`.
+    /// A saved query: one `SELECT`.
     Sql(String),
     /// An event analysis.
     Events(Box<EventQuery>),
@@ -61,7 +61,7 @@ pub enum ViewQuery {
     Paths {
         /// A single `path_step(…)`.
         path: WrittenExpr,
-        /// The maximum number of named branches from one branch; `None`: the API's default.
+        /// The maximum number of named branches that leave one node; `None`: the API's default.
         branches: Option<u32>,
     },
     /// The tiles of a dashboard, in reading order.
@@ -71,9 +71,9 @@ pub enum ViewQuery {
 /// An expression of the segment language with its text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrittenExpr {
-    /// As it was written.
+    /// The expression as it was written.
     pub text: String,
-    /// Its tree.
+    /// The parsed expression.
     pub expr: Expr,
 }
 
@@ -102,7 +102,7 @@ impl ViewDefinition {
         )
     }
 
-    /// Whether it has a key that version 0.4.0 would ignore.
+    /// Whether it has a setting that version 0.4.0 would ignore.
     pub fn needs_related_tables_level(&self) -> bool {
         match &self.query {
             ViewQuery::Retention { week_start, .. } => !week_start.is_default(),
@@ -119,7 +119,7 @@ impl ViewDefinition {
         }
     }
 
-    /// [`Self::expressions`], and those of its metrics that `scope` defines.
+    /// [`Self::expressions`], plus the expressions of the view's metrics that `scope` defines.
     pub fn expressions_in(&self, scope: &dyn Scope) -> Vec<(&'static str, Expr)> {
         let mut found = self.expressions();
         if let ViewQuery::Events(query) = &self.query {

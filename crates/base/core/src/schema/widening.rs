@@ -3,11 +3,11 @@
 use super::{AddColumnError, ColumnType, Name, NewColumn, TableSchema, evolution::INT_DIGITS};
 
 impl ColumnType {
-    /// The most decimal places that a load gives a column. More are usually the noise of a float.
+    /// The maximum scale to which a load widens a column. Further digits are usually float noise.
     pub const WIDENED_SCALE_MAX: u8 = 6;
 
-    /// The narrowest type that holds all values of this one, and has at least so many decimal
-    /// places. `None` unless it is an `int` or a `decimal` with enough spare digits.
+    /// The narrowest type that holds all values of this one, and has at least `wanted` decimal
+    /// places. `None` unless it is an `int` or a `decimal` that can be widened that far.
     pub fn with_scale(self, wanted: u8) -> Option<Self> {
         let (digits, scale) = match self {
             Self::Int => (INT_DIGITS, 0),
@@ -36,7 +36,7 @@ impl TableSchema {
             && !self.is_inherited_column(name)
     }
 
-    /// Gives a column of `widen` at least so many decimal places. Returns whether it has them.
+    /// Gives a column of `widen` at least `scale` decimal places. Returns whether it has them.
     pub fn widen_to(&mut self, name: &Name, scale: u8) -> bool {
         let column = self.columns.iter_mut().find(|column| column.name == *name);
         if let Some(column) = column

@@ -28,8 +28,9 @@ impl Accounts {
         outcome
     }
 
-    /// Like [`Self::apply`], but only a change that has a time of its own removes ended tokens, by
-    /// that time. After a clock was ahead, `stamp` stays ahead, and would end every new token.
+    /// Like [`Self::apply`], but removes ended tokens only for a change that carries its own time,
+    /// and by that time. After a clock was ahead, `stamp` stays ahead and would end every new
+    /// token.
     pub(in crate::catalog) fn apply_by_own_time(
         &mut self,
         change: &AccountChange,
@@ -108,7 +109,7 @@ impl Accounts {
         Ok(())
     }
 
-    /// Rejects an invalid ID, and one that a user other than `name` has. Empty is no ID.
+    /// Rejects an invalid WeCom user ID, and one that a user other than `name` has. Empty is valid.
     fn check_wecom_user_id(&self, name: &str, id: &str) -> Result<(), Refusal> {
         if id.is_empty() {
             return Ok(());

@@ -18,7 +18,7 @@ pub enum AccountChange {
         /// The user.
         user: Box<User>,
     },
-    /// Changes a user's grant, password or state.
+    /// Changes a user's grant, password or WeCom user ID, or whether the user is disabled.
     UpdateUser(Box<UserUpdate>),
     /// Removes a user and revokes their tokens.
     DeleteUser {
@@ -44,7 +44,7 @@ pub enum AccountChange {
 }
 
 impl AccountChange {
-    /// Whether it can take access away.
+    /// Whether the change can take access away from a user or token.
     pub fn may_revoke(&self) -> bool {
         match self {
             Self::UpdateUser(_) | Self::DeleteUser { .. } | Self::RevokeToken { .. } => true,
@@ -67,7 +67,7 @@ pub struct UserUpdate {
     pub password: Option<SecretHash>,
     /// The password hash that was verified, if any. It must still be the user's.
     pub verified: Option<SecretHash>,
-    /// The ID of the session that survives a password change.
+    /// The ID of the session that survives a change of the password or the WeCom user ID.
     pub keep_session: Option<String>,
     /// The new WeCom user ID, or empty for none. Changing it ends sessions as a password does.
     #[serde(default, skip_serializing_if = "Option::is_none")]

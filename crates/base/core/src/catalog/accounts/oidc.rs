@@ -14,8 +14,8 @@ use crate::access::Grant;
 pub struct OidcUsers {
     /// Users by the value of their name claim.
     pub users: OrdMap<String, OidcUser>,
-    /// Until this time, an author without an entry keeps the role that an older version stored with
-    /// the delivery. `None`: the grace period has not started.
+    /// The end of the grace period after an upgrade. Until then, the author of a delivery who is
+    /// not in `users` keeps the role that an older version stored with it. `None`: not started yet.
     pub grace_ends_at: Option<i64>,
 }
 
@@ -50,16 +50,16 @@ pub enum OidcAccess {
 /// One change to [`OidcUsers`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OidcChange {
-    /// Stores an entry, unless the stored one is newer.
+    /// Stores what the provider confirmed about a user, unless a newer confirmation is stored.
     Record {
         /// The value of the name claim.
         name: String,
-        /// The entry.
+        /// What the provider confirmed.
         user: Box<OidcUser>,
     },
-    /// Starts the grace period, unless it has been started.
+    /// Starts the grace period of [`OidcUsers::grace_ends_at`], unless it has been started.
     StartGrace {
-        /// Its end.
+        /// The end of the grace period.
         ends_at: i64,
     },
 }
@@ -80,7 +80,7 @@ impl OidcUsers {
         self.users.is_empty() && self.grace_ends_at.is_none()
     }
 
-    /// Whether authors without an entry still keep their stored role at `now`.
+    /// Whether, at `now`, an author who is not in `users` keeps the role stored with a delivery.
     pub fn is_in_grace(&self, now: i64) -> bool {
         self.grace_ends_at.is_none_or(|end| now < end)
     }
@@ -106,8 +106,8 @@ impl OidcUsers {
         }
     }
 
-    /// Removes the entries that expired before `cutoff`. In the grace period, removing an entry
-    /// would give the author their old role back.
+    /// Removes the users whose confirmation expired before `cutoff`. It does nothing in the grace
+    /// period, when a removed user would get back the role that is stored with a delivery.
     pub(super) fn prune(&mut self, cutoff: i64) {
         if self.is_in_grace(cutoff) {
             return;

@@ -13,7 +13,8 @@ use crate::{
     message,
 };
 
-/// The level from which a user can be linked to a WeCom employee, and a task be for a store.
+/// The feature level from which a user can be linked to a WeCom employee, and a staff task can be
+/// assigned to a store.
 pub const STAFF_LEVEL: u32 = 8;
 
 /// Maximum length of the name of a user or token.
@@ -49,8 +50,8 @@ pub struct User {
     pub created_by: String,
     /// The time of creation.
     pub created_at: i64,
-    /// The WeCom user ID, in lower case, of the employee who signs in to the sidebar as this user.
-    /// Empty: none.
+    /// The WeCom user ID, in lower case, of the employee who signs in to the WeCom sidebar as this
+    /// user. Empty: none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wecom_user_id: String,
 }
@@ -72,7 +73,7 @@ pub struct Token {
     pub created_by: String,
     /// The time of creation.
     pub created_at: i64,
-    /// Whether the events that it sends may merge two accounts.
+    /// Whether the events that are sent with it may merge two customer accounts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub trusted: bool,
     /// The IDs of the tokens through which it was created. Revoking one of them revokes it too.
@@ -93,7 +94,7 @@ pub enum TokenKind {
 }
 
 impl Accounts {
-    /// Whether there are no users and no tokens.
+    /// Whether there are no local users, no tokens and no OIDC state.
     pub fn is_empty(&self) -> bool {
         self.users.is_empty() && self.tokens.is_empty() && self.oidc.is_empty()
     }
@@ -106,7 +107,7 @@ impl Accounts {
         })
     }
 
-    /// The row scopes of all users and unrevoked tokens. A scope may occur several times.
+    /// The row scopes of all local and OIDC users and unrevoked standalone tokens, with duplicates.
     pub fn scopes(&self) -> impl Iterator<Item = &str> {
         let users = self.users.values().map(|user| &user.grant);
         let tokens = self.tokens.values().filter_map(|token| match &token.kind {

@@ -36,7 +36,8 @@ fn create_user(name: &str, grant: Grant) -> AccountChange {
     }
 }
 
-/// A token named as its ID without a final `2`. A session was opened with the password `pw`.
+/// Creates a token whose name is its ID without a final `2`. For a session, the verified password
+/// hash is `pw`.
 fn create_token(id: &str, kind: TokenKind, created_at: i64) -> AccountChange {
     let token = Token {
         name: id.trim_end_matches('2').to_owned(),

@@ -12,7 +12,7 @@ use crate::{
     limits::SHARDS_MAX,
 };
 
-/// The most shards that one entry adds. It names a manifest for each.
+/// The maximum number of shards that one entry adds. It is limited because each has a manifest.
 const ADDED_SHARDS_MAX: u16 = 1_024;
 
 impl Catalog {
@@ -82,7 +82,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Gives a new shard the first shard's sections of the entries after its manifest.
+    /// Makes a new shard read the first shard's sections of the journal entries after its manifest.
     fn inherit_journal(&mut self, new: &NewShard) {
         let later = self.journal.range(flushed(new).next()..);
         let inherited = later.filter_map(|(index, entry)| {

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{error::ErrorKind, id::LogIndex, known_bug, limits::BATCH_REQUESTS};
 
-/// How many outcomes a producer keeps for late retries.
+/// How many request outcomes a producer keeps for late retries.
 const RECORDED_MAX: usize = BATCH_REQUESTS;
 
 impl Catalog {
@@ -102,7 +102,7 @@ impl Catalog {
             producer.take(request, outcome)?;
             let replay = replays.next_if(|replay| replay.request == place);
             let copies = batch.copies.iter().find(|copies| copies.request == place);
-            // The load of the originals may have been folded or removed meanwhile.
+            // The load of the original rows may have been summarized or removed meanwhile.
             let copied = copies.and_then(|copies| copies.of);
             let copied = copied.filter(|load| producers.contains_key(load));
             let of = replay.and_then(|replay| replay.of);

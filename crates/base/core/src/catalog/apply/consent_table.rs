@@ -1,4 +1,4 @@
-//! The built-in table that shows the record of consent to audiences and SQL.
+//! The built-in table that shows the history of people's consent to segments and SQL.
 //!
 //! It gets the first free name when the record `CONSENT_TABLE_KEY` is stored. Every coordinator
 //! derives the schema from this code, so changing the schema needs a new kind of log entry.
@@ -24,7 +24,7 @@ const COLUMNS: [(&str, ColumnType); 9] = [
 ];
 
 impl TableSchema {
-    /// Whether it is the table of consent. A declared keyed table has identifiers or a parent.
+    /// Whether it is the built-in consent table. A user's keyed table has identifiers or a parent.
     pub fn is_consent(&self) -> bool {
         self.kind == TableKind::Keyed
             && self.identifiers.is_empty()
@@ -34,7 +34,7 @@ impl TableSchema {
 }
 
 impl Catalog {
-    /// The table of consent; `None` before the first binding or opt-out.
+    /// The built-in consent table; `None` until the record `CONSENT_TABLE_KEY` is first stored.
     pub fn consent_table(&self) -> Option<&TableSchema> {
         let mut tables = self.tables.values().filter_map(History::current);
         tables.find(|table| table.is_consent())

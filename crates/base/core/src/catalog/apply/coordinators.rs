@@ -72,7 +72,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Marks a node as removed. An unknown ID is recorded too, so that it is never assigned.
+    /// Marks a coordinator as removed. An unknown ID is recorded too, so that it is never assigned.
     pub(super) fn remove_coordinator(&mut self, node: u64) -> Outcome {
         let known = self.coordinators.get(&node).cloned().unwrap_or_default();
         let removed = Coordinator {

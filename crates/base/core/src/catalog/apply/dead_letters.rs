@@ -59,7 +59,8 @@ impl Catalog {
             return Outcome::Done;
         };
         self.expired_letters.insert(index, expired);
-        // Of the records at or below the oldest readable index, only the newest is needed.
+        // Of the expired ranges recorded up to the oldest readable index, only the newest is
+        // needed.
         let kept = self.oldest_kept();
         let second = |all: &imbl::OrdMap<LogIndex, Expired>| all.keys().nth(1).copied();
         while second(&self.expired_letters).is_some_and(|second| second <= kept) {
@@ -73,8 +74,8 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// The dead letters older than `kept_us` at `now`, in UTC microseconds. `None` if the last
-    /// expiry was less than one step ago, or if nothing more would expire.
+    /// The dead letters older than `kept_us` at `now`, in UTC microseconds. `None` if nothing more
+    /// would expire, or if the cutoff would advance by less than a thirtieth of `kept_us`.
     pub fn due_letters(&self, kept_us: i64, now: i64) -> Option<Expired> {
         let stamp = now.saturating_sub(kept_us);
         let last = self.expired_letters.get_max().map(|(_, last)| *last);

@@ -1,4 +1,4 @@
-//! Atomically applies definitions: identifier types, tables, tags, segments, templates and views.
+//! Atomically applies a set of documents, and deletes segments and profile templates.
 
 use super::super::{
     command::ApplyDocuments,
@@ -129,7 +129,7 @@ impl Catalog {
         for table in defined {
             changes.push(self.define_table(index, table)?);
         }
-        // They are not reported as changes, because the caller may not see them.
+        // These child tables are not reported as changes, because the caller may not see them.
         for child in children {
             replace(&mut self.tables, index, &child.name, child);
         }
@@ -177,7 +177,8 @@ impl Catalog {
         Ok(changes)
     }
 
-    /// `keep_existing` is set by a load that creates its table.
+    /// Adds or updates an identifier type. With `keep_existing`, which a load sets when it creates
+    /// its table, an existing type stays unchanged.
     pub(super) fn declare_identifier(
         &mut self,
         new: &IdentifierType,
@@ -208,7 +209,7 @@ impl Catalog {
             ..new.clone()
         };
         if let Some(known) = known.filter(|_| new.hash_of.is_some()) {
-            // Its document has no rules: they are copied from the plain type.
+            // A hashed form's document has no priority or limits: they come from the plain type.
             numbered = numbered.with_rules_of(known);
         }
         if known.is_some_and(|known| !keeps_values(known, new)) {
@@ -406,7 +407,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Rejects references to unknown lists: one may have been deleted since validation.
+    /// Rejects references to unknown static lists: one may have been deleted since validation.
     fn refuse_unknown_lists(&self, documents: &ApplyDocuments) -> Result<(), Refusal> {
         let segments = documents.segments.iter().map(|segment| &segment.expr);
         let rules = documents.tags.iter().flat_map(|tag| tag.conditions());
@@ -423,7 +424,8 @@ impl Catalog {
         }
     }
 
-    /// Searches depth-first from the last segment of `path`. On a cycle, `path` ends with it.
+    /// Searches depth-first for a cycle of segment references, from `expr` of the last segment in
+    /// `path`. If it finds one, `path` ends with the cycle.
     fn finds_cycle<'a>(&'a self, expr: &'a Expr, path: &mut Vec<&'a Name>) -> bool {
         for name in references(expr) {
             let closed = path.contains(&name);
@@ -438,7 +440,7 @@ impl Catalog {
     }
 }
 
-/// Whether the stored values of a type are still normalized under its new declaration.
+/// Whether the stored values of an identifier type are still normalized under its new declaration.
 fn keeps_values(known: &IdentifierType, new: &IdentifierType) -> bool {
     let becomes_digest = known.normalize == Normalizer::Lower && new.hash_of.is_some();
     becomes_digest || (known.normalize == new.normalize && known.region == new.region)

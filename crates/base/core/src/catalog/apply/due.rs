@@ -1,4 +1,4 @@
-//! Scheduled tag runs: each is fired once per tag and time, and retried only if it did not finish.
+//! Scheduled tag runs: each starts once per tag and time, and is retried only if it did not finish.
 
 use super::super::{
     command::{DueTag, JobEnd},
@@ -58,7 +58,8 @@ impl Catalog {
         Outcome::Job(job)
     }
 
-    /// A tag's definition, if the tag may run for the scheduled time `as_of`.
+    /// The current definition of a tag, or an error if it may not run for the scheduled time
+    /// `as_of`.
     fn check_due(&self, name: &Name, as_of: i64) -> Result<TagDefinition, Refusal> {
         let conflict = |message: String| Refusal::new(ErrorKind::Conflict, message);
         let definition = self.current_tag(name)?.clone();

@@ -16,7 +16,7 @@ const UNPURGED_MAX: usize = 256;
 const UNMERGES_MAX: usize = 1_024;
 
 impl Catalog {
-    /// Remembers the unmerges that an accepted entry finishes. They must still be pending.
+    /// Records the unmerges that an accepted entry finishes. Call it while they are still pending.
     pub(super) fn record_finished_unmerges(&mut self, index: LogIndex, change: &ChangePeople) {
         if self.level < PRIVACY_LEVEL {
             return;
@@ -32,7 +32,7 @@ impl Catalog {
         }
     }
 
-    /// Carries out an accepted erasure or lifted suppression.
+    /// Applies `operation` if it is an erasure or the lifting of a suppression.
     pub(super) fn record_erasure(&mut self, index: LogIndex, operation: Option<&PeopleOperation>) {
         let is_logged = match operation {
             Some(PeopleOperation::Erase(erase)) => {
@@ -57,7 +57,7 @@ impl Catalog {
             self.pending_merges.remove(&loser);
             self.moved_portions.remove(&loser);
         }
-        // A replay may have read dead letters that are now hidden.
+        // A running replay may have read dead letters of the erased people.
         self.fence_replay();
         self.clear_load_values();
         self.redact_tag_errors();

@@ -72,7 +72,8 @@ impl Catalog {
             let message = format!("tag `{}` has no version and cannot be skipped", tag.name);
             return Outcome::refused(ErrorKind::Invalid, message);
         }
-        // Older versions reject such a run entirely, and all coordinators must agree on an entry.
+        // At feature level 0, reject the whole run as older versions do: all coordinators must
+        // agree.
         let is_overtaken = |tag: &&TagDefinition| self.overtaken_by(tag, job.index).is_some();
         if self.level == 0
             && let Some(tag) = tags.iter().copied().find(is_overtaken)
@@ -257,7 +258,7 @@ impl Catalog {
         Outcome::Published(vec![self.add_version(again, &in_use)])
     }
 
-    /// A table that has changed so that a live version can no longer follow its rows.
+    /// A table whose definition has changed so that a live tag's version can no longer be updated.
     ///
     /// This compares words, and must not use the SQL analyzer: every release has to accept the same
     /// log entries, and the analyzer changes between releases.

@@ -1,7 +1,8 @@
 //! Limits what the catalog keeps about old loads (ADR 131).
 //!
-//! The record of a file that added rows is only folded, because it prevents a second load of
-//! that file. A replacing dump may be loaded again anyway, so only its undo needs the record.
+//! The record of a load that added rows is merged into a summary, because it prevents a second load
+//! of that file. A dump, which replaces a table's contents, may be loaded again anyway, so only its
+//! undo needs the record.
 
 use super::super::{
     replacement::Replacement,
@@ -12,10 +13,10 @@ use crate::{id::LogIndex, schema::Name, time::MICROS_PER_DAY};
 /// The level from which old loads are trimmed, and the last write to each table is recorded.
 const LOAD_HISTORY_LEVEL: u32 = 7;
 
-/// A table keeps this many dumps...
+/// The minimum number of dumps (replacements of its contents) whose records a table keeps.
 const DUMPS_KEPT: usize = 400;
 
-/// ...and all that are younger than this.
+/// The record of a dump is kept for at least this long.
 const DUMPS_KEPT_MICROS: i64 = 90 * MICROS_PER_DAY;
 
 impl Catalog {
@@ -26,7 +27,8 @@ impl Catalog {
         }
     }
 
-    /// Removes old dumps, and the outcomes of the requests of loads that ended below the floor.
+    /// Summarizes old loads, removes the records of old dumps, and drops the request outcomes of
+    /// loads that ended below the floor.
     pub(super) fn trim_loads(&mut self) {
         if self.level < LOAD_HISTORY_LEVEL {
             return;
@@ -51,8 +53,8 @@ impl Catalog {
         }
     }
 
-    /// Returns the remaining replacements of a table. One without loads stands for the removed
-    /// ones: no undo lifts it, so their rows never come back.
+    /// Removes a table's old dumps, and returns its remaining replacements. A replacement without
+    /// loads takes the place of the removed ones: no undo cancels it, so their rows never return.
     fn remove_old_dumps(
         &mut self,
         mut dumps: imbl::Vector<(LogIndex, Replacement)>,
@@ -77,7 +79,7 @@ impl Catalog {
         kept
     }
 
-    /// Removes a load unless it has rows from the `_seq` `before` on.
+    /// Removes the record of a load, unless it has a row whose `_seq` is `before` or higher.
     fn remove_replaced_load(&mut self, id: ProducerId, before: i64) {
         let Some(Producer {
             name,
@@ -91,7 +93,8 @@ impl Catalog {
         if load.rows_at.iter().flatten().any(|(_, end)| *end > before) {
             return;
         }
-        // Subtract them, because clients attribute rows without a listed load to streams.
+        // Subtract the load's rows, because clients attribute rows without a listed load to
+        // streams.
         if let Some(count) = self.table_rows.get_mut(&load.table) {
             count.rows = count.rows.saturating_sub(*rows);
             count.bytes = count.bytes.saturating_sub(load.stored_bytes);

@@ -1,7 +1,7 @@
 //! Folds the old loads of a table into one record, which still recognizes their files (ADR 131).
 //!
-//! This summary takes the number of the first load that is folded. It has a fingerprint of each
-//! key by which a load is looked up:
+//! This summary takes the ID of the first load that is folded. It has a fingerprint of each key by
+//! which a load is looked up:
 //!
 //! | Key | Finds |
 //! | --- | --- |
@@ -22,28 +22,29 @@ use crate::{
     time::MICROS_PER_DAY,
 };
 
-/// The newest producers are never folded...
+/// The number of newest producers that are never folded into a summary.
 const PRODUCERS_KEPT: usize = 10_000;
 
-/// ...and neither are loads younger than this.
+/// The minimum age of a load that is folded into a summary.
 const KEPT_MICROS: i64 = 30 * MICROS_PER_DAY;
 
-/// The most loads that one entry folds, so that a backlog does not stall the log.
+/// The maximum number of loads that one entry folds, so that a backlog does not stall the log.
 const FOLDS_MAX: usize = 1_000;
 
-/// The length of the mapping of a load that only adds rows. Dumps and deletions have a suffix.
+/// The length of the mapping digest of a load that only adds rows. The digest of a load that
+/// replaces or deletes rows has a suffix.
 const MAPPING_DIGITS: usize = 64;
 
 impl LoadInfo {
     /// The file name of the summary of a table's old loads.
     pub const SUMMARY_FILE: &str = "(old loads)";
 
-    /// Whether this is a summary that has a load with `key`, such as a content digest.
+    /// Whether this is a summary of old loads, of which one has `key`, such as a content digest.
     pub fn has_folded(&self, key: &str) -> bool {
         self.folded.contains(&fingerprint(key))
     }
 
-    /// Whether this is a summary that has a load of a file with this name and size.
+    /// Whether this is a summary of old loads, of which one had a file with this name and size.
     pub fn has_folded_file(&self, file: &str, bytes: u64) -> bool {
         self.has_folded(&format!("{file}:{bytes}"))
     }
@@ -56,7 +57,8 @@ impl Catalog {
         Some((*id, self.producers.get(id)?.load.as_ref()?))
     }
 
-    /// The summary that has the load `name`, or the same file of a partition read in another way.
+    /// The ID of the summary of old loads, if it includes the load `name`, or a load of the same
+    /// content in the same partition with another mapping.
     pub(super) fn summary_of(&self, name: &str, open: &OpenLoad) -> Option<ProducerId> {
         let (id, summary) = self.load_summary(&open.table)?;
         let in_partition = format!("{}/{}", open.content, partition(&open.file));
@@ -136,7 +138,7 @@ fn fingerprints(old: &Producer, load: &LoadInfo) -> Vec<u64> {
     let mut keys = vec![old.name.clone(), format!("{}:{}", load.file, load.bytes)];
     let content = &load.content;
     match partition(&load.file).as_str() {
-        // A file that added no rows may be read again in another way.
+        // A file that added no rows may be loaded again with another mapping.
         _ if old.rows == 0 => {}
         "" => keys.push(content.clone()),
         path => keys.extend([format!("{content}/{path}"), format!("{content}/")]),
@@ -160,7 +162,7 @@ fn partition(file: &str) -> String {
     Vec::from_iter(parent.split('/').filter(|part| part.contains('='))).join("/")
 }
 
-/// FNV-1a. The values are persisted.
+/// The 64-bit FNV-1a hash of `key`. The values are persisted, so it must not change.
 fn fingerprint(key: &str) -> u64 {
     key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)

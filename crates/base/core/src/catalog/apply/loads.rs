@@ -158,7 +158,7 @@ impl Producer {
         named.or(is_unnamed.then_some(self.name.as_str()))
     }
 
-    /// The producer as a load.
+    /// The progress of this producer, whose ID is `id`, as that of a load.
     pub fn load_state(&self, id: ProducerId) -> LoadState {
         LoadState {
             producer: id,

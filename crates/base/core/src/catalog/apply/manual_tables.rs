@@ -1,4 +1,4 @@
-//! The tables of manual tags. One is created with its tag, and outlives it until it is deleted.
+//! The tables of manual tags. Each is created with its tag, and remains after the tag is deleted.
 
 use super::super::{history::History, outcome::Refusal, state::Catalog};
 use crate::{
@@ -18,7 +18,7 @@ impl Catalog {
     /// Checks that a table is one that users may delete, once no definition reads it.
     ///
     /// # Errors
-    /// Invalid for the outcomes table.
+    /// Invalid for the built-in tables of outcomes and of consent.
     pub fn check_removable_table(&self, table: &Name) -> Result<(), Refusal> {
         if self.is_manual_table(table) {
             return Ok(());

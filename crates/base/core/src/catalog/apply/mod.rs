@@ -1,4 +1,4 @@
-//! `apply`: one file per family of commands, `entry` dispatches.
+//! Applies commands to the catalog. Each file has one family of commands, and `entry` dispatches.
 
 mod added_shards;
 mod backups;

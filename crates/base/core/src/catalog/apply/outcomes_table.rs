@@ -18,10 +18,10 @@ use crate::{
     schema::{Column, ColumnType, Name, TableKind, TableLabels, TableSchema},
 };
 
-/// The producer of the table's rows. No stream and no file can have this name.
+/// The name of the producer of the table's rows. No stream or load can have this name.
 const WRITER: &str = "outcomes";
 
-/// The keys of the records that make the table necessary start with one of these.
+/// The key prefixes of the records whose existence requires the outcomes table.
 const KEY_PREFIXES: [&str; 3] = ["campaign/", "channel/", "slot/"];
 
 const COLUMNS: [(&str, ColumnType); 12] = [
@@ -129,7 +129,7 @@ impl Catalog {
         Err(Refusal::new(ErrorKind::Invalid, message))
     }
 
-    /// Creates the table if a channel, campaign or slot exists and the table does not.
+    /// Creates the outcomes table if a channel, campaign or slot exists and the table does not.
     pub(super) fn create_outcomes_table(&mut self, index: LogIndex) {
         let has_records = |prefix: &&str| {
             let mut from_prefix = self.records.range((*prefix).to_owned()..);
@@ -147,7 +147,7 @@ impl Catalog {
         self.defined = index;
     }
 
-    /// Starts a new epoch of the table's writer, so that no earlier write can commit any more.
+    /// Starts a new epoch of the outcomes table's producer, so that no earlier write can commit.
     pub(super) fn open_outcomes_writer(&mut self) -> Outcome {
         let id = self.producer_id(WRITER, None);
         self.next_epoch(id)

@@ -78,8 +78,8 @@ impl Catalog {
         operation.map_or(Outcome::Done, |operation| told(index, operation))
     }
 
-    /// The index of a pending merge's decision or of its latest partial move. Since then, the
-    /// loser's rows have changed only by new arrivals.
+    /// The index of a pending merge's decision or of its latest partial move. Since then, the loser
+    /// has only gained newly written rows.
     pub fn pending_since(&self, loser: OneId) -> Option<LogIndex> {
         let decided = self.pending_merges.get(&loser)?;
         Some(*self.moved_portions.get(&loser).unwrap_or(decided))
@@ -108,7 +108,7 @@ impl Catalog {
         with_decided(self.pending_merges.clone(), index, decided)
     }
 
-    /// The pending merges and the indexes of their partial moves, after applying `change`.
+    /// The new `pending_merges` and `moved_portions`, after applying `change`.
     fn with_landed(
         &self,
         index: LogIndex,
@@ -132,7 +132,7 @@ impl Catalog {
     }
 
     /// The pending unmerges, without those that `change` completes. Rows read before a later move
-    /// are rejected, because the holder may have received more rows of the same origins since.
+    /// are rejected, because that move may have given the survivor more rows that must move back.
     fn with_returned(&self, change: &ChangePeople) -> Result<Unmerges, Refusal> {
         let mut pending = self.pending_unmerges.clone();
         let back = change.returned.iter().map(|person| (person, true));

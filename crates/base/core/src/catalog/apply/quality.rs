@@ -40,8 +40,8 @@ impl Catalog {
         }
     }
 
-    /// Removes the values that could be an erased person's or an expired row's from the profile of
-    /// a load's file: it had such rows, or an erasure has followed its first batch.
+    /// Removes values from the profile of a load's file if they could be those of an expired row or
+    /// an erased person: the file had such rows, or an erasure has followed the load's first batch.
     pub fn clear_removed_values(&self, load: ProducerId, profile: &mut FileProfile) {
         let Some(load) = self.producers.get(&load) else {
             return;
@@ -69,8 +69,8 @@ impl Catalog {
         }
     }
 
-    /// Whether one of the kept loads of a child's parent had rows that have expired. The child's
-    /// rows expire with those, and its files do not show when.
+    /// Whether a load in the quality statistics of a child table's parent had rows that have
+    /// expired. The child's rows expire with those, and its own files do not show when.
     fn has_expired_parents(&self, child: &Name) -> bool {
         let child = self.table_at(child.as_str(), self.applied);
         let parent = child.and_then(|child| child.parent.as_ref());
@@ -93,7 +93,7 @@ impl Catalog {
         };
         let time = cutoff.column.as_ref();
         let time = time.and_then(|name| profile.column(name.as_str()));
-        // Printed dates and instants have the order of their values. A day allows for time zones.
+        // Printed dates and timestamps sort like their values. The extra day allows for time zones.
         let limit = print_timestamp(cutoff.before_us.saturating_add(MICROS_PER_DAY));
         let earliest = time.and_then(|column| column.min.as_ref());
         loaded_us < cutoff.before_us || earliest.is_some_and(|earliest| *earliest < limit)

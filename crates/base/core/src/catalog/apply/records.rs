@@ -7,11 +7,11 @@ use super::super::{
 };
 use crate::{error::ErrorKind, id::LogIndex, message};
 
-/// Microseconds for which a dropped object is listed. If garbage collection has not deleted it by
-/// then, it does so once the object's term is over.
+/// Microseconds for which an object stays in `dropped_objects`. If garbage collection has not
+/// deleted it by then, it does so once the Raft term in the object's key is over.
 const DROPPED_MICROS: i64 = 6 * 60 * 60 * 1_000_000;
 
-/// Maximum number of listed dropped objects.
+/// The maximum length of `dropped_objects`.
 const DROPPED_MAX: usize = 50_000;
 
 impl Catalog {
@@ -46,7 +46,8 @@ impl Catalog {
         Ok(reported)
     }
 
-    /// Rejects documents that were checked against an earlier policy, or against none.
+    /// Rejects documents if the tag policy was created or changed after their validation at
+    /// `checked`.
     pub(super) fn refuse_policy_changed_since(
         &self,
         checked: Option<LogIndex>,
@@ -94,7 +95,8 @@ impl Catalog {
         Ok(())
     }
 
-    /// Lists objects that lost a reference, so that they can be deleted before their term is over.
+    /// Lists objects that lost a reference, so that they can be deleted before their Raft term
+    /// ends.
     pub(super) fn drop_objects(&mut self, keys: impl IntoIterator<Item = String>) {
         // A purge must find the objects that it has replaced, however long it takes.
         let may_forget = !self.erasures.has_unpurged();

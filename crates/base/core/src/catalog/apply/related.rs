@@ -13,7 +13,8 @@ use crate::{
 };
 
 impl Catalog {
-    /// Checks a table's new definition against the current one, by which its rows were placed.
+    /// Rejects a table's new definition if it changes a setting that decides where existing rows
+    /// are stored: `parent`, `guests`, or the kind, key or time of a parent table.
     pub(super) fn check_placement_is_kept(
         &self,
         index: LogIndex,
@@ -32,7 +33,7 @@ impl Catalog {
         let keeps_places = (old.kind, old.key_scope) == (new.kind, new.key_scope)
             && (&old.key, &old.time) == (&new.key, &new.time)
             && old.column_types(&old.key) == new.column_types(&new.key);
-        // A child that the same entry adds has no rows yet.
+        // Use the previous index, because a child table that this entry adds has no rows yet.
         let children = self.all_children_of(table, LogIndex(index.0.saturating_sub(1)));
         if let Some(child) = children.first().filter(|_| !keeps_places) {
             return Err(conflict(message!(
@@ -55,7 +56,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Checks a child against its parent, after both are defined.
+    /// Checks a child table against its parent, after both are defined. Other tables always pass.
     pub(in crate::catalog) fn check_child(
         &self,
         index: LogIndex,
@@ -69,7 +70,7 @@ impl Catalog {
         let Some(parent) = self.table_at(link.table.as_str(), index) else {
             return Err(invalid(Message::unknown("table", &link.table), name));
         };
-        // Access to these tables depends on more than the labels of their columns.
+        // Access to built-in tables depends on more than the labels of their columns.
         if self.check_user_table(&parent.name).is_err() {
             let message = message!(
                 "parent_is_built_in",
@@ -115,7 +116,7 @@ impl Catalog {
         Ok(())
     }
 
-    /// Rejects the deletion of a parent.
+    /// Rejects the deletion of a table that has child tables.
     pub(super) fn check_has_no_children(&self, table: &Name) -> Result<(), Refusal> {
         match self.all_children_of(table, self.applied).first() {
             None => Ok(()),

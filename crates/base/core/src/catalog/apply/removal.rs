@@ -16,8 +16,8 @@ use super::super::{
 use crate::{id::LogIndex, schema::Name};
 
 impl Catalog {
-    /// Makes `documents` remove the definitions that they omit. They are then tied to the current
-    /// definitions, because a later one might read something that they remove.
+    /// Makes `documents` remove the definitions that they omit. If there are any, the entry is
+    /// rejected after any other change of definitions, which might add a reader of them.
     pub fn prune(&self, documents: &mut ApplyDocuments) {
         documents.removed = self.unnamed(documents);
         if !documents.removed.is_empty() {
@@ -71,8 +71,8 @@ impl Catalog {
         unnamed
     }
 
-    /// The current definitions, by kind and name. The built-in
-    /// tables of outcomes, of consent and of manual tags have no document, and are omitted.
+    /// The current definitions, except identifier types. The built-in tables of outcomes, of
+    /// consent and of manual tags have no document, and are omitted.
     pub fn definitions(&self) -> Vec<DefinitionRef> {
         use DefinitionKind::{BusinessEvent, Metric, Segment, Table, Tag, Template, View};
         let tables = self.tables.values().filter_map(History::current);

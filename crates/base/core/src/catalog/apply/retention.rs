@@ -44,7 +44,7 @@ impl Catalog {
         Outcome::Done
     }
 
-    /// Drops old commit times, except the newest at or below `kept`, which is that index's time.
+    /// Drops the commit times up to the index `kept`, except the newest, which applies to `kept`.
     fn forget_stamps(&mut self, kept: LogIndex) {
         while self
             .stamps

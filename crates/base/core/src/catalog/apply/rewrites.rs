@@ -10,7 +10,7 @@ use super::super::{
 };
 use crate::{error::ErrorKind, message};
 
-/// What replaces a text that may quote a value of an erased person.
+/// The message that replaces an error text which may quote a value of an erased person.
 pub(super) fn redacted_text(level: u32) -> String {
     message!(
         "redacted_by_erasure",
@@ -20,7 +20,7 @@ pub(super) fn redacted_text(level: u32) -> String {
 }
 
 impl FailureReason {
-    /// Removes the people and values that it names.
+    /// Removes the people and tag values that this reason may quote.
     pub(super) fn redact(&mut self, level: u32) {
         match self {
             Self::Error(text) => *text = redacted_text(level),
@@ -96,8 +96,8 @@ impl Catalog {
         }
     }
 
-    /// Rollbacks and skipped tags copy their manifest from the catalog when they are applied, so
-    /// those before this entry are replaced here, and those after it get the new manifest.
+    /// Replaces the manifest `old` in the retained versions of `tags`. Rollbacks and skipped tags
+    /// copy a manifest when they are applied, so later ones get the new manifest too.
     fn replace_manifest(
         &mut self,
         job: JobId,

@@ -1,4 +1,4 @@
-//! Applies changes of the declared size, and admits pods as new members.
+//! Applies changes of the declared size and the number of shards, and admits pods as new members.
 
 use super::super::{
     coordinator::Coordinator,
@@ -29,7 +29,7 @@ impl Catalog {
             let message = "a cluster needs at least one coordinator and one worker";
             return Outcome::refused(ErrorKind::Invalid, message);
         }
-        // A worker that an operator drains while it is within the size keeps draining.
+        // Only surplus workers change state, so one that an operator drains keeps draining.
         self.set_surplus_workers(WorkerState::Member);
         self.size = self.size.with(change);
         self.set_surplus_workers(WorkerState::Draining);

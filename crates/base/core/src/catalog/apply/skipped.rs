@@ -54,7 +54,7 @@ impl Catalog {
         let skipped = self.skipped.entry(entry).or_default();
         skipped.settled = false;
         if skipped.instead.iter().all(|(of, _)| *of != commit.shard) {
-            // The shard has flushed the entry, so it never reads this section.
+            // The shard has flushed the entry, so it never reads this empty replacement section.
             skipped.instead.push((commit.shard, Vec::new()));
         }
         outcome

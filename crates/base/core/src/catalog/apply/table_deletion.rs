@@ -22,7 +22,8 @@ impl Catalog {
     /// Checks that a table can be deleted. The caller has checked that no definition reads it.
     ///
     /// # Errors
-    /// NotFound; Conflict if definitions have changed, or a load of the table is incomplete.
+    /// NotFound for an unknown table; Invalid for the tables of outcomes and of consent; Conflict
+    /// if it has child tables or an incomplete load, or if definitions have changed.
     pub fn check_deletable(&self, delete: &DeleteTable) -> Result<(), Refusal> {
         let table = &delete.table;
         if self.trashed_table(table).is_some() {
@@ -44,7 +45,7 @@ impl Catalog {
                 name = table
             )));
         }
-        // A load without recorded rows cannot be undone, so it must not block the deletion.
+        // A load without recorded row ranges cannot be undone, so it must not block the deletion.
         let loads = self.loads_of(table);
         let open = loads.filter(|(_, load)| !load.finished && load.rows_at.is_some());
         let open = open.map(|(id, load)| format!("load {} ({})", id.0, load.file));
@@ -71,7 +72,7 @@ impl Catalog {
         loads.filter(move |(_, load)| load.table == *table && load.undone.is_none())
     }
 
-    /// The `_seq` ranges of a table's loads, ascending. Includes the loads that are not listed.
+    /// The `_seq` ranges of a table's loads, ascending, including those in `old_load_rows`.
     pub fn loaded_rows(&self, table: &Name) -> Vec<(i64, i64)> {
         let listed = self.loads_of(table).flat_map(|(_, load)| &load.rows_at);
         let mut ranges: Vec<(i64, i64)> = listed.flatten().copied().collect();
@@ -81,14 +82,15 @@ impl Catalog {
         ranges
     }
 
-    /// The IDs of the loads of [`Catalog::loaded_rows`].
+    /// The IDs of the loads whose ranges [`Catalog::loaded_rows`] returns.
     pub fn load_ids(&self, table: &Name) -> BTreeSet<ProducerId> {
         let listed = self.loads_of(table).map(|(id, _)| id);
         let old = self.old_load_rows.get(table).into_iter().flatten();
         listed.chain(old.map(|(id, ..)| *id)).collect()
     }
 
-    /// Keeps the row ranges of a load that is no longer listed, for a later deletion of its table.
+    /// Moves the `_seq` ranges of a load whose record is removed to `old_load_rows`, for a later
+    /// deletion of its table.
     pub(super) fn keep_old_rows(&mut self, id: ProducerId, load: &mut LoadInfo) {
         let ranges = self.old_load_rows.entry(load.table.clone()).or_default();
         let own = load.rows_at.take().into_iter().flatten();
@@ -121,11 +123,11 @@ impl Catalog {
         self.row_cutoffs.remove(table);
         let loads: Vec<ProducerId> = self.loads_of(table).map(|(id, _)| id).collect();
         for load in loads {
-            // The deletion repairs the identities of all of them in one pass.
+            // Mark each load's undo as finished: the deletion repairs all identities in one pass.
             let settled = Some(index);
             self.mark_undone(load, Undone { settled, ..undone });
         }
-        // Undoing the loads lifted all replacements but the placeholder for removed dumps.
+        // Undoing the loads cancelled all replacements but the placeholder for old, removed ones.
         self.replacements.remove(table);
         self.pending_undos.insert(id, index);
     }
@@ -157,7 +159,8 @@ impl Catalog {
         }
     }
 
-    /// Rejects a table name whose deletion is still running.
+    /// Rejects the name of a table that is still being deleted, or the internal name of one in the
+    /// trash.
     pub(in crate::catalog) fn check_name_is_free(&self, table: &Name) -> Result<(), Refusal> {
         self.check_not_trashed(table)?;
         let mut deletions = self.deletions_of(table);
@@ -193,8 +196,8 @@ impl Catalog {
         }
     }
 
-    /// Replaces an identifier type that was deleted, or that only deleted tables used: its
-    /// normalization may change. `None` for other types. It keeps its number.
+    /// Replaces an identifier type that was deleted, or changes the normalization of one that only
+    /// deleted tables used. The type keeps its number. Returns `None` in every other case.
     pub(super) fn replace_identifier(
         &mut self,
         new: &IdentifierType,

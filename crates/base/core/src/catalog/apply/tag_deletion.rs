@@ -9,7 +9,8 @@ use super::super::{
 use crate::{error::ErrorKind, id::LogIndex, message, schema::Name};
 
 impl Catalog {
-    /// `checked` is the `defined` index at which the proposer found no SQL that reads the tag.
+    /// Deletes a tag. `checked` is the value of `defined` when the proposer found no SQL that reads
+    /// it.
     pub(super) fn delete_tag(
         &mut self,
         index: LogIndex,

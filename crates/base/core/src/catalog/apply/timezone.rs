@@ -26,7 +26,7 @@ impl Catalog {
     pub(super) fn set_timezone(&mut self, index: LogIndex, zone: &str) -> Outcome {
         let current = self.zone_at(index).to_owned();
         if !self.can_change_zone() {
-            // A retry may arrive after the first table.
+            // Accept the current zone, because a retry may arrive after a table was created.
             if current == zone {
                 return Outcome::Done;
             }

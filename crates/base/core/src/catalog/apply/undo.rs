@@ -76,8 +76,9 @@ impl Catalog {
     /// The load, if it can be undone.
     ///
     /// # Errors
-    /// NotFound for an unknown load; Invalid for a stream; Conflict if it is already undone,
-    /// folded, expired or in the trash, or if its row ranges were not recorded.
+    /// NotFound for an unknown load; Invalid for a stream; Conflict if it is already undone, is a
+    /// summary of old loads, has expired, is of a table in the trash, has no recorded row ranges,
+    /// or is incomplete at feature level 0.
     pub fn undoable(&self, id: ProducerId) -> Result<&LoadInfo, Refusal> {
         let refuse = |kind, message| Err(Refusal::new(kind, message));
         let number = id.0;
@@ -111,7 +112,7 @@ impl Catalog {
             );
             return refuse(ErrorKind::Conflict, message);
         }
-        // Decide by the log's level, not this node's version: all coordinators must agree.
+        // Decide by the log's feature level, not this node's version: all coordinators must agree.
         if !load.finished && self.level == 0 {
             let message = message!(
                 "load_incomplete",
@@ -220,7 +221,8 @@ impl Catalog {
         self.pending_undos.insert(id, index);
     }
 
-    /// Removes a load from its table's figures, so that the same file can be loaded again.
+    /// Marks a load as undone, and removes it from its table's counts and from `producer_names`, so
+    /// that the same file can be loaded again.
     pub(super) fn mark_undone(&mut self, id: ProducerId, undone: Undone) {
         let Some(producer) = self.producers.get_mut(&id) else {
             return;

@@ -13,14 +13,14 @@ use crate::{
     schema::{Name, TagSource},
 };
 
-/// A run's result.
+/// The result of a tag run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PublishTags {
     /// The open job.
     pub job: JobId,
-    /// The manifest object that names every shard's sections.
+    /// The manifest object, which lists every shard's sections.
     pub manifest: ObjectRef,
-    /// The tags in it.
+    /// The tags whose values the run computed and stored in the manifest.
     pub tags: Vec<PublishedTag>,
     /// Tags of the run whose new values are not published. Their last version stays current.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -39,7 +39,7 @@ pub struct PublishTags {
     pub model_inputs: BTreeMap<Name, Vec<TagSource>>,
 }
 
-/// A tag that is due.
+/// A tag whose scheduled run is due.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DueTag {
     /// The tag.
@@ -74,6 +74,6 @@ pub struct FailedTag {
 pub struct PublishedTag {
     /// The tag.
     pub name: Name,
-    /// People with a value.
+    /// The number of people with a value.
     pub rows: u64,
 }

@@ -13,7 +13,7 @@ pub struct Reresolution {
     pub finished: Option<LogIndex>,
     /// What it has changed so far.
     pub people: ReresolvedPeople,
-    /// The number of live people when it ended.
+    /// The number of people who existed when it ended.
     pub population: u64,
 }
 
@@ -24,7 +24,7 @@ pub struct ReresolvedPeople {
     pub merged: u64,
     /// People who were split into several.
     pub split: u64,
-    /// People who became live: new ones, and restored ones who had been merged away.
+    /// People who were added: new ones, and restored ones who had been merged away.
     pub created: u64,
     /// People who changed: those merged or split, and those who gained or lost identifiers or rows.
     pub changed: u64,

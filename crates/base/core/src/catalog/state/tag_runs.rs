@@ -13,7 +13,7 @@ use crate::{
 /// An open tag run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Job {
-    /// Index whose rows it reads; pinned while the job is open.
+    /// The index of the snapshot that it reads, which is pinned while the job is open.
     pub index: LogIndex,
     /// What `now()` means in it.
     pub as_of: AsOf,
@@ -25,7 +25,7 @@ pub struct Job {
     /// When it was opened, UTC microseconds.
     #[serde(default)]
     pub opened: i64,
-    /// Whether people were erased while it was open. Its errors are then not stored.
+    /// Whether people were erased while it was open. Its error texts are then redacted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub spans_erasure: bool,
     /// The jobs whose objects were replaced while it was open. It may still read them.
@@ -52,7 +52,7 @@ impl Job {
 pub struct EndedRun {
     /// The run.
     pub job: JobId,
-    /// The names of its first tags; the list is truncated.
+    /// The names of its tags. A long list is truncated.
     pub tags: Vec<Name>,
     /// The total number of its tags.
     pub tag_count: u32,

@@ -16,7 +16,8 @@ fn manifest(log: &mut Log, number: u16, key: &str) {
     assert_eq!(log.apply(Command::CommitManifest(commit)), Outcome::Done);
 }
 
-/// Two workers with both shards, rows, a published tag, a list that was replaced, a checkpoint.
+/// A log with two workers that hold both shards, rows, two published tags, a static list that was
+/// replaced, a manifest and an identity checkpoint.
 fn lived_in() -> Log {
     let mut log = Log::new();
     log.apply(register("a", "", 1));

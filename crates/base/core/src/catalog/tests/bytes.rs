@@ -101,7 +101,7 @@ fn golden_bytes_of_letters_that_expire_without_and_with_a_decision() {
     assert_eq!(codec::decode_entry(golden).expect("for ever"), decided);
 }
 
-/// Re-resolution is stored under the name "replay", which must never change.
+/// Re-resolution is serialized under the name "replay", which must never change.
 #[test]
 fn golden_bytes_of_people_resolved_anew() {
     let mut log = Log::new();

@@ -1,4 +1,4 @@
-//! Creators outlast changes but not deletions, and changes affect their indirect readers.
+//! A definition keeps its creator until it is deleted, and a change affects its indirect readers.
 
 use std::collections::BTreeSet;
 

@@ -4,7 +4,7 @@ use super::*;
 
 const HOUR: i64 = 3_600_000_000;
 
-/// Opens a replay, and returns its producer ID and epoch.
+/// Opens a replay of dead letters, and returns its producer ID and epoch.
 fn open(log: &mut Log) -> (ProducerId, u64) {
     match log.apply(Command::OpenLetterReplay) {
         Outcome::Producer { id, epoch, .. } => (id, epoch),
@@ -139,7 +139,7 @@ fn letters_expire_by_the_times_of_entries() {
         after.old_stamps.get_min().map(|(index, _)| index.0),
         Some(21)
     );
-    // Less than one expiry step later, nothing more expires.
+    // The cutoff would advance by less than a thirtieth of the period, so nothing more expires.
     assert_eq!(after.due_letters(30 * HOUR, 50 * HOUR + HOUR / 2), None);
     let again = at(53, 72, expire);
     assert_eq!(again.letters_expired(LogIndex(52)), LogIndex(20));

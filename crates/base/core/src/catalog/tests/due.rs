@@ -11,7 +11,7 @@ struct World(Log);
 const SECOND: i64 = 1_000_000;
 
 impl World {
-    /// Tags that are due every ten seconds.
+    /// A cluster with these tags, each scheduled every ten seconds.
     fn new(tags: &[&str]) -> Self {
         let mut world = Self(Log::new());
         let tags = tags.iter().map(|name| TagDefinition {

@@ -1,4 +1,4 @@
-//! Erasures between their entry and their purge.
+//! The state of erasures, from their log entry until their purge.
 
 use super::*;
 

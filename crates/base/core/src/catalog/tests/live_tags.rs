@@ -1,4 +1,4 @@
-//! Live tags: the keys that requests send, and when a run is due.
+//! Live tags: the version keys by which workers read them, and when a run is due.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +61,8 @@ fn log_with(tags: Vec<TagDefinition>) -> Log {
     log
 }
 
-/// Runs `plain` and `live` tags together, and returns the version that readers of them get.
+/// Runs and publishes the `plain` and `live` tags together. Returns how a live tag that reads one
+/// of them refers to the new version.
 fn run(log: &mut Log, plain: &str, live: &[(&str, LiveDependencies)]) -> InputVersion {
     let live = live.iter().map(|(tag, reads)| (name(tag), reads.clone()));
     let live: BTreeMap<Name, LiveDependencies> = live.collect();

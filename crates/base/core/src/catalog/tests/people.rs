@@ -22,7 +22,7 @@ fn a_merge_lands_once_and_only_while_it_is_pending() {
         log.catalog.pending_merges.get(&person(1)),
         Some(&decided_at)
     );
-    // A repeated decision, or a move without a decision, rejects the whole entry.
+    // Deciding a pending merge again, or moving rows without one, rejects the whole entry.
     assert_eq!(
         refusal(log.apply(change(2, &[2], &[]))),
         ErrorKind::Conflict
@@ -40,8 +40,8 @@ fn a_merge_lands_once_and_only_while_it_is_pending() {
     assert_eq!(log.catalog.journal.len(), 3);
 }
 
-/// A batch is resolved well before it is committed, so it could restore an identifier that was
-/// unbound in between.
+/// A batch's identities are resolved well before it is committed, so it could restore an identifier
+/// that was unbound in between.
 #[test]
 fn a_batch_that_was_resolved_before_people_changed_is_refused() {
     let mut log = Log::new();
@@ -113,7 +113,8 @@ fn rows_that_were_read_before_a_portion_moved_are_refused() {
     assert!(log.catalog.moved_portions.is_empty());
 }
 
-/// An unmerge of `loser` from `holder`, and entries that bring its rows back.
+/// A fixture that applies the unmerge of `loser` from `holder`, and entries that move its rows
+/// back.
 struct Unmerge {
     log: Log,
     chain: u64,

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// More steps than any change takes.
+/// An upper bound on the steps in which a placement converges.
 const STEPS_MAX: usize = 64;
 
 /// A cluster whose workers follow each placement immediately.
@@ -16,7 +16,7 @@ struct Cluster {
     placer: Placer,
 }
 
-/// The steps that a placer without a cached layout computes.
+/// The next placement steps, as a placer without a cached layout computes them.
 fn place(catalog: &Catalog, seen: &Seen) -> Vec<ShardPlacement> {
     Placer::default().place(catalog, seen)
 }
@@ -62,7 +62,7 @@ impl Cluster {
         self.log.apply(Command::SetReplication { holders });
     }
 
-    /// Every live holder has caught up.
+    /// The leader's observations if every live holder has caught up.
     fn seen(&self) -> Seen {
         let shards = self.log.catalog.shards.iter();
         let holders = shards.flat_map(|(shard, now)| now.holders().map(|id| (*shard, id)));
@@ -111,7 +111,7 @@ impl Cluster {
         takers.map(|(id, worker)| (*id, worker)).collect()
     }
 
-    /// Shards held by each worker, ascending.
+    /// The number of shards that each eligible worker holds, ascending.
     fn loads(&self) -> Vec<usize> {
         let holders = self.holders();
         let held = |id: &NodeId| holders.values().filter(|h| h.contains(id)).count();
@@ -120,7 +120,7 @@ impl Cluster {
         loads
     }
 
-    /// Shards owned by each worker, ascending.
+    /// The number of shards that each eligible worker owns, ascending.
     fn owned(&self) -> Vec<usize> {
         let shards = &self.log.catalog.shards;
         let owned = |id: &NodeId| shards.values().filter(|now| now.owner == Some(*id)).count();

@@ -55,7 +55,7 @@ fn counts(usable: u64) -> LoadCounts {
     }
 }
 
-/// A batch with one request of a load.
+/// Applies a batch with one request of `load`, and these quality counts.
 fn taken(log: &mut Log, chain: u64, load: &LoadState, counts: LoadCounts) {
     let request = BatchRequest {
         producer: load.producer,

@@ -54,7 +54,7 @@ fn documents(log: &Log, tables: &[&str]) -> ApplyDocuments {
     }
 }
 
-/// The message ID of the rejection, if there is one.
+/// Applies the table documents. Returns the message ID of the rejection, if there is one.
 fn define(log: &mut Log, tables: &[&str]) -> Option<String> {
     let documents = documents(log, tables);
     match log.apply(Command::Apply(Box::new(documents))) {

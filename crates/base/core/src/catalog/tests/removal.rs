@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::*;
 
-/// A pruning set of documents with these tags, and these segments of all people.
+/// Documents with these tags and segments, which prune all other definitions. Each segment selects
+/// all people.
 fn whole(log: &Log, tags: &[&str], segments: &[&str]) -> ApplyDocuments {
     let everybody = |text: &&str| segment(text, Expr::All);
     let mut documents = ApplyDocuments {

@@ -1,4 +1,4 @@
-//! Runs of tags: published once or not at all.
+//! Tag runs are published once or not at all.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! The declared size: which nodes are surplus, in which order they go, and how pods come back.
+//! The declared size: which nodes are surplus, in which order they are removed, and how pods
+//! rejoin.
 
 use super::*;
 
@@ -29,7 +30,7 @@ fn readmit(name: &str) -> Command {
     }))
 }
 
-/// Coordinators 1 to `count`, with the ordinals from 0.
+/// A log with the coordinators 1 to `count`, whose pod ordinals start at 0.
 fn with_coordinators(count: u32) -> Log {
     let mut log = Log::new();
     for ordinal in 0..count {

@@ -59,7 +59,7 @@ fn stored_forms() -> Vec<Value> {
     over_rows.chain(others).chain(stored_models()).collect()
 }
 
-/// `conditions` holds the encoded trees, here none.
+/// Every kind of predicted tag's form, as it is stored. `conditions` is an encoded empty list.
 fn stored_models() -> [Value; 4] {
     let rows = json!({"table": "visits", "events": [], "filter": null, "days": null});
     let methods = [

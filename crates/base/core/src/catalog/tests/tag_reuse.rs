@@ -1,4 +1,4 @@
-//! Input changes, and versions that share the values of an earlier one.
+//! Changes of the data that tags read, and tag versions that share the values of an earlier one.
 
 use std::collections::BTreeSet;
 

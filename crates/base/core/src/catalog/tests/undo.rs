@@ -321,7 +321,8 @@ fn a_table_in_the_trash_frees_its_name_and_returns_with_its_loads() {
 }
 
 impl World {
-    /// Loads `dumps` replacing dumps of 50 rows, `hours` apart, and moves the floor after each.
+    /// Replaces the table `dumps` times by a load of 50 rows, `hours` apart, and advances the floor
+    /// after each.
     fn replace_repeatedly(&mut self, dumps: u64, hours: i64) {
         for _ in 0..dumps {
             self.log.catalog.stamp += hours * 3_600_000_000;
@@ -371,7 +372,7 @@ fn old_dumps_leave_the_catalog_and_an_added_file_stays_known() {
         assert_eq!(catalog.producer_names.len(), catalog.producers.len());
         assert_eq!(catalog.rows_of(&orders).rows, 3 + 50 * dumps_kept);
         assert_eq!(catalog.rows_of(&orders).bytes >> 20, dumps_kept);
-        // Deleting the table retracts the rows of the removed dumps too.
+        // The `_seq` ranges of removed loads are kept, so that deleting the table undoes them too.
         assert_eq!(catalog.loaded_rows(&orders).len(), 451);
         assert!(
             catalog
@@ -439,7 +440,7 @@ fn old_loads_are_folded_and_their_files_stay_known() {
     let ids = world.log.catalog.load_ids(&name("orders"));
     assert!((1..=10_100).all(|id| ids.contains(&ProducerId(id))));
 
-    // A deletion undoes the rows of folded and of listed loads.
+    // Deleting the table undoes the rows of all its loads, whether summarized or not.
     let open = world.log.catalog.producers.iter();
     let open = open.filter(|(_, one)| one.load.as_ref().is_some_and(|load| !load.finished));
     for load in Vec::from_iter(open.map(|(id, _)| *id)) {
@@ -492,7 +493,7 @@ fn copies_belong_to_the_load_of_their_originals() {
             (seq(third, 0), seq(third, 2))
         ]
     );
-    // Copies of an unknown load stay with their writer.
+    // Copies of child rows from an unknown load count for the producer that wrote them.
     assert_eq!(
         world.ranges(&other),
         [

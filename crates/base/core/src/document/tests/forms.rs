@@ -1,4 +1,4 @@
-//! Tags without SQL: what their documents may say.
+//! Documents of tags with a form, such as `aggregate` or `rfm`.
 
 use super::*;
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::schema::{ColumnType, ParentLink, TableKind, TableSchema};
 
-/// Seven lines, and the separator.
+/// A parent table's document of seven lines, followed by the separator `---`.
 const ORDERS: &str = "table: orders
 kind: keyed
 key: [shop, number]

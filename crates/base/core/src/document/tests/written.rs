@@ -68,7 +68,7 @@ view: new_and_returning
 events: {metrics: purchase.sales, period: week, week_start: sunday, split_buyers: true}
 ";
 
-/// Short texts of the characters that YAML treats specially.
+/// A regular expression for short strings of the characters that YAML treats specially.
 const TEXTS: &str = "[a-c'\"\\\\:#,|>%*&!?\\[\\]{} \n\r\t\u{0}\u{85}\u{a0}\u{2028}😀-]{0,9}";
 
 fn written(document: &Document) -> Option<Node> {

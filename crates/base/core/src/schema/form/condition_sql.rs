@@ -11,10 +11,10 @@ use crate::{
 
 type Sql = Result<String, String>;
 
-/// Prints a column.
+/// A function that prints a column reference as SQL.
 type ColumnSql<'a> = &'a dyn Fn(&ColumnRef) -> String;
 
-/// The value as an operand: in parentheses if it has an operator.
+/// The value as an SQL operand: in parentheses if it has an operator.
 ///
 /// # Errors
 /// Names the part that SQL cannot express.
@@ -40,7 +40,7 @@ fn literal(literal: &Literal) -> String {
     print_scalar(&Scalar::Literal(literal.clone()))
 }
 
-/// `None` if the value has no operator.
+/// The SQL of a value that has an operator, without parentheses; `None` for other values.
 fn operation(scalar: &Scalar, columns: ColumnSql<'_>) -> Result<Option<String>, String> {
     let operand = |value: &Scalar| operand_with(value, columns);
     let not = |negated: &bool| if *negated { "NOT " } else { "" };
@@ -84,7 +84,7 @@ fn operation(scalar: &Scalar, columns: ColumnSql<'_>) -> Result<Option<String>, 
         Scalar::Or(items) => joined(items, " OR ", columns)?,
         Scalar::Not(inner) => format!("NOT {}", operand(inner)?),
         Scalar::Shift { value, by } => {
-            // Both languages spell intervals alike.
+            // SQL and the segment language spell intervals alike, so reuse the segment printer.
             let shifted = print_scalar(&Scalar::Shift {
                 value: Box::new(Scalar::Now),
                 by: *by,

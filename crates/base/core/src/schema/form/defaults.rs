@@ -1,5 +1,5 @@
-//! What a form means beyond its keys: a date in a filter is its whole day, and a count or a sum
-//! is 0 for a person without rows.
+//! The implicit rules of a [`TagForm`]: a date in a filter means its whole day, and by default a
+//! count or a sum is 0 for a person without rows.
 
 use super::{
     definition::{AggregateForm, Computation},
@@ -15,8 +15,8 @@ use crate::{
 };
 
 impl TagDefinition {
-    /// Spells out the defaults of its form, so that the SQL of the form has their meaning. The
-    /// stored form is as it was written.
+    /// Makes the defaults of the tag's form explicit, so that the SQL derived from it follows them.
+    /// Call it on a copy: the catalog stores the form as it was written.
     pub fn resolve_form(&mut self, scope: &dyn Scope) {
         let has_zero = has_new_meanings(scope.level()) && self.counts_zero_by_default();
         match self.form.as_deref_mut() {
@@ -40,8 +40,8 @@ impl TagDefinition {
         }
     }
 
-    /// Whether it is a count or a sum that leaves `include_zero` to the default. With `keep_last`,
-    /// a person without rows keeps the last value instead.
+    /// Whether the tag is a count or a sum that gives 0 to people without rows because it omits
+    /// `include_zero`. With `keep_last`, such a person keeps the last value instead.
     pub(crate) fn counts_zero_by_default(&self) -> bool {
         let is_default = |form: &AggregateForm| !form.include_zero && !form.omits_zero;
         let form = self.aggregate();
@@ -49,7 +49,8 @@ impl TagDefinition {
             && form.is_some_and(|form| form.function.has_zero() && is_default(form))
     }
 
-    /// The value that a worker gives the people for whom a run's SQL returns none.
+    /// The value that a worker gives the people for whom a run's SQL returns none. Only an
+    /// `aggregate` tag with `include_zero` that is not live has one.
     pub fn filled_value(&self) -> Option<Value> {
         let is_filled = !self.live && self.aggregate()?.include_zero;
         is_filled.then(|| self.zero_value())?
@@ -72,7 +73,7 @@ impl TagDefinition {
         }
     }
 
-    /// Replaces the SQL with one that reads the same views.
+    /// Replaces the tag's query with `sql`, which must read the same views of business events.
     pub(crate) fn replace_sql(&mut self, sql: String) {
         if let Some(expanded) = &mut self.expanded_sql {
             let views = expanded.len() - split_views(expanded).1.len();
@@ -81,7 +82,7 @@ impl TagDefinition {
         self.sql = sql;
     }
 
-    /// The value of an `aggregate` tag whose number is 0.
+    /// The value of an `aggregate` tag for a person whose aggregate is 0: zero, or the bin of zero.
     pub(crate) fn zero_value(&self) -> Option<Value> {
         let is_positive = |number: &String| {
             !number.starts_with('-') && number.contains(|digit| matches!(digit, '1'..='9'))

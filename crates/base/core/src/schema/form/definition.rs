@@ -44,7 +44,7 @@ pub struct RowSelection {
     pub filter: Option<String>,
     /// The time window, in days up to `now()`. Over a business event, they are calendar days.
     pub days: Option<u32>,
-    /// Set if `table` is a business event.
+    /// What the SQL needs to know about `table` if it is a business event; `None` for a table.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub business_event: Option<EventShape>,
 }
@@ -55,24 +55,25 @@ pub struct RowSelection {
 pub enum Computation {
     /// A number, or its bin.
     Aggregate(AggregateForm),
-    /// A fact about the earliest row.
+    /// The time or a column's value of the earliest row.
     First(EventValue),
-    /// A fact about the latest row.
+    /// The time or a column's value of the latest row.
     Last(EventValue),
     /// The top values of a column.
     Preference(PreferenceForm),
     /// A class by recency, frequency and monetary value.
     Rfm(Box<RfmForm>),
-    /// The values of a column that a person is most likely to add.
+    /// Recommendations: the values of a column, such as products, that a person is likely to get
+    /// next.
     Recommend(Box<RecommendForm>),
 }
 
-/// The keys of `aggregate`.
+/// The settings of an `aggregate` tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AggregateForm {
     /// The function.
     pub function: AggregateFunction,
-    /// Its argument; `None` exactly if it takes none.
+    /// The column that the function aggregates; `None` exactly if it takes none.
     pub column: Option<Name>,
     /// Whether people without rows count as 0. See [`crate::schema::TagDefinition::resolve_form`]
     /// for the default.
@@ -80,9 +81,9 @@ pub struct AggregateForm {
     /// Whether it is a count or a sum with `include_zero: false`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub omits_zero: bool,
-    /// In ascending order; empty: the value is the number itself.
+    /// The bins that turn the number into a category, ascending; empty: the value is the number.
     pub bins: Vec<Bin>,
-    /// How rows make up purchases.
+    /// Which rows form one order, and which rows are refunds.
     #[serde(default, skip_serializing_if = "OrderLines::is_default")]
     pub lines: OrderLines,
 }
@@ -91,11 +92,11 @@ pub struct AggregateForm {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AggregateFunction {
-    /// Rows.
+    /// The number of rows, or of orders if rows are grouped into orders.
     Count,
-    /// Calendar days with a row.
+    /// The number of calendar days with a row.
     CountDays,
-    /// Distinct values of a column.
+    /// The number of distinct values of a column.
     CountDistinct,
     /// The sum.
     Sum,
@@ -124,37 +125,37 @@ pub enum EventValue {
     Time,
     /// Its local date.
     Date,
-    /// Calendar days until `now()`.
+    /// The number of calendar days from the row's time until `now()`.
     DaysSince,
     /// A column. Rows in which it is NULL do not count.
     Column(Name),
 }
 
-/// The keys of `preference`.
+/// The settings of a `preference` tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PreferenceForm {
     /// The column whose values are ranked.
     pub column: Name,
     /// How many values are kept, at least 1.
     pub top: u32,
-    /// The column whose sum ranks them; `None`: their number of rows does.
+    /// The column whose sum ranks the values; `None`: their number of rows or occurrences does.
     pub amount: Option<Name>,
 }
 
-/// The keys of `rfm`.
+/// The settings of an `rfm` tag: recency (R), frequency (F) and monetary value (M).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RfmForm {
     /// The column that M adds up.
     pub amount: Name,
-    /// Whether F counts calendar days instead of rows.
+    /// Whether F counts calendar days instead of rows or orders.
     pub counts_days: bool,
     /// The thresholds of R, F and M.
     pub thresholds: [Threshold; 3],
-    /// Names in the order of [`RFM_CLASSES`].
+    /// The names of the eight classes, in the order of [`RFM_CLASSES`].
     pub classes: [String; 8],
-    /// The value of people without rows.
+    /// The value of people without a purchase; `None`: they have no value.
     pub non_buyers: Option<String>,
-    /// How rows make up purchases.
+    /// Which rows form one order, and which rows are refunds.
     #[serde(default, skip_serializing_if = "OrderLines::is_default")]
     pub lines: OrderLines,
 }
@@ -163,11 +164,11 @@ pub struct RfmForm {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Threshold {
-    /// A number.
+    /// A constant, as decimal text.
     Given(String),
-    /// The mean of the buyers.
+    /// The mean of the measure over all buyers.
     Mean,
-    /// A percentile of the buyers, 1 to 99.
+    /// A percentile of the measure over all buyers, 1 to 99.
     Percentile(u8),
 }
 
@@ -221,7 +222,7 @@ impl AggregateFunction {
     }
 }
 
-/// As in a document.
+/// Prints the threshold as it is written in a document.
 impl fmt::Display for Threshold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -246,7 +247,7 @@ impl RowSelection {
                 filter: None,
             });
         };
-        // The line break ends a trailing comment.
+        // The line break ends a comment at the end of the filter, which would hide the `)`.
         let subquery = format!("EXISTS (SELECT 1 FROM \"{}\" WHERE {text}\n)", self.table);
         match parse(&subquery) {
             Ok(Expr::Leaf(Scalar::Exists(rows))) => Ok(*rows),

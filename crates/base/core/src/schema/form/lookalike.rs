@@ -11,12 +11,12 @@ use crate::{
     segment::Expr,
 };
 
-/// The keys of `lookalike`.
+/// The settings of a `lookalike` tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LookalikeForm {
     /// The source audience, as written.
     pub source: String,
-    /// The tree of `source`.
+    /// The parsed form of `source`.
     #[serde(serialize_with = "encode_tree", deserialize_with = "decode_tree")]
     pub source_expr: Expr,
     /// The tags that the model may use.
@@ -29,8 +29,8 @@ pub struct LookalikeForm {
     pub include_source: bool,
 }
 
-/// [`TagForm`] has an untagged variant, so serde buffers it while decoding. That buffer cannot
-/// restore the 128-bit numbers of a tree, which is therefore encoded separately.
+/// Encodes an expression as nested bytes. [`TagForm`] has an untagged variant, so serde buffers it
+/// while decoding, and that buffer cannot restore an expression's 128-bit numbers.
 pub(super) fn encode_tree<T: Serialize, S: Serializer>(
     tree: &T,
     serializer: S,
@@ -49,10 +49,10 @@ pub(super) fn decode_tree<'de, T: DeserializeOwned, D: Deserializer<'de>>(
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LookalikeModel {
-    /// Each tag on its own, from exact counts.
+    /// Fits each tag on its own, from exact counts.
     #[default]
     NaiveBayes,
-    /// All tags together, by gradient boosting on a sample.
+    /// Fits all tags together, by gradient boosting on a sample.
     Boosted,
 }
 
@@ -91,13 +91,13 @@ impl TagDefinition {
         Some(form)
     }
 
-    /// Whether segment expressions say what it reads, so that it has no SQL.
+    /// Whether the tag is defined by segment expressions instead of SQL.
     pub fn has_conditions(&self) -> bool {
         self.conditions().next().is_some()
     }
 
-    /// The segment expressions that it reads: its rules, a lookalike's source and tags, or what a
-    /// predicted tag names.
+    /// The segment expressions that it reads: its rules, a lookalike's source and tags, or the
+    /// [`super::ModelForm::conditions`] of a predicted tag.
     pub fn conditions(&self) -> impl Iterator<Item = &Expr> {
         let lookalike = self.lookalike().into_iter();
         let rules = self.rules.iter().map(|rule| &rule.expr);

@@ -11,10 +11,10 @@ use crate::schema::{
     Column, ColumnType, Name, TableKind, TableLabels, TableSchema, TagDefinition, TagForm, TagKind,
 };
 
-/// The keys of `manual`.
+/// The settings of a manual tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManualForm {
-    /// The table of its changes.
+    /// The built-in table that stores the changes of the tag's values.
     pub table: Name,
     /// The allowed values in their canonical spelling; empty: any.
     pub values: Vec<String>,
@@ -44,7 +44,7 @@ impl ManualForm {
 }
 
 impl TagDefinition {
-    /// Its `manual` key.
+    /// Its form, if it is a manual tag.
     pub fn manual(&self) -> Option<&ManualForm> {
         match self.form.as_deref() {
             Some(TagForm::Manual(form)) => Some(form),
@@ -111,7 +111,7 @@ impl TagDefinition {
 }
 
 impl TableSchema {
-    /// Whether it holds the changes of a manual tag. A declared events table has identifiers.
+    /// Whether it holds the changes of a manual tag. A user's events table has identifiers.
     pub fn is_manual(&self) -> bool {
         self.kind == TableKind::Events
             && self.identifiers.is_empty()

@@ -11,24 +11,24 @@ use crate::{
     segment::Expr,
 };
 
-/// The keys that predicted tags have in common.
+/// The settings that predicted tags have in common.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelForm {
-    /// The rows that are the event, the purchases or the conversions. It has no window.
+    /// The rows to predict: events, purchases or conversions. The selection has no time window.
     pub rows: RowSelection,
     /// The length of the prediction window in days.
     pub horizon_days: u32,
     /// What is predicted.
     pub method: ModelMethod,
-    /// A person gets a value only with one of these rows before the cutoff.
+    /// If set, only people with one of these rows before the time of the prediction get a value.
     pub eligible: Option<RowSelection>,
     /// Columns to use although they are undated or sensitive, or look like identifiers.
     pub include: Vec<TagSource>,
     /// Tables, or single columns of them, not to use.
     pub exclude: Vec<(Name, Option<Name>)>,
-    /// Expressions that name all that the other fields read, through which lineage finds it. With
-    /// [`ExperimentForm::Groups`], the first two are the treated and the control group. With
-    /// [`ExperimentForm::Campaign`], the last one reads its entries.
+    /// Expressions that mention everything that the other fields read, so that lineage finds it.
+    /// With [`ExperimentForm::Groups`], the first two are the treated and the control group. With
+    /// [`ExperimentForm::Campaign`], the last one reads the campaign's `entries`.
     #[serde(serialize_with = "encode_tree", deserialize_with = "decode_tree")]
     pub conditions: Vec<Expr>,
 }
@@ -48,7 +48,8 @@ pub enum ModelMethod {
         value: LifetimeValue,
         /// The column with the amounts; set exactly for [`LifetimeValue::Spend`].
         amount: Option<Name>,
-        /// Whether a customer can leave after the first purchase.
+        /// Whether the model is the modified BG/NBD, in which a customer can leave after one
+        /// purchase.
         is_modified: bool,
     },
     /// The effect of a message on the probability of the event.
@@ -67,7 +68,7 @@ pub enum LifetimeValue {
     Active,
 }
 
-/// Who got the message, and who was held out.
+/// The experiment that an `uplift` tag learns from: who got the message, and who was held out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExperimentForm {
@@ -80,17 +81,17 @@ pub enum ExperimentForm {
     },
     /// Two audiences that were drawn at random on one day.
     Groups {
-        /// The people who got the message, as written.
+        /// The expression for the people who got the message, as written.
         treated: String,
-        /// The people who did not, as written.
+        /// The expression for the people who did not get it, as written.
         control: String,
-        /// The day, since 1970-01-01.
+        /// The day on which they were drawn, in days since 1970-01-01.
         start: i32,
     },
 }
 
 impl ExperimentForm {
-    /// The events of the people who enter a campaign outside and inside its hold-out group.
+    /// The outcomes table's `event` for entering a campaign, and for entering its hold-out group.
     pub const ENTRY_EVENTS: [&str; 2] = ["entered", "held_out"];
 }
 
@@ -109,7 +110,7 @@ impl LifetimeValue {
 }
 
 impl ModelMethod {
-    /// The keys that hold a [`ModelForm`].
+    /// The keys of a tag document that hold a [`ModelForm`].
     pub const KEYS: [&str; 3] = ["predict", "lifetime_value", "uplift"];
 
     /// The name of a purchase model in documents and in the API.
@@ -130,7 +131,7 @@ impl ModelMethod {
         }
     }
 
-    /// The kind of a tag whose document has none.
+    /// The tag's kind if its document specifies none.
     pub(super) fn inferred_kind(&self) -> TagKind {
         let (precision, scale) = match self.lifetime_value() {
             Some(LifetimeValue::Spend) => (18, 2),

@@ -64,16 +64,16 @@ impl OrderLines {
     }
 }
 
-/// [`OrderLines`] as SQL. Without its keys, each method returns the plain aggregate.
+/// [`OrderLines`] as SQL. Without `order` and `refund`, its aggregates are the plain ones.
 pub(super) struct LineSql {
     pub(super) order: Option<String>,
     pub(super) refund: Option<String>,
-    /// Whether the values of refunds already have the sign with which they add up.
+    /// Whether refund amounts already have the right sign, so that they can simply be summed.
     pub(super) is_signed: bool,
 }
 
 impl LineSql {
-    /// The condition of rows that are not refunds, if there are refunds.
+    /// The SQL condition for rows that are not refunds; `None` if refunds are not distinguished.
     pub(super) fn purchase(&self) -> Option<String> {
         let refund = self.refund.as_ref()?;
         Some(format!("{refund} IS NOT TRUE"))
@@ -84,7 +84,7 @@ impl LineSql {
         filtered(aggregate, self.purchase().as_deref())
     }
 
-    /// The clause that drops the groups that have only refunds.
+    /// The `HAVING` clause that drops groups with only refunds; empty without a refund condition.
     pub(super) fn having_purchase(&self) -> String {
         match self.refund {
             Some(_) => format!("\nHAVING {} > 0", self.of_purchases("count(*)")),
@@ -104,7 +104,8 @@ impl LineSql {
         }
     }
 
-    /// The sum of `column`, from which refunds are subtracted whatever their sign.
+    /// The SQL for the sum of `column` net of refunds. Unless `is_signed`, refunds are subtracted
+    /// whatever their sign.
     pub(super) fn net_sum(&self, column: &str) -> String {
         match self.refund.as_ref().filter(|_| !self.is_signed) {
             Some(refund) => format!(
@@ -123,7 +124,7 @@ fn filtered(aggregate: &str, condition: Option<&str>) -> String {
 }
 
 impl RowForm {
-    /// Its keys `order` and `refunds`, if it has one of them.
+    /// The form's settings `order` and `refunds`, if it has one of them.
     pub fn order_lines(&self) -> Option<&OrderLines> {
         let lines = match &self.computation {
             Computation::Aggregate(form) => &form.lines,
@@ -160,7 +161,7 @@ impl RowForm {
 }
 
 impl RowSelection {
-    /// How its rows make up purchases: as its business event says, or else as the form's `keys` do.
+    /// How the rows form orders and refunds: as the business event defines, or else as `keys` do.
     pub(super) fn lines(&self, keys: &OrderLines) -> Result<LineSql, String> {
         match self.business_event {
             Some(shape) => shape.lines(self),
@@ -168,7 +169,7 @@ impl RowSelection {
         }
     }
 
-    /// As [`RowSelection::filtered`], with the events in the filter.
+    /// As [`RowSelection::filtered`], with `event IN (…)` for `events` added to the filter.
     fn with_events(&self) -> Result<Rows, String> {
         let mut rows = self.filtered()?;
         if self.events.is_empty() {

@@ -1,4 +1,4 @@
-//! Forms over a business event, whose definition says what an order and a refund are.
+//! Tags over a business event, whose definition says what an order and a refund are.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +22,7 @@ use crate::{
     sql_views::declare_views,
 };
 
-/// What the SQL of a form needs to know about its event.
+/// What the SQL of a tag's form needs to know about the business event that it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventShape {
     has_key: bool,
@@ -31,7 +31,7 @@ pub struct EventShape {
 }
 
 impl EventShape {
-    /// The shape of an event.
+    /// The shape of a business event.
     pub fn of(event: &BusinessEvent) -> Self {
         Self {
             has_key: event.has_key(),
@@ -64,7 +64,8 @@ impl TagDefinition {
     /// [`Self::expanded_sql`] and [`Self::events`].
     ///
     /// # Errors
-    /// The form has a key that the event decides or sums `order_amount`, or as [`declare_views`].
+    /// The form has `event`, `order` or `refunds` over a business event, sums `order_amount` or has
+    /// an invalid filter; or as [`declare_views`].
     pub fn expand_events(
         &mut self,
         events: &[BusinessEvent],
@@ -79,7 +80,7 @@ impl TagDefinition {
                 form.rows.business_event = Some(EventShape::of(event));
             }
             if let Computation::Aggregate(aggregate) = &mut form.computation {
-                // Older nodes would drop it, and then store another definition.
+                // Older nodes would drop `omits_zero`, and so store a different definition.
                 aggregate.omits_zero &= is_new;
             }
             let mut resolved = self.clone();

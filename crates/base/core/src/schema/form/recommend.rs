@@ -11,7 +11,7 @@ use crate::{
     sql_text::{quoted, string_literal},
 };
 
-/// The keys of `recommend`.
+/// The settings of a `recommend` tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecommendForm {
     /// The column whose values are the items.
@@ -37,7 +37,7 @@ pub struct RecommendOptions {
     /// Whether a person can get an item that they have bought.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_bought: bool,
-    /// The sentences that replace the bare items.
+    /// The sentence templates that replace the bare items; `None`: the values are the items.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reasons: Option<ReasonTexts>,
 }
@@ -46,11 +46,12 @@ pub struct RecommendOptions {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReasonTexts {
-    /// For an earlier purchase, with `{item}` and `{because}`.
+    /// The text if an earlier purchase is the cause. It may use `{item}` and `{because}`.
     pub purchase: String,
-    /// For a tag's value, with `{item}`, `{because}` and `{tag}`; `None`: tags are never named.
+    /// The text if a tag's value is the cause. It may use `{item}`, `{because}` and `{tag}`.
+    /// `None`: tags are never named.
     pub tag: Option<String>,
-    /// Without a personal cause, with `{item}`.
+    /// The text without a personal cause. It may use `{item}`.
     pub default: String,
 }
 

@@ -1,7 +1,7 @@
 //! The SQL that computes a [`RowForm`].
 //!
-//! The SQL is stored with the tag, so a change here shows as a change of every such tag in the next
-//! plan.
+//! The SQL is stored with the tag, so after a change here, the next plan of definitions shows every
+//! such tag as changed.
 
 use super::{
     condition_sql::operand,
@@ -67,8 +67,8 @@ impl RowSelection {
         self.filtered()?.filter.as_ref().map(operand).transpose()
     }
 
-    /// `FROM … WHERE …`. With `until_now`, later rows are excluded even without a window. The
-    /// refund lines of a business event are excluded.
+    /// `FROM … WHERE …`. With `until_now`, rows after `now()` are excluded even without a window.
+    /// Rows with NULL in `not_null`, and the refund lines of a business event, are excluded.
     pub(super) fn source(
         &self,
         until_now: bool,
@@ -79,7 +79,7 @@ impl RowSelection {
         self.source_with(until_now, conditions.reduce(|a, b| format!("{a} AND {b}")))
     }
 
-    /// As [`RowSelection::source`], with refund lines and any further condition.
+    /// As [`RowSelection::source`], but keeps refund lines, and adds `condition` to the filter.
     fn source_with(&self, until_now: bool, condition: Option<String>) -> Result<String, String> {
         let mut conditions = Vec::new();
         if !self.events.is_empty() {
@@ -153,7 +153,7 @@ impl AggregateForm {
             }
             (Min | Max, None) => (plain, purchases),
             (Min | Max, Some(order)) => {
-                // The rows without an order number form one group, but each is an order.
+                // The rows without an order number form one SQL group, but each is an order.
                 let orders = nested(&format!(
                     "SELECT oneid, CASE WHEN {order} IS NULL THEN {}\n  \
                      ELSE {net} END AS order_total\n{all}\nGROUP BY oneid, {order}{}",
@@ -169,7 +169,7 @@ impl AggregateForm {
         if self.bins.is_empty() {
             return match kind {
                 TagKind::Int if self.function.is_count() => number.to_owned(),
-                // Unlike a cast to BIGINT, this one rounds.
+                // A cast to DECIMAL rounds, unlike one to BIGINT.
                 TagKind::Int => format!("CAST({number} AS DECIMAL(18, 0))"),
                 _ => converted(number, kind),
             };
@@ -317,7 +317,7 @@ impl RfmForm {
 }
 
 impl Threshold {
-    /// A constant, or an aggregate over the buyers.
+    /// The threshold as SQL: a constant, or an aggregate of `measure` over the buyers.
     fn sql(&self, measure: &str) -> String {
         match self {
             Self::Given(number) => number.clone(),

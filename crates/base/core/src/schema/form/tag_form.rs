@@ -1,4 +1,4 @@
-//! [`TagForm`]: every way to define a tag as structure, from which its SQL is derived.
+//! [`TagForm`]: every way to define a tag by structured settings instead of SQL or rules.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ use crate::{
     schema::{Name, TableSchema, TagKind, TagSource},
 };
 
-/// A tag's computation, from which its SQL is derived.
+/// A tag's structured definition. Its SQL, if it has any, is derived from it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TagForm {
@@ -57,7 +57,7 @@ impl TagForm {
         }
     }
 
-    /// The SQL of a tag of this kind.
+    /// The SQL of a tag of this kind; empty for lookalike and predicted tags.
     ///
     /// # Errors
     /// What is wrong with the row filter.
@@ -83,7 +83,7 @@ impl TagForm {
         }
     }
 
-    /// The kind of a tag whose document has none.
+    /// The tag's kind if its document specifies none.
     ///
     /// # Errors
     /// The column that the kind depends on, if `tables` do not have it.

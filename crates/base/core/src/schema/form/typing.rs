@@ -9,7 +9,7 @@ use crate::{
     segment::nearest,
 };
 
-/// Digits of an inferred decimal kind: the most that a tag can have.
+/// The precision of an inferred decimal kind, which is the maximum for a tag.
 const PRECISION: u8 = 18;
 
 /// The scale of values from a `float` column.
@@ -57,7 +57,7 @@ impl TableSchema {
 }
 
 impl RowForm {
-    /// The kind of a tag whose document has none.
+    /// The tag's kind if its document specifies none.
     ///
     /// # Errors
     /// The column that the kind depends on, if `type_of` does not know it.

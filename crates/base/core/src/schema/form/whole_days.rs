@@ -1,6 +1,6 @@
 //! Rewrites a row condition for SQL, which compares a date with a timestamp as its midnight.
 //!
-//! The result has the meaning that the binder gives the condition: a date is its whole day.
+//! The result means in SQL what the condition means in a segment: a date stands for its whole day.
 
 use super::definition::RowSelection;
 use crate::{
@@ -30,7 +30,8 @@ impl RowSelection {
     }
 }
 
-/// Rewrites the text of a condition on a table or a business event, if it needs that.
+/// Rewrites the text of a condition on a table or a business event, so that dates mean whole days
+/// in SQL. A text that needs no change, or is invalid, stays as it is.
 pub(super) fn rewrite_text(text: &mut Option<String>, table: &Name, scope: &dyn Scope) {
     let written = text.as_deref().filter(|_| has_new_meanings(scope.level()));
     let Some(written) = written.and_then(|text| parse_expression(text).ok()) else {
@@ -51,8 +52,8 @@ pub(super) fn rewrite_text(text: &mut Option<String>, table: &Name, scope: &dyn 
     }
 }
 
-/// `value` with its comparisons rewritten. One that would grow beyond the size of a valid
-/// expression is unchanged.
+/// `value` with its comparisons of timestamps and dates rewritten to cover whole days. A comparison
+/// that would grow beyond the size of a valid expression is unchanged.
 pub(crate) fn with_whole_days(value: &Scalar, type_of: TypeOf<'_>) -> Scalar {
     let mut value = value.clone();
     rewrite(&mut value, type_of);
@@ -118,7 +119,8 @@ fn needs_whole_day(op: CompareOp, time: &Scalar, day: &Scalar, type_of: TypeOf<'
         && time_type(time, type_of) == Some(ColumnType::Timestamp)
 }
 
-/// `time op day`. A column is compared with constants, so that scans can skip rows.
+/// Rewrites `time op day` so that `day` means its whole day. If `time` is a column and `day` a
+/// constant, the result compares the bare column, so that scans can skip rows.
 fn with_whole_day(op: CompareOp, time: &Scalar, day: &Scalar) -> Scalar {
     let day = match day {
         Scalar::Literal(Literal::Text(text)) => parse_date(text)
@@ -152,7 +154,7 @@ fn with_whole_day(op: CompareOp, time: &Scalar, day: &Scalar) -> Scalar {
     }
 }
 
-/// `Date` or `Timestamp`, if the value is one of them.
+/// The type of `value` if it is a date or a timestamp, and otherwise `None`.
 fn time_type(value: &Scalar, type_of: TypeOf<'_>) -> Option<ColumnType> {
     let widest = |values: Vec<&Scalar>| {
         let types = values.into_iter().filter_map(|one| match one {

@@ -23,13 +23,13 @@ const UNFIT: &str = "customer user member client buyer account card phone mobile
 pub enum KeyRole {
     /// The number of an order, a payment or a similar record.
     Record,
-    /// Another ID.
+    /// An ID of something that the other roles do not cover.
     Id,
-    /// A position within a record.
+    /// A position within a record, such as the line number of an order.
     Line,
     /// Something that many records refer to, such as a product or a store.
     Shared,
-    /// A person, a period, an amount or a row number.
+    /// Something unsuitable as a key: a person, a period, an amount or a row number.
     Unfit,
     /// The name suggests nothing.
     Unknown,

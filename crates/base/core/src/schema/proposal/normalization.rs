@@ -8,7 +8,8 @@ use crate::{
     schema::{Name, Normalizer, looks_sensitive},
 };
 
-/// A column holds contacts if at least one in this many values is valid. Others may be masked.
+/// A column counts as phone numbers or e-mail addresses if at least one in this many values is
+/// valid. The other values may be masked.
 const CONTACTS_ONE_IN: usize = 5;
 
 /// Whether a value is a mobile number in China. A North American number with its country code
@@ -41,18 +42,18 @@ pub fn region_of_zone(zone: &str) -> &'static str {
     if zone == "Asia/Shanghai" { "CN" } else { "" }
 }
 
-/// How a type compares its values.
+/// The proposed normalization of a new identifier type's values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProposedNormalization {
-    /// The rule.
+    /// The normalizer.
     pub normalizer: Normalizer,
     /// The region of phone numbers without a country code.
     pub region: Option<String>,
 }
 
 impl ProposedNormalization {
-    /// Proposes the normalization for a type with this name. `values` is a sample, and may be
-    /// empty. `region` is the default for phone numbers without a country code, or empty if
+    /// Proposes the normalization for an identifier type with this name. `values` is a sample, and
+    /// may be empty. `region` is the default for phone numbers without a country code, or empty if
     /// unknown.
     ///
     /// # Errors
@@ -62,7 +63,7 @@ impl ProposedNormalization {
             normalizer,
             region: None,
         };
-        // `mailing_id` and `phone_model` hold no contacts.
+        // Names such as `mailing_id` and `phone_model` do not indicate contact details.
         let is_contact = IdentifierRole::of(name, None) == IdentifierRole::Contact
             && looks_sensitive(name.as_str(), "");
         let is_email = name.as_str().contains("mail") || name.as_str().contains("邮箱");
@@ -108,7 +109,7 @@ impl ProposedNormalization {
     }
 }
 
-/// As in `--normalize`: `email`, or `phone:CN`.
+/// Prints it as in `--normalize`: `email`, or `phone:CN`.
 impl fmt::Display for ProposedNormalization {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.normalizer.name())?;

@@ -14,7 +14,8 @@ const MEMBERS: &str = "member customer user crm card 会员 客户 用户 卡";
 /// Name fragments that indicate a card. A member can have several, so other numbers are preferred.
 const CARDS: &str = "card 卡";
 
-/// The priority of a device. The gap is for the types of later tables.
+/// The default priority of a device type. It leaves stronger ones free for the types of later
+/// tables.
 const DEVICE_PRIORITY: u16 = 9;
 /// The highest priority number that a document may have.
 const PRIORITY_MAX: u16 = 1_000;
@@ -62,7 +63,7 @@ pub struct IdentifierOutline {
     pub name: Name,
     /// What its values are.
     pub role: IdentifierRole,
-    /// Its stored or declared priority. `None`: it is new, and gets one.
+    /// Its stored or declared priority. `None`: the type is new, and the ranking assigns one.
     pub priority: Option<u16>,
 }
 
@@ -81,17 +82,17 @@ impl From<&IdentifierType> for IdentifierOutline {
 pub struct IdentifierRanking {
     /// The table's types with their priorities: the member number first, and devices last.
     pub priorities: Vec<(Name, u16)>,
-    /// The likeliest member number.
+    /// The identifier type that most likely holds the member number.
     pub member_number: Option<Name>,
-    /// Whether its name indicates a member number. Otherwise it was chosen for being listed first.
+    /// Whether that type's name indicates a member number. Otherwise it was chosen for being first.
     pub is_named: bool,
     /// Whether the member number is a new type and outranks the identifiers that people share.
     /// Otherwise `unique` would drop it from a row, and keep the shared identifier.
     pub can_be_unique: bool,
 }
 
-/// Ranks the types of a table, which are in the order of its definition. `known` are all types
-/// that have a priority.
+/// Assigns priorities to the identifier types `of_table`, which are in the order of the table's
+/// definition. `known` are all types that already have a priority.
 ///
 /// A new type is weaker than the types before it, but never weaker than an existing type after it:
 /// its values would then count against that type's sharing limit the wrong way round. A table
@@ -139,7 +140,7 @@ pub fn rank_identifiers(
 mod tests {
     use super::*;
 
-    /// Types as `name` if they are new, or as `name:priority`.
+    /// Parses identifier types, written as `name` if they are new, or as `name:priority`.
     fn outlines(text: &str) -> Vec<IdentifierOutline> {
         let outline = |word: &str| {
             let (name, priority) = word.split_once(':').unwrap_or((word, ""));
