@@ -162,8 +162,8 @@ macro_rules! lane {
         impl Lane for $type {
             fn filtered(values: &[Self], mask: &BooleanBuffer, count: usize) -> Vec<Self> {
                 #[inline(always)]
-                fn run<S: Simd>(simd: S, values: &[$type], mask: &BooleanBuffer, kept: &mut [$type]) {
-                    compress::<S, S::$vector>(simd, values, mask, kept);
+                fn run<S: Simd>(simd: S, all: &[$type], mask: &BooleanBuffer, kept: &mut [$type]) {
+                    compress::<S, S::$vector>(simd, all, mask, kept);
                 }
                 let mut kept = vec![0; count + 64];
                 dispatch!(Level::new(), simd => run(simd, values, mask, &mut kept));

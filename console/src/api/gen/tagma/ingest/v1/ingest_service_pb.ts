@@ -193,7 +193,7 @@ export type OpenLoadRequest = Message<"tagma.ingest.v1.OpenLoadRequest"> & {
   mapping: string;
 
   /**
-   * Hex digest of the file's bytes. Part of the load's identity.
+   * Hex digest of the file's content. Part of the load's identity.
    *
    * @generated from field: string content = 3;
    */
