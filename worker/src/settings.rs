@@ -69,7 +69,7 @@ impl Settings {
             shared_sql: None,
             spill_dir,
             spill_bytes: 16 << 30,
-            sql_memory_bytes: 1 << 30,
+            sql_memory_bytes: 4 << 30,
             sql_time: Duration::from_secs(3_600),
             tag_cache_bytes: 1 << 30,
             cached_blocks: 8_192,

@@ -77,7 +77,7 @@ impl clap::Args for SqlMemoryArg {
         let arg = Arg::new(Self::NAME).long(Self::NAME).value_name("SIZE");
         command.arg(
             arg.value_parser(parse_size)
-                .default_value("1GiB")
+                .default_value("4GiB")
                 .help(help),
         )
     }

@@ -116,7 +116,7 @@ impl MemoryBudget {
         };
         Pools {
             budget: size(self.bytes),
-            sql: cache(self.bytes / 4, GIB),
+            sql: cache(self.bytes / 4, 4 * GIB),
             tag_cache: cache(share(10), GIB),
             block_cache: cache(share(4), 512 * MIB),
             worker_lists: cache(share(5), 512 * MIB),
