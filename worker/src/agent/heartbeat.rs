@@ -22,8 +22,8 @@ use super::owned::Owned;
 use super::register::register;
 use crate::shard::Shard;
 
-/// Newly applied entries trigger extra heartbeats, at most this many per interval. A read after a
-/// write would otherwise wait for the next regular heartbeat.
+/// Newly applied entries trigger extra heartbeats: this many per interval on average, and at most
+/// this many without a pause. A read after a write would otherwise wait for a regular heartbeat.
 const EARLY_REPORTS: u32 = 5;
 
 /// An index to which the recently counted live tags were updated ahead of requests. Until it
@@ -150,7 +150,10 @@ impl Heartbeats {
                 Ok(()) = prepared.changed() => ticks.reset_after(self.interval * 2),
                 _ = ticks.tick() => {}
                 Some(()) = progressed, if !silent => {
-                    next_early = tokio::time::Instant::now() + self.interval / EARLY_REPORTS;
+                    let pause = self.interval / EARLY_REPORTS;
+                    let now = tokio::time::Instant::now();
+                    let earliest = now.checked_sub(self.interval - pause).unwrap_or(now);
+                    next_early = next_early.max(earliest) + pause;
                 }
             }
             crash_point("apply.before_report");
