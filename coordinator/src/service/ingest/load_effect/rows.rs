@@ -142,7 +142,9 @@ impl<'t> RowLayout<'t> {
             .iter()
             .map(|name| format!(", {}", quoted(name)));
         let columns = String::from_iter(columns);
-        let select = format!("SELECT {oneid}{columns} FROM {}", quoted(&table.name));
+        // The rows are distinct anyway. Grouped by person, they come from the blocks in memory.
+        let name = quoted(&table.name);
+        let select = format!("SELECT DISTINCT {oneid}{columns} FROM {name}");
         let lists = literal_lists(wanted).into_iter();
         Vec::from_iter(lists.map(|list| format!("{select} WHERE {column} IN ({list})")))
     }
