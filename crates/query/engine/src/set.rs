@@ -5,7 +5,10 @@ use std::io;
 use roaring::RoaringBitmap;
 use tagma_core::ErrorKind;
 
-use crate::chunk::{ChunkSet, join, split};
+use crate::chunk::{CHUNK_WORDS, ChunkSet, join, split};
+
+/// The portable format has a list for a chunk of at most so many people, and else its words.
+const LISTED_MAX: u32 = 4_096;
 
 /// A set of people of one shard, by ordinal, as a Roaring bitmap.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -98,6 +101,32 @@ impl OrdinalSet {
         into.extend(self.0.range(range).map(|ordinal| split(ordinal).1));
     }
 
+    /// Number of its people in one chunk.
+    pub(crate) fn chunk_len(&self, chunk: u32) -> u32 {
+        let range = join(chunk, 0)..=join(chunk, u16::MAX);
+        self.0.range_cardinality(range) as u32
+    }
+
+    /// Sets `into` to its people in one chunk.
+    pub(crate) fn chunk(&self, chunk: u32, into: &mut ChunkSet) {
+        into.clear();
+        if self.chunk_len(chunk) <= LISTED_MAX {
+            let mut positions = Vec::new();
+            self.positions(chunk, &mut positions);
+            return into.insert_ascending(positions.into_iter());
+        }
+        // Roaring shows its words only in the portable format, which ends with the last chunk's.
+        let mut own = RoaringBitmap::new();
+        own.insert_range(join(chunk, 0)..=join(chunk, u16::MAX));
+        own &= &self.0;
+        own.remove_run_compression();
+        let bytes = Self(own).serialize();
+        let words = bytes[bytes.len() - 8 * CHUNK_WORDS..].as_chunks().0;
+        for (word, bytes) in into.words_mut().iter_mut().zip(words) {
+            *word = u64::from_le_bytes(*bytes);
+        }
+    }
+
     /// `self ∩ other`.
     pub fn and(&mut self, other: &Self) {
         self.0 &= &other.0;
@@ -180,6 +209,24 @@ mod tests {
                 let expected: Vec<u32> = set.iter_from(start).take(size).collect();
                 assert!(read[..len] == expected, "{size} from {start}");
             }
+        }
+    }
+
+    #[test]
+    fn a_chunk_has_the_same_people_in_every_form() {
+        let mut set = OrdinalSet::new();
+        set.0.insert_range(join(0, 0)..join(1, 0));
+        set.0.insert_range(join(1, 9)..join(1, 30_000));
+        set.0.insert_range(join(2, 9)..join(2, 30));
+        for (chunk, step, count) in [(3, 2, 4_096), (4, 2, 4_097), (5, 3, 20_000), (7, 1, 1)] {
+            set.0.extend((join(chunk, 0)..).step_by(step).take(count));
+        }
+        let (mut people, mut positions) = (ChunkSet::default(), Vec::new());
+        for chunk in 0..9 {
+            set.chunk(chunk, &mut people);
+            set.positions(chunk, &mut positions);
+            assert!(people.iter().eq(positions.iter().copied()), "{chunk}");
+            assert_eq!(set.chunk_len(chunk) as usize, positions.len());
         }
     }
 

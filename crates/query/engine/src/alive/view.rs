@@ -56,7 +56,7 @@ impl AliveView {
     /// Number of people of one chunk.
     pub fn chunk_len(&self, chunk: u32) -> u32 {
         if let Some(subset) = &self.subset {
-            return positions(subset, chunk).len() as u32;
+            return subset.chunk_len(chunk);
         }
         self.chunks
             .get(chunk as usize)
@@ -66,11 +66,7 @@ impl AliveView {
     /// Sets `into` to the living people of one chunk.
     pub fn chunk(&self, chunk: u32, into: &mut ChunkSet) {
         if let Some(subset) = &self.subset {
-            into.clear();
-            for position in positions(subset, chunk) {
-                into.insert(position);
-            }
-            return;
+            return subset.chunk(chunk, into);
         }
         match self.chunks.get(chunk as usize) {
             Some(chunk) => chunk.at(self.index, into),
@@ -88,10 +84,4 @@ impl AliveView {
             .get(chunk as usize)
             .is_some_and(|chunk| chunk.contains_at(self.index, position))
     }
-}
-
-fn positions(people: &OrdinalSet, chunk: u32) -> Vec<u16> {
-    let mut positions = Vec::new();
-    people.positions(chunk, &mut positions);
-    positions
 }

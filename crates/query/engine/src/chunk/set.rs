@@ -181,6 +181,7 @@ impl ChunkSet {
     }
 
     /// Whether the position is in it.
+    #[inline]
     pub fn contains(&self, position: u16) -> bool {
         match self.prefix {
             Some(len) => u32::from(position) < len,
