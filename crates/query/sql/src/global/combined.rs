@@ -25,9 +25,6 @@ struct Combination {
 /// Plans of one row, with a column for each of several subqueries of `written`. No other scalar
 /// subquery has a column of that name.
 pub(super) fn combined_subqueries(written: &LogicalPlan) -> Result<Vec<LogicalPlan>> {
-    if std::env::var_os("TAGMA_NO_COMBINED").is_some() {
-        return Ok(Vec::new());
-    }
     let mut combinations: Vec<Combination> = Vec::new();
     for subquery in by_column_name(written)?.into_values().flatten() {
         let Some((column, aggregate)) = total_of_groups(&subquery) else {

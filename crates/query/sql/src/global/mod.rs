@@ -14,6 +14,7 @@
 //! Rows of parts come through [`Gather`]. If they are many, the workers run the rest together, and
 //! only that plan is serialized (`exchange`).
 
+mod binding;
 mod columns;
 mod combined;
 mod error;
@@ -35,6 +36,7 @@ mod split;
 mod tests;
 mod two_phase;
 
+pub(crate) use self::binding::Binding;
 pub use self::columns::answer_columns;
 pub use self::error::Error;
 pub use self::exchange::{ExchangeServer, PartReader, PeerChannel, Peers, ShardLocation, Topology};
@@ -43,6 +45,7 @@ pub use self::gather::{ChildRows, Gather, GatheredRows, PartRef};
 pub use self::parameters::parameter_types;
 pub use self::part::{PartRows, answer_part};
 pub(crate) use self::plan_cache::{CachedTag, PlanCache};
+pub(crate) use self::pushdown::with_filtered_scans;
 pub use self::scan_fallback::{ScanFallback, ShardSource};
 pub(crate) use self::shared_groups::GroupStore;
 pub use crate::errors::GatherError;

@@ -11,6 +11,7 @@ use datafusion::prelude::SessionContext;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
+use super::binding::Binding;
 use super::combined::FIRST_COMBINED_QUERY;
 use super::error::Error;
 use super::gather::{ChildRows, PartRef};
@@ -71,7 +72,7 @@ pub async fn answer_part(
             None => planned_part(&question, &part, &runtime, &session, &stop).await?,
         };
         let context = found.context;
-        let mut plan = with_filtered_scans(found.plan, &shard, &stop).map_err(Error::running)?;
+        let mut plan = with_filtered_scans(found.plan, &session, &stop).map_err(Error::running)?;
         let mut kept = None;
         if let Some(shared) = &found.groups
             && let Some(key) = GroupsKey::of(&runtime, &question, &shard)
@@ -125,7 +126,7 @@ fn cached_part(
     stop: &Stop,
 ) -> Option<FoundPart> {
     let context = running_session(runtime, session, stop).ok()?;
-    let plan = shared.part(part, &context)?;
+    let plan = shared.part(part, &Binding::new(&context, session, stop))?;
     Some(FoundPart {
         context,
         plan,

@@ -1,25 +1,21 @@
 //! Optimized logical plans, shared by the shards of a query and by its repetitions.
 //!
 //! A plan depends only on its [`Question`], which is the key. A cached plan has no rows, no tables
-//! and no function that belongs to one execution: each use binds it to the tables of its session.
+//! and no function that belongs to one execution: each use binds it to those of its session.
 
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
-use datafusion::common::{DataFusionError, Result, TableReference};
-use datafusion::datasource::{provider_as_source, source_as_provider};
-use datafusion::logical_expr::{
-    Expr, LogicalPlan, LogicalTableSource, TableScan, TableSource, WindowFunctionDefinition,
-};
+use datafusion::common::Result;
+use datafusion::logical_expr::{Expr, LogicalPlan};
 use datafusion::prelude::SessionContext;
-use futures::FutureExt;
 use tagma_core::AsOf;
 use tagma_core::time::local_date;
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
+use super::binding::{Binding, for_each_part};
 use super::error::Error;
 use super::gather::{ChildRows, PartRef};
 use super::ordered::is_sorted;
@@ -29,17 +25,11 @@ use super::split::{Part, Splitter};
 use crate::analyse::TagQuery;
 use crate::runtime::Extension;
 use crate::session::{
-    NOW_NAMES, Question, SessionSpec, SqlRuntime, Stop, build_session, is_shareable_aggregate,
-    is_shareable_scalar, running_session,
+    NOW_NAMES, Question, SessionSpec, SqlRuntime, Stop, build_session, running_session,
 };
-use crate::tables::{PeopleTable, ShardTable};
 
 const ENTRIES_MAX: usize = 32;
 const SQL_BYTES_MAX: usize = 64 << 10;
-const PLAN_BYTES_MAX: usize = 1 << 20;
-
-/// An estimate for a column in the schema of a node.
-const FIELD_BYTES: usize = 128;
 
 /// The literals of a query may be personal data, so they do not stay for long.
 const IDLE_MAX: Duration = Duration::from_secs(60);
@@ -92,17 +82,22 @@ pub(crate) enum CachedTag {
 pub(crate) struct Vacancy(OwnedMutexGuard<Slot>);
 
 impl TagPlan {
-    /// The plan over the tables of `context`; `None` if they have other columns.
-    pub(crate) fn over(&self, context: &SessionContext) -> Option<LogicalPlan> {
-        bound(&self.plan, &|scan| session_source(context, scan)).ok()
+    /// The plan in a session; `None` if its tables have other columns.
+    pub(crate) fn over(&self, session: &Binding<'_>) -> Option<LogicalPlan> {
+        session.bind(&self.plan).ok()
     }
 }
 
 impl Vacancy {
-    pub(crate) fn fill(mut self, plan: &LogicalPlan, query: &TagQuery) -> Result<()> {
+    pub(crate) fn fill(
+        mut self,
+        session: &Binding<'_>,
+        plan: &LogicalPlan,
+        query: &TagQuery,
+    ) -> Result<()> {
         *self.0 = Slot::Unshared;
-        if can_share(&[plan])? {
-            let plan = bound(plan, &schema_source)?;
+        if session.can_share(&[plan])? {
+            let plan = session.detached().bind(plan)?;
             let query = query.clone();
             *self.0 = Slot::Tag(Arc::new(TagPlan { plan, query }));
         }
@@ -130,18 +125,18 @@ impl SharedPlan {
         is_sorted(&self.query.plan)
     }
 
-    /// The plan of `wanted` over the tables of `context`; `None` if it must be found in the whole
-    /// plan. It needs a deep stack.
-    pub(super) fn part(&self, wanted: &PartRef, context: &SessionContext) -> Option<LogicalPlan> {
+    /// The plan of `wanted` in a session; `None` if it must be found in the whole plan. It needs a
+    /// deep stack.
+    pub(super) fn part(&self, wanted: &PartRef, session: &Binding<'_>) -> Option<LogicalPlan> {
         if wanted.query != 0 || wanted.scalars.is_some() {
             return None;
         }
-        let split = || detached_parts(&self.query.plan, context).unwrap_or_default();
+        let split = || detached_parts(&self.query.plan, session).unwrap_or_default();
         let part = self.split.get_or_init(split).get(wanted.number as usize)?;
         if part.name.checksum != wanted.checksum {
             return None;
         }
-        bound(&part.plan, &|scan| session_source(context, scan)).ok()
+        session.bind(&part.plan).ok()
     }
 
     #[cfg(test)]
@@ -283,7 +278,7 @@ pub(super) async fn plan_in_session(
             Slot::Planned(shared) => {
                 drop(slot);
                 let context = running_session(runtime, spec, stop).map_err(Error::planning)?;
-                let query = with_sources(&shared.query, &|scan| session_source(&context, scan));
+                let query = bound_query(&shared.query, &Binding::new(&context, spec, stop));
                 if let Ok(query) = query {
                     return Ok(SessionPlan {
                         context,
@@ -303,7 +298,8 @@ pub(super) async fn plan_in_session(
     let context = build_session(runtime, spec, stop).map_err(Error::planning)?;
     let query = planned(&context, question).await;
     if let (Some(mut slot), Ok(query)) = (empty_slot, &query) {
-        *slot = match detached(query).map_err(Error::planning)? {
+        let session = Binding::new(&context, spec, stop);
+        *slot = match detached(query, &session).map_err(Error::planning)? {
             Some(query) => Slot::Planned(Arc::new(SharedPlan {
                 query,
                 as_of: question.as_of,
@@ -331,54 +327,16 @@ pub(super) fn reads_instant(written: &LogicalPlan) -> Result<bool> {
     Ok(found)
 }
 
-fn for_each_part(plan: &LogicalPlan, visit: &mut dyn FnMut(&Expr)) -> Result<()> {
-    plan.apply_with_subqueries(|node| {
-        node.apply_expressions(|expr| {
-            expr.apply(|part| {
-                visit(part);
-                Ok(TreeNodeRecursion::Continue)
-            })
-        })
-    })?;
-    Ok(())
-}
-
-/// A copy of `query` that refers to nothing of its session; `None` if it cannot be shared.
-fn detached(query: &PlannedQuery) -> Result<Option<PlannedQuery>> {
-    if !can_share(&Vec::from_iter(query.combined.iter().chain([&query.plan])))? {
+/// A copy of `query` that refers to nothing of its `session`; `None` if it cannot be shared.
+fn detached(query: &PlannedQuery, session: &Binding<'_>) -> Result<Option<PlannedQuery>> {
+    if !session.can_share(&Vec::from_iter(query.combined.iter().chain([&query.plan])))? {
         return Ok(None);
     }
-    with_sources(query, &schema_source).map(Some)
+    bound_query(query, &session.detached()).map(Some)
 }
 
-/// Whether `plans` are small, and have nothing that belongs to one execution.
-fn can_share(plans: &[&LogicalPlan]) -> Result<bool> {
-    let mut bytes = 0;
-    let mut can_share = true;
-    for plan in plans {
-        for_each_part(plan, &mut |part| {
-            can_share &= is_shareable(part);
-            bytes += size_of::<Expr>();
-            if let Expr::Literal(value, _) = part {
-                bytes += value.size();
-            }
-        })?;
-        plan.apply_with_subqueries(|node| {
-            bytes += FIELD_BYTES * node.schema().fields().len();
-            can_share &= match node {
-                LogicalPlan::TableScan(scan) => source_as_provider(&scan.source)
-                    .is_ok_and(|table| table.is::<ShardTable>() || table.is::<PeopleTable>()),
-                other => !matches!(other, LogicalPlan::Extension(_)),
-            };
-            Ok(TreeNodeRecursion::Continue)
-        })?;
-    }
-    Ok(can_share && bytes <= PLAN_BYTES_MAX)
-}
-
-/// The parts of a cached `plan`, which is split over the tables of `context`.
-fn detached_parts(plan: &LogicalPlan, context: &SessionContext) -> Result<Vec<Part>> {
-    let plan = bound(plan, &|scan| session_source(context, scan))?;
+/// The parts of a cached `plan`, which is split in `session`.
+fn detached_parts(plan: &LogicalPlan, session: &Binding<'_>) -> Result<Vec<Part>> {
     let mut splitter = Splitter {
         query: 0,
         scalars: None,
@@ -386,61 +344,17 @@ fn detached_parts(plan: &LogicalPlan, context: &SessionContext) -> Result<Vec<Pa
         gather: None,
         parts: Vec::new(),
     };
-    splitter.rest(answered(plan, None)?)?;
+    splitter.rest(answered(session.bind(plan)?, None)?)?;
+    let detached = session.detached();
     for part in &mut splitter.parts {
-        part.plan = bound(&part.plan, &schema_source)?;
+        part.plan = detached.bind(&part.plan)?;
     }
     Ok(splitter.parts)
 }
 
-fn is_shareable(part: &Expr) -> bool {
-    match part {
-        Expr::ScalarFunction(call) => is_shareable_scalar(&call.func),
-        Expr::AggregateFunction(call) => is_shareable_aggregate(&call.func),
-        Expr::WindowFunction(call) => match &call.fun {
-            WindowFunctionDefinition::AggregateUDF(function) => is_shareable_aggregate(function),
-            WindowFunctionDefinition::WindowUDF(_) => true,
-        },
-        _ => true,
-    }
-}
-
-type Source = Arc<dyn TableSource>;
-
-fn schema_source(scan: &TableScan) -> Result<Source> {
-    Ok(Arc::new(LogicalTableSource::new(scan.source.schema())))
-}
-
-/// Fails if the session's table is not the one that `scan` was planned for.
-fn session_source(context: &SessionContext, scan: &TableScan) -> Result<Source> {
-    let name = TableReference::bare(scan.table_name.table());
-    let table = context.table_provider(name).now_or_never();
-    match table.transpose()? {
-        Some(table) if table.schema() == scan.source.schema() => Ok(provider_as_source(table)),
-        _ => Err(DataFusionError::Plan("the table has other columns".into())),
-    }
-}
-
-/// A copy of `plan` in which each scan has the table that `source` returns for it.
-fn bound(plan: &LogicalPlan, source: &dyn Fn(&TableScan) -> Result<Source>) -> Result<LogicalPlan> {
-    let bound = plan
-        .clone()
-        .transform_up_with_subqueries(|node| match node {
-            LogicalPlan::TableScan(mut scan) => {
-                scan.source = source(&scan)?;
-                Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
-            }
-            other => Ok(Transformed::no(other)),
-        });
-    Ok(bound?.data)
-}
-
-/// [`bound`] for all plans of `query`.
-fn with_sources(
-    query: &PlannedQuery,
-    source: &dyn Fn(&TableScan) -> Result<Source>,
-) -> Result<PlannedQuery> {
-    let bind = |plan: &LogicalPlan| bound(plan, source);
+/// [`Binding::bind`] for all plans of `query`.
+fn bound_query(query: &PlannedQuery, binding: &Binding<'_>) -> Result<PlannedQuery> {
+    let bind = |plan: &LogicalPlan| binding.bind(plan);
     Ok(PlannedQuery {
         plan: bind(&query.plan)?,
         combined: query.combined.iter().map(bind).collect::<Result<_>>()?,

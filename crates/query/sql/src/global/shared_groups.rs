@@ -82,9 +82,6 @@ pub(super) struct ShardGroups {
 
 impl SharedAggregate {
     pub(super) fn of(planned: &PlannedQuery) -> Result<Option<Self>> {
-        if std::env::var_os("TAGMA_NO_GROUPS").is_some() {
-            return Ok(None);
-        }
         for (query, combined) in (FIRST_COMBINED_QUERY..).zip(&planned.combined) {
             if let Some(aggregate) = groups_by_person(combined)
                 && !aggregate.exists(|node| Ok(reads_other_source(node)))?

@@ -58,7 +58,7 @@ pub(crate) use self::messages::{
 };
 pub(crate) use self::operators::{Family, family};
 pub use self::question::{Question, table_columns};
-pub(crate) use self::shareable::{is_shareable_aggregate, is_shareable_scalar};
+pub(crate) use self::shareable::SessionFunctions;
 pub(crate) use self::unnest::{UNNEST_ELEMENT, unnest_joins};
 pub(crate) use self::variables::AS_OF;
 pub(crate) use self::whole_days::{marked_comparison, whole_day_mark};

@@ -18,7 +18,7 @@ use crate::analyse::{
 };
 use crate::arrow_types::ONEID;
 use crate::errors::kind_of;
-use crate::global::{CachedTag, PlanCache, Question};
+use crate::global::{Binding, CachedTag, PlanCache, Question, with_filtered_scans};
 use crate::guard::read_query;
 use crate::limits::stopping;
 use crate::lowering::{Consumer, physical_plan, with_blocks};
@@ -70,7 +70,7 @@ async fn plan_here(
     if let CachedTag::Planned(known) = &cached {
         let context = running_session(runtime, session, stop).map_err(failed)?;
         shared = known
-            .over(&context)
+            .over(&Binding::new(&context, session, stop))
             .map(|plan| (context, plan, known.query.clone()));
     }
     let (context, optimised, query) = match shared {
@@ -78,8 +78,10 @@ async fn plan_here(
         None => logical_plan(runtime, spec, session, (widest, stop)).await?,
     };
     if let CachedTag::Missing(vacancy) = cached {
-        vacancy.fill(&optimised, &query).map_err(failed)?;
+        let binding = Binding::new(&context, session, stop);
+        vacancy.fill(&binding, &optimised, &query).map_err(failed)?;
     }
+    let optimised = with_filtered_scans(optimised, session, stop).map_err(failed)?;
     let plan = runnable(&context, optimised, stop, values_consumer()).await;
     Ok(Planned {
         query,

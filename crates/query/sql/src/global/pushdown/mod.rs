@@ -11,4 +11,4 @@ mod rows;
 mod scan;
 
 pub(super) use self::aggregate::TagAggregate;
-pub(super) use self::scan::with_filtered_scans;
+pub(crate) use self::scan::with_filtered_scans;

@@ -13,7 +13,7 @@ use tagma_engine::eval::Evaluator;
 use super::condition::{compare_op, is_too_large, plain_pattern, predicate};
 use super::execute::CHUNKS_PER_STEP;
 use super::rows::PeopleRows;
-use crate::session::{ShardAt, Stop};
+use crate::session::{SessionSpec, Stop};
 use crate::tables::PeopleError;
 
 /// Evaluates the filters on scans of `people` that the engine supports, and returns a plan that
@@ -21,9 +21,9 @@ use crate::tables::PeopleError;
 ///
 /// Subquery expressions are left alone. DataFusion compares them by their plans, and two scans
 /// with different sources compare equal.
-pub(in crate::global) fn with_filtered_scans(
+pub(crate) fn with_filtered_scans(
     plan: LogicalPlan,
-    shard: &ShardAt,
+    shard: &SessionSpec,
     stop: &Stop,
 ) -> Result<LogicalPlan> {
     let rewritten = plan.transform_up(|node| {
@@ -36,7 +36,7 @@ pub(in crate::global) fn with_filtered_scans(
     Ok(rewritten?.data)
 }
 
-fn filtered_scan(filter: &Filter, shard: &ShardAt, stop: &Stop) -> Result<Option<LogicalPlan>> {
+fn filtered_scan(filter: &Filter, shard: &SessionSpec, stop: &Stop) -> Result<Option<LogicalPlan>> {
     let (LogicalPlan::TableScan(scan), Some(people)) = (&*filter.input, shard.people.engine())
     else {
         return Ok(None);

@@ -81,7 +81,20 @@ fn no_plan_is_reused_after_a_purge() {
 }
 
 #[test]
-fn a_function_that_can_be_stopped_is_not_shared() {
+fn a_cached_plan_gets_the_functions_of_each_session() {
+    let world = World::events(&[row(0, 1, "pay"), row(1, 2, "view")]);
+    let sql = "SELECT string_agg(repeat(kind, 2), '+' ORDER BY kind) FROM events";
+    assert!(!is_cached(&world, &question(sql, MARCH)));
+    assert!(is_cached(&world, &question(sql, MARCH)));
+    // The `Stop` of each earlier run has ended.
+    for _ in 0..3 {
+        let rows = asked_of(&world.runtime, question(sql, MARCH), vec![world.shard_at()]);
+        assert_eq!(texts(&rows.expect("rows")), [["paypay+viewview"]]);
+    }
+}
+
+#[test]
+fn an_operator_that_can_be_stopped_is_not_shared() {
     let world = World::new();
     let joined = question("SELECT kind || '!' FROM events", MARCH);
     assert!(!is_cached(&world, &joined));

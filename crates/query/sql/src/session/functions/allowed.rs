@@ -45,13 +45,22 @@ pub(in crate::session) fn call(
     zone: Zone,
     allowance: &Allowance,
 ) -> Result<Expr> {
-    let function = match LIBRARY.get(name) {
+    let missing = || DataFusionError::Internal(format!("no function `{name}`"));
+    let function = scalar(name, zone, allowance).ok_or_else(missing)?;
+    Ok(function.call(args))
+}
+
+/// The native or library function `name`, or `to_array`.
+pub(in crate::session) fn scalar(
+    name: &str,
+    zone: Zone,
+    allowance: &Allowance,
+) -> Option<Arc<ScalarUDF>> {
+    Some(match LIBRARY.get(name) {
         Some(entry) => entry.build(name, allowance),
         None if name == "to_array" => to_array(zone, allowance),
-        None if native_names().any(|own| own == name) => native(name, zone, allowance),
-        None => return Err(DataFusionError::Internal(format!("no function `{name}`"))),
-    };
-    Ok(function.call(args))
+        None => native(native_names().find(|own| *own == name)?, zone, allowance),
+    })
 }
 
 fn native(name: &'static str, zone: Zone, allowance: &Allowance) -> Arc<ScalarUDF> {

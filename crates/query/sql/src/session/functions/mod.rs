@@ -38,7 +38,7 @@ mod summary;
 mod to_array;
 
 pub use self::allowed::{aggregate_names, scalar_names, window_names};
-pub(super) use self::allowed::{aggregates, call, scalars, windows};
+pub(super) use self::allowed::{aggregates, call, scalar, scalars, windows};
 pub(crate) use self::allowed::{exact_sum, mean};
 pub(crate) use self::arithmetic::is_arithmetic;
 pub(super) use self::arithmetic::{Op, arithmetic, as_postgres, rejects_zero};
