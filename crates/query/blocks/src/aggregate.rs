@@ -98,12 +98,11 @@ impl Grouping {
     pub(crate) fn apply(&self, frame: &Frame) -> Result<Frame> {
         let keys = self.keys.iter().map(|key| key.evaluate(frame));
         let keys = keys.collect::<Result<Vec<_>>>()?;
-        let all = if self.is_by_person {
-            Groups::by_person(frame.people()?)
+        let Groups { of_row, firsts } = if self.is_by_person {
+            Groups::by_person_and(frame.people()?, &keys)?
         } else {
-            Groups::of_all(frame.rows())
+            Groups::of_all(frame.rows()).divided(&keys)?
         };
-        let Groups { of_row, firsts } = all.divided(&keys)?;
         let has_keys = !keys.is_empty();
         let results = aggregated(&self.aggregates, frame, of_row, firsts.len(), has_keys)?;
         let keys = frame.with_columns(keys.into_iter().map(LazyColumn::new).collect());
@@ -173,8 +172,7 @@ impl Aggregate {
         let keys = first..arity + usize::from(has_keys);
         let keys = keys.map(|position| counted.column(position).cloned());
         let keys = keys.collect::<Result<Vec<_>>>()?;
-        let distinct = Groups::by_person(counted.people()?).divided(&keys)?;
-        Ok(counted.selected(distinct.firsts))
+        Groups::first_rows(&counted, &keys)
     }
 
     fn result(&self, counted: &Frame, count: usize, has_all_rows: bool) -> Result<Column> {

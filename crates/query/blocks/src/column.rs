@@ -375,11 +375,17 @@ pub(crate) fn common_codes(parts: &[&Column]) -> Result<Option<(Vec<Numbers>, Ar
             Some((codes, dictionary)) => {
                 let position = used.iter().position(|own| own.id() == dictionary.id());
                 let known = &mut known[position.unwrap_or(0)];
-                let mut common = Vec::with_capacity(codes.rows());
-                let positions = codes.distances(0);
+                let is_constant = codes.bounds().0 == codes.bounds().1;
+                let rows = if is_constant { 1 } else { codes.rows() };
+                let mut common = Vec::with_capacity(rows);
+                let positions = codes.slice(0, rows).distances(0);
                 encoder.add_coded(dictionary.strings(), &positions, known, &mut common)?;
-                let count = common.iter().max().map_or(0, |last| *last as usize + 1);
-                Numbers::of_codes(common, count)
+                let last = common.iter().max().copied().unwrap_or(0);
+                if is_constant {
+                    Numbers::constant(last.into(), codes.rows())
+                } else {
+                    Numbers::of_codes(common, last as usize + 1)
+                }
             }
         });
     }

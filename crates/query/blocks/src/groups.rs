@@ -1,8 +1,10 @@
 //! `Groups`: numbers the people of a frame, and the keys of each person.
 
+use arrow::array::BooleanBufferBuilder;
 use arrow::buffer::BooleanBuffer;
 
 use crate::column::{Column, Values};
+use crate::frame::Frame;
 use crate::numbering::Numbering;
 use crate::numbers::Numbers;
 use crate::simd::{mask_neighbours, running_counts, set_rows};
@@ -34,6 +36,26 @@ impl Groups {
         Self::of_runs(&people.changes())
     }
 
+    /// A group for each person and `keys`.
+    pub(crate) fn by_person_and(people: &Numbers, keys: &[Column]) -> Result<Self> {
+        match person_runs(people, keys) {
+            Some(ends) => Ok(Self::of_runs(&ends)),
+            None => Self::by_person(people).numbered(keys),
+        }
+    }
+
+    /// The first row of `frame` for each person and `keys`.
+    pub(crate) fn first_rows(frame: &Frame, keys: &[Column]) -> Result<Frame> {
+        let people = frame.people()?;
+        let Some(ends) = person_runs(people, keys) else {
+            return Ok(frame.selected(Self::by_person(people).numbered(keys)?.firsts));
+        };
+        let mut firsts = BooleanBufferBuilder::new(frame.rows());
+        firsts.append(true);
+        firsts.append_buffer(&ends);
+        Ok(frame.filtered(&firsts.finish()))
+    }
+
     /// `ends` has a bit for each row but the last, which is set if the next starts a group.
     pub(crate) fn of_runs(ends: &BooleanBuffer) -> Self {
         let mut firsts = vec![0];
@@ -50,8 +72,18 @@ impl Groups {
         if keys.is_empty() {
             return Ok(self);
         }
-        if let Some(ends) = self.runs_of(keys) {
+        if self.firsts.len() > 1
+            && let Some(ends) = runs_of(mask_neighbours(&self.of_row, |a, b| a != b), keys)
+        {
             return Ok(Self::of_runs(&ends));
+        }
+        self.numbered(keys)
+    }
+
+    /// [`Self::divided`] for keys in any order.
+    fn numbered(self, keys: &[Column]) -> Result<Self> {
+        if keys.is_empty() {
+            return Ok(self);
         }
         let rows = self.of_row.len();
         let (numbering, numbers) = Numbering::new(keys, rows)?;
@@ -79,25 +111,6 @@ impl Groups {
         Ok(Self { of_row, firsts })
     }
 
-    /// The ends of the runs of `keys`, if there are several groups, and no key of one is below an
-    /// earlier one. That is usual for days and for order numbers, whose codes are in the order of
-    /// their first rows.
-    fn runs_of(&self, keys: &[Column]) -> Option<BooleanBuffer> {
-        let has_several = self.firsts.len() > 1;
-        let mut ends = has_several.then(|| mask_neighbours(&self.of_row, |a, b| a != b))?;
-        for key in keys {
-            let (Values::Numbers(own) | Values::Texts(own, _), None) = (&key.values, &key.nulls)
-            else {
-                return None;
-            };
-            if (&own.descents() & &!&ends).has_true() {
-                return None;
-            }
-            ends = &ends | &own.changes();
-        }
-        Some(ends)
-    }
-
     /// A group for each of `numbers`, which are below `count`.
     fn of_numbers(numbers: &[u32], count: usize) -> Self {
         let mut known = vec![NONE; count];
@@ -116,4 +129,25 @@ impl Groups {
         let of_row = of_row.collect();
         Self { of_row, firsts }
     }
+}
+
+/// [`runs_of`] within each person; `None` also without rows.
+fn person_runs(people: &Numbers, keys: &[Column]) -> Option<BooleanBuffer> {
+    runs_of((people.rows() > 0).then(|| people.changes())?, keys)
+}
+
+/// The ends of the runs of `keys` within the groups that have these `ends`, if no key of a group
+/// is below an earlier one. That is usual for days and for order numbers, whose codes are in the
+/// order of their first rows.
+fn runs_of(mut ends: BooleanBuffer, keys: &[Column]) -> Option<BooleanBuffer> {
+    for key in keys {
+        let (Values::Numbers(own) | Values::Texts(own, _), None) = (&key.values, &key.nulls) else {
+            return None;
+        };
+        if (&own.descents() & &!&ends).has_true() {
+            return None;
+        }
+        ends = &ends | &own.changes();
+    }
+    Some(ends)
 }

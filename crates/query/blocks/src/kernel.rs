@@ -218,15 +218,35 @@ fn added(left: &Numbers, right: &Numbers, subtracts: bool) -> Option<Numbers> {
             amount
         });
     }
-    Some(if subtracts {
+    let (min, max) = if subtracts {
         let min = left_min.checked_sub(right_max)?;
-        let max = left_max.checked_sub(right_min)?;
-        Numbers::bounded(zipped(left, right, i64::wrapping_sub), min, max)
+        (min, left_max.checked_sub(right_min)?)
     } else {
         let min = left_min.checked_add(right_min)?;
-        let max = left_max.checked_add(right_max)?;
-        Numbers::bounded(zipped(left, right, i64::wrapping_add), min, max)
-    })
+        (min, left_max.checked_add(right_max)?)
+    };
+    if left.is_packed() && right.is_packed() && has_short_range(min, max) {
+        let range = right_max.abs_diff(right_min) as u32;
+        let left = left.distances(left_min);
+        let right = right.distances(right_min);
+        let distances = if subtracts {
+            simd::zipped(&left, &right, |l, r| l.wrapping_add(range.wrapping_sub(r)))
+        } else {
+            simd::zipped(&left, &right, u32::wrapping_add)
+        };
+        return Some(Numbers::of_distances(distances, min, max));
+    }
+    let values = if subtracts {
+        zipped(left, right, i64::wrapping_sub)
+    } else {
+        zipped(left, right, i64::wrapping_add)
+    };
+    Some(Numbers::bounded(values, min, max))
+}
+
+/// Whether 32 bits hold each distance from `min`. Later operators then read half the bytes.
+fn has_short_range(min: i64, max: i64) -> bool {
+    max.abs_diff(min) <= u32::MAX.into()
 }
 
 fn multiplied(left: &Numbers, right: &Numbers) -> Option<Numbers> {
@@ -288,13 +308,29 @@ fn case(arguments: &[Column], data_type: &DataType) -> Result<Option<Column>> {
 
 /// For each row, the value of those `numbers` that have it in `chosen`.
 fn mixed(chosen: &[(BooleanBuffer, &Column)], numbers: &[Numbers]) -> Option<Numbers> {
-    let first = numbers.first()?;
-    let mut values = first.map(|value| value);
-    let (mut min, mut max) = first.bounds();
+    let min = numbers.iter().map(|own| own.bounds().0).min()?;
+    let max = numbers.iter().map(|own| own.bounds().1).max()?;
+    Some(if has_short_range(min, max) {
+        let distances = mixed_as(chosen, numbers, |value| value.wrapping_sub(min) as u32);
+        Numbers::of_distances(distances, min, max)
+    } else {
+        Numbers::bounded(mixed_as(chosen, numbers, |value| value), min, max)
+    })
+}
+
+/// `convert` of each value of [`mixed`], for at least one of `numbers`.
+#[inline]
+fn mixed_as<T: Copy + Default>(
+    chosen: &[(BooleanBuffer, &Column)],
+    numbers: &[Numbers],
+    convert: impl Fn(i64) -> T,
+) -> Vec<T> {
+    let mut values = numbers[0].map(&convert);
     for ((rows, _), own) in chosen.iter().zip(numbers).skip(1) {
-        replace_where(&mut values, rows, |row| own.value(row));
-        min = min.min(own.bounds().0);
-        max = max.max(own.bounds().1);
+        match constant(own).map(&convert) {
+            Some(value) => replace_where(&mut values, rows, |_| value),
+            None => replace_where(&mut values, rows, |row| convert(own.value(row))),
+        }
     }
-    Some(Numbers::bounded(values, min, max))
+    values
 }

@@ -95,12 +95,22 @@ impl Numbers {
 
     /// Codes that are all below `count`.
     pub fn of_codes(codes: Vec<u32>, count: usize) -> Self {
+        Self::of_distances(codes, 0, count.saturating_sub(1) as i64)
+    }
+
+    /// Values up to `max`, at these distances from `min`.
+    pub(crate) fn of_distances(distances: Vec<u32>, min: i64, max: i64) -> Self {
         Self {
-            storage: Storage::U32(codes.into()),
-            min: 0,
-            max: count.saturating_sub(1) as i64,
+            storage: Storage::U32(distances.into()),
+            min,
+            max,
             step: 1,
         }
+    }
+
+    /// Whether a value has fewer than 64 bits.
+    pub(crate) fn is_packed(&self) -> bool {
+        !matches!(self.storage, Storage::Plain(_))
     }
 
     /// `rows` times `value`.

@@ -1,6 +1,5 @@
 //! `Plan`: a tree of operators, which computes the rows of some people from their frames.
 
-use std::fmt;
 use std::sync::Arc;
 
 use arrow::error::ArrowError;
@@ -10,8 +9,10 @@ use crate::aggregate::Grouping;
 use crate::block::Block;
 use crate::expr::Expr;
 use crate::frame::Frame;
-use crate::join::{Join, SharedTable};
-use crate::simd::{mask_where, set_rows};
+use crate::groups::Groups;
+use crate::join::{Join, JoinKind, SharedTable};
+use crate::people::{People, paired};
+use crate::simd::mask_where;
 use crate::window::Window;
 
 /// A join's right side reads only the people of its left side, if that has so many times fewer
@@ -26,15 +27,6 @@ pub struct Inputs<'a> {
     pub frames: &'a [Frame],
     /// The tables of nobody.
     pub tables: &'a [SharedTable],
-}
-
-/// A table with at most one row for each person, which is read for given people.
-pub trait People: fmt::Debug + Send + Sync {
-    /// The rows of the ascending, distinct `oneids`.
-    ///
-    /// # Errors
-    /// They cannot be read.
-    fn rows(&self, oneids: &[i64]) -> Result<Block>;
 }
 
 /// An operator with its inputs. Its rows are ordered by person.
@@ -74,13 +66,19 @@ impl Plan {
         let rows = |plan: &Self| plan.rows_among(inputs, among);
         match self {
             Self::Scan(position) => of_people(&inputs.frames[*position], among),
-            Self::People(table) => Ok(table.rows(&distinct_people(among)?)?.into()),
+            Self::People(table) => {
+                let [_, rows] = paired(table, &distinct_people(among)?)?;
+                Ok(rows)
+            }
             Self::Filter(input, conditions) => Expr::filter(conditions, rows(input)?),
             Self::Project(input, exprs) => Expr::project(exprs, &rows(input)?),
             Self::Group(input, grouping) => grouping.apply(&rows(input)?),
             Self::Window(input, window) => window.apply(&rows(input)?),
             Self::Join(left, join, right, keys) => {
                 let left = rows(left)?;
+                if let Some(both) = right.joined_by_person(join, &left)? {
+                    return Ok(both);
+                }
                 let right = right.rows_among(inputs, Some(&left))?;
                 join.with_rows(&left, right, keys)
             }
@@ -89,6 +87,48 @@ impl Plan {
             }
             Self::Union(plans) => united(plans.iter().map(rows).collect::<Result<_>>()?),
         }
+    }
+
+    /// `join` of `left` with it, if it reads only [`People`] and the only key is the person.
+    fn joined_by_person(&self, join: &Join, left: &Frame) -> Result<Option<Frame>> {
+        let ([key], JoinKind::Inner | JoinKind::Semi) = (join.keys.as_slice(), join.kind) else {
+            return Ok(None);
+        };
+        let Some([found, right]) = self.paired_with(left, key)? else {
+            return Ok(None);
+        };
+        let width = found.columns.len();
+        let both = found.with_columns([found.columns.clone(), right.columns].concat());
+        let mut both = Expr::filter(join.filter.as_slice(), both)?;
+        if join.kind == JoinKind::Semi {
+            both = both.with_columns(both.columns[..width].to_vec());
+        }
+        Ok(Some(both))
+    }
+
+    /// As [`paired`], for its own rows; `None` unless it reads only [`People`]. A row of `left` has
+    /// no partner if its `key` is NULL, as after an outer join.
+    fn paired_with(&self, left: &Frame, key: &Expr) -> Result<Option<[Frame; 2]>> {
+        let (input, exprs) = match self {
+            Self::People(table) => {
+                let known = left.filtered(&key.evaluate(left)?.valid_rows());
+                return paired(table, &known).map(Some);
+            }
+            Self::Filter(input, exprs) | Self::Project(input, exprs) => (input, exprs),
+            _ => return Ok(None),
+        };
+        let Some([mut found, mut right]) = input.paired_with(left, key)? else {
+            return Ok(None);
+        };
+        if matches!(self, Self::Project(..)) {
+            return Ok(Some([found, Expr::project(exprs, &right)?]));
+        }
+        for condition in exprs {
+            let passed = condition.evaluate(&right)?.true_rows();
+            found = found.filtered(&passed);
+            right = right.filtered(&passed);
+        }
+        Ok(Some([found, right]))
     }
 }
 
@@ -110,12 +150,9 @@ fn of_people(frame: &Frame, among: Option<&Frame>) -> Result<Frame> {
     Ok(frame.filtered(&mask_where(&wanted, |is_wanted| is_wanted)))
 }
 
-fn distinct_people(rows: Option<&Frame>) -> Result<Vec<i64>> {
+fn distinct_people(rows: Option<&Frame>) -> Result<Frame> {
     let outside = || ArrowError::NotYetImplemented("people are looked up outside a join".into());
-    let people = rows.ok_or_else(outside)?.people()?;
-    let mut lasts = set_rows(&people.changes());
-    lasts.extend((people.rows() as u32).checked_sub(1));
-    Ok(people.take(&lasts).map(|oneid| oneid))
+    Groups::first_rows(&rows.ok_or_else(outside)?.with_columns(Vec::new()), &[])
 }
 
 fn united(mut frames: Vec<Frame>) -> Result<Frame> {

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Int64Array};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::SortOptions;
+use arrow::datatypes::DataType;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
 use crate::numbering::Numbering;
 use crate::order::{Buckets, order_keys};
-use crate::{Block, Column, Frame, NONE, Numbers, mask_where, person_order, set_rows};
+use crate::{Block, Column, Frame, Kernel, NONE, Numbers, mask_where, person_order, set_rows};
 
 type Integers = Vec<Option<i64>>;
 
@@ -73,6 +74,31 @@ fn packed_numbers_keep_their_values_at_the_limits_of_each_width() {
             let tripled: Option<Vec<i64>> = values.iter().map(|own| own.checked_mul(3)).collect();
             assert_eq!(packed.scaled(3).map(|own| own.values().to_vec()), tripled);
         }
+    }
+}
+
+#[test]
+fn sums_differences_and_cases_are_exact_on_both_sides_of_32_bits() {
+    let words = i64::from(u32::MAX);
+    let apply = |kernel: Kernel, arguments: &[Column]| {
+        let result = kernel.apply(arguments, &DataType::Int64).unwrap().unwrap();
+        let numbers = result.numbers().unwrap();
+        let (min, max) = numbers.bounds();
+        assert!(numbers.values().iter().all(|own| (min..=max).contains(own)));
+        numbers.values().to_vec()
+    };
+    for (first, range) in [(-7, 100), (5, words - 10), (5, words - 9), (-words, words)] {
+        let left = [first, first + range, first, first + range];
+        let right = [-4, -4, 6, 6];
+        let [l, r] = [left, right].map(|own| column(&own.map(Some).to_vec()));
+        for sign in [1, -1] {
+            let expected = [0, 1, 2, 3].map(|row| left[row] + sign * right[row]);
+            let sums = apply(Kernel::Add([1, sign]), &[l.clone(), r.clone()]);
+            assert_eq!(sums, expected);
+        }
+        let takes_left = Column::of_bools([false, true, true, false].into_iter().collect(), None);
+        let chosen = apply(Kernel::Case, &[takes_left, l, r]);
+        assert_eq!(chosen, [-4, first + range, first, 6]);
     }
 }
 

@@ -42,9 +42,6 @@ impl SqlRuntime {
     fn with_caches(self) -> Self {
         let blocks = BlockCache::new(self.idle_memory());
         let runtime = self.with_extension(blocks);
-        if std::env::var_os("TAGMA_NO_COLUMNS").is_some() {
-            return runtime;
-        }
         let idle = runtime.idle_memory();
         let blocks = runtime.extension::<BlockCache>();
         let columns = ColumnCache::new(move || idle().saturating_sub(blocks.bytes()));

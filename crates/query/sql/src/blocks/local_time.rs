@@ -19,7 +19,7 @@ const SEARCHED_MICROS_MAX: u64 = 20 * 366 * MICROS_PER_DAY.unsigned_abs();
 /// The local date or hour of an instant.
 #[derive(Debug)]
 pub(crate) struct LocalTime {
-    offsets: Mutex<ZoneOffsets>,
+    offsets: Mutex<Offsets>,
     /// `Date32` for the date, and an integer for the hour.
     data_type: DataType,
 }
@@ -27,18 +27,39 @@ pub(crate) struct LocalTime {
 /// An instant, moved by whole days on the local calendar.
 #[derive(Debug)]
 pub(crate) struct ShiftedTime {
-    offsets: Mutex<ZoneOffsets>,
+    offsets: Mutex<Offsets>,
     /// The distance, where days have 24 hours.
     micros: i64,
     /// For instants near which the clocks change.
     general: Box<dyn Function>,
 }
 
+#[derive(Debug)]
+struct Offsets {
+    zone: ZoneOffsets,
+    /// The arguments and the result of the last [`Self::fixed`]. A block's frames share its bounds.
+    last: Option<([i64; 2], Option<i64>)>,
+}
+
+impl Offsets {
+    fn new(zone: Zone) -> Self {
+        let zone = ZoneOffsets::new(zone);
+        Self { zone, last: None }
+    }
+
+    /// The zone's offset, if it is the same from `min` to `max`.
+    fn fixed(&mut self, min: i64, max: i64) -> Option<i64> {
+        self.last.take_if(|(bounds, _)| *bounds != [min, max]);
+        let search = || ([min, max], fixed_offset(&mut self.zone, min, max));
+        self.last.get_or_insert_with(search).1
+    }
+}
+
 impl LocalTime {
     /// The local date of `instant` if `data_type` is `Date32`, and else its hour.
     pub(crate) fn call(zone: Zone, instant: blocks::Expr, data_type: DataType) -> blocks::Expr {
         let function = Self {
-            offsets: Mutex::new(ZoneOffsets::new(zone)),
+            offsets: Mutex::new(Offsets::new(zone)),
             data_type: data_type.clone(),
         };
         blocks::Expr::call(Box::new(function), None, vec![instant], data_type)
@@ -47,13 +68,13 @@ impl LocalTime {
     fn of(&self, instants: &Numbers) -> Result<Numbers, TimeError> {
         let mut offsets = self.offsets.lock().unwrap_or_else(PoisonError::into_inner);
         let (min, max) = instants.bounds();
-        let offset = fixed_offset(&mut offsets, min, max);
+        let offset = offsets.fixed(min, max);
         let shift = offset.unwrap_or(0);
         let mut local = instants.clone();
         if offset.is_none() {
             let mut values = instants.values().to_vec();
             for value in &mut values {
-                *value = offsets.utc_to_local(*value)?;
+                *value = offsets.zone.utc_to_local(*value)?;
             }
             local = Numbers::new(values);
         }
@@ -70,7 +91,6 @@ impl LocalTime {
     }
 }
 
-/// The offset of a zone, if it is the same from `min` to `max`.
 fn fixed_offset(offsets: &mut ZoneOffsets, min: i64, max: i64) -> Option<i64> {
     let offset = offsets.utc_to_local(max).ok()? - max;
     let mut probes = (min..max).step_by(OFFSET_PERIOD as usize);
@@ -111,7 +131,7 @@ impl Function for LocalTime {
 
 impl ShiftedTime {
     pub(crate) fn new(zone: Zone, micros: i64, general: Box<dyn Function>) -> Self {
-        let offsets = Mutex::new(ZoneOffsets::new(zone));
+        let offsets = Mutex::new(Offsets::new(zone));
         Self {
             offsets,
             micros,
@@ -133,7 +153,7 @@ impl Function for ShiftedTime {
         let last = numbers.bounds().1.max(moved.bounds().1);
         let mut offsets = self.offsets.lock().unwrap_or_else(PoisonError::into_inner);
         let first = first.checked_sub(OFFSET_PERIOD)?;
-        fixed_offset(&mut offsets, first, last.checked_add(OFFSET_PERIOD)?)?;
+        offsets.fixed(first, last.checked_add(OFFSET_PERIOD)?)?;
         Some(Column {
             values: Values::Numbers(moved),
             ..instants.clone()

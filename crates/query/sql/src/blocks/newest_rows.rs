@@ -15,9 +15,14 @@ const ROWS_PER_COPIED_ROW: usize = 3;
 /// Fewer rows than this are not divided.
 const DIVIDED_ROWS_MIN: usize = if cfg!(test) { 4 } else { 8_192 };
 
-/// The copies of one block, by their first time. Each has at least twice the rows of the next.
+/// The copies of one block.
 #[derive(Debug, Default)]
-pub(super) struct NewestRows(BTreeMap<i64, RowCopy>);
+pub(super) struct NewestRows {
+    /// By their first time. Each has at least twice the rows of the next.
+    copies: BTreeMap<i64, RowCopy>,
+    /// See [`last_undivided`], of the whole block.
+    last_undivided: Option<i64>,
+}
 
 #[derive(Debug)]
 struct RowCopy {
@@ -25,6 +30,8 @@ struct RowCopy {
     rows: Vec<u32>,
     people: Numbers,
     columns: BTreeMap<String, Column>,
+    /// See [`last_undivided`], of its rows.
+    last_undivided: Option<i64>,
 }
 
 impl NewestRows {
@@ -40,31 +47,19 @@ impl NewestRows {
         let Some(times) = all.columns[time].numbers() else {
             return Ok(all.clone());
         };
-        let known = self.0.range(..=first).next_back().map(|(_, copy)| copy);
-        let source = known.map_or(all.rows(), |copy| copy.rows.len());
-        if may_grow && source >= DIVIDED_ROWS_MIN {
-            let copied = known.and_then(|copy| copy.columns.get(&names[time])?.numbers());
-            let count = copied
-                .unwrap_or(times)
-                .within(first, i64::MAX)
-                .count_set_bits();
-            if count * ROWS_PER_COPIED_ROW <= source {
-                let rows = set_rows(&times.within(first, i64::MAX));
-                self.0
-                    .retain(|own, copy| *own < first || 2 * copy.rows.len() <= count);
-                let people = all.people.take(&rows);
-                let columns = BTreeMap::new();
-                self.0.insert(
-                    first,
-                    RowCopy {
-                        rows,
-                        people,
-                        columns,
-                    },
-                );
-            }
+        if may_grow && self.is_worth_copying(times, first) {
+            let rows = set_rows(&times.within(first, i64::MAX));
+            self.copies
+                .retain(|own, copy| *own < first || 2 * copy.rows.len() <= rows.len());
+            let copy = RowCopy {
+                people: all.people.take(&rows),
+                rows,
+                columns: BTreeMap::new(),
+                last_undivided: None,
+            };
+            self.copies.insert(first, copy);
         }
-        let Some((_, copy)) = self.0.range_mut(..=first).next_back() else {
+        let Some((_, copy)) = self.copies.range_mut(..=first).next_back() else {
             return Ok(all.clone());
         };
         let mut columns = Vec::with_capacity(names.len());
@@ -88,17 +83,41 @@ impl NewestRows {
         Ok(Block { people, columns })
     }
 
+    /// Whether few rows of the copy that would serve, or of the block, are from `first` on.
+    fn is_worth_copying(&mut self, times: &Numbers, first: i64) -> bool {
+        let last = match self.copies.range_mut(..=first).next_back() {
+            Some((_, copy)) => copy
+                .last_undivided
+                .get_or_insert_with(|| last_undivided(&times.take(&copy.rows))),
+            None => self
+                .last_undivided
+                .get_or_insert_with(|| last_undivided(times)),
+        };
+        first > *last
+    }
+
     pub(super) fn remove_column(&mut self, name: &str) {
-        for copy in self.0.values_mut() {
+        for copy in self.copies.values_mut() {
             copy.columns.remove(name);
         }
     }
 
     pub(super) fn bytes(&self) -> usize {
-        let copies = self.0.values().map(|copy| {
+        let copies = self.copies.values().map(|copy| {
             let columns: usize = copy.columns.values().map(Column::row_bytes).sum();
             size_of_val(&copy.rows[..]) + copy.people.bytes() + columns
         });
         copies.sum()
     }
+}
+
+/// The latest time from which on too many of `times` remain for a copy.
+fn last_undivided(times: &Numbers) -> i64 {
+    let rows = times.rows();
+    if rows < DIVIDED_ROWS_MIN {
+        return i64::MAX;
+    }
+    let mut times = times.map(|time| time);
+    let position = rows - rows / ROWS_PER_COPIED_ROW - 1;
+    *times.select_nth_unstable(position).1
 }

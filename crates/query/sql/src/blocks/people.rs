@@ -2,12 +2,14 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use arrow::array::BooleanBufferBuilder;
+use arrow::buffer::BooleanBuffer;
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion::common::Result;
 use futures::{StreamExt, stream};
-use tagma_blocks::{Block, Column, Numbers, People};
+use tagma_blocks::{Block, Column, Numbers, People, mask_where};
 use tagma_core::{OneId, Ordinal};
-use tagma_engine::chunk::{ChunkSet, split};
+use tagma_engine::chunk::{CHUNK_ORDINALS, ChunkSet, join, split};
 
 use super::frames::{BlockSource, FRAME_ROWS};
 use crate::tables::{PeopleTable, TagReader};
@@ -55,40 +57,36 @@ impl PeopleColumns {
         Ok(BlockSource { empty, blocks })
     }
 
-    /// Those of the ascending `ordinals` who are in the table.
-    fn living(&self, mut ordinals: Vec<Ordinal>) -> Result<Vec<Ordinal>> {
-        let mut known = self.chunk.lock().unwrap_or_else(PoisonError::into_inner);
-        let (number, people) = &mut *known;
-        let mut count = 0;
-        for row in 0..ordinals.len() {
-            let (chunk, position) = split(ordinals[row]);
-            if *number != Some(chunk) {
-                *number = None;
-                self.table.alive_in(chunk, people)?;
-                *number = Some(chunk);
-            }
-            ordinals[count] = ordinals[row];
-            count += usize::from(people.contains(position));
-        }
-        ordinals.truncate(count);
-        Ok(ordinals)
-    }
-
     fn first_oneid(&self) -> i64 {
         OneId::new(self.table.shard, 0).get()
     }
 
-    fn block(&self, ordinals: &[Ordinal]) -> Result<Block> {
-        let mut columns = Vec::with_capacity(self.tags.len());
-        for (data_type, reader) in &self.tags {
-            let mut column = match reader.as_ref().filter(|_| !ordinals.is_empty()) {
-                Some(reader) => Column::from_arrow(&reader.read_compact(ordinals)?)?,
-                None => Column::of_nulls(data_type, ordinals.len())?,
-            };
-            // It has the session's time zone.
-            column.data_type = data_type.clone();
-            columns.push(column);
+    fn tag(&self, position: usize, ordinals: &[Ordinal]) -> Result<Column> {
+        let (data_type, reader) = &self.tags[position];
+        let mut column = match reader.as_ref().filter(|_| !ordinals.is_empty()) {
+            Some(reader) => Column::from_arrow(&reader.read_compact(ordinals)?)?,
+            None => Column::of_nulls(data_type, ordinals.len())?,
+        };
+        // It has the session's time zone.
+        column.data_type = data_type.clone();
+        Ok(column)
+    }
+
+    /// Whether each of `positions` in `chunk` is a person of the table.
+    fn living(&self, chunk: u32, positions: &[u16]) -> Result<BooleanBuffer> {
+        let mut known = self.chunk.lock().unwrap_or_else(PoisonError::into_inner);
+        let (number, people) = &mut *known;
+        if *number != Some(chunk) {
+            *number = None;
+            self.table.alive_in(chunk, people)?;
+            *number = Some(chunk);
         }
+        Ok(mask_where(positions, |position| people.contains(position)))
+    }
+
+    fn block(&self, ordinals: &[Ordinal]) -> Result<Block> {
+        let columns = (0..self.tags.len()).map(|position| self.tag(position, ordinals));
+        let columns = columns.collect::<Result<_>>()?;
         let first = self.first_oneid();
         let oneid = |ordinal: &Ordinal| first + i64::from(*ordinal);
         let [min, max] = [ordinals.first(), ordinals.last()].map(|own| own.map_or(first, oneid));
@@ -98,14 +96,30 @@ impl PeopleColumns {
 }
 
 impl People for PeopleColumns {
-    fn rows(&self, oneids: &[i64]) -> tagma_blocks::Result<Block> {
+    fn width(&self) -> usize {
+        self.tags.len()
+    }
+
+    fn contains(&self, oneids: &Numbers) -> tagma_blocks::Result<BooleanBuffer> {
         let first = self.first_oneid();
         // The slots of guests are outside the shard's range.
-        let start = oneids.partition_point(|own| *own < first);
-        let end = oneids.partition_point(|own| own - first <= i64::from(Ordinal::MAX));
-        let ordinals = oneids[start..end]
-            .iter()
-            .map(|own| (own - first) as Ordinal);
-        Ok(self.block(&self.living(ordinals.collect())?)?)
+        let mut row = oneids.rows_below(first);
+        let end = oneids.rows_below(first + i64::from(Ordinal::MAX) + 1);
+        let mut found = BooleanBufferBuilder::new(oneids.rows());
+        found.append_n(row, false);
+        while row < end {
+            let (chunk, _) = split((oneids.value(row) - first) as Ordinal);
+            let start = first + i64::from(join(chunk, 0));
+            let next = oneids.rows_below(start + i64::from(CHUNK_ORDINALS));
+            let own = oneids.slice(row, next - row);
+            found.append_buffer(&self.living(chunk, &own.map(|oneid| (oneid - start) as u16))?);
+            row = next;
+        }
+        found.append_n(oneids.rows() - end, false);
+        Ok(found.finish())
+    }
+
+    fn column(&self, position: usize, oneids: &Numbers) -> tagma_blocks::Result<Column> {
+        Ok(self.tag(position, &oneids.distances(self.first_oneid()))?)
     }
 }

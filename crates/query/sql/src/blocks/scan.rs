@@ -33,8 +33,12 @@ use crate::tables::TableAt;
 pub(crate) const ALL_ONEIDS: Range<i64> = 0..i64::MAX;
 
 /// An event table is kept once several scans have read one part in so many of its rows. Most are
-/// large, and are read in small parts or once a night. So is any table of which scans skip a part.
-const STREAMED_PARTS: u64 = 8;
+/// large, and are read in small parts or once a night.
+const STREAMED_EVENT_PARTS: u64 = 8;
+
+/// The same for another table, unless one scan reads all of it. Its rows cost more to stream,
+/// because their versions are merged.
+const STREAMED_PARTS: u64 = 64;
 
 /// A block has about this many rows, and this many bytes for each value.
 const BLOCK_ROWS: u64 = 1 << 18;
@@ -68,6 +72,8 @@ struct BlockScan {
     entry: Option<CacheEntry>,
     /// Whether what is missing is added to the entry.
     is_keeping: bool,
+    /// The table's stored rows, if it has an entry.
+    stored_rows: u64,
     /// For whole ranges, and for changed people.
     cursors: [Option<BlockCursor>; 2],
     /// The position of the time among the columns, and the first that passes the filters.
@@ -113,6 +119,7 @@ impl BlockScan {
                 .open(key, at.index, &read.names)
         });
         let mut is_keeping = false;
+        let stored_rows = entry.as_ref().map_or(0, |_| at.row_count());
         if let Some((entry, runtime)) = entry.as_ref().zip(runtime) {
             if let Some((newest, is_empty)) = entry.with(|table| (table.newest, table.is_empty()))
                 && newest < at.index
@@ -123,7 +130,7 @@ impl BlockScan {
                 }
                 entry.with(|table| table.record(newest..at.index, people));
             }
-            is_keeping = is_worth_keeping(entry, &read);
+            is_keeping = is_worth_keeping(entry, &read, stored_rows);
         }
         let time = at.schema.time.as_ref();
         let time = time.and_then(|time| read.names.iter().position(|own| own == time.as_str()));
@@ -134,6 +141,7 @@ impl BlockScan {
             read,
             entry,
             is_keeping,
+            stored_rows,
             cursors: [None, None],
             changed: None,
         })
@@ -167,7 +175,7 @@ impl BlockScan {
 
     /// Whether another block with so many columns is kept. After a refusal, none is.
     fn has_room(&mut self, columns: usize) -> bool {
-        let rows = BLOCK_ROWS.min(self.read.at.row_count());
+        let rows = BLOCK_ROWS.min(self.stored_rows);
         let bytes = (rows * VALUE_BYTES) as usize * (columns + 1);
         let entry = self.entry.as_ref().filter(|_| self.is_keeping);
         self.is_keeping = entry.is_some_and(|entry| entry.admits(bytes));
@@ -369,14 +377,22 @@ fn whole(names: &[String], among: Option<Arc<[i64]>>) -> CursorRead {
     }
 }
 
-fn is_worth_keeping(entry: &CacheEntry, read: &BlockRead) -> bool {
+fn is_worth_keeping(entry: &CacheEntry, read: &BlockRead, stored_rows: u64) -> bool {
     let at = &read.at;
     let mut tables = at.stored_tables().iter();
-    let rows = at.rows_passing(&read.filters);
-    let reads_all = || read.filters.is_empty() || rows >= at.rows_passing(&[]);
-    if tables.all(|table| table.schema.kind != TableKind::Events) && reads_all() {
+    let has_events = tables.any(|table| table.schema.kind == TableKind::Events);
+    let parts = if has_events {
+        STREAMED_EVENT_PARTS
+    } else {
+        STREAMED_PARTS
+    };
+    let needed = stored_rows / parts;
+    let before = entry.add_streamed(0);
+    if before > needed {
         return true;
     }
-    let before = entry.add_streamed(rows);
-    before > 0 && before + rows >= at.row_count() / STREAMED_PARTS
+    let rows = at.rows_passing(&read.filters);
+    entry.add_streamed(rows);
+    let reads_all = || read.filters.is_empty() || rows >= at.rows_passing(&[]);
+    (before > 0 && before + rows >= needed) || (!has_events && reads_all())
 }

@@ -69,6 +69,14 @@ impl EnginePeople {
         self.row_scope.is_none().then_some(&self.alive)
     }
 
+    /// The people within the row scope.
+    pub(crate) fn in_scope(&self) -> AliveView {
+        match &self.row_scope {
+            Some(people) => self.alive.clone().within(Some(Arc::clone(people))),
+            None => self.alive.clone(),
+        }
+    }
+
     /// The people within the row scope who match `filter`, which reads `tags` by slot.
     pub(crate) fn view(
         &self,
@@ -81,13 +89,9 @@ impl EnginePeople {
             filter => std::slice::from_ref(filter),
         };
         let program = Program::compile_steps(conjuncts, tags, &self.sections(tags)?)?;
-        let alive = match &self.row_scope {
-            Some(people) => self.alive.clone().within(Some(Arc::clone(people))),
-            None => self.alive.clone(),
-        };
         Ok(ShardView {
             shard,
-            alive,
+            alive: self.in_scope(),
             population: self.chunks.saturating_mul(CHUNK_ORDINALS),
             program: Arc::new(program),
         })

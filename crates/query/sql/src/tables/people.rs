@@ -122,8 +122,8 @@ impl PeopleTable {
 
     /// Makes `people` those of `chunk` who are in the table.
     pub(crate) fn alive_in(&self, chunk: u32, people: &mut ChunkSet) -> Result<(), PeopleError> {
-        if let Some(alive) = self.source.engine().and_then(EnginePeople::unscoped) {
-            alive.chunk(chunk, people);
+        if let Some(engine) = self.source.engine() {
+            engine.in_scope().chunk(chunk, people);
             return Ok(());
         }
         let mut ordinals = Vec::new();

@@ -43,9 +43,6 @@ pub struct RowCacheBudget {
 impl RowCacheBudget {
     /// An unused budget in the pool of `runtime`.
     pub fn new(runtime: &SqlRuntime) -> Self {
-        if std::env::var_os("TAGMA_NO_ROWS").is_some() {
-            return Self::with_limit(runtime, 0);
-        }
         Self::with_limit(runtime, runtime.memory_bytes() / 2)
     }
 
