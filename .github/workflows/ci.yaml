@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 180
     container:
       # The tests install Debian's packages, and use network namespaces and loop devices.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init --volume /dev:/dev
     env:
       CARGO_INCREMENTAL: 0
@@ -29,7 +29,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -5,7 +5,7 @@
 # Or package a prebuilt binary, from a directory that contains amd64/tagma or arm64/tagma:
 #   docker build -f deploy/docker/Dockerfile --build-arg BINARY=prebuilt -t tagma DIRECTORY
 
-ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-bookworm
+ARG BUILDER_IMAGE=docker.io/library/rust:1.100.1-bookworm
 # Must provide glibc, libgcc and CA certificates.
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian12:nonroot
 ARG BINARY=compiled

@@ -10,7 +10,7 @@ use arrow::{
     array::{ArrayRef, RecordBatch, StringArray, TimestampMicrosecondArray},
     ipc::writer::StreamWriter,
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, OpenProducerResponse, WriteRequest, ingest_service_client,
 };

@@ -27,6 +27,7 @@ mod file_formats;
 mod first_setup;
 mod flight_sql;
 mod history;
+mod http_client;
 mod identifiers;
 mod import;
 mod insights;

@@ -35,7 +35,7 @@ fn steps(server: &mut Server) -> Result<Vec<String>> {
     let (_, rest) = log.rsplit_once("\nconsole: ").context("no console")?;
     let url = format!("{}/auth/session", rest.lines().next().unwrap_or_default());
     let body = tokio::runtime::Runtime::new()?.block_on(async {
-        let client = reqwest::Client::builder().no_proxy().build()?;
+        let client = crate::http_client::builder().no_proxy().build()?;
         client.get(url).send().await?.bytes().await
     })?;
     let session: Value = serde_json::from_slice(&body)?;

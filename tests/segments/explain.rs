@@ -1,6 +1,6 @@
 //! Waterfall and why against the oracle's.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::{
     OneId,
     segment::{Expr, conjuncts, leaves},

@@ -739,7 +739,7 @@ async fn a_worker_out_of_contact_answers_nothing() {
     let worker = world.start(settings);
     world.home.served(shard_id(1), 1, 20).await;
     let error = refusal(&worker, read(20, vec![Predicate::All], "")).await;
-    assert!(matches!(error, Error::OutOfContact));
+    std::assert_matches!(error, Error::OutOfContact);
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     worker.shutdown().await;
 }

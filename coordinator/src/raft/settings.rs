@@ -128,7 +128,7 @@ impl RaftSettings {
             enable_pre_vote: Some(true),
             enable_leader_restore: Some(false),
             allow_log_reversion: Some(true),
-            backoff: BACKOFF.into(),
+            backoff: Some(BACKOFF.into()),
             ..Config::default()
         };
         let wrong = |error| Error::Settings {

@@ -3,7 +3,7 @@
 
 use std::{future::Future, time::Duration};
 
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tokio::runtime::{Builder, Runtime};
 
 use super::here::Here;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::{runtime::Handle, sync::oneshot};
 
 use crate::service::Context;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::LogIndex;
 use tokio::time::{sleep, timeout};
 

@@ -1,6 +1,6 @@
 //! Fault injection. The run's seed determines each fault's kind, target and duration.
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::{
     net::NetworkFaults,

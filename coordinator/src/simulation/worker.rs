@@ -8,7 +8,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tagma_core::{
     ErrorKind, LogIndex, NodeId, ShardId,
     catalog::{CommitManifest, FEATURE_LEVEL, ManifestRef, ObjectRef},

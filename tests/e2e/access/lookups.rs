@@ -282,7 +282,7 @@ async fn lookups_are_exact_current_and_within_the_grant() -> Result<()> {
     let store = Store::open(&words(&flags))?;
     let http = Http {
         url: format!("http://{address}"),
-        client: reqwest::Client::builder().no_proxy().build()?,
+        client: crate::http_client::builder().no_proxy().build()?,
     };
     apply(&store, DOCUMENTS)?;
     ask(&store.admin, "tag run")?;

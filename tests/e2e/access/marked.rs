@@ -101,7 +101,7 @@ impl Shop {
             delivery: String::new(),
             rpcs: public_rpcs()?,
             url,
-            client: reqwest::Client::builder().no_proxy().build()?,
+            client: crate::http_client::builder().no_proxy().build()?,
         };
         let levels = [("1", "internal"), ("2", "sensitive"), ("3", "restricted")];
         let levels =

@@ -19,7 +19,7 @@ const BROWSER: &str = "Mozilla/5.0 (iPhone) AppleWebKit/605.1.15 Safari/604.1";
 pub(super) fn click(address: &str, link: &str) -> Result<Value> {
     let path = link.strip_prefix(PUBLIC_URL).context("not a link")?;
     Runtime::new()?.block_on(async {
-        let client = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
+        let client = crate::http_client::builder().no_proxy().timeout(PATIENCE);
         let client = client.redirect(Policy::none()).user_agent(BROWSER);
         let request = client.build()?.get(format!("http://{address}{path}"));
         let response = request.send().await?;
@@ -49,7 +49,7 @@ pub(super) fn webhook(address: &str, connector: &str, body: &str) -> Result<Valu
 
 fn send(address: &str, path: &str, header: Option<(&str, String)>, body: &str) -> Result<Value> {
     Runtime::new()?.block_on(async {
-        let client = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
+        let client = crate::http_client::builder().no_proxy().timeout(PATIENCE);
         let mut request = client.build()?.post(format!("http://{address}{path}"));
         if let Some((name, value)) = header {
             request = request.header(name, value);

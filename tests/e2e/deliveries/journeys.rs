@@ -170,7 +170,7 @@ fn take_messages(shop: &Shop) -> Result<BTreeMap<String, Vec<String>>> {
 /// Requests a link as a browser does, and returns its target without going there.
 #[tokio::main(flavor = "current_thread")]
 async fn click(link: &str) -> Result<String> {
-    let client = reqwest::Client::builder()
+    let client = crate::http_client::builder()
         .no_proxy()
         .redirect(Policy::none());
     let client = client.user_agent("Mozilla/5.0 (iPhone) AppleWebKit/605.1.15 Safari/604.1");

@@ -119,7 +119,7 @@ fn the_unsubscribe_page_opts_out_on_post(shop: &Shop) -> Result<()> {
     let message = shop.hook.state().received.pop().context("no message")?;
     let link = text(&message.content["text"])?;
     let runtime = tokio::runtime::Runtime::new()?;
-    let http = reqwest::Client::builder().no_proxy().build()?;
+    let http = crate::http_client::builder().no_proxy().build()?;
     let status = |request: reqwest::RequestBuilder| {
         let response = runtime.block_on(async { request.send().await })?;
         anyhow::Ok(response.status().as_u16())

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Write};
 
 use anyhow::{Context, Result};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use serde_json::Value;
 use tagma_core::time::{MICROS_PER_DAY, print_date, print_timestamp};
 use tagma_tests::{
@@ -468,7 +468,7 @@ fn check(query: &Query, client: &Client, peer: &mut Peer, random: &mut StdRng) -
         }
     }
     assert_eq!(expected, BTreeMap::new(), "missing in {query:?}");
-    for (segment, people) in segments.choose_multiple(random, 2) {
+    for (segment, people) in segments.sample(random, 2) {
         assert_eq!(client.count(segment)?, *people, "{segment}");
     }
     Ok(segments.len())

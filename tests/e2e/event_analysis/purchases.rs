@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, fmt::Write, fs, ops::Range};
 
 use anyhow::{Context, Result, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
 use tagma_tests::{
     findings::{Named, command, test_seed},

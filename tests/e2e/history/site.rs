@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result};
 use chrono_tz::UTC;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::Value as Json;
 use tagma_core::{
     AsOf, LogIndex, OneId, Value,

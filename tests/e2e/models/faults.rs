@@ -3,7 +3,7 @@
 use std::{fmt::Write, fs, thread};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::Value;
 use tagma_core::time::{parse_date, print_date};
 use tagma_tests::harness::{

@@ -3,7 +3,7 @@
 use std::{fmt::Write, fs};
 
 use anyhow::Result;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::time::print_date;
 use tagma_tests::harness::Server;
 

@@ -14,7 +14,7 @@ use tokio_rustls::{
     TlsConnector,
     rustls::{
         ClientConfig, RootCertStore,
-        crypto::ring::default_provider,
+        crypto::ring,
         pki_types::{CertificateDer, pem::PemObject},
     },
 };
@@ -50,7 +50,8 @@ impl Secured {
         let server = Server::launch_with(&Vec::from_iter(flags.iter().map(String::as_str)), None)?;
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(ca.path())?)?;
-        let config = ClientConfig::builder_with_provider(Arc::new(default_provider()));
+        #[expect(deprecated, reason = "object_store requires ring")]
+        let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
         let config = config.with_safe_default_protocol_versions()?;
         let mut config = config.with_root_certificates(roots).with_no_client_auth();
         config.alpn_protocols = vec![b"postgresql".to_vec()];

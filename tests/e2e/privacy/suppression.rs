@@ -111,7 +111,7 @@ async fn a_load_resumes_after_its_dropped_rows(shop: &MarkedShop) -> Result<()> 
 }
 
 async fn events_are_accepted_and_dropped(shop: &MarkedShop, http: &str) -> Result<()> {
-    let client = reqwest::Client::builder().no_proxy().build()?;
+    let client = crate::http_client::builder().no_proxy().build()?;
     let send = async |id: &str| {
         let event = |user| {
             let id = format!("{id}{user}");
@@ -135,7 +135,7 @@ async fn an_app_only_requests_an_erasure(shop: &MarkedShop, http: &str) -> Resul
     let delete = |user| json!({"type": "profile_delete", "distinct_id": user, "login_id": user});
     let messages = json!([delete("stays"), delete("unknown"), delete("stays")]);
     let data = STANDARD.encode(messages.to_string()).replace('+', "%2B");
-    let client = reqwest::Client::builder().no_proxy().build()?;
+    let client = crate::http_client::builder().no_proxy().build()?;
     let request = client.post(format!("http://{http}/sa?token=app"));
     let request = request.header("content-type", "application/x-www-form-urlencoded");
     let request = request.body(format!("data_list={data}"));

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: release.sh VERSION COMMIT
 # Prints the path of a released binary, and first builds it from its commit if the cache lacks it.
-# The build reuses the dependencies that the tests have compiled.
+# The build reuses those of its dependencies that the tests have compiled.
 set -eu
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/tagma/releases/$1
 if [ ! -x "$cache/tagma" ]; then

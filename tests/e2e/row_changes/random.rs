@@ -1,7 +1,7 @@
 //! Random writes, deletions, replacements, undos, merges, scope changes and kills against a model.
 
 use anyhow::{Context, Result, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_tests::findings::{Named, command, test_seed};
 
 use super::api::Api;

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, fmt::Write, fs, os::unix::process::ExitStatusExt, thread};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
 use tagma_tests::{

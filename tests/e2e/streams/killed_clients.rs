@@ -6,7 +6,7 @@
 use anyhow::{Context, Result, bail};
 use futures::StreamExt;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::ErrorKind;
 use tagma_proto::pb::ingest::v1::{ListProducersRequest, stream_response::Message};
 use tagma_tests::findings::{command, test_seed};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use anyhow::{Result, anyhow};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::generate::history::{History, HistoryShape};
 use tagma_tests::generate::{Coverage, DEPTH_MAX, Generator};

@@ -3,7 +3,7 @@
 use std::thread;
 
 use anyhow::{Result, anyhow};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IteratorRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IteratorRandom};
 use tagma_core::LogIndex;
 use tagma_tests::findings::{Named, command, test_seed};
 use tagma_tests::generate::history::{History, HistoryShape};

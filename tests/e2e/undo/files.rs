@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
@@ -129,7 +129,7 @@ pub(crate) fn random_file(random: &mut StdRng, number: usize) -> File {
 fn known_by(random: &mut StdRng) -> String {
     let count = [0, 1, 1, 1, 1, 1, 2, 2, 2, 2, 3];
     let count = count.choose(random).copied().unwrap_or(1);
-    let types = (0..TYPES.len()).choose_multiple(random, count);
+    let types = (0..TYPES.len()).sample(random, count);
     let cell = |(place, name): (usize, &&str)| match types.contains(&place) {
         true => format!("{name}{}", random.random_range(0..VALUES)),
         false => String::new(),

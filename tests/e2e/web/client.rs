@@ -34,7 +34,7 @@ pub(super) struct Reply {
 impl Browser {
     /// A browser for the console of a server, as soon as that is ready.
     pub(super) fn of(process: &mut Process) -> Result<Self> {
-        Self::with_client(process, Client::builder())
+        Self::with_client(process, crate::http_client::builder())
     }
 
     pub(super) fn with_client(process: &mut Process, client: ClientBuilder) -> Result<Self> {

@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Context, Result, ensure};
-use reqwest::{Certificate, Client};
+use reqwest::Certificate;
 use serde_json::json;
 use tagma_tests::harness::Authority;
 use tempfile::TempDir;
@@ -20,7 +20,7 @@ async fn a_cookie_carries_a_session_through_the_same_guard_as_grpc() -> Result<(
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
     let (mut server, _password) = launch_with_auth(&flags)?;
     let root = Certificate::from_pem(&fs::read(authority.path())?)?;
-    let client = Client::builder().add_root_certificate(root);
+    let client = crate::http_client::builder().tls_certs_only([root]);
     let admin = &mut Browser::with_client(server.process(), client)?;
     ensure!(admin.url.starts_with("https://"));
 

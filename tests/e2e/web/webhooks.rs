@@ -344,7 +344,7 @@ impl Gitea {
         let gitea = Self {
             process: command("web").stdout(Stdio::null()).spawn()?,
             url: format!("http://127.0.0.1:{port}/api/v1"),
-            client: reqwest::Client::builder()
+            client: crate::http_client::builder()
                 .no_proxy()
                 .timeout(Duration::from_secs(60))
                 .build()?,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use anyhow::Result;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::segment::{
     FunnelMode::{self, Once, Reentry, StrictIncrease, StrictOrder},
     FunnelRule, SequencePattern,

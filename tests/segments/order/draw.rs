@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, rngs::StdRng, seq::IndexedRandom};
 use tagma_core::segment::{FunnelMode, FunnelRule, SequencePattern};
 use tagma_tests::oracle::order::Event;
 

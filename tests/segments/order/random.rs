@@ -1,7 +1,7 @@
 //! The engine's matcher against the oracle where ClickHouse has no opinion: rows of one instant,
 //! gaps, exclusions, all modes together, every pattern.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::segment::SequencePattern;
 use tagma_tests::oracle::order::{Event, funnel_level, has_sequence};
 

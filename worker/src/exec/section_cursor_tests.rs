@@ -5,7 +5,7 @@ use std::path::Path;
 
 use arrow::array::{ArrayRef, Int64Array};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_sql::run::{BlockReader, EncodedRun, RunMeta, RunOptions, encode_run};
 use tagma_store::Store;
 

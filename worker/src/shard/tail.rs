@@ -115,7 +115,7 @@ async fn follow_one(
         match message {
             Ok(message) => {
                 if let Err((index, error)) = take(shard, message).await {
-                    return Ended::Entry(index, error);
+                    return Ended::Entry(index, *error);
                 }
             }
             Err(error) => return ended(shard, error),
@@ -138,24 +138,24 @@ fn ended(shard: &Shard, source: CoordinatorError) -> Ended {
     Ended::Entry(index, error)
 }
 
-async fn take(shard: &Arc<Shard>, message: TailMessage) -> Result<(), (LogIndex, Error)> {
+async fn take(shard: &Arc<Shard>, message: TailMessage) -> Result<(), (LogIndex, Box<Error>)> {
     for entry in message.entries {
         let index = entry.index;
         if index <= shard.state().applied {
             continue;
         }
         wait_for_memory(shard).await;
-        let section = decode(shard, entry).await.map_err(|error| (index, error))?;
+        let section = decode(shard, entry)
+            .await
+            .map_err(|error| (index, Box::new(error)))?;
         shard.apply(index, section).map_err(|source| {
             let shard = shard.id();
-            (
+            let error = Error::Step {
+                shard,
                 index,
-                Error::Step {
-                    shard,
-                    index,
-                    source,
-                },
-            )
+                source,
+            };
+            (index, Box::new(error))
         })?;
     }
     shard.advance(message.through);

@@ -503,7 +503,7 @@ async fn an_entry_that_leaves_people_out_stops_the_shard() {
     world.home.append(shard_id(1), gap);
     let upkeep = world.open(1).await;
     world.catch_up(&upkeep.shard, 5).await;
-    assert!(matches!(upkeep.shard.status(), Status::Stopped(_)));
+    std::assert_matches!(upkeep.shard.status(), Status::Stopped(_));
 }
 
 #[tokio::test]

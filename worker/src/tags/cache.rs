@@ -64,7 +64,7 @@ pub enum Error {
         tag: Name,
         /// The error from the object store.
         #[source]
-        source: tagma_store::Error,
+        source: Box<tagma_store::Error>,
     },
     /// A manifest cannot be read.
     #[error("object {key} is not a valid tag manifest")]
@@ -316,7 +316,7 @@ impl Tags {
         }
         let load = |source| Error::Load {
             tag: tag.clone(),
-            source,
+            source: Box::new(source),
         };
         let object = self.store.read(key).await.map_err(load)?;
         let weight = object.len();
@@ -370,7 +370,7 @@ impl Tags {
         let bytes = self.store.read_section(pack, &place).await;
         let bytes = bytes.map_err(|source| Error::Load {
             tag: tag.clone(),
-            source,
+            source: Box::new(source),
         })?;
         if maps_download && let Some(section) = self.mapped.open(pack, at, &name).await {
             return Ok(section);

@@ -159,12 +159,12 @@ mod tests {
             "a/src/x.rs",
             "fn a() {}\n#[cfg(test)]\nmod t {\n fn b() {}\n}\n",
         );
-        assert_eq!(found.lines, [2..=5]);
+        assert_eq!(found.lines, Vec::from_iter(std::iter::once(2..=5)));
         let found = find(
             "a/src/x.rs",
             "#[tokio::test]\nasync fn a() {\n}\nfn b() {}\n",
         );
-        assert_eq!(found.lines, [1..=3]);
+        assert_eq!(found.lines, Vec::from_iter(std::iter::once(1..=3)));
     }
 
     #[test]
@@ -176,7 +176,7 @@ mod tests {
         );
         assert_eq!(
             find("a/src/x.rs", "#[cfg(all(unix, test))]\nfn a() {}\n").lines,
-            [1..=2]
+            Vec::from_iter(std::iter::once(1..=2))
         );
     }
 

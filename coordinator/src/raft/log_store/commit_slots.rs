@@ -105,7 +105,7 @@ fn undecided(header: &[u8; HEADER_LENGTH]) -> Option<u8> {
 
 /// The transaction id of an intact slot.
 fn transaction(header: &[u8; HEADER_LENGTH], number: usize) -> Option<u64> {
-    let slot = header[SLOTS..].chunks_exact(SLOT_LENGTH).nth(number)?;
+    let slot = header[SLOTS..].as_chunks::<SLOT_LENGTH>().0.get(number)?;
     let (content, checksum) = slot.split_at(CHECKSUM);
     let is_intact = content[0] == VERSION && xxh3_128(content).to_le_bytes().as_slice() == checksum;
     let id = content[TRANSACTION..].try_into().ok()?;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::catalog::Catalog;
 use tagma_core::error::chain;
 use tagma_core::{ErrorKind, LogIndex, Term};

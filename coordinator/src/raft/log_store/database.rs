@@ -84,7 +84,7 @@ impl Database {
             .map_err(self.error("read"))?
             .map(|(key, _)| key.value());
         let fits = count == present.end.saturating_sub(present.start)
-            && first == Some(present.start).filter(|_| count > 0);
+            && first == (count > 0).then_some(present.start);
         if !fits {
             let what = format!(
                 "found {count} entries starting at {first:?}, expected the range {present:?}"

@@ -11,7 +11,7 @@ use openraft::errors::{
 };
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tagma_proto::pb::raft::v1 as pb;
@@ -204,7 +204,7 @@ impl<T: Transport> RaftNetworkV2<TypeConfig> for Caller<T> {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> RpcResult<AppendEntriesResponse<TypeConfig>> {
+    ) -> RpcResult<AppendResult<TypeConfig>> {
         let timeout = match request.entries.is_empty() {
             true => option.soft_ttl(),
             false => APPEND_TIME.max(option.soft_ttl()),
@@ -226,7 +226,9 @@ impl<T: Transport> RaftNetworkV2<TypeConfig> for Caller<T> {
         self.told.note(self.to.node, introduction);
         let health = NodeHealth::reported(reply.healthy, reply.fault);
         self.told.note_health(self.to.node, health);
-        convert::read_append_reply(&reply.payload).map_err(|status| self.failed(&status))
+        let result = convert::read_append_reply(&reply.payload, &request);
+        let result = result.map_err(|status| self.failed(&status))?;
+        Ok(result.map_err(Into::into))
     }
 
     async fn vote(

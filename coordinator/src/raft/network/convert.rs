@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
+    VoteRequest, VoteResponse,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -14,7 +15,7 @@ use crate::raft::codec::{
     AppendForm, AppendReplyForm, TransferForm, VoteForm, VoteReplyForm, VoteRequestForm,
     decode_entry, encode_entry,
 };
-use crate::raft::types::{RaftEntry, TypeConfig, Vote};
+use crate::raft::types::{LogId, RaftEntry, TypeConfig, Vote};
 
 /// Encodes a payload.
 fn encode<T: Serialize>(form: &T) -> Bytes {
@@ -30,14 +31,20 @@ pub(super) fn vote_request(request: &VoteRequest<TypeConfig>) -> Bytes {
     encode(&VoteRequestForm {
         vote: request.vote.into(),
         last: request.last_log_id.map(Into::into),
-        transfer: request.leadership_transfer,
+        transfer: request.leadership_transfer_from.is_some(),
     })
 }
 
-pub(super) fn read_vote_request(payload: &[u8]) -> Result<VoteRequest<TypeConfig>, Status> {
+/// `own` is the receiver's vote. The target of a transfer campaigns in the term after that of its
+/// leader, and a term has one leader, so the payload need not name it.
+pub(super) fn read_vote_request(
+    payload: &[u8],
+    own: Vote,
+) -> Result<VoteRequest<TypeConfig>, Status> {
     let form: VoteRequestForm = decode(payload, "vote request")?;
-    let mut request = VoteRequest::new(form.vote.into(), form.last.map(Into::into));
-    request.leadership_transfer = form.transfer;
+    let mut request = VoteRequest::<TypeConfig>::new(form.vote.into(), form.last.map(Into::into));
+    let is_next_term = own.leader_id.term + 1 == request.vote.leader_id.term;
+    request.leadership_transfer_from = (form.transfer && is_next_term).then_some(own);
     Ok(request)
 }
 
@@ -90,27 +97,37 @@ fn read_entry(frame: &[u8]) -> Result<RaftEntry, Status> {
     decode_entry(frame).map_err(|error| Status::data_loss(chain(&error)))
 }
 
-pub(super) fn append_reply(reply: AppendEntriesResponse<TypeConfig>) -> Bytes {
+/// The last entry that a follower has once it has stored `request`.
+pub(super) fn last_appended(request: &AppendEntriesRequest<TypeConfig>) -> Option<LogId> {
+    let last = request.entries.last().map(|entry| entry.log_id);
+    last.or(request.prev_log_id)
+}
+
+/// `last` is [`last_appended`] of the request.
+pub(super) fn append_reply(reply: StreamAppendResult<TypeConfig>, last: Option<LogId>) -> Bytes {
     encode(&match reply {
-        AppendEntriesResponse::Success => AppendReplyForm::Stored,
-        AppendEntriesResponse::PartialSuccess(upto) => {
-            AppendReplyForm::StoredTo(upto.map(Into::into))
-        }
-        AppendEntriesResponse::Conflict => AppendReplyForm::Conflict,
-        AppendEntriesResponse::HigherVote(vote) => AppendReplyForm::NewerVote(vote.into()),
+        Ok(stored) if stored == last => AppendReplyForm::Stored,
+        Ok(stored) => AppendReplyForm::StoredTo(stored.map(Into::into)),
+        Err(StreamAppendError::Conflict(_)) => AppendReplyForm::Conflict,
+        Err(StreamAppendError::HigherVote(vote)) => AppendReplyForm::NewerVote(vote.into()),
     })
 }
 
 pub(super) fn read_append_reply(
     payload: &[u8],
-) -> Result<AppendEntriesResponse<TypeConfig>, Status> {
+    request: &AppendEntriesRequest<TypeConfig>,
+) -> Result<StreamAppendResult<TypeConfig>, Status> {
     Ok(match decode(payload, "append reply")? {
-        AppendReplyForm::Stored => AppendEntriesResponse::Success,
-        AppendReplyForm::StoredTo(upto) => {
-            AppendEntriesResponse::PartialSuccess(upto.map(Into::into))
+        AppendReplyForm::Stored => Ok(last_appended(request)),
+        AppendReplyForm::StoredTo(stored) => Ok(stored.map(Into::into)),
+        AppendReplyForm::Conflict => {
+            let impossible =
+                || Status::data_loss("a follower has a conflict before the first entry");
+            Err(StreamAppendError::Conflict(
+                request.prev_log_id.ok_or_else(impossible)?,
+            ))
         }
-        AppendReplyForm::Conflict => AppendEntriesResponse::Conflict,
-        AppendReplyForm::NewerVote(vote) => AppendEntriesResponse::HigherVote(vote.into()),
+        AppendReplyForm::NewerVote(vote) => Err(StreamAppendError::HigherVote(vote.into())),
     })
 }
 
@@ -138,4 +155,24 @@ pub(super) fn vote(vote: Vote) -> Bytes {
 pub(super) fn read_vote(payload: &[u8]) -> Result<Vote, Status> {
     let form: VoteForm = decode(payload, "vote")?;
     Ok(form.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_transfer_overrides_only_the_lease_of_the_leader_that_started_it() {
+        let leader = Vote::new_committed(4, 1);
+        let mut request = VoteRequest::new(Vote::new(5, 2), None);
+        let authority = |request: &VoteRequest<TypeConfig>, own| {
+            let read = read_vote_request(&vote_request(request), own);
+            read.expect("a request").leadership_transfer_from
+        };
+        assert_eq!(authority(&request, leader), None);
+        request.leadership_transfer_from = Some(leader);
+        assert_eq!(authority(&request, leader), Some(leader));
+        assert_eq!(authority(&request, Vote::new_committed(3, 3)), None);
+        assert_eq!(authority(&request, Vote::new_committed(5, 3)), None);
+    }
 }

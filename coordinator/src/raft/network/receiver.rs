@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::{Stream, StreamExt};
+use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{Infallible, RaftError};
-use openraft::raft::AppendEntriesResponse;
+use openraft::raft::StreamAppendError;
 use parking_lot::Mutex;
 use tagma_core::error::chain;
 use tagma_proto::pb::raft::v1 as pb;
@@ -71,7 +72,8 @@ impl Receiver {
 
     pub(super) async fn vote(&self, request: pb::VoteRequest) -> Result<pb::VoteResponse, Status> {
         self.check(request.route.as_ref())?;
-        let vote = convert::read_vote_request(&request.payload)?;
+        let own = self.raft.metrics().borrow_watched().vote;
+        let vote = convert::read_vote_request(&request.payload, own)?;
         let reply = match request.pre_vote {
             true => self.raft.pre_vote(vote).await,
             false => self.raft.vote(vote).await,
@@ -87,9 +89,11 @@ impl Receiver {
     ) -> Result<pb::AppendEntriesResponse, Status> {
         self.check(request.route.as_ref())?;
         let append = convert::read_append(&request.payload, &request.entries)?;
+        let last = convert::last_appended(&append);
         let arrived = Instant::now();
         let reply = self.raft.append_entries(append).await.map_err(stopped)?;
-        if !matches!(reply, AppendEntriesResponse::HigherVote(_)) {
+        let reply = reply.map_err(StreamAppendError::from);
+        if !matches!(reply, Err(StreamAppendError::HigherVote(_))) {
             self.heard.heard(arrived);
         }
         if let Some(route) = &request.route {
@@ -99,7 +103,7 @@ impl Receiver {
         let health = self.peers.health(self.node_id);
         let own = *self.own.lock();
         Ok(pb::AppendEntriesResponse {
-            payload: convert::append_reply(reply),
+            payload: convert::append_reply(reply, last),
             feature_level: own.feature_level,
             incarnation: own.incarnation,
             scrubbed_log_index: own.scrubbed.0,

@@ -7,7 +7,7 @@ use std::task::{Poll, Waker};
 
 use openraft_rt::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
 use openraft_rt::{OptionalSend, OptionalSync};
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, RecursiveRwLock, RecursiveRwLockReadGuard};
 
 /// openraft's `Watch` implementation for this channel.
 pub(crate) struct InOrder;
@@ -23,7 +23,7 @@ pub(crate) struct Receiver<T> {
 }
 
 struct Shared<T> {
-    value: RwLock<T>,
+    value: RecursiveRwLock<T>,
     state: Mutex<State>,
 }
 
@@ -51,7 +51,7 @@ impl<T> Shared<T> {
 impl Watch for InOrder {
     type Sender<T: OptionalSend + OptionalSync> = Sender<T>;
     type Receiver<T: OptionalSend + OptionalSync> = Receiver<T>;
-    type Ref<'a, T: OptionalSend + 'a> = RwLockReadGuard<'a, T>;
+    type Ref<'a, T: OptionalSend + 'a> = RecursiveRwLockReadGuard<'a, T>;
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (Self::Sender<T>, Self::Receiver<T>) {
         let state = State {
@@ -59,7 +59,7 @@ impl Watch for InOrder {
             ..State::default()
         };
         let sender = Sender(Arc::new(Shared {
-            value: RwLock::new(init),
+            value: RecursiveRwLock::new(init),
             state: Mutex::new(state),
         }));
         let receiver = Receiver::new(&sender.0);
@@ -128,8 +128,8 @@ impl<T: OptionalSend + OptionalSync> WatchSender<InOrder, T> for Sender<T> {
         is_modified
     }
 
-    fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
-        self.0.value.read_recursive()
+    fn borrow_watched(&self) -> RecursiveRwLockReadGuard<'_, T> {
+        self.0.value.read()
     }
 
     fn subscribe(&self) -> Receiver<T> {
@@ -157,12 +157,12 @@ impl<T: OptionalSend + OptionalSync> WatchReceiver<InOrder, T> for Receiver<T> {
         .await
     }
 
-    fn borrow_watched(&self) -> RwLockReadGuard<'_, T> {
-        self.shared.value.read_recursive()
+    fn borrow_watched(&self) -> RecursiveRwLockReadGuard<'_, T> {
+        self.shared.value.read()
     }
 
-    fn borrow_and_update(&mut self) -> RwLockReadGuard<'_, T> {
-        let value = self.shared.value.read_recursive();
+    fn borrow_and_update(&mut self) -> RecursiveRwLockReadGuard<'_, T> {
+        let value = self.shared.value.read();
         self.seen = self.shared.state.lock().version;
         value
     }

@@ -69,7 +69,7 @@ async fn a_slow_subscriber_is_told_and_goes_on_after_the_catalog() {
     let mut feed = published.subscribe();
     let last = CAPACITY as u64 + 10;
     (1..=last).for_each(|index| advance(&published, index));
-    assert!(matches!(feed.next().await, Some(FeedEvent::Missed)));
+    std::assert_matches!(feed.next().await, Some(FeedEvent::Missed));
     assert_eq!(published.catalog().applied, LogIndex(last));
     advance(&published, last + 1);
     assert_eq!(next_index(&mut feed).await, Some(LogIndex(last + 1)));
@@ -85,7 +85,7 @@ async fn a_state_that_came_as_a_whole_is_a_gap_and_the_end_is_told() {
         term_start: LogIndex(40),
     };
     published.replace(&Catalog::default(), position);
-    assert!(matches!(feed.next().await, Some(FeedEvent::Missed)));
+    std::assert_matches!(feed.next().await, Some(FeedEvent::Missed));
     assert_eq!(*published.position().borrow(), position);
     drop(published);
     assert!(feed.next().await.is_none());

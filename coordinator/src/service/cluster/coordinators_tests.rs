@@ -34,8 +34,8 @@ fn member(node: u64, address: &str, incarnation: u64) -> MemberState {
         address: address.to_owned(),
         votes: true,
         last: None,
-        silence: Some(Duration::ZERO).filter(|_| incarnation > 0),
-        introduction: Some(told).filter(|_| incarnation > 0),
+        silence: (incarnation > 0).then_some(Duration::ZERO),
+        introduction: (incarnation > 0).then_some(told),
     }
 }
 

@@ -2,7 +2,10 @@
 
 use proc_macro::TokenStream;
 use quote::{format_ident, quote};
-use syn::{Error, FnArg, ItemFn, Lifetime, ReturnType, Type, parse_quote, visit_mut::VisitMut};
+use syn::{
+    Error, FnArg, ItemFn, Lifetime, ReceiverKind, ReturnType, Type, parse_quote,
+    visit_mut::VisitMut,
+};
 
 use crate::lifetimes::ElidedLifetimes;
 
@@ -20,13 +23,18 @@ pub(crate) fn expand(arguments: &TokenStream, mut function: ItemFn) -> TokenStre
     let mut elided = ElidedLifetimes::new(|_| parse_quote!('call));
     // Every argument moves into the future and is dropped with it, as in an `async fn`.
     let mut captures = Vec::new();
+    let mut borrows_receiver = false;
     for (number, input) in signature.inputs.iter_mut().enumerate() {
         match input {
             FnArg::Receiver(receiver) => {
-                if let Some((_, lifetime)) = &mut receiver.reference {
-                    *lifetime = Some(parse_quote!('call));
+                match &mut receiver.kind {
+                    ReceiverKind::Reference(_, lifetime, _) => {
+                        *lifetime = Some(parse_quote!('call));
+                        borrows_receiver = true;
+                    }
+                    ReceiverKind::Typed(_, own) => elided.visit_type_mut(own),
+                    _ => {}
                 }
-                elided.visit_type_mut(&mut receiver.ty);
                 let receiver = receiver.self_token;
                 captures.push(quote!(let _ = &#receiver;));
             }
@@ -43,7 +51,7 @@ pub(crate) fn expand(arguments: &TokenStream, mut function: ItemFn) -> TokenStre
         ReturnType::Type(_, output) => (**output).clone(),
     };
     elided.visit_type_mut(&mut output);
-    let lifetime: Lifetime = if elided.named.is_empty() {
+    let lifetime: Lifetime = if elided.named.is_empty() && !borrows_receiver {
         parse_quote!('static)
     } else {
         signature.generics = parse_quote!(<'call>);

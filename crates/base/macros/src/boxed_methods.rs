@@ -11,7 +11,7 @@ use syn::{
 use crate::lifetimes::ElidedLifetimes;
 
 pub(crate) fn expand(mut item: ItemImpl) -> TokenStream {
-    let Some((_, path, _)) = item.trait_.clone() else {
+    let Some((path, _)) = item.trait_.clone() else {
         let error = Error::new_spanned(&item.self_ty, "expected the `impl` of a trait");
         return error.into_compile_error().into();
     };

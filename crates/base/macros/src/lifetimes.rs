@@ -1,7 +1,7 @@
 //! Gives names to the elided lifetimes of a type.
 
 use syn::{
-    Lifetime, ParenthesizedGenericArguments, TypeBareFn, TypeReference, parse_quote,
+    Lifetime, ParenthesizedGenericArguments, TypeFnPtr, TypeReference, parse_quote,
     visit_mut::{self, VisitMut},
 };
 
@@ -35,5 +35,5 @@ impl<F: Fn(usize) -> Lifetime> VisitMut for ElidedLifetimes<F> {
     fn visit_parenthesized_generic_arguments_mut(&mut self, _: &mut ParenthesizedGenericArguments) {
     }
 
-    fn visit_type_bare_fn_mut(&mut self, _: &mut TypeBareFn) {}
+    fn visit_type_fn_ptr_mut(&mut self, _: &mut TypeFnPtr) {}
 }

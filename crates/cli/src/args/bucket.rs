@@ -123,7 +123,7 @@ mod tests {
         let directory = parse_store("/mnt/tagma").expect("a directory");
         assert_eq!(directory, StorePlace::Directory("/mnt/tagma".into()));
         let bucket = parse_store("oss://tagma/a/").expect("a bucket");
-        assert!(matches!(bucket, StorePlace::Bucket(_)));
+        std::assert_matches!(bucket, StorePlace::Bucket(_));
         assert_eq!(bucket.to_string(), "oss://tagma/a");
         for (wrong, said) in [
             ("s3://", "is not a bucket URL"),

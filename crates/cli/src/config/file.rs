@@ -56,16 +56,16 @@ fn step(
     event: Event<'_>,
     line: usize,
 ) -> Result<Expecting, String> {
-    let is_null = matches!(&event, Event::Scalar(text, ScalarStyle::Plain, ..)
-        if ["", "~", "null"].contains(&&**text));
+    let is_null = matches!(&event, Event::Scalar { value, style: ScalarStyle::Plain { .. }, .. }
+        if ["", "~", "null"].contains(&&**value));
     match (expecting, event) {
-        (_, Event::Alias(_) | Event::UnresolvedAlias(_)) => {
+        (_, Event::Alias { .. } | Event::UnresolvedAlias { .. }) => {
             Err("YAML aliases are not supported".to_owned())
         }
         (Expecting::Map | Expecting::End, _) if is_null => Ok(expecting),
-        (Expecting::Map, Event::MappingStart(..)) => Ok(Expecting::Key),
-        (Expecting::Key, Event::MappingEnd) => Ok(Expecting::End),
-        (Expecting::Key, Event::Scalar(key, ..)) => {
+        (Expecting::Map, Event::MappingStart { .. }) => Ok(Expecting::Key),
+        (Expecting::Key, Event::MappingEnd { .. }) => Ok(Expecting::End),
+        (Expecting::Key, Event::Scalar { value: key, .. }) => {
             if let Some(first) = entries.iter().find(|entry| entry.key == key) {
                 return Err(format!("`{key}` is already set on line {}", first.line));
             }
@@ -73,7 +73,7 @@ fn step(
             entries.push(Entry { key, line, values });
             Ok(Expecting::Value)
         }
-        (Expecting::Value | Expecting::Item, Event::Scalar(value, ..)) => {
+        (Expecting::Value | Expecting::Item, Event::Scalar { value, .. }) => {
             if let Some(entry) = entries.last_mut().filter(|_| !is_null) {
                 entry.values.push(value.into_owned());
             }
@@ -82,12 +82,14 @@ fn step(
             }
             Ok(Expecting::Key)
         }
-        (Expecting::Value, Event::SequenceStart(..)) => Ok(Expecting::Item),
-        (Expecting::Item, Event::SequenceEnd) => Ok(Expecting::Key),
-        (_, Event::Scalar(..) | Event::SequenceStart(..) | Event::MappingStart(..)) => Err(
-            "expected one flat map from flag names to values, such as `sql-memory: 2GiB`"
-                .to_owned(),
-        ),
+        (Expecting::Value, Event::SequenceStart { .. }) => Ok(Expecting::Item),
+        (Expecting::Item, Event::SequenceEnd { .. }) => Ok(Expecting::Key),
+        (_, Event::Scalar { .. } | Event::SequenceStart { .. } | Event::MappingStart { .. }) => {
+            Err(
+                "expected one flat map from flag names to values, such as `sql-memory: 2GiB`"
+                    .to_owned(),
+            )
+        }
         _ => Ok(expecting),
     }
 }

@@ -79,7 +79,7 @@ impl Grid {
 
     fn framed(&self) -> String {
         let mut table = Table::new();
-        table.load_preset(UTF8_FULL_CONDENSED);
+        table.load_style(UTF8_FULL_CONDENSED);
         // A terminal whose size was never set reports a width of 0.
         if table.width() != Some(0) {
             table.set_content_arrangement(ContentArrangement::Dynamic);

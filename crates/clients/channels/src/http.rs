@@ -46,13 +46,18 @@ impl Http {
 
     /// A client of `base`, which the caller has checked.
     pub(crate) fn with_timeout(base: String, timeout: Duration) -> Result<Self, ChannelError> {
-        let client = Client::builder()
+        #[expect(deprecated, reason = "object_store requires ring")]
+        let _already_installed = rustls::crypto::ring::default_provider().install_default();
+        let mut builder = Client::builder();
+        // Loading the system's certificates is slow, and plain HTTP needs none.
+        if !base.starts_with("https:") {
+            builder = builder.tls_certs_only([]);
+        }
+        let client = builder
             .redirect(redirect::Policy::none())
             .retry(retry::never())
             .no_proxy()
             .http1_only()
-            // Loading the system's certificates is slow, and plain HTTP needs none.
-            .tls_built_in_root_certs(base.starts_with("https:"))
             // Ends before the request's timeout, so that a failed connect is known as such.
             .connect_timeout(MAX_CONNECT_TIMEOUT.min(timeout / 2))
             .timeout(timeout)

@@ -20,6 +20,7 @@ pub(crate) fn connector(tls: &KafkaTls) -> Result<TlsConnector> {
         Some(pem) => certificates("CA", pem)?,
         None => rustls_native_certs::load_native_certs().certs,
     });
+    #[expect(deprecated, reason = "object_store requires ring")]
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(|error| invalid("version", &error))?

@@ -302,7 +302,7 @@ async fn listing_merges_filters_and_pages_across_blocks() {
     rare.category = Some(Category::Export);
     assert_eq!(all_pages(&log, rare.clone()).await, []);
     rare.page_token = Some("x".to_owned());
-    assert!(matches!(log.list(&rare).await, Err(AuditError::PageToken)));
+    std::assert_matches!(log.list(&rare).await, Err(AuditError::PageToken));
 
     // After old objects have expired, the rest can still be verified.
     fixture

@@ -219,7 +219,7 @@ mod tests {
         let verify = |user, password, hash| passwords.verify(attempt(user, password), hash);
         assert!(verify("ann", RIGHT, Some(hash.clone())).await.is_ok());
         let wrong = verify("ann", "wrong", Some(hash)).await;
-        assert!(matches!(wrong, Err(AuthError::Invalid(_))));
+        std::assert_matches!(wrong, Err(AuthError::Invalid(_)));
         assert_eq!(verify("bob", RIGHT, None).await, wrong);
     }
 

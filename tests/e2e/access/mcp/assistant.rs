@@ -43,7 +43,7 @@ impl Assistant {
             url,
             session: session.clone(),
             // Connections are not reused, because nothing drives them between two requests.
-            http: Client::builder()
+            http: crate::http_client::builder()
                 .no_proxy()
                 .pool_max_idle_per_host(0)
                 .build()?,

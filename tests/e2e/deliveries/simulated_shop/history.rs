@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tagma_core::time::{MICROS_PER_DAY, print_timestamp};
 
 pub(super) const PEOPLE: usize = 60;

@@ -3,7 +3,7 @@
 //! A payment's deadline is a row, not a timer, so that no verdict depends on the machine's speed.
 
 use anyhow::{Context, Result, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::time::print_timestamp;
 use tagma_tests::findings::test_seed;
 use tagma_tests::harness::{Server, has_crash_points, wait_until};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::SliceRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::SliceRandom};
 use tagma_core::time::MICROS_PER_DAY;
 
 use super::sales::{Catalogue, KEYS_PER_ORDER, Line, MONTH_STARTS, Snapshot, midnight_us};

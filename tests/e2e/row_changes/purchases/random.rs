@@ -1,7 +1,7 @@
 //! The steps of a run, and the comparisons after each.
 
 use anyhow::{Context, Result, ensure};
-use rand::Rng;
+use rand::RngExt;
 use tagma_tests::{
     findings::{Named, command, test_seed},
     harness::wait_until,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_proto::pb::ingest::v1::{
     OpenProducerRequest, WriteRequest, ingest_service_client::IngestServiceClient,
 };

@@ -1,6 +1,6 @@
 //! The tables of random worlds: one of each kind, with columns of every type in tables of people.
 
-use rand::{Rng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, rngs::StdRng, seq::IndexedRandom};
 use tagma_core::{
     LogIndex, OneId, Value,
     schema::{Name, TableKind, TagKind},

@@ -18,8 +18,11 @@ pub fn binary() -> Result<PathBuf> {
         return Ok(PathBuf::from(named));
     }
     let test = std::env::current_exe().context("cannot tell where this test is")?;
-    let folder = test.parent().and_then(|deps| deps.parent());
-    let path = folder.context("this test has no folder")?.join("tagma");
+    // Cargo puts a test at `PROFILE/build/PACKAGE/HASH/out/NAME`.
+    let profile = test.ancestors().nth(5);
+    let path = profile
+        .context("this test is not in a target directory")?
+        .join("tagma");
     if !path.is_file() {
         let path = path.display();
         bail!("{path} is missing: build it with `cargo build -p tagma-cli`, or set {VARIABLE}");

@@ -268,22 +268,19 @@ fn a_literal_of_a_branch_that_nobody_takes_cannot_fail() {
 #[test]
 fn what_has_no_meaning_is_an_error() {
     let less = compare(CompareOp::Lt, tag("city"), Scalar::Literal(text("x")));
-    assert!(matches!(ask_error(less), OracleError::Mismatch(_)));
+    std::assert_matches!(ask_error(less), OracleError::Mismatch(_));
     let null = compare(CompareOp::Eq, tag("city"), Scalar::Literal(Literal::Null));
-    assert!(matches!(ask_error(null), OracleError::Mismatch(_)));
+    std::assert_matches!(ask_error(null), OracleError::Mismatch(_));
     let families = compare(CompareOp::Eq, tag("city"), *tag("age"));
-    assert!(matches!(ask_error(families), OracleError::Mismatch(_)));
+    std::assert_matches!(ask_error(families), OracleError::Mismatch(_));
     let date = compare(
         CompareOp::Eq,
         tag("born"),
         Scalar::Literal(text("1970-02-30")),
     );
-    assert!(matches!(ask_error(date), OracleError::BadLiteral { .. }));
-    assert!(matches!(
-        ask_error(*tag("nothing")),
-        OracleError::UnknownTag(_)
-    ));
-    assert!(matches!(ask_error(*tag("age")), OracleError::Mismatch(_)));
+    std::assert_matches!(ask_error(date), OracleError::BadLiteral { .. });
+    std::assert_matches!(ask_error(*tag("nothing")), OracleError::UnknownTag(_));
+    std::assert_matches!(ask_error(*tag("age")), OracleError::Mismatch(_));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Erased people exist at no index, and a purge leaves only the rows that are in effect.
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::AsOf;
 use tagma_core::business_event::{Definitions, EventRead, Lines, expand};
 use tagma_core::document::{Document, parse_documents_with};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use arrow::array::{ArrayRef, Decimal128Array, Int64Array, StringArray, TimestampMicrosecondArray};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::job::TagJobSpec;
 use tagma_core::journal::Departure;
@@ -360,5 +360,5 @@ async fn a_wider_table_is_read_by_the_schema_of_each_index_through_flush_merge_a
     let again = world.open(1).await;
     check(&again.shard).await;
     let decimal = upkeep.checkpoint.manifest.tables[0].runs[0].decimals[0].column_type;
-    assert!(matches!(decimal, ColumnType::Decimal { precision: 21, .. }));
+    std::assert_matches!(decimal, ColumnType::Decimal { precision: 21, .. });
 }

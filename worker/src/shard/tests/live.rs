@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::journal::SectionParts;
 use tagma_core::live::LiveRecipe;
 use tagma_core::schema::{Name, TagDefinition};

@@ -1,7 +1,7 @@
 //! Runs stay below the maximum size, and unflushed rows below their memory limit.
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 

@@ -263,8 +263,5 @@ async fn nobody_comes_back_who_was_never_there() {
     world.home.append(shard_id(1), entry);
     world.catch_up(&upkeep.shard, MERGED).await;
     assert_eq!(upkeep.shard.state().applied, LogIndex(65));
-    assert!(matches!(
-        *upkeep.shard.news().borrow(),
-        (_, Status::Stopped(_))
-    ));
+    std::assert_matches!(*upkeep.shard.news().borrow(), (_, Status::Stopped(_)));
 }

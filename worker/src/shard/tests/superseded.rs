@@ -3,7 +3,7 @@
 
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::catalog::CreatedPeople;
 use tagma_core::journal::Departure;
 use tagma_core::row_changes::{CutoffMove, RowChange, RowCutoff, RowSet};

@@ -84,13 +84,13 @@ async fn proposals_under_way_keep_the_order_of_their_calls() {
     assert!(fed.is_sorted_by(|a, b| a.index < b.index));
     assert_eq!(fed.last().map(|applied| applied.index), Some(last));
     assert_eq!(*fed[1].entry, open_producer("p-0"));
-    assert!(matches!(
+    std::assert_matches!(
         *fed[1].outcome,
         Outcome::Producer {
             last_sequence: 0,
             ..
         }
-    ));
+    );
     node.shutdown().await.expect("stops");
 }
 

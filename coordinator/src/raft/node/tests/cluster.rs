@@ -100,7 +100,7 @@ async fn a_proposal_bound_to_an_older_leadership_is_refused() {
         .propose(&open_producer("old"), Some(term))
         .await
         .expect_err("refused");
-    assert!(matches!(error, ProposeError::TermChanged { bound_to, .. } if bound_to == term));
+    std::assert_matches!(error, ProposeError::TermChanged { bound_to, .. } if bound_to == term);
     assert_eq!(error.kind(), ErrorKind::Conflict);
     let node = &cluster.nodes[&second];
     let error = node

@@ -235,8 +235,8 @@ impl EntryEvent {
     /// The entry's messages, oldest first.
     pub(crate) fn messages(&self) -> impl Iterator<Item = QueuedMessage> {
         let bytes = self.stored().get(MESSAGES..self.properties_start());
-        let messages = bytes.unwrap_or_default().chunks_exact(MESSAGE_BYTES);
-        messages.map(|bytes| QueuedMessage {
+        let (messages, _) = bytes.unwrap_or_default().as_chunks::<MESSAGE_BYTES>();
+        messages.iter().map(|bytes| QueuedMessage {
             position: u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]),
             step: u16::from_le_bytes([bytes[4], bytes[5]]),
             is_fallback: bytes[6] != 0,

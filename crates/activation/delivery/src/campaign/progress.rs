@@ -153,7 +153,7 @@ impl<'r> Counter<'r> {
         is_total: bool,
     ) -> Result<Vec<StepProgress>> {
         let mut steps = uncounted_steps(spec)?;
-        let only = Some(version.number).filter(|_| !is_total);
+        let only = (!is_total).then_some(version.number);
         for slot in &version.slots {
             let step = &mut steps[slot.position];
             step.number = slot.number as u32 + 1;

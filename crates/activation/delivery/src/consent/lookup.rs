@@ -112,7 +112,7 @@ impl ConsentRules {
         }
         // A column that is no longer bound may never have meant consent.
         let is_doubted = column.is_ignored && one.choice == Choice::Agreed;
-        one.medium = Some(column.medium).filter(|_| !is_doubted);
+        one.medium = (!is_doubted).then_some(column.medium);
         if !column.topic.is_empty() {
             one.topic = column.topic.as_str().into();
         }

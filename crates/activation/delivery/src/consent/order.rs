@@ -217,9 +217,11 @@ mod tests {
                 key: 0,
                 value: Value::Text(value.to_owned()),
                 is_versioned: place != "orders",
-                occurred: Some(rank.clone())
-                    .filter(|_| place == "orders")
-                    .unwrap_or(Value::Null),
+                occurred: if place == "orders" {
+                    rank.clone()
+                } else {
+                    Value::Null
+                },
                 rank,
                 seq,
                 arrived: (60 + seq) * HOUR,

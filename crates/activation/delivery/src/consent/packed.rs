@@ -91,8 +91,9 @@ fn bucket_id(key: AddressHash) -> BucketId {
     [key.0[0], key.0[1]]
 }
 
-fn append(bytes: Vec<u8>, value: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(value, bytes).expect("numbers and bytes can be encoded")
+fn append(mut bytes: Vec<u8>, value: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(value, &mut bytes).expect("numbers and bytes can be encoded");
+    bytes
 }
 
 fn entries_in(id: BucketId, block: &[u8]) -> impl Iterator<Item = Entry<'_>> {

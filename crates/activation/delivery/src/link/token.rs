@@ -100,7 +100,7 @@ impl TokenKeys {
         let (&position, rest) = rest.split_first_chunk::<4>()?;
         let texts = rest.split(|&byte| byte == SEPARATOR);
         let texts = Vec::from_iter(texts.map(|text| String::from_utf8_lossy(text).into_owned()));
-        let pairs = texts.chunks_exact(2);
+        let pairs = texts.as_chunks::<2>().0.iter();
         Some(Token {
             signature: *signature,
             target_prefix,

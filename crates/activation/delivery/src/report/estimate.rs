@@ -256,7 +256,7 @@ fn weighted_rate(units: &[Unit], share: PerUnit, weight: PerUnit, z: f64) -> Est
 
 #[cfg(test)]
 pub(super) mod tests {
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
     use tagma_core::ShardId;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::{Value as Json, json};
 use tagma_core::OneId;
 use tagma_delivery::report::{Estimate, Metric, ProgramReport, Report, ReportOptions, Verdict};

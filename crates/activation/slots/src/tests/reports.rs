@@ -1,6 +1,6 @@
 //! The report's numbers, and the coverage of its intervals.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use serde_json::json;
 use tagma_core::{OneId, segment::parse, time::MICROS_PER_DAY};
 use tagma_delivery::GoalRow;

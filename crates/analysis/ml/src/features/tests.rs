@@ -109,10 +109,10 @@ fn short_and_outdated_histories_are_errors() {
         "a horizon of 30 days needs 90 days of history, but the event has only 89: shorten the \
          horizon or load older rows"
     );
-    assert!(matches!(
+    std::assert_matches!(
         Periods::choose(None, 1),
         Err(Error::ShortHistory { found: 0, .. })
-    ));
+    );
     assert_eq!(
         Periods::choose(Some((400, 32)), 30),
         Err(Error::StaleHistory { days: 32 })
@@ -202,18 +202,12 @@ fn an_invalid_question_names_its_problem() {
         change(&mut spec);
         spec.check(&tables()).unwrap_err()
     };
-    assert!(matches!(
-        problem("sales", &|_| ()),
-        Error::UnknownTable { .. }
-    ));
-    assert!(matches!(
-        problem("levels", &|_| ()),
-        Error::UndatedTable { .. }
-    ));
+    std::assert_matches!(problem("sales", &|_| ()), Error::UnknownTable { .. });
+    std::assert_matches!(problem("levels", &|_| ()), Error::UndatedTable { .. });
     let event = problem("orders", &|spec| spec.outcome.events.push("pay".to_owned()));
-    assert!(matches!(event, Error::NoEventColumn { .. }));
+    std::assert_matches!(event, Error::NoEventColumn { .. });
     let date = problem("orders", &|spec| spec.included.push(column("visits.at")));
-    assert!(matches!(date, Error::UnusableColumn { .. }));
+    std::assert_matches!(date, Error::UnusableColumn { .. });
     let unknown = problem("orders", &|spec| spec.included.push(column("profile.sex")));
     assert_eq!(unknown.to_string(), "table `profile` has no column `sex`");
 }

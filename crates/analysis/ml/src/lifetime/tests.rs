@@ -200,15 +200,15 @@ fn too_little_data_and_impossible_input_are_errors() {
     let (dropout, repeat_spend) = (Dropout::AfterAnyPurchase, 0.0);
     let customers = |history| vec![repeat_buyer(history, repeat_spend); 100];
     let fit = |history| LifetimeModel::fit(&customers(history), dropout, true).unwrap_err();
-    assert!(matches!(
+    std::assert_matches!(
         fit(history(0, 0, 9)),
         Error::FewRepeatBuyers { found: 0, .. }
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         fit(history(1, 5, 9)),
         Error::FewRepeatAmounts { found: 0, .. }
-    ));
-    assert!(matches!(fit(history(1, 10, 9)), Error::Input(_)));
+    );
+    std::assert_matches!(fit(history(1, 10, 9)), Error::Input(_));
     let stored = |r| LifetimeModel {
         purchases: model(dropout, [r, 1.0, 1.0, 1.0]),
         spend: None,

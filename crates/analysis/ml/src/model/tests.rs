@@ -132,10 +132,7 @@ fn inconsistent_input_and_models_are_rejected() {
     assert!(FeatureMatrix::new(vec![vec![1.0], vec![]]).is_err());
     let narrow = FeatureMatrix::new(vec![vec![f32::INFINITY]]).unwrap();
     assert_eq!(narrow.row(0), [f32::MAX]);
-    assert!(matches!(
-        conjunction().scores(&narrow),
-        Err(Error::Input(_))
-    ));
+    std::assert_matches!(conjunction().scores(&narrow), Err(Error::Input(_)));
     assert!(Examples::new(vec![1, 2], narrow, vec![true]).is_err());
     let mut corrupt = conjunction();
     corrupt.trees[0].splits[1] = Split::Above(3, 0.0);

@@ -118,10 +118,7 @@ fn too_few_examples_are_an_error_with_their_numbers() {
     );
     data.training[0] = labelled(1);
     let error = train(&data).unwrap_err();
-    assert!(matches!(
-        error,
-        Error::FewValidationExamples { negative: 49, .. }
-    ));
+    std::assert_matches!(error, Error::FewValidationExamples { negative: 49, .. });
     data.validation = labelled(250);
     assert_eq!(train(&data).unwrap().model, None);
 }

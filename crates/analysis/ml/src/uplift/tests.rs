@@ -93,11 +93,11 @@ fn an_equal_effect_or_a_small_experiment_ranks_nobody() {
         None
     );
     let error = train(&experiment(9, [2_000, 80], &weak)).unwrap_err();
-    assert!(matches!(
+    std::assert_matches!(
         error,
         Error::SmallExperiment {
             minimum: 50,
             found: 15..40
         }
-    ));
+    );
 }

@@ -120,7 +120,9 @@ impl Catalog {
         let counts = |failure: &&TagFailure| !matches!(failure.reason, FailureReason::Overtaken(_));
         let failure = { failures }.find(counts)?;
         let newer = self.version_at(name, index);
-        Some(failure).filter(|_| newer.is_none_or(|newer| newer.index < failure.index))
+        newer
+            .is_none_or(|newer| newer.index < failure.index)
+            .then_some(failure)
     }
 
     /// The segment's definition at `index`.

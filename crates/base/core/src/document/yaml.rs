@@ -155,7 +155,7 @@ impl Builder {
         };
         let line = u32::try_from(line).unwrap_or(u32::MAX);
         match event {
-            Event::DocumentStart(..) => {
+            Event::DocumentStart { .. } => {
                 self.number += 1;
                 self.values = 0;
                 if self.number as usize > DOCUMENTS_MAX {
@@ -164,21 +164,23 @@ impl Builder {
                 }
                 Ok(None)
             }
-            Event::Scalar(.., Some(_))
-            | Event::SequenceStart(.., Some(_))
-            | Event::MappingStart(.., Some(_)) => Err(problem("YAML tags are not supported")),
-            Event::Alias(_) | Event::UnresolvedAlias(_) => {
+            Event::Scalar { tag: Some(_), .. }
+            | Event::SequenceStart { tag: Some(_), .. }
+            | Event::MappingStart { tag: Some(_), .. } => {
+                Err(problem("YAML tags are not supported"))
+            }
+            Event::Alias { .. } | Event::UnresolvedAlias { .. } => {
                 Err(problem("YAML aliases are not supported"))
             }
-            Event::Scalar(text, style, ..) => {
-                let plain = style == ScalarStyle::Plain;
-                self.scalar(text.into_owned(), plain, line)
+            Event::Scalar { value, style, .. } => {
+                let plain = matches!(style, ScalarStyle::Plain { .. });
+                self.scalar(value.into_owned(), plain, line)
             }
-            Event::SequenceStart(..) => self.enter(Open::List(line, Vec::new()), line),
-            Event::MappingStart(..) => {
+            Event::SequenceStart { .. } => self.enter(Open::List(line, Vec::new()), line),
+            Event::MappingStart { .. } => {
                 self.enter(Open::Map(line, Vec::new(), None, BTreeSet::new()), line)
             }
-            Event::SequenceEnd | Event::MappingEnd => match self.open.pop() {
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => match self.open.pop() {
                 Some(Open::List(line, items)) => self.node(line, Content::List(items)),
                 Some(Open::Map(line, entries, ..)) => self.node(line, Content::Map(entries)),
                 None => Err(problem("unexpected end of a list or map")),

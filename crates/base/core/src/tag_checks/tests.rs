@@ -137,7 +137,7 @@ fn people_break_a_test_by_their_value() {
         max: Some(Value::Int(9)),
     };
     let set = offenders(&both, TagKind::Int, &[]);
-    assert!(matches!(set, Some(Predicate::Or(ends)) if ends.len() == 2));
+    std::assert_matches!(set, Some(Predicate::Or(ends)) if ends.len() == 2);
     let rows = TagTest::Rows { min: 1, max: None };
     assert_eq!(offenders(&rows, TagKind::Int, &[]), None);
 }

@@ -176,7 +176,7 @@ mod tests {
     fn last_pages_and_tokens_of_the_service_are_unchanged() {
         let token = format!("{MORE}<NextContinuationToken>x</NextContinuationToken>");
         for content in [KEYS, "<IsTruncated>false</IsTruncated>", token.as_str()] {
-            assert!(matches!(with_token(&page(content), ""), Ok(None)));
+            std::assert_matches!(with_token(&page(content), ""), Ok(None));
         }
         assert_eq!(marker_query("continuation-token=x&list-type=2"), None);
     }

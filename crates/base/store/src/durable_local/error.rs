@@ -92,8 +92,8 @@ mod tests {
         let missing = || io::Error::from(io::ErrorKind::NotFound);
         let path = Path::new("/x/y");
         let looked_up = lookup("open", path)(missing());
-        assert!(matches!(looked_up, object_store::Error::NotFound { .. }));
+        std::assert_matches!(looked_up, object_store::Error::NotFound { .. });
         let written = step("write", path)(missing());
-        assert!(matches!(written, object_store::Error::Generic { .. }));
+        std::assert_matches!(written, object_store::Error::Generic { .. });
     }
 }

@@ -216,7 +216,7 @@ async fn copies_are_objects_of_their_own() {
     let create = store
         .copy_if_not_exists(&Path::from("a"), &Path::from("x/b"))
         .await;
-    assert!(matches!(create, Err(Error::AlreadyExists { .. })));
+    std::assert_matches!(create, Err(Error::AlreadyExists { .. }));
     store
         .copy(&Path::from("a"), &Path::from("a"))
         .await

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::ErrorKind;
 
 use super::footer::{FOOTER_LENGTH, Footer};

@@ -46,7 +46,7 @@ pub(super) fn encode_entry(id: u64, section: &SectionRef) -> [u8; ENTRY_LENGTH] 
 }
 
 /// Reads what [`encode_entry`] wrote.
-pub(super) fn decode_entry(bytes: &[u8]) -> (u64, SectionRef) {
+pub(super) fn decode_entry(bytes: &[u8; ENTRY_LENGTH]) -> (u64, SectionRef) {
     let section = SectionRef {
         offset: u64::from_le_bytes(array(bytes, 8)),
         length: u64::from_le_bytes(array(bytes, 16)),

@@ -123,7 +123,9 @@ fn read_directory(bytes: &[u8], footer: &Footer, name: &str) -> Result<Vec<(u64,
         return Err(Error::corrupt(name, what));
     }
     Ok(directory
-        .chunks_exact(ENTRY_LENGTH)
+        .as_chunks::<ENTRY_LENGTH>()
+        .0
+        .iter()
         .map(decode_entry)
         .collect())
 }

@@ -102,14 +102,14 @@ fn another_kind_a_missing_section_and_another_version_are_named() {
     let crc = crc32c::crc32c(&newer[..60]);
     newer[60..64].copy_from_slice(&crc.to_le_bytes());
     let error = ObjectReader::parse(newer.into(), ObjectKind::Run, "r/1").expect_err("newer");
-    assert!(matches!(
+    std::assert_matches!(
         error,
         Error::Version {
             found: 2,
             supported: 1,
             ..
         }
-    ));
+    );
     assert_eq!(error.kind(), ErrorKind::Incompatible);
 }
 

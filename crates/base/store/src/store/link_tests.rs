@@ -39,7 +39,7 @@ async fn an_object_is_linked_only_to_a_file_with_the_same_bytes() {
     let foreign = encode_single(ObjectKind::IdentityMap, other, b"other");
     store.create("a/4", foreign, other).await.expect("created");
     let created = store.create_linked("a/4", object.clone(), nonce, &same);
-    assert!(matches!(created.await, Err(Error::Exists { .. })));
+    std::assert_matches!(created.await, Err(Error::Exists { .. }));
 
     // A repair replaces the object, and does not write to the shared file.
     let repaired = store.write_file("a/1", "repaired".into()).await;

@@ -126,7 +126,7 @@ impl Probes {
     /// Counts a health check, and returns whether it needs no request.
     pub(super) fn skips_check(&self) -> bool {
         let fewer = |checks: u32| checks.checked_sub(1);
-        let is_idle = self.idle_checks.fetch_update(Relaxed, Relaxed, fewer);
+        let is_idle = self.idle_checks.try_update(Relaxed, Relaxed, fewer);
         is_idle.is_ok() && self.write_age.load(Relaxed) == 0
     }
 
@@ -148,7 +148,7 @@ impl Probes {
     /// Whether the store serves a read or, while the node's writes do not complete, a write.
     pub(super) async fn responds(&self, store: &dyn ObjectStore) -> bool {
         let older = |age: u64| (age > 0).then_some(age + 1);
-        let age = self.write_age.fetch_update(Relaxed, Relaxed, older);
+        let age = self.write_age.try_update(Relaxed, Relaxed, older);
         let location = ObjectPath::from(HEALTH_KEY);
         if age.unwrap_or(0) <= CHECKS_UNTIL_WRITE {
             let found = store.head(&location).await;

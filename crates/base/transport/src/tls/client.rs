@@ -13,7 +13,7 @@ use std::{
 use rustls::{
     ClientConfig, RootCertStore, SignatureScheme,
     client::{ResolvesClientCert, Resumption},
-    crypto::ring::default_provider,
+    crypto::ring,
     pki_types::ServerName,
     sign::CertifiedKey,
 };
@@ -56,7 +56,8 @@ impl ClientTls {
 
 /// A configuration for HTTP/2 without a client certificate.
 pub(super) fn client_config(roots: Arc<RootCertStore>) -> ClientConfig {
-    let mut config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    #[expect(deprecated, reason = "object_store requires ring")]
+    let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default protocol versions")
         .with_root_certificates(roots)

@@ -14,7 +14,7 @@ use arc_swap::ArcSwap;
 use chrono::{DateTime, Utc};
 use rustls::{
     ClientConfig, ServerConfig,
-    crypto::ring::default_provider,
+    crypto::ring,
     pki_types::UnixTime,
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     sign::{CertifiedKey, SingleCertAndKey},
@@ -133,7 +133,8 @@ impl Contents {
     }
 
     fn configs(&self) -> Result<Configs, TlsError> {
-        let provider = Arc::new(default_provider());
+        #[expect(deprecated, reason = "object_store requires ring")]
+        let provider = Arc::new(ring::default_provider());
         let chain = self.cert.certificates()?;
         let expires = not_after(&chain[0]);
         let expires = expires.ok_or_else(|| self.cert.error("the certificate is malformed"))?;

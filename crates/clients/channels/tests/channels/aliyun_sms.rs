@@ -100,10 +100,10 @@ async fn errors_are_classified() {
     );
 
     sms.test().await.unwrap();
-    assert!(matches!(
+    std::assert_matches!(
         channel(&server, "wrong").test().await,
         Err(ChannelError::Fatal(_))
-    ));
+    );
     let incomplete = sms
         .send(&batch("k", &PHONES[..1], &[("template_code", TEMPLATE)]))
         .await;
@@ -177,10 +177,7 @@ async fn a_look_up_resolves_an_unknown_outcome() {
         (Fault::DisconnectBefore, &lost),
     ] {
         server.inject("", fault);
-        assert!(matches!(
-            sms.send(batch).await,
-            Err(ChannelError::Unknown(_))
-        ));
+        std::assert_matches!(sms.send(batch).await, Err(ChannelError::Unknown(_)));
     }
     for (code, status) in (1..).zip([Status::Accepted, failed("undelivered"), Status::Delivered]) {
         server.state().sent[0].status = code;

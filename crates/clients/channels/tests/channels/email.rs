@@ -103,17 +103,17 @@ async fn messages_arrive_with_an_unsubscribe_link_and_replies_are_classified() {
     );
     let busy = send(&channel, "busy@example.com").await.unwrap_err();
     let relay = send(&channel, "relay@example.com").await.unwrap_err();
-    assert!(matches!(
+    std::assert_matches!(
         (&busy, &relay),
         (ChannelError::Retry { .. }, ChannelError::Rejected(_))
-    ));
+    );
     assert!(!format!("{busy:?} {relay:?}").contains('@'));
     let lost = send(&channel, "disconnect@example.com").await;
     assert!(matches!(lost, Err(ChannelError::Unknown(_))), "{lost:?}");
     let unlinked = channel
         .send(&batch("k", &["c@example.com"], &[("text", "x")]))
         .await;
-    assert!(matches!(unlinked, Err(ChannelError::Fatal(_))));
+    std::assert_matches!(unlinked, Err(ChannelError::Fatal(_)));
 
     let received = server.script.received();
     let recipients: Vec<_> = received

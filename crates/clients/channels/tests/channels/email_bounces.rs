@@ -133,10 +133,7 @@ async fn only_a_missing_mailbox_is_a_hard_bounce() {
     tokio::time::pause();
     tokio::time::advance(Duration::from_secs(15 * 60)).await;
     tokio::time::resume();
-    assert!(matches!(
-        send(&*channel).await,
-        Err(ChannelError::Retry { .. })
-    ));
+    std::assert_matches!(send(&*channel).await, Err(ChannelError::Retry { .. }));
     assert_eq!(rejected(send(&*channel).await), "deferred");
 
     *server.state() = Mailboxes {
@@ -144,10 +141,7 @@ async fn only_a_missing_mailbox_is_a_hard_bounce() {
         throttle: 1,
         ..Mailboxes::default()
     };
-    assert!(matches!(
-        send(&*channel).await,
-        Err(ChannelError::Retry { .. })
-    ));
+    std::assert_matches!(send(&*channel).await, Err(ChannelError::Retry { .. }));
     assert_eq!(rejected(send(&*channel).await), "rejected");
 }
 
@@ -205,10 +199,7 @@ async fn mailed_reports_name_their_message() {
             query: query.to_owned(),
             ..post(&bounce)
         };
-        assert!(matches!(
-            channel.callback(&request),
-            Err(ChannelError::Invalid(_))
-        ));
+        std::assert_matches!(channel.callback(&request), Err(ChannelError::Invalid(_)));
     }
     for body in ["{", "{}", "no report"] {
         assert!(

@@ -103,15 +103,9 @@ async fn only_a_listed_code_allows_another_try() {
         channel.send(&batch("k", &["1"], &[])).await
     };
     respond(200, 0).await.unwrap();
-    assert!(matches!(
-        respond(200, 9).await,
-        Err(ChannelError::Retry { .. })
-    ));
+    std::assert_matches!(respond(200, 9).await, Err(ChannelError::Retry { .. }));
     assert_eq!(rejected(respond(200, 41).await), "rejected");
-    assert!(matches!(
-        respond(401, 41).await,
-        Err(ChannelError::Fatal(_))
-    ));
+    std::assert_matches!(respond(401, 41).await, Err(ChannelError::Fatal(_)));
     for (status, code) in [(500, 0), (500, 41), (200, 13_800_000_000)] {
         let error = respond(status, code).await.unwrap_err();
         assert!(matches!(error, ChannelError::Unknown(_)) && !error.to_string().contains("138"));

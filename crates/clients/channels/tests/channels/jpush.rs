@@ -31,10 +31,10 @@ async fn pushes_have_receipts_for_each_device() {
     });
     let push = channel(&server, MASTER_SECRET);
     push.test().await.unwrap();
-    assert!(matches!(
+    std::assert_matches!(
         channel(&server, "wrong").test().await,
         Err(ChannelError::Fatal(_))
-    ));
+    );
     let mixed = batch("k", &["a", "offline", "foreign"], CONTENT);
     let sent = push.send(&mixed).await.unwrap();
     assert_eq!(sent.statuses, vec![Status::Accepted; 3]);
@@ -56,10 +56,7 @@ async fn pushes_have_receipts_for_each_device() {
     server.inject("/push", Fault::Respond(jpush::error(400, 1003)));
     assert_eq!(rejected(push.send(&mixed).await), "rejected");
     server.inject("/push", Fault::Respond(jpush::error(403, 2003)));
-    assert!(matches!(
-        push.send(&mixed).await,
-        Err(ChannelError::Fatal(_))
-    ));
+    std::assert_matches!(push.send(&mixed).await, Err(ChannelError::Fatal(_)));
     let long = "中".repeat(400);
     let sent = push
         .send(&batch("k", &["a"], &[("text", &long), ("extras.a", &long)]))
@@ -82,20 +79,15 @@ async fn a_push_is_repeated_only_under_its_cid() {
     for fault in [Fault::DisconnectAfter, Fault::RateLimit, Fault::RateLimit] {
         server.inject("/push", fault);
     }
-    assert!(matches!(
-        push.send(&batch).await,
-        Err(ChannelError::Unknown(_))
-    ));
+    std::assert_matches!(push.send(&batch).await, Err(ChannelError::Unknown(_)));
 
     server.inject("/cid", Fault::DisconnectAfter);
-    assert!(matches!(
-        push.send(&batch).await,
-        Err(ChannelError::Retry { .. })
-    ));
+    std::assert_matches!(push.send(&batch).await, Err(ChannelError::Retry { .. }));
     server.inject("/push", Fault::RateLimit);
     let error = push.send(&batch).await.unwrap_err();
-    assert!(
-        matches!(error, ChannelError::Retry { after, .. } if after == Some(Duration::from_secs(40)))
+    std::assert_matches!(
+        error,
+        ChannelError::Retry { after, .. } if after == Some(Duration::from_secs(40))
     );
     assert_eq!(server.state().pushes.len(), 2);
 }

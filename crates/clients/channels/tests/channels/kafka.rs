@@ -21,7 +21,7 @@ async fn the_events_of_an_address_arrive_in_order() {
         json!({"brokers": brokers, "topic": "missing"}),
         &[],
     );
-    assert!(matches!(missing.test().await, Err(ChannelError::Fatal(_))));
+    std::assert_matches!(missing.test().await, Err(ChannelError::Fatal(_)));
 
     let settings = json!({"brokers": brokers, "topic": "audiences"});
     let channel = open("kafka", settings.clone(), &[]);

@@ -110,10 +110,10 @@ async fn the_receiver_verifies_calls_and_may_reject_addresses() {
         json!({"url": server.url(), "secret": "env:S"}),
         &[("S", &other)],
     );
-    assert!(matches!(
+    std::assert_matches!(
         wrong.send(&batch("w", &["a"], &[])).await,
         Err(ChannelError::Fatal(_))
-    ));
+    );
     assert_eq!(server.state().message_count, 1);
 }
 
@@ -165,7 +165,7 @@ async fn a_failed_connect_is_retried_and_a_timeout_is_unknown() {
         &format!("http://{}", socket.local_addr().unwrap()),
     );
     let error = closed.send(&batch("k", &["a"], &[])).await.unwrap_err();
-    assert!(matches!(&error, ChannelError::Retry { reason, .. } if !reason.contains("hunter2")));
+    std::assert_matches!(&error, ChannelError::Retry { reason, .. } if !reason.contains("hunter2"));
 
     let server = Server::start(Webhook::default());
     let settings =
@@ -176,10 +176,10 @@ async fn a_failed_connect_is_retried_and_a_timeout_is_unknown() {
         Some(Duration::from_secs(86_400))
     );
     server.inject("", Fault::TimeoutAfter);
-    assert!(matches!(
+    std::assert_matches!(
         channel.send(&batch("k", &["a"], &[])).await,
         Err(ChannelError::Unknown(_))
-    ));
+    );
 }
 
 #[tokio::test]
@@ -257,9 +257,6 @@ fn callbacks_need_a_current_signature() {
             ..signed
         },
     ] {
-        assert!(matches!(
-            channel.callback(&callback),
-            Err(ChannelError::Invalid(_))
-        ));
+        std::assert_matches!(channel.callback(&callback), Err(ChannelError::Invalid(_)));
     }
 }

@@ -21,6 +21,8 @@ impl Provider {
     pub(super) fn new(issuer: &str) -> Result<Self, AuthError> {
         let url = secure_url(issuer)
             .map_err(|problem| AuthError::BadInput(format!("invalid OIDC issuer: {problem}")))?;
+        #[expect(deprecated, reason = "object_store requires ring")]
+        let _already_installed = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .timeout(REQUEST_TIMEOUT)
             .redirect(Policy::none());

@@ -183,7 +183,7 @@ mod tests {
             assert!(matches!(result, Err(AuthError::NoRowScope(_))), "{value}");
         }
         let several = render("store = {stores}", &json!({"stores": ["a", "b"]}));
-        assert!(matches!(several, Err(AuthError::NoRowScope(_))));
+        std::assert_matches!(several, Err(AuthError::NoRowScope(_)));
     }
 
     #[test]

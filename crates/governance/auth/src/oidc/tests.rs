@@ -277,7 +277,8 @@ async fn forged_signatures_are_rejected() {
     );
     let mut header = Header::new(Algorithm::HS256);
     header.kid = Some("shared".to_owned());
-    let symmetric = encode(&header, &claims, &EncodingKey::from_secret(b"secret"));
+    let secret = EncodingKey::from_secret(b"secret").expect("a key");
+    let symmetric = encode(&header, &claims, &secret);
     let parts = [json!({"alg": "none", "kid": "a"}), claims];
     let [header, claims] = parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
     let unsigned = format!("{header}.{claims}.");

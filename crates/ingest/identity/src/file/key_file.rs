@@ -4,8 +4,8 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
 
-use rand::TryRngCore;
-use rand::rngs::OsRng;
+use rand::TryRng;
+use rand::rngs::SysRng;
 use tagma_core::ErrorKind;
 
 use super::error::io_kind;
@@ -45,7 +45,7 @@ pub enum KeyFileError {
     },
     /// The operating system's random number generator failed.
     #[error("cannot get random bytes to generate a key")]
-    Random(#[source] rand::rand_core::OsError),
+    Random(#[source] rand::rngs::SysError),
 }
 
 impl KeyFileError {
@@ -92,7 +92,7 @@ pub fn load_key_file(path: &Path) -> Result<HashKey, KeyFileError> {
 /// [`KeyFileError`]; kind AlreadyExists where there is a file.
 pub fn create_key_file(path: &Path) -> Result<HashKey, KeyFileError> {
     let mut bytes = [0; 32];
-    OsRng
+    SysRng
         .try_fill_bytes(&mut bytes)
         .map_err(KeyFileError::Random)?;
     let key = HashKey::from_bytes(&bytes).map_err(|source| KeyFileError::Invalid {
@@ -197,12 +197,12 @@ mod tests {
         for mode in [0o604, 0o644, 0o444, 0o662, 0o601] {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).expect("chmod");
             let error = load_key_file(&path).expect_err("open to others");
-            assert!(matches!(error, KeyFileError::Permissions { mode: m, .. } if m == mode));
+            std::assert_matches!(error, KeyFileError::Permissions { mode: m, .. } if m == mode);
         }
         fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).expect("chmod");
         fs::write(&path, [1; 33]).expect("written");
         let error = load_key_file(&path).expect_err("too long");
-        assert!(matches!(error, KeyFileError::Invalid { .. }));
+        std::assert_matches!(error, KeyFileError::Invalid { .. });
         assert_eq!(error.kind(), ErrorKind::Invalid);
     }
 }

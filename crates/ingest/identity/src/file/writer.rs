@@ -101,7 +101,7 @@ impl Writer {
     fn flush_pages(&mut self) -> Result<(), Error> {
         let whole = self.buffer.len() / PAGE_BYTES * PAGE_BYTES;
         let mut buffer = std::mem::take(&mut self.buffer);
-        for page in buffer[..whole].chunks_exact(PAGE_BYTES) {
+        for page in buffer[..whole].as_chunks::<PAGE_BYTES>().0 {
             self.checksums.push(masked_crc32c(page));
         }
         self.put(&buffer[..whole])?;

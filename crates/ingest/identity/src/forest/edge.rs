@@ -53,7 +53,7 @@ impl Edge {
         bytes[..8].copy_from_slice(&self.loser.get().to_le_bytes());
         bytes[8..16].copy_from_slice(&self.survivor.get().to_le_bytes());
         let indexes = [Some(self.decided), self.landed, self.cut];
-        for (place, index) in bytes[16..31].chunks_exact_mut(5).zip(indexes) {
+        for (place, index) in bytes[16..31].as_chunks_mut::<5>().0.iter_mut().zip(indexes) {
             let index = index.map_or(NEVER, |index| index.0);
             place.copy_from_slice(&index.to_le_bytes()[..5]);
         }

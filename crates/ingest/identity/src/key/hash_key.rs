@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn many_values_hash_as_each_does_alone() {
-        use rand::{Rng, SeedableRng, rngs::StdRng};
+        use rand::{RngExt, SeedableRng, rngs::StdRng};
 
         let mut random = StdRng::seed_from_u64(1);
         for count in (0..20).chain([140, 141]) {

@@ -86,7 +86,7 @@ fn what_does_not_follow_is_refused_and_changes_nothing() {
     let first = layer(&mut placement, &[1]);
     let second = layer(&mut placement, &[2]);
     let error = map.stage(Arc::clone(&second), 0).expect_err("a gap");
-    assert!(matches!(error, Error::Order(_)));
+    std::assert_matches!(error, Error::Order(_));
     assert_eq!(
         map.commit(LogIndex(1), 0).expect_err("none").kind(),
         ErrorKind::Conflict
@@ -96,13 +96,13 @@ fn what_does_not_follow_is_refused_and_changes_nothing() {
     let error = map
         .push(LogIndex(5), Arc::clone(&second), 0)
         .expect_err("old");
-    assert!(matches!(error, Error::OutOfOrder { .. }));
+    std::assert_matches!(error, Error::OutOfOrder { .. });
     assert!(map.push(LogIndex(6), first, 0).is_err());
     assert!(map.push(LogIndex(1 << 40), Arc::clone(&second), 0).is_err());
     assert_eq!((map.len(), map.index()), (1, LogIndex(5)));
     map.stage(Arc::clone(&second), 0).expect("follows");
     let error = map.push(LogIndex(6), second, 0).expect_err("staged");
-    assert!(matches!(error, Error::Staged { staged: 1 }));
+    std::assert_matches!(error, Error::Staged { staged: 1 });
     let error = map.lookup_at(hash(1), LogIndex(6)).expect_err("later");
     assert_eq!(error.kind(), ErrorKind::Unavailable);
     map.advance(LogIndex(6)).expect("moves on");
@@ -355,13 +355,10 @@ fn a_checkpoint_that_does_not_fit_is_refused() {
     map.push(LogIndex(5), layer(&mut placement, &[2]), 0)
         .expect("follows");
     let new = open(&map);
-    assert!(matches!(
+    std::assert_matches!(
         behind.rebased(Arc::clone(&new)),
         Err(Error::Checkpoint { .. })
-    ));
+    );
     let rebased = map.rebased(new).expect("fits");
-    assert!(matches!(
-        rebased.rebased(old),
-        Err(Error::Checkpoint { .. })
-    ));
+    std::assert_matches!(rebased.rebased(old), Err(Error::Checkpoint { .. }));
 }

@@ -133,10 +133,10 @@ fn place_holders_and_masked_values_identify_nobody() {
             );
         }
     }
-    assert!(matches!(
+    std::assert_matches!(
         normalize(Normalizer::Lower, None, words[9]),
         Normalized::Blocked(_)
-    ));
+    );
     let masked = normalize(Normalizer::Phone, Some("CN"), "138**1234");
     assert_eq!(masked, Normalized::Blocked("a masked value"));
     for normalizer in ALL {
@@ -179,12 +179,9 @@ fn a_type_blocks_its_own_values_however_they_are_written() {
             Normalized::Blocked("a blocked value of its identifier type")
         );
     }
-    assert!(matches!(
-        rule.normalize("13800138001"),
-        Normalized::Value(_)
-    ));
+    std::assert_matches!(rule.normalize("13800138001"), Normalized::Value(_));
     let rule = TypeRule::new(&declared(Normalizer::Lower, None)).expect("a rule");
-    assert!(matches!(rule.normalize("Test"), Normalized::Blocked(_)));
+    std::assert_matches!(rule.normalize("Test"), Normalized::Blocked(_));
 }
 
 #[test]
@@ -195,7 +192,7 @@ fn a_type_blocks_whole_normalised_values_by_pattern() {
     let blocked = Normalized::Blocked("blocked by a pattern of its identifier type");
     assert_eq!(rule.normalize("170 0000 0000"), blocked);
     for raw in ["13800138001", "13800170000"] {
-        assert!(matches!(rule.normalize(raw), Normalized::Value(_)));
+        std::assert_matches!(rule.normalize(raw), Normalized::Value(_));
     }
     phone.blocked_patterns.push("(".to_owned());
     let error = TypeRule::new(&phone).expect_err("no pattern");

@@ -123,10 +123,7 @@ fn an_erased_oneid_cannot_be_merged_or_unmerged() {
     });
     let staged = map.stage(Arc::new(layer.finish().expect("a layer")), 7);
     let error = staged.expect_err("erased");
-    assert!(matches!(
-        error,
-        map::Error::Forest(forest::Error::Erased(_))
-    ));
+    std::assert_matches!(error, map::Error::Forest(forest::Error::Erased(_)));
 }
 
 #[test]
@@ -197,7 +194,7 @@ fn identifiers_are_blocked_unless_another_person_has_them_and_can_be_lifted() {
         ..Erasure::default()
     };
     let in_use = plan(&map, &blocking(1, Suppression::Permanent)).expect_err("in use");
-    assert!(matches!(in_use, Error::IdentifierInUse(owner) if owner == person(1)));
+    std::assert_matches!(in_use, Error::IdentifierInUse(owner) if owner == person(1));
     for (requested, expected) in [(7, 7), (5, 7), (9, 9)] {
         carry_out(&mut map, &blocking(8, Suppression::Before(requested)));
         let expected = Suppression::Before(expected);

@@ -63,7 +63,7 @@ fn unmerge_gives_the_subtree_back_and_keeps_the_two_apart() {
     land(&mut map, person(2));
     // Person 2 cannot be unmerged yet, because the merge of its survivor is still pending.
     let pending = unmerge(&map, person(2)).expect_err("on its way");
-    assert!(matches!(pending, Error::Pending { loser, .. } if loser == person(1)));
+    std::assert_matches!(pending, Error::Pending { loser, .. } if loser == person(1));
     land(&mut map, person(1));
     let before = map.index();
     let parted = unmerge(&map, person(2)).expect("merged");
@@ -79,22 +79,22 @@ fn unmerge_gives_the_subtree_back_and_keeps_the_two_apart() {
     assert_eq!(map.identifiers_of(person(0)).expect("readable").len(), 2);
     assert!(forest.separations().eq([(person(2), person(1))]));
     let again = unmerge(&map, person(2)).expect_err("apart");
-    assert!(matches!(again, Error::NotMerged(_)));
+    std::assert_matches!(again, Error::NotMerged(_));
 
     // The separation applies through aliases of the two as well.
     let joined = merge(&map, person(3), person(0)).expect_err("apart");
-    assert!(matches!(joined, Error::Separated(..)));
+    std::assert_matches!(joined, Error::Separated(..));
     let layer = lift(&map, person(0), person(3)).expect("separated");
     push(&mut map, layer);
-    assert!(matches!(
+    std::assert_matches!(
         lift(&map, person(0), person(3)),
         Err(Error::NotSeparated(..))
-    ));
+    );
     let joined = merge(&map, person(3), person(0)).expect("two people");
     assert_eq!((joined.loser, joined.survivor), (person(2), person(0)));
     push(&mut map, joined.layer);
     let same = merge(&map, person(3), person(1)).expect_err("one");
-    assert!(matches!(same, Error::SamePerson(..)));
+    std::assert_matches!(same, Error::SamePerson(..));
 }
 
 #[test]

@@ -309,7 +309,7 @@ mod tests {
         assert_eq!(order.count(), 0);
         order.extend(2, &people).expect("they follow");
         assert!(order.extend(2, &people[..1]).is_err());
-        assert!(matches!(order.placement(1), Err(Error::Placement { .. })));
+        std::assert_matches!(order.placement(1), Err(Error::Placement { .. }));
         assert_eq!(order.count(), 3);
     }
 }

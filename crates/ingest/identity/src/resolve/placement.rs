@@ -92,6 +92,6 @@ mod tests {
         assert_eq!(error.kind(), tagma_core::ErrorKind::Exhausted);
         assert!(Placement::new(0).create().is_err());
         placement.next_ordinal.push(0);
-        assert!(matches!(placement.create(), Err(Error::Placement { .. })));
+        std::assert_matches!(placement.create(), Err(Error::Placement { .. }));
     }
 }

@@ -169,7 +169,7 @@ fn dictionary(texts: &StringArray) -> (Vec<u32>, Vec<&str>) {
 
 #[cfg(test)]
 mod tests {
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
     use tagma_core::document::{Document, parse_documents};
 
     use super::*;

@@ -326,7 +326,7 @@ impl<'a> SourceDraft<'a, '_> {
             let is_total = amount.basis == Basis::Total
                 || self.total_line.is_some()
                 || (amount.basis != Basis::Summed && self.is_order_event(only));
-            self.total = Some(only).filter(|_| is_total && self.supports_total());
+            self.total = (is_total && self.supports_total()).then_some(only);
         }
         if !amount.factors.is_empty() {
             self.source.amount = Some(expression(&amount.product())?);

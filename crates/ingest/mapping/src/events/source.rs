@@ -404,7 +404,7 @@ impl<'a> SourceDraft<'a, '_> {
             let is_filled = rows.is_empty() || self.sample.filled(name, rows) > 0;
             if is_status && is_filled && values.len() <= VALUES_MAX {
                 if let [(Some(only), SINGLE_STATUS_ROWS_MIN..)] = values.as_slice() {
-                    single = Some(only.clone()).filter(|_| status.classes.is_empty());
+                    single = status.classes.is_empty().then_some(only.clone());
                 }
                 found.push((name, status));
             }

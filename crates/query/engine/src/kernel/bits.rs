@@ -46,7 +46,7 @@ pub(super) fn extract(mask: &mut Words, positions: &Words, pext: impl Fn(u64, u6
 pub(super) fn pdep(mut bits: u64, mut mask: u64) -> u64 {
     let mut out = 0;
     while mask != 0 {
-        out |= mask & mask.wrapping_neg() & (bits & 1).wrapping_neg();
+        out |= mask.isolate_lowest_one() & (bits & 1).wrapping_neg();
         bits >>= 1;
         mask &= mask - 1;
     }

@@ -12,7 +12,7 @@ use datafusion::logical_expr::{ident, lit};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_blocks::Block;
 use tagma_core::catalog::ProducerId;
 use tagma_core::id::{Owners, RowSeq, guest_slot};
@@ -305,7 +305,7 @@ impl History {
     /// Reads some columns and people of `at`, with and without the cache. Returns the rows read.
     fn check(&mut self, at: TableAt, context: &str) -> usize {
         let random = &mut self.random;
-        let columns = at.schema.columns.choose_multiple(random, 2);
+        let columns = at.schema.columns.sample(random, 2);
         let mut read = whole(&at, &Vec::from_iter(columns.map(|own| own.name.as_str())));
         if random.random_ratio(1, 4) {
             let start = owner(random.random_range(0..OWNERS));

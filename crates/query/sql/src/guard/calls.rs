@@ -122,10 +122,14 @@ fn quote_unit(unit: &mut Expr) {
 }
 
 fn case(pairs: &mut [&mut Expr], otherwise: Expr) -> Expr {
-    let conditions = pairs.chunks_exact_mut(2).map(|pair| CaseWhen {
-        condition: take(pair[0]),
-        result: take(pair[1]),
-    });
+    let conditions = pairs
+        .as_chunks_mut::<2>()
+        .0
+        .iter_mut()
+        .map(|pair| CaseWhen {
+            condition: take(pair[0]),
+            result: take(pair[1]),
+        });
     Expr::Case {
         case_token: AttachedToken::empty(),
         end_token: AttachedToken::empty(),

@@ -12,7 +12,7 @@ use arrow::array::{
 use arrow::datatypes::{DataType, FieldRef};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::business_event::{BusinessEvent, Definitions, Lines};
 use tagma_core::document::{Document, parse_documents_with};
 use tagma_core::id::RowSeq;

@@ -7,7 +7,7 @@ use datafusion::execution::memory_pool::MemoryConsumer;
 use object_store::ObjectStoreExt;
 use object_store::path::Path;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::catalog::ProducerId;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::Retraction;

@@ -128,7 +128,7 @@ fn predecessor(day: &[TimelineRow], step: u32) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

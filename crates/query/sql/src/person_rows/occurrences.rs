@@ -45,7 +45,7 @@ mod tests {
 
     use arrow::array::{ArrayRef, Int64Array, StringArray};
     use rand::rngs::StdRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

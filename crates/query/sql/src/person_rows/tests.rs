@@ -270,5 +270,5 @@ fn a_table_that_was_not_given_is_named() {
         ..rows(&world)
     };
     let error = block_on(ask_person(&world.runtime, &rows, &plan.rows, 0)).expect_err("no table");
-    assert!(matches!(error, Error::NoTable(name) if name == Name::new("events").expect("a name")));
+    std::assert_matches!(error, Error::NoTable(name) if name.as_str() == "events");
 }

@@ -11,7 +11,7 @@ use parquet::basic::Compression;
 use parquet::file::metadata::{PageIndexPolicy, ParquetMetaData};
 use parquet::file::page_index::column_index::ColumnIndexMetaData;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::schema::{TableKind, TableSchema};
 
 use super::properties::{PAGE_ROWS, ROW_GROUP_ROWS};

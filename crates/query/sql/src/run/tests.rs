@@ -5,7 +5,7 @@ use arrow::compute::{concat_batches, take_record_batch};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
 use tagma_core::ErrorKind;
 use tagma_core::schema::{TableKind, TableSchema};

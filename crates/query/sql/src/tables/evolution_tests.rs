@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::{Array, RecordBatch};
 use arrow::compute::cast;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::schema::{ColumnType, TableKind, TableSchema, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{LogIndex, Ordinal, Value};

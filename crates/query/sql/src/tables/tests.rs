@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::schema::{TableKind, TagKind};
 use tagma_core::time::Zone;
 use tagma_core::{Ordinal, Value};

@@ -120,8 +120,8 @@ fn bounds_are_those_of_the_rows_that_pass_filters_and_joins() {
 fn the_months_between_the_bounds_and_outside_a_range_are_not_read() {
     let rows = months(20);
     let mut world = world_of(&rows);
-    for month in 2..5 {
-        Arc::make_mut(&mut world.tables[0].runs[month]).key = "missing".to_owned();
+    for month in &mut world.tables[0].runs[2..5] {
+        Arc::make_mut(month).key = "missing".to_owned();
     }
     let (_, found) = run(&world, "SELECT min(ts), max(ts) FROM t");
     assert_eq!(found.expect("reads two runs"), bounds(&rows, |_| true));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tagma_core::{ErrorKind, ErrorReason};
 use tagma_proto::{RemoteError, pb::ingest::v1 as ingest, to_status};
 use tonic::Status;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use serde_json::{Value, json};
 use tagma_core::time::MICROS_PER_DAY;
 use tagma_fake_channels::webhook::{Received, signed_headers};
@@ -116,7 +116,7 @@ impl Simulation {
             flags,
             site,
             runtime: tokio::runtime::Runtime::new()?,
-            http: reqwest::Client::builder().no_proxy().build()?,
+            http: crate::http_client::builder().no_proxy().build()?,
             random: StdRng::seed_from_u64(seed),
             judge: Judge::default(),
             week: 0,

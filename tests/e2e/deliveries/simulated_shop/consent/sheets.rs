@@ -1,6 +1,6 @@
 //! The shop's two member sheets, and the spellings that its systems use.
 
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tagma_core::time::print_timestamp;
 
 use super::judge::{CUSTOMERS, phone_of};

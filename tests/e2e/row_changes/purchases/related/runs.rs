@@ -3,7 +3,7 @@
 use std::thread;
 
 use anyhow::{Result, ensure};
-use rand::Rng;
+use rand::RngExt;
 use tagma_tests::{
     findings::{Named, command, test_seed},
     harness::Peer,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_proto::pb::segment::v1::{
     CountRequest, ReadAt, count_request::Expression, segment_service_client::SegmentServiceClient,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use futures::stream;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
 use tagma_proto::RemoteError;

@@ -5,7 +5,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use anyhow::Result;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
 use tagma_proto::channel::{GrpcChannel, boxed};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_core::ErrorKind;
 use tagma_proto::channel::GrpcChannel;

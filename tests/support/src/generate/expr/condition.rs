@@ -1,6 +1,6 @@
 //! Generates booleans: comparisons, IN, BETWEEN, tests, and three-valued logic within a leaf.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{
     Value,
     schema::TagKind,

@@ -1,7 +1,7 @@
 //! Generates literals from the values that people have, in every syntactic form.
 
 use chrono::{DateTime, Datelike, TimeZone};
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{
     Value,
     segment::{Literal, Scalar},

@@ -16,7 +16,7 @@ mod value;
 use std::collections::BTreeSet;
 
 use chrono_tz::Tz;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_core::{
     AsOf, LogIndex, OneId,
     schema::Name,

@@ -1,6 +1,6 @@
 //! Generates numeric expressions, such as tags, arithmetic, date functions, subqueries and funnels.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::segment::{ArithmeticOp, DatePart, Scalar};
 
 use super::{

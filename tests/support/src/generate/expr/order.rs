@@ -1,7 +1,7 @@
 //! Generates sequences and funnels. So that they often match, their conditions are ones that many
 //! rows satisfy, and their durations are the time between two rows of a real person.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{
     Value,
     schema::Name,

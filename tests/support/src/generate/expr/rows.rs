@@ -1,6 +1,6 @@
 //! Generates subqueries, EXISTS and growth, with conditions and arguments over columns.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{
     schema::{Name, TableKind},
     segment::{Aggregate, ColumnRef, CompareOp, Join, Literal, Rows, Scalar, Subquery},

@@ -1,6 +1,6 @@
 //! Generates set expressions: AND, OR and NOT over leaves, saved segments and lists.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{schema::Name, segment::Expr};
 
 use super::Generator;

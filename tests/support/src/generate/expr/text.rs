@@ -1,6 +1,6 @@
 //! Generates string expressions and tests on them: LIKE, prefix and contains.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{Value, segment::Scalar};
 
 use super::{Generator, value::Sort};

@@ -1,6 +1,6 @@
 //! Generates dates and timestamps: tags, now, today, interval shifts and truncations.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::segment::{DateUnit, Interval, Scalar};
 
 use super::{super::coverage::unit_name, Generator, value::Sort};

@@ -1,6 +1,6 @@
 //! Generates values of any type: tags, CASE and COALESCE.
 
-use rand::Rng;
+use rand::RngExt;
 use tagma_core::{
     schema::{Name, TagKind},
     segment::{Literal, Scalar},

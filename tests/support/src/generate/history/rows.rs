@@ -1,6 +1,6 @@
 //! The rows of a history, and the people they belong to.
 
-use rand::{Rng, rngs::StdRng};
+use rand::{RngExt, rngs::StdRng};
 use tagma_core::Value;
 
 use super::table::Table;

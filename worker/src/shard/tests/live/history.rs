@@ -1,7 +1,7 @@
 //! Random entries and maintenance of one shard, with a table of every kind.
 
 use arrow::array::{ArrayRef, Int64Array, StringArray, TimestampMicrosecondArray};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use tagma_core::catalog::{CreatedPeople, ProducerId};
 use tagma_core::id::RowSeq;

@@ -1,6 +1,6 @@
 //! Random histories. A step that does not apply does nothing, so any part of a history is one too.
 
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use tagma_delivery::{channel::UnsubscribeScope, consent::Source};
 
 use super::rules::{Scope, Topic};

@@ -7,7 +7,7 @@ use std::{
 
 use async_trait::async_trait;
 use parking_lot::MutexGuard;
-use rand::Rng;
+use rand::RngExt;
 use tagma_channels::{
     Batch, Callback, CallbackEvent, CallbackReply, Channel, ChannelError, Limits, Message, Sent,
     SetChange, SetChanged, Status, SyncSummary,

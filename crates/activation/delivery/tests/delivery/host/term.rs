@@ -5,7 +5,7 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use rand::Rng;
+use rand::RngExt;
 use tagma_channels::{Channel, ChannelError};
 use tagma_core::{
     ErrorKind, LogIndex, OneId, Value,

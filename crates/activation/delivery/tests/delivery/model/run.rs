@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use rand::Rng;
+use rand::RngExt;
 use serde_json::json;
 use tagma_core::Value;
 use tagma_delivery::campaign::{CampaignInfo, CampaignState};

@@ -30,7 +30,7 @@ async fn the_test_fails_only_if_the_broker_says_that_the_user_cannot_write() {
         broker.log.lock().operations = operations;
         let outcome = open(&broker).test().await;
         assert_eq!(outcome.is_ok(), passes, "{operations:?}: {outcome:?}");
-        assert!(matches!(outcome, Ok(()) | Err(ChannelError::Fatal(_))));
+        std::assert_matches!(outcome, Ok(()) | Err(ChannelError::Fatal(_)));
         assert!(broker.log.lock().records.is_empty());
     }
 }

@@ -31,7 +31,7 @@ fn a_batch_is_taken_in_chain_order_with_dense_people_and_consecutive_sequences()
     );
     assert_eq!(log.catalog.people.created, 0);
     let taken = log.apply(batch(1, 0, vec![request(1), request(2)]));
-    assert!(matches!(taken, Outcome::Batch(recorded) if recorded.len() == 2));
+    std::assert_matches!(taken, Outcome::Batch(recorded) if recorded.len() == 2);
     assert_eq!(refusal(log.apply(batch(1, 3, vec![]))), ErrorKind::Conflict);
     assert_eq!(
         refusal(log.apply(batch(2, 3, vec![request(2)]))),
@@ -40,14 +40,14 @@ fn a_batch_is_taken_in_chain_order_with_dense_people_and_consecutive_sequences()
     let producer = &log.catalog.producers[&id];
     assert_eq!((producer.rows, producer.last_sequence), (10, 2));
     assert_eq!(log.catalog.people.next_ordinal[0], 3);
-    assert!(matches!(
+    std::assert_matches!(
         log.apply(Command::OpenProducer { name: "p".into() }),
         Outcome::Producer {
             epoch: 2,
             last_sequence: 2,
             ..
         }
-    ));
+    );
     assert_eq!(
         refusal(log.apply(batch(2, 3, vec![request(3)]))),
         ErrorKind::Conflict

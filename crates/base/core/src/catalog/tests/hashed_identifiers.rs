@@ -11,7 +11,7 @@ fn define(log: &mut Log, documents: &[&str]) -> Outcome {
     let types = parsed.into_iter().map(|document| match document {
         Document::Identifier(spec) => {
             let printed = parse_documents(&spec.to_string(), "printed.yaml").expect("valid");
-            assert!(matches!(&printed[..], [Document::Identifier(same)] if *same == spec));
+            std::assert_matches!(&printed[..], [Document::Identifier(same)] if *same == spec);
             spec.into_type(0, 2)
         }
         _ => panic!("not an identifier type"),

@@ -49,11 +49,11 @@ fn the_first_channel_creates_a_read_only_table() {
 fn a_users_table_keeps_its_name() {
     let mut log = Log::new();
     let own = log.catalog.outcomes_schema();
-    assert!(matches!(define(&mut log, own.clone()), Outcome::Applied(_)));
+    std::assert_matches!(define(&mut log, own.clone()), Outcome::Applied(_));
     put(&mut log, "channel/sms");
     let built_in = name("delivery_outcomes_2");
     assert_eq!(log.catalog.outcomes_table, Some(built_in));
-    assert!(matches!(define(&mut log, own), Outcome::Applied(_)));
+    std::assert_matches!(define(&mut log, own), Outcome::Applied(_));
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn a_load_is_undone_once_and_its_file_is_another_load_then() {
     assert_eq!(refusal(world.change(stream)), ErrorKind::Invalid);
 
     world.close(&a, 1);
-    assert!(matches!(world.change(retract(&a)), Outcome::People(_)));
+    std::assert_matches!(world.change(retract(&a)), Outcome::People(_));
     let undone = world.log.index;
     assert_eq!(world.log.catalog.rows_of(&name("orders")).rows, 3);
     let again = world.change(retract(&a));
@@ -194,7 +194,7 @@ fn a_load_that_is_not_complete_is_undone_and_its_sender_fenced() {
         "as older versions do, until all coordinators know better"
     );
     world.log.apply(Command::RaiseLevel { level: 1 });
-    assert!(matches!(world.change(retract), Outcome::People(_)));
+    std::assert_matches!(world.change(retract), Outcome::People(_));
     let late = BatchRequest {
         producer: a.producer,
         epoch: a.epoch,

@@ -62,7 +62,7 @@ fn an_array_table_has_its_parents_time_and_key() {
     assert_eq!(table.kind, TableKind::Events);
     assert_eq!(columns(&table), ["at", "shop", "number", "position", "sku"]);
     let link = &table.parent.as_ref().expect("a child").link;
-    assert!(matches!(link, ParentLink::Array(array) if array.as_str() == "products"));
+    std::assert_matches!(link, ParentLink::Array(array) if array.as_str() == "products");
     let stored = table.stored_tables();
     assert_eq!(columns(stored[0]), ["shop", "number", "at", "products"]);
     let mut again = table.clone();

@@ -282,6 +282,6 @@ fn values_of_all_shards_are_few_enough_together_or_not_counted() {
         all.tags.remove(0).groups
     };
     let few = with_another(20_000);
-    assert!(matches!(few, GroupTally::Values(all) if all.len() == 60_000));
+    std::assert_matches!(few, GroupTally::Values(all) if all.len() == 60_000);
     assert_eq!(with_another(40_000), GroupTally::TooMany);
 }

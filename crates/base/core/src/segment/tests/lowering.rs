@@ -267,7 +267,7 @@ fn names_in_a_subquery_are_columns_and_no_tags() {
     let Expr::Not(inner) = tree("NOT EXISTS (SELECT 1 FROM t)") else {
         panic!("no complement");
     };
-    assert!(matches!(*inner, Expr::Leaf(Scalar::Exists(_))));
+    std::assert_matches!(*inner, Expr::Leaf(Scalar::Exists(_)));
 }
 
 #[test]

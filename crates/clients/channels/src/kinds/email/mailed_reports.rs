@@ -4,7 +4,7 @@
 //! Anyone can mail such a report, and the parser builds nested messages without a limit on depth.
 //! So it is given only headers and leaf parts, and the parts are separated here.
 
-use mail_parser::{Message, MessageParser, MimeHeaders};
+use mail_parser::{Message, MessageParser};
 
 use super::{feedback::Feedback, message_id::MessageIds, smtp_reply::SmtpReply};
 use crate::{CallbackEvent, ChannelError};
@@ -63,7 +63,7 @@ impl Report {
         let body = part.split_once("\n\n").map_or("", |(_, body)| body);
         let decoded = || {
             let parsed = MessageParser::new().parse(part)?;
-            Some(String::from_utf8_lossy(parsed.part(0)?.contents()).replace("\r\n", "\n"))
+            Some(String::from_utf8_lossy(&parsed.root_part().decoded()).replace("\r\n", "\n"))
         };
         let name = [content_type.ctype(), content_type.subtype().unwrap_or("")].join("/");
         match name.to_ascii_lowercase().as_str() {
@@ -93,9 +93,9 @@ fn headers(text: &str) -> Option<Message<'_>> {
 }
 
 fn field<'a>(fields: &'a Message<'_>, name: &str) -> Option<&'a str> {
-    let mut all = fields.headers_raw();
-    let (_, value) = all.find(|(key, _)| key.eq_ignore_ascii_case(name))?;
-    Some(value.trim())
+    let mut all = fields.headers().iter();
+    let found = all.find(|field| field.raw_name().eq_ignore_ascii_case(name))?;
+    Some(str::from_utf8(found.raw_value()).ok()?.trim())
 }
 
 /// The meaning of one group of fields. A delay has none, because the server keeps trying.

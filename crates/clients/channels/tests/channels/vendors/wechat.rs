@@ -107,7 +107,7 @@ async fn a_mass_message_keeps_the_rules_of_the_service() {
         [failed("too_few_recipients"), failed("bad_address")]
     );
     let empty = channel.send(&batch("empty", &["ann", "bob"], &[])).await;
-    assert!(matches!(empty, Err(ChannelError::Invalid(_))));
+    std::assert_matches!(empty, Err(ChannelError::Invalid(_)));
     assert!(server.state().received.is_empty());
 
     for n in 0..100 {
@@ -174,10 +174,7 @@ async fn a_repeated_template_message_arrives_once() {
     respond(json!({"errcode": 99_999, "msgid": 0}));
     assert_eq!(rejected(channel.send(&message).await), "rejected");
     respond(json!({"errcode": 99_999, "msgid": 7}));
-    assert!(matches!(
-        channel.send(&message).await,
-        Err(ChannelError::Unknown(_))
-    ));
+    std::assert_matches!(channel.send(&message).await, Err(ChannelError::Unknown(_)));
     let mass = open("wechat_mass", &server, json!({}));
     assert_eq!(mass.account().unwrap(), channel.account().unwrap());
 }

@@ -163,17 +163,11 @@ async fn a_lost_group_message_is_found_only_if_it_is_unambiguous() {
 
     let lost = from("li", &["c1", "c2"], "Hi");
     server.inject("add_msg_template", Fault::DisconnectBefore);
-    assert!(matches!(
-        channel.send(&lost).await,
-        Err(ChannelError::Unknown(_))
-    ));
+    std::assert_matches!(channel.send(&lost).await, Err(ChannelError::Unknown(_)));
     assert_eq!(channel.look_up(&lost, None).await.unwrap(), [None, None]);
 
     server.inject("add_msg_template", Fault::DisconnectAfter);
-    assert!(matches!(
-        channel.send(&lost).await,
-        Err(ChannelError::Unknown(_))
-    ));
+    std::assert_matches!(channel.send(&lost).await, Err(ChannelError::Unknown(_)));
     assert_eq!(
         channel.look_up(&lost, None).await.unwrap(),
         vec![Some(AwaitingStaff); 2]
@@ -253,10 +247,10 @@ async fn contacts_are_listed_once_although_staff_join_between_pages() {
     }
     let listed: Vec<_> = contacts.into_iter().map(|c| (c.staff, c.id)).collect();
     assert_eq!(listed, expected);
-    assert!(matches!(
+    std::assert_matches!(
         channel.list_contacts(Some("x")).await,
         Err(ChannelError::Invalid(_))
-    ));
+    );
 }
 
 #[tokio::test]
@@ -305,7 +299,7 @@ async fn staff_cannot_send_a_cancelled_group_message() {
     channel.send(&kept).await.unwrap();
     server.inject("cancel_groupmsg_send", Fault::DisconnectAfter);
     let result = channel.cancel(&known, reference.as_deref()).await;
-    assert!(matches!(result, Err(ChannelError::Retry { .. })));
+    std::assert_matches!(result, Err(ChannelError::Retry { .. }));
     for _ in 0..2 {
         channel.cancel(&known, reference.as_deref()).await.unwrap();
         channel.cancel(&lost, None).await.unwrap();

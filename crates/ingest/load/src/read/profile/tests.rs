@@ -9,7 +9,7 @@ use arrow::{
     },
     datatypes::{DataType, Field, Schema},
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tagma_cells::{CellRules, Spelling};
 use tagma_core::{
     quality::Reason,

@@ -106,8 +106,8 @@ pub(super) fn stream(file: &[u8], name: &str) -> Option<Vec<u8>> {
 fn find_entry<'d>(directory: &'d [u8], name: &str) -> Option<&'d [u8]> {
     let mut pending = vec![u32_at(directory, 76)?];
     for _ in 0..directory.len() / ENTRY_BYTES {
-        let mut entries = directory.chunks_exact(ENTRY_BYTES);
-        let entry = entries.nth(pending.pop()? as usize)?;
+        let (entries, _) = directory.as_chunks::<ENTRY_BYTES>();
+        let entry = entries.get(pending.pop()? as usize)?;
         let units = (0..32).map_while(|unit| u16_at(entry, unit * 2));
         let units: Vec<u16> = units.take_while(|unit| *unit != 0).collect();
         if String::from_utf16_lossy(&units).eq_ignore_ascii_case(name) {

@@ -82,7 +82,7 @@ impl<R: Read> Read for Transcoder<R> {
 #[cfg(test)]
 mod tests {
     use encoding_rs::{GB18030, SHIFT_JIS, UTF_16BE, UTF_16LE};
-    use rand::{Rng, SeedableRng, rngs::StdRng};
+    use rand::{RngExt, SeedableRng, rngs::StdRng};
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! Fields agree with the `csv` crate on everything that may stand in a record.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::*;
 

@@ -117,7 +117,7 @@ fn a_quote_that_stays_open_for_too_long_has_no_end() {
     let text = format!("a\n\"{}", "y\n".repeat(RECORD_BYTES_MAX));
     let mut records = Records::new(text.as_bytes(), b'\n', Dialect::default());
     assert!(records.next().expect("readable").is_some());
-    assert!(matches!(records.next(), Err(RecordError::TooLong)));
+    std::assert_matches!(records.next(), Err(RecordError::TooLong));
 }
 
 #[test]

@@ -126,7 +126,7 @@ fn an_export_with_totals_keeps_its_products() {
         let source = &event.sources[0];
         assert_eq!(source.filter, None);
         assert_eq!(source.total, scalar(total));
-        assert!(matches!(source.refunds, Some(Refunds::Column(_))));
+        std::assert_matches!(source.refunds, Some(Refunds::Column(_)));
         assert_eq!(lines(source).amount, scalar(amount));
         assert_eq!(line_property(source, product), scalar(product));
     }

@@ -141,20 +141,14 @@ fn plans_and_sections_that_do_not_fit_are_refused() {
     let error = error.expect_err("another kind");
     assert!(matches!(error, Error::KindMismatch { .. }) && error.kind() == ErrorKind::Internal);
     let error = Program::compile(&plan(TagKind::Int, Predicate::All), &[]);
-    assert!(matches!(
-        error,
-        Err(Error::NoSuchSlot { slot: 0, given: 0 })
-    ));
+    std::assert_matches!(error, Err(Error::NoSuchSlot { slot: 0, given: 0 }));
     let beyond = Predicate::Leaf(compare(
         CompareOp::Eq,
         node(ValueType::Int, NodeKind::Tag(1)),
         literal(Value::Int(0)),
     ));
     let error = Program::compile(&plan(TagKind::Int, beyond), &sections);
-    assert!(matches!(
-        error,
-        Err(Error::NoSuchSlot { slot: 1, given: 1 })
-    ));
+    std::assert_matches!(error, Err(Error::NoSuchSlot { slot: 1, given: 1 }));
 }
 
 #[test]

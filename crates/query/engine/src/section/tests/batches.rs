@@ -88,18 +88,12 @@ fn a_batch_reports_its_first_error() {
         Error::DoesNotFit { ordinal, kind }
     );
     let outside = error(kind, &[1, 10], &[0; 2]);
-    assert!(matches!(
-        outside,
-        Error::OutsidePopulation { ordinal: 10, .. }
-    ));
-    assert!(matches!(
+    std::assert_matches!(outside, Error::OutsidePopulation { ordinal: 10, .. });
+    std::assert_matches!(
         error(TagKind::Category, &[0], &[0]),
         Error::DoesNotFit { .. }
-    ));
-    assert!(matches!(
-        error(TagKind::Text, &[0], &[0]),
-        Error::WrongType { .. }
-    ));
+    );
+    std::assert_matches!(error(TagKind::Text, &[0], &[0]), Error::WrongType { .. });
     let mut builder = SectionBuilder::new(kind, 10);
     builder.push_raws(&[1, 2], &[0, 1]).expect("in order");
     builder.push_raws(&[], &[]).expect("empty");

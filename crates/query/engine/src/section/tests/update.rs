@@ -162,23 +162,23 @@ fn invalid_values_and_ordinals_are_rejected() {
     let update = || SectionUpdate::new(&section, 70_000).expect("own bytes");
     let one = || Value::Int(1);
     let overflow = update().set(0, Value::Int(i128::from(i64::MAX) + 1));
-    assert!(matches!(overflow, Err(Error::DoesNotFit { .. })));
+    std::assert_matches!(overflow, Err(Error::DoesNotFit { .. }));
     let text = update().set(0, Value::Text("1".to_owned()));
-    assert!(matches!(text, Err(Error::WrongType { .. })));
+    std::assert_matches!(text, Err(Error::WrongType { .. }));
     let outside = update().set(70_000, one());
-    assert!(matches!(outside, Err(Error::OutsidePopulation { .. })));
+    std::assert_matches!(outside, Err(Error::OutsidePopulation { .. }));
     let after_nine = |ordinal| {
         let mut update = update();
         update.set(9, one()).expect("in order");
         update.set(ordinal, one())
     };
-    assert!(matches!(after_nine(3), Err(Error::OutOfOrder { .. })));
-    assert!(matches!(after_nine(9), Err(Error::DuplicateValue { .. })));
+    std::assert_matches!(after_nine(3), Err(Error::OutOfOrder { .. }));
+    std::assert_matches!(after_nine(9), Err(Error::DuplicateValue { .. }));
 
     let sets = parsed(TagKind::Set, 1, &Model::new());
     let many = Value::Set((0..=SET_TEXTS_MAX).map(|n| n.to_string()).collect());
     let many = SectionUpdate::new(&sets, 1)
         .expect("own bytes")
         .set(0, many);
-    assert!(matches!(many, Err(Error::TooManyTexts { .. })));
+    std::assert_matches!(many, Err(Error::TooManyTexts { .. }));
 }

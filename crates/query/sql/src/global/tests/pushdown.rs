@@ -112,7 +112,7 @@ fn people(shard: u32, middle: Range<u32>) -> (FakePeople, EnginePeople) {
         let seed = |ordinal: u32| (ordinal * 32 + number * 2 + shard) * 3;
         let tagged = all().filter(|own| *own < TAGGED && chance(seed(*own) + 2, 5) > 0);
         let values: BTreeMap<u32, Value> = tagged.map(|o| (o, value(tag, seed(o)))).collect();
-        let values = Some(values).filter(|_| tag != "unpublished");
+        let values = (tag != "unpublished").then_some(values);
         let section = values.as_ref().map(|values| {
             let mut builder = SectionBuilder::new(kind, TAGGED).with_format(format);
             for (ordinal, value) in values {

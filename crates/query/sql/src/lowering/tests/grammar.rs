@@ -1,6 +1,6 @@
 //! Random queries that blocks can compute, and that have one right result.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 
 /// A symbol, and its alternatives between semicolons. Those before `=>` end the recursion.

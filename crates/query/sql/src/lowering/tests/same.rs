@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{Int64Array, RecordBatch};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::id::{DETACHED, Owners, WAITING, guest_slot};
 use tagma_core::journal::ErasedData;
 use tagma_core::row_changes::RowSet;

@@ -243,10 +243,7 @@ mod tests {
         let memory = pool(4 << 20);
         let texts = || StringArray::from(vec!["a".repeat(1_000); 8_192]);
         let error = call("concat", &memory, (texts(), &["b"])).expect_err("8 MiB");
-        assert!(matches!(
-            error.find_root(),
-            DataFusionError::ResourcesExhausted(_)
-        ));
+        std::assert_matches!(error.find_root(), DataFusionError::ResourcesExhausted(_));
         let huge = "c".repeat(1 << 20);
         let error = call("replace", &memory, (texts(), &["a", huge.as_str()])).expect_err("8 TiB");
         assert!(error.to_string().contains("`replace`"), "{error}");

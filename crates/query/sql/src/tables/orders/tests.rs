@@ -8,7 +8,7 @@ use arrow::datatypes::{DataType, Decimal128Type};
 use datafusion::logical_expr::{col, lit};
 use futures::TryStreamExt;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::LogIndex;
 use tagma_core::business_event::Definitions;
 use tagma_core::document::{Document, parse_documents, parse_documents_with};

@@ -115,9 +115,8 @@ fn world() -> World {
         };
         Row {
             row: number,
-            at: Some(MARCH + i64::from(number % 50) * 1_000_000)
-                .filter(|_| !number.is_multiple_of(11)),
-            amount: Some(i128::from(number) - 99).filter(|_| !number.is_multiple_of(7)),
+            at: (!number.is_multiple_of(11)).then_some(MARCH + i64::from(number % 50) * 1_000_000),
+            amount: (!number.is_multiple_of(7)).then_some(i128::from(number) - 99),
             price: Some(f64::from(number) / 3.0),
             day: Some(number.cast_signed() % 40 - 20),
             ..row(

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::schema::{Name, TableKind, TagKind};
 use tagma_engine::section::{SectionBuilder, SectionFormat};
 
@@ -202,10 +202,7 @@ fn a_shared_scan_writes_the_sections_of_separate_runs() {
             }
         }
         let too_large = shared(&world, &specs, 100);
-        assert!(matches!(
-            too_large,
-            Err(SharedScanError::TooLarge { parts: 2.. })
-        ));
+        std::assert_matches!(too_large, Err(SharedScanError::TooLarge { parts: 2.. }));
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tagma_core::schema::{KeyScope, TableKind, TableSchema};
 
 use super::business_events::tag_over;

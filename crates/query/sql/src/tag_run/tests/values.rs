@@ -183,7 +183,7 @@ fn two_values_of_one_person_fail_with_examples() {
     let world = World::events(&rows);
     let sql = "SELECT oneid, qty AS value FROM events";
     let error = world.run(TagKind::Int, sql).expect_err("two values");
-    assert!(matches!(&error, Error::TwoValues { examples, .. } if examples.len() == 3));
+    std::assert_matches!(&error, Error::TwoValues { examples, .. } if examples.len() == 3);
     assert!(
         error.to_string().contains(&person(0).to_string()),
         "{error}"

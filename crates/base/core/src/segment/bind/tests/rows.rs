@@ -49,7 +49,7 @@ fn time_and_event_are_readable_by_two_names() {
     let RowFigure::Aggregate(_, Some(Node { kind, .. })) = orders.figure else {
         panic!("no argument");
     };
-    assert!(matches!(kind, NodeKind::LocalMidnight { zone, .. } if zone == "Asia/Shanghai"));
+    std::assert_matches!(kind, NodeKind::LocalMidnight { zone, .. } if zone == "Asia/Shanghai");
 }
 
 #[test]

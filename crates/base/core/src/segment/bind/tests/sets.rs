@@ -161,15 +161,9 @@ fn now_and_today_are_literals() {
 fn zones_and_as_of_are_checked() {
     let tree = parse("is_vip").expect("fits");
     let world = World::empty();
-    assert!(matches!(
-        bind(&tree, &world, NOW, "Mars"),
-        Err(BindError::Zone(_))
-    ));
+    std::assert_matches!(bind(&tree, &world, NOW, "Mars"), Err(BindError::Zone(_)));
     let far = crate::AsOf(i64::MAX);
-    assert!(matches!(
-        bind(&tree, &world, far, "UTC"),
-        Err(BindError::AsOf(_))
-    ));
+    std::assert_matches!(bind(&tree, &world, far, "UTC"), Err(BindError::AsOf(_)));
 }
 
 #[test]

@@ -85,8 +85,9 @@ fn left_of_case(text: &str) -> ValueType {
 fn dates_that_meet_timestamps_are_local_midnights() {
     let lifted = left("birthday < last_order");
     assert_eq!(lifted.value_type, ValueType::Timestamp);
-    assert!(
-        matches!(&lifted.kind, NodeKind::LocalMidnight { zone, .. } if zone == "Asia/Shanghai")
+    std::assert_matches!(
+        &lifted.kind,
+        NodeKind::LocalMidnight { zone, .. } if zone == "Asia/Shanghai"
     );
     assert_eq!(
         right("last_order < DATE '1970-01-01'").kind,
@@ -126,10 +127,10 @@ fn numbers_have_the_scale_of_their_operation() {
     // A constant expression that overflows stays unfolded, so that it fails only if it is
     // evaluated.
     let big = "9".repeat(38);
-    assert!(matches!(
+    std::assert_matches!(
         right(&format!("age > {big} * 10")).kind,
         NodeKind::Arithmetic { .. }
-    ));
+    );
 }
 
 #[test]
@@ -251,10 +252,7 @@ fn sets_are_asked_by_functions_of_their_own() {
         panic!("no question about a set");
     };
     assert_eq!((texts, all), (vec!["a".to_owned(), "b".to_owned()], true));
-    assert!(matches!(
-        leaf("interests IS NULL").kind,
-        NodeKind::IsNull { .. }
-    ));
+    std::assert_matches!(leaf("interests IS NULL").kind, NodeKind::IsNull { .. });
     assert_eq!(plan("has_any(NULL, 'a')").root, Predicate::Nothing);
 }
 
@@ -274,14 +272,11 @@ fn unknown_tags_name_the_nearest_and_their_place() {
 
 #[test]
 fn order_of_text_that_is_no_category_is_allowed() {
-    assert!(matches!(
-        leaf("lower(city) < 'b'").kind,
-        NodeKind::Compare { .. }
-    ));
-    assert!(matches!(
+    std::assert_matches!(leaf("lower(city) < 'b'").kind, NodeKind::Compare { .. });
+    std::assert_matches!(
         leaf("nickname BETWEEN 'a' AND 'b'").kind,
         NodeKind::Between { .. }
-    ));
+    );
 }
 
 #[test]

@@ -73,6 +73,7 @@ fn answer(
 async fn a_certificate_that_is_not_trusted_is_told_and_no_password_goes_in_the_clear() {
     let certificate = CertificateDer::from_pem_slice(CERTIFICATE).expect("a certificate");
     let key = PrivateKeyDer::from_pem_slice(KEY).expect("a key");
+    #[expect(deprecated, reason = "object_store requires ring")]
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let config = config.with_safe_default_protocol_versions();
     let config = config.expect("versions").with_no_client_auth();

@@ -101,6 +101,7 @@ impl TlsSettings {
 
     pub(super) fn handshake(&self) -> Result<Handshake, Failure> {
         let verifier = Verifier::new(self.verification, self.roots.clone());
+        #[expect(deprecated, reason = "object_store requires ring")]
         let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&self.versions)
             .map_err(|error| Failure::internal("TLS", error))?

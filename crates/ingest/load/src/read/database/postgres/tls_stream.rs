@@ -70,7 +70,7 @@ pub(super) struct EncryptedSocket(Box<tokio_rustls::client::TlsStream<Socket>>);
 impl EncryptedSocket {
     fn certificate_hash(&self) -> Option<Vec<u8>> {
         let der = self.0.get_ref().1.peer_certificates()?.first()?;
-        let algorithm = match Certificate::from_der(der).ok()?.signature_algorithm.oid {
+        let algorithm = match Certificate::from_der(der).ok()?.signature_algorithm().oid {
             oid::SHA_1_WITH_RSA_ENCRYPTION
             | oid::SHA_256_WITH_RSA_ENCRYPTION
             | oid::ECDSA_WITH_SHA_256 => &SHA256,

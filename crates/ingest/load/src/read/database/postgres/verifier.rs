@@ -37,6 +37,7 @@ pub(super) struct Verifier {
 impl Verifier {
     /// Trusts the system's authorities if `own_roots` is empty.
     pub(super) fn new(verification: Verification, own_roots: Vec<CertificateDer<'static>>) -> Self {
+        #[expect(deprecated, reason = "object_store requires ring")]
         let algorithms = ring::default_provider().signature_verification_algorithms;
         Self {
             verification,
@@ -52,14 +53,14 @@ impl Verifier {
         now: UnixTime,
     ) -> Result<(), Error> {
         if self.own_roots.iter().any(|root| root[..] == der[..]) {
-            return check_dates(&parse(der)?.tbs_certificate, now);
+            return check_dates(parse(der)?.tbs_certificate(), now);
         }
         if let Some(leaf) = version_1(der) {
             let mut roots = self.own_roots.iter().filter_map(|root| parse(root).ok());
-            if !roots.any(|root| self.has_issued(&root.tbs_certificate, &leaf, now)) {
+            if !roots.any(|root| self.has_issued(root.tbs_certificate(), &leaf, now)) {
                 return Err(CertificateError::UnknownIssuer.into());
             }
-            return check_dates(&leaf.tbs_certificate, now);
+            return check_dates(leaf.tbs_certificate(), now);
         }
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(if self.own_roots.is_empty() {
@@ -73,27 +74,28 @@ impl Verifier {
 
     fn has_issued(&self, root: &TbsCertificate, leaf: &Certificate, now: UnixTime) -> bool {
         let (Ok(signed), Some(signature)) =
-            (leaf.tbs_certificate.to_der(), leaf.signature.as_bytes())
+            (leaf.tbs_certificate().to_der(), leaf.signature().as_bytes())
         else {
             return false;
         };
-        matches!(root.get::<BasicConstraints>(), Ok(Some((_, basic))) if basic.ca)
-            && matches!(root.get::<NameConstraints>(), Ok(None))
-            && root.subject == leaf.tbs_certificate.issuer
+        matches!(root.get_extension::<BasicConstraints>(), Ok(Some((_, basic))) if basic.ca)
+            && matches!(root.get_extension::<NameConstraints>(), Ok(None))
+            && root.subject() == leaf.tbs_certificate().issuer()
             && check_dates(root, now).is_ok()
             && self.algorithms.all.iter().any(|algorithm| {
-                is_algorithm(&leaf.signature_algorithm, &algorithm.signature_alg_id())
+                is_algorithm(leaf.signature_algorithm(), &algorithm.signature_alg_id())
                     && has_signed(root, *algorithm, &signed, signature)
             })
     }
 
     fn check_name(&self, der: &CertificateDer<'_>, host: &ServerName<'_>) -> Result<(), Error> {
-        let legacy = parse(der).ok().map(|leaf| leaf.tbs_certificate);
-        let legacy = legacy.filter(|leaf| matches!(leaf.get::<SubjectAltName>(), Ok(None)));
+        let legacy = parse(der).ok().map(|leaf| leaf.tbs_certificate().clone());
+        let legacy =
+            legacy.filter(|leaf| matches!(leaf.get_extension::<SubjectAltName>(), Ok(None)));
         let Some(leaf) = legacy.filter(|_| !self.own_roots.is_empty()) else {
             return verify_server_name(&ParsedCertificate::try_from(der)?, host);
         };
-        let mut attributes = leaf.subject.0.iter().flat_map(|part| part.0.iter());
+        let mut attributes = leaf.subject().iter();
         let name = attributes.find(|attribute| attribute.oid == CN);
         let name = name.map(|name| String::from_utf8_lossy(name.value.value()).into_owned());
         if name.as_ref().is_some_and(|name| matches_host(name, host)) {
@@ -139,7 +141,7 @@ impl ServerCertVerifier for Verifier {
         let schemes = schemes.filter(|(scheme, _)| *scheme == signed.scheme);
         let mut algorithms = schemes.flat_map(|(_, algorithms)| algorithms.iter());
         if algorithms
-            .any(|own| has_signed(&leaf.tbs_certificate, *own, message, signed.signature()))
+            .any(|own| has_signed(leaf.tbs_certificate(), *own, message, signed.signature()))
         {
             return Ok(HandshakeSignatureValid::assertion());
         }
@@ -155,7 +157,7 @@ impl ServerCertVerifier for Verifier {
         let Some(leaf) = version_1(der) else {
             return crypto::verify_tls13_signature(message, der, signed, &self.algorithms);
         };
-        let key = leaf.tbs_certificate.subject_public_key_info.to_der();
+        let key = leaf.tbs_certificate().subject_public_key_info().to_der();
         let key = key.map_err(|_| CertificateError::BadEncoding)?;
         crypto::verify_tls13_signature_with_raw_key(message, &key.into(), signed, &self.algorithms)
     }
@@ -171,12 +173,12 @@ fn parse(der: &[u8]) -> Result<Certificate, Error> {
 
 fn version_1(der: &[u8]) -> Option<Certificate> {
     let parsed = parse(der).ok()?;
-    let content = &parsed.tbs_certificate;
-    (content.version == Version::V1 && content.extensions.is_none()).then_some(parsed)
+    let content = &parsed.tbs_certificate();
+    (content.version() == Version::V1 && content.extensions().is_none()).then_some(parsed)
 }
 
 fn check_dates(certificate: &TbsCertificate, now: UnixTime) -> Result<(), Error> {
-    let validity = &certificate.validity;
+    let validity = certificate.validity();
     if now.as_secs() < validity.not_before.to_unix_duration().as_secs() {
         return Err(CertificateError::NotValidYet.into());
     }
@@ -197,7 +199,7 @@ fn has_signed(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let key = &signer.subject_public_key_info;
+    let key = signer.subject_public_key_info();
     let bytes = key.subject_public_key.raw_bytes();
     is_algorithm(&key.algorithm, &algorithm.public_key_alg_id())
         && algorithm
@@ -242,7 +244,7 @@ mod tests {
         let der = der.expect("a certificate");
         let verifier = Verifier::new(Verification::Issuer, vec![der.clone()]);
         let at = |time| verifier.check_issuer(&der, &[], UnixTime::since_unix_epoch(time));
-        let validity = parse(&der).expect("valid").tbs_certificate.validity;
+        let validity = *parse(&der).expect("valid").tbs_certificate().validity();
         assert_eq!(at(validity.not_after.to_unix_duration()), Ok(()));
         assert_eq!(
             at(Duration::ZERO),

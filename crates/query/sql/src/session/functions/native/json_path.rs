@@ -77,7 +77,7 @@ fn follow<'j>(json: &'j str, step: &Step) -> Vec<&'j str> {
     let children = children(json);
     match (step, json.starts_with('{')) {
         (Step::Key(key), true) => {
-            let mut members = children.chunks_exact(2);
+            let mut members = children.as_chunks::<2>().0.iter();
             let found = members.find(|member| unquoted(member[0]).as_deref() == Some(*key));
             found.map(|member| member[1]).into_iter().collect()
         }
