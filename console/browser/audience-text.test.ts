@@ -1,5 +1,5 @@
 // The audience builder's text: completion, errors, and conversion to and from cards.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Expression } from "../src/api/gen/tagma/segment/v1/expression_pb";
 import { SegmentService } from "../src/api/gen/tagma/segment/v1/segment_service_pb";

@@ -10,12 +10,11 @@ use crate::cargo::Workspace;
 use crate::stage::Stage;
 
 /// What working on the console needs.
-pub(crate) const REQUIREMENT: &str = "Node.js 20.19 or later, with npm";
+pub(crate) const REQUIREMENT: &str = "Node.js 26 or later, with npm";
 
 /// Whether [`REQUIREMENT`] is met.
 pub(crate) fn is_installed() -> bool {
-    let version_check = "const [major, minor] = process.versions.node.split('.').map(Number); \
-                         process.exit(major * 1000 + minor >= 20019 ? 0 : 1)";
+    let version_check = "process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)";
     succeeds("node", &["--eval", version_check]) && succeeds("npm", &["--version"])
 }
 

@@ -69,7 +69,7 @@ function watchLoading(page: Page): () => Promise<void> {
   const twoFrames = () =>
     new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
   return async () => {
-    for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline; ) {
+    for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline;) {
       await page.waitForFunction(isStill, undefined, { polling: 100 });
       await Promise.all([...open].map((request) => request.response().catch(() => null)));
       const before = started;

@@ -1,5 +1,5 @@
 // Rearranging cards, and what incomplete input does to the expression.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { allOf, inList, not, tagIs } from "@/api/people";
 import { absorbPreceding, append, duplicate, move, replace, stepTarget } from "./edit";

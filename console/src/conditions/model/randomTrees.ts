@@ -1,7 +1,7 @@
 // Random expression trees for tests: shapes that fit a card, near misses, and anything else.
 // It shares no code with the cards.
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   AggregateFunction,
   Function as Builtin,
@@ -276,5 +276,7 @@ function generator(random: () => number) {
 
 /** Trees for fast-check, which prints the seed of a failure. */
 export const randomTrees: fc.Arbitrary<Expression> = fc
-  .infiniteStream(fc.noBias(fc.nat({ max: 999_999 })))
-  .map((numbers) => create(ExpressionSchema, generator(() => numbers.next().value / 1e6)(3)));
+  .iterator(fc.noBias(fc.nat({ max: 999_999 })), { minLength: Infinity })
+  .map((numbers) =>
+    create(ExpressionSchema, generator(() => Number(numbers.next().value) / 1e6)(3)),
+  );

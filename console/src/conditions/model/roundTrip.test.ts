@@ -1,6 +1,6 @@
 // Trees keep their normal form through cards, and cards reopen as the same cards.
 import { create, toJson } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   type Expression,

@@ -1,5 +1,5 @@
 // Edits keep a journey valid, its document means the same, and its drawing has no overlaps.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { CARD_WIDTH, END_HEIGHT, LABEL_WIDTH, layout } from "@/features/campaigns/canvas/layout";
 import {

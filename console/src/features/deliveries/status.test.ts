@@ -1,6 +1,6 @@
 // The status of a delivery never hides a failure, and templates are read without loss.
 import { create } from "@bufbuild/protobuf";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DeliverySchema, UpliftSchema } from "@/api/gen/tagma/delivery/v1/delivery_service_pb";
 import { isDelivery, placeholder, templateParts } from "./spec";

@@ -131,7 +131,7 @@ function Tree({ counted }: { counted: Counted }) {
   const [t, steps, { direction }] = [useT(), useSteps(counted), counted.form];
   const [trail, follow] = useFragmentJson<string[]>("open", [], Array.isArray);
   const open: Step[] = [];
-  for (let step = steps[0]; step; ) {
+  for (let step = steps[0]; step;) {
     open.push(step);
     const parents: Step[] = step.children.filter(({ children }) => children.length);
     step = parents.find(({ label }) => label === trail[open.length - 1]) ?? parents[0];

@@ -59,7 +59,7 @@ function useRecords(filters: Filters) {
     queryKey: ["audit", request],
     async queryFn({ pageParam, signal }) {
       // A page can be empty although older records match.
-      for (let pageToken = pageParam; ; ) {
+      for (let pageToken = pageParam; ;) {
         const method = AuditService.method.listAuditRecords;
         const page = await call(method, { ...request, pageToken }, { signal });
         pageToken = page.nextPageToken;

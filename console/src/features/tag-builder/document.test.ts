@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CompareOperator, type Scalar } from "@/api/gen/tagma/segment/v1/expression_pb";
 import { tagIs } from "@/api/people";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { hasValue } from "@/api/people";
 import { fromExpression } from "@/conditions/model/fromTree";
