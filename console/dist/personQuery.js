@@ -1,1 +1,1 @@
-import{r}from"./rolldown-runtime.js";import{Cr as t}from"./vendor.js";var n=r(t(),1),e=``,i=new Set;function a(r){return i.add(r),()=>i.delete(r)}function o(r){e=r;for(let r of i)r()}function s(){return n.useSyncExternalStore(a,()=>e)}export{s as n,o as t};
+import{r}from"./rolldown-runtime.js";import{Tr as t}from"./vendor.js";var n=r(t(),1),e=``,i=new Set;function a(r){return i.add(r),()=>i.delete(r)}function o(r){e=r;for(let r of i)r()}function s(){return n.useSyncExternalStore(a,()=>e)}export{s as n,o as t};

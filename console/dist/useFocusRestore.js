@@ -1,1 +1,1 @@
-import{r}from"./rolldown-runtime.js";import{Cr as t}from"./vendor.js";var n=r(t(),1);function e(r){n.useEffect(()=>{let t=document.activeElement;if(r&&t instanceof HTMLElement)return()=>{document.activeElement===document.body&&t.focus({preventScroll:!0})}},[r])}export{e as t};
+import{r}from"./rolldown-runtime.js";import{Tr as t}from"./vendor.js";var n=r(t(),1);function e(r){n.useEffect(()=>{let t=document.activeElement;if(r&&t instanceof HTMLElement)return()=>{document.activeElement===document.body&&t.focus({preventScroll:!0})}},[r])}export{e as t};

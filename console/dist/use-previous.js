@@ -1,0 +1,1 @@
+import{r}from"./rolldown-runtime.js";import{Tr as t}from"./vendor.js";var n=r(t(),1);function e(r){let t=n.useRef(void 0);return n.useEffect(()=>{t.current=r},[r]),t.current}export{e as t};
