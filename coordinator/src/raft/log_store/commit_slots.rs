@@ -30,9 +30,12 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::ops::Bound::Unbounded;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use redb::StorageBackend;
+use redb::backends::FileBackend;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::files;
@@ -61,10 +64,18 @@ pub(super) fn settle(path: &Path) -> Result<()> {
     let file = file.map_err(Error::io("open", path))?;
     // Another process has the file open, and may be between the two phases of a commit. redb will
     // refuse to open it a second time.
-    if file.try_lock().is_err() {
+    let lock = FileBackend::new(file.try_clone().map_err(Error::io("open", path))?);
+    if !matches!(lock.try_lock_range(Unbounded, Unbounded), Ok(true)) {
         return Ok(());
     }
-    let Some(header) = read_header(&file).map_err(Error::io("read", path))? else {
+    let settled = settle_locked(&file, path);
+    // A child process that is being started may have a copy of the descriptor.
+    lock.close().map_err(Error::log("unlock", path))?;
+    settled
+}
+
+fn settle_locked(file: &File, path: &Path) -> Result<()> {
+    let Some(header) = read_header(file).map_err(Error::io("read", path))? else {
         return Ok(());
     };
     let Some(god_byte) = undecided(&header) else {

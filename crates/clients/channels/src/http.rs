@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, header, redirect, retry};
+use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
 use tagma_core::{Message, message};
 
@@ -46,14 +47,14 @@ impl Http {
 
     /// A client of `base`, which the caller has checked.
     pub(crate) fn with_timeout(base: String, timeout: Duration) -> Result<Self, ChannelError> {
-        #[expect(deprecated, reason = "object_store requires ring")]
-        let _already_installed = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = Client::builder();
+        let mut roots = RootCertStore::empty();
         // Loading the system's certificates is slow, and plain HTTP needs none.
-        if !base.starts_with("https:") {
-            builder = builder.tls_certs_only([]);
+        if base.starts_with("https:") {
+            roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
-        let client = builder
+        let tls = ClientConfig::builder().with_root_certificates(roots);
+        let client = Client::builder()
+            .tls_backend_preconfigured(tls.with_no_client_auth())
             .redirect(redirect::Policy::none())
             .retry(retry::never())
             .no_proxy()

@@ -11,18 +11,16 @@ impl XmlFields {
     /// Reads a document. Entities are dropped: IDs and event names contain none.
     pub(crate) fn parse(document: &[u8]) -> Result<Self, ChannelError> {
         let invalid = || ChannelError::Invalid("the callback is not well-formed XML".into());
-        let document = String::from_utf8_lossy(document);
-        let mut reader = Reader::from_str(&document);
-        let mut fields = Vec::new();
-        let mut text = String::new();
+        let mut reader = Reader::from_reader(document);
+        let (mut fields, mut text) = (Vec::new(), Vec::new());
         loop {
             match reader.read_event().map_err(|_| invalid())? {
                 Event::Start(_) => text.clear(),
-                Event::Text(part) => text.push_str(&part),
-                Event::CData(part) => text.push_str(&part),
+                Event::Text(part) => text.extend_from_slice(&part),
+                Event::CData(part) => text.extend_from_slice(&part),
                 Event::End(end) => {
-                    let name = end.name().as_ref().to_owned();
-                    fields.push((name, text.trim().to_owned()));
+                    let name = String::from_utf8_lossy(end.name().as_ref()).into_owned();
+                    fields.push((name, String::from_utf8_lossy(&text).trim().to_owned()));
                     text.clear();
                 }
                 Event::Eof => break,

@@ -3,6 +3,7 @@
 use std::{net::IpAddr, time::Duration};
 
 use reqwest::{Client, Response, Url, redirect::Policy};
+use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
 use tagma_core::error::chain;
 
@@ -21,9 +22,12 @@ impl Provider {
     pub(super) fn new(issuer: &str) -> Result<Self, AuthError> {
         let url = secure_url(issuer)
             .map_err(|problem| AuthError::BadInput(format!("invalid OIDC issuer: {problem}")))?;
-        #[expect(deprecated, reason = "object_store requires ring")]
-        let _already_installed = rustls::crypto::ring::default_provider().install_default();
+        // reqwest's own verifier fails on a machine without CA certificates, also for plain HTTP.
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        let tls = ClientConfig::builder().with_root_certificates(roots);
         let mut builder = Client::builder()
+            .tls_backend_preconfigured(tls.with_no_client_auth())
             .timeout(REQUEST_TIMEOUT)
             .redirect(Policy::none());
         if is_loopback(&url) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tagma_core::catalog::ProducerId;
 use tagma_core::id::RowSeq;
 use tagma_core::journal::Retraction;
-use tagma_core::schema::{Name, TableKind, TableSchema};
+use tagma_core::schema::{TableKind, TableSchema};
 use tagma_core::segment::scalar::EvalError;
 use tagma_core::segment::{Plan, SavedSegment, Scope, TagSlot, bind, parse};
 use tagma_core::{AsOf, LogIndex, Value};

@@ -43,7 +43,7 @@ fn edited(book: &[u8], old: &str, new: &str) -> Vec<u8> {
         let (mut part, mut xml) = (input.by_index(index).expect("a part"), String::new());
         part.read_to_string(&mut xml).expect("text");
         matches += xml.matches(old).count();
-        let started = output.start_file(part.name().expect("a name"), SimpleFileOptions::default());
+        let started = output.start_file(part.name(), SimpleFileOptions::default());
         started.expect("started");
         let xml = xml.replace(old, new);
         output.write_all(xml.as_bytes()).expect("written");

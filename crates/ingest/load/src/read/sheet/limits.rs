@@ -57,7 +57,6 @@ pub(super) fn check(file: &File, limits: &ReadLimits) -> Result<(), String> {
     let mut archive = ZipArchive::new(BufReader::new(file)).map_err(|error| damaged(&error))?;
     if !archive
         .file_names()
-        .flatten()
         .any(|name| name == "[Content_Types].xml")
     {
         return Err(ZIP_ARCHIVE.to_owned());
@@ -67,7 +66,7 @@ pub(super) fn check(file: &File, limits: &ReadLimits) -> Result<(), String> {
     let (mut texts, mut total) = (PromisedTexts::default(), 0);
     for number in 0..archive.len() {
         let part = archive.by_index(number).map_err(|error| damaged(&error))?;
-        let is_whole = is_read_whole(&part.name().map_err(|error| damaged(&error))?);
+        let is_whole = is_read_whole(part.name());
         let left = if is_whole { &mut whole } else { &mut others };
         let allowed = limits.expanded_bytes.map_or(*left, |limit| limit - total);
         let mut part = limits.stoppable(part.take(allowed.min(*left) + 1));

@@ -138,9 +138,8 @@ impl<'f> Package<'f> {
 
     /// Opens a part. Case and the direction of slashes do not matter, as in calamine.
     fn part(&mut self, path: &str) -> Result<Option<Xml<'_, 'f>>, XlsxError> {
-        let is_part = |name: &String| name.replace('\\', "/").eq_ignore_ascii_case(path);
-        let names = self.archive.file_names().flatten();
-        let Some(name) = names.map(String::from).find(is_part) else {
+        let is_part = |name: &&str| name.replace('\\', "/").eq_ignore_ascii_case(path);
+        let Some(name) = self.archive.file_names().find(is_part).map(str::to_owned) else {
             return Ok(None);
         };
         let mut xml = Reader::from_reader(BufReader::new(self.archive.by_name(&name)?));
@@ -171,16 +170,17 @@ struct Element<'e>(BytesStart<'e>);
 
 impl Element<'_> {
     fn is(&self, name: &str) -> bool {
-        self.0.local_name().as_ref() == name
+        self.0.local_name().as_ref() == name.as_bytes()
     }
 
     /// The value of an attribute; empty if it is missing.
     fn get(&self, name: &str) -> String {
         let mut attributes = self.0.attributes();
         let mut attributes = attributes.with_checks(false).map_while(Result::ok);
-        let found = attributes.find(|found| found.key.local_name().as_ref() == name);
+        let found = attributes.find(|found| found.key.local_name().as_ref() == name.as_bytes());
         let value = found.and_then(|found| {
-            let value = found.normalized_value(XmlVersion::Implicit1_0);
+            let value =
+                found.decoded_and_normalized_value(XmlVersion::Implicit1_0, self.0.decoder());
             value.ok().map(String::from)
         });
         value.unwrap_or_default()
@@ -234,7 +234,7 @@ impl CellCursor<'_, '_> {
                     }
                 }
                 Event::Text(text) if is_number && is_value => {
-                    return Ok(Some(text.trim().to_owned()));
+                    return Ok(Some(String::from_utf8_lossy(&text).trim().to_owned()));
                 }
                 Event::Eof => return Ok(None),
                 _ => {}
